@@ -48,7 +48,10 @@ Result<ClockSample> ChronySource::sample() {
   if (!told.ok()) return told.error();
   tracking_ = told.value();
   const Result<Nanoseconds> error = judge_chrony(tracking_);
-  if (!error.ok()) return error.error();
+  if (!error.ok()) {
+    steps_.forget();
+    return error.error();
+  }
   const Status heard = listen();
   if (!heard.ok()) return heard.error();
   judge_reference();
@@ -56,7 +59,9 @@ Result<ClockSample> ChronySource::sample() {
   if (!sample.ok()) return sample;
   const double drifted_ns = silence_.overdue_s * options_.worst_case_drift_ppb;
   sample->max_error_ns =
-      error.value() + reference_ns_ + static_cast<Nanoseconds>(std::ceil(drifted_ns));
+      error.value() + reference_ns_ +
+      steps_.update(read_boot_time(), tracking_.last_offset_s, tracking_.correction_s) +
+      static_cast<Nanoseconds>(std::ceil(drifted_ns));
   sample->estimated_error_ns = static_cast<Nanoseconds>(tracking_.rms_offset_s * 1e9);
   sample->synchronized = true;
   return sample;

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "hw/chrony_client.hpp"
+#include "hw/foreign_steps.hpp"
 #include "src/clock/source.hpp"
 
 namespace driftlock {
@@ -45,6 +46,7 @@ class ChronySource final : public ClockSource {
   ChronyTracking tracking_;
   std::vector<ClockUpstream> upstreams_;
   ChronySilence silence_;
+  ForeignSteps steps_{8};           // its regression drops the measurements of before one by one
   Nanoseconds listened_at_ns_ = 0;  // by CLOCK_MONOTONIC; 0 = never
   bool answered_ = false;
   Nanoseconds reference_ns_ = 0;  // error of the reference clock itself

@@ -169,12 +169,16 @@ Result<ClockSample> NtpdSource::sample() {
   if (!told.ok()) return told.error();
   const Result<Nanoseconds> error =
       judge_ntpd(told.value(), seconds_since_1900(), options_.worst_case_drift_ppb);
-  if (!error.ok()) return error.error();
+  if (!error.ok()) {
+    steps_.forget();
+    return error.error();
+  }
   state_ = told.value();
   trend_.add(state_.reference, state_.updated_at, -state_.offset_s * 1e9);
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
-  sample->max_error_ns = error.value();
+  sample->max_error_ns =
+      error.value() + steps_.update(read_boot_time(), -state_.offset_s, state_.offset_s);
   sample->estimated_error_ns = error.value() / 3;
   sample->synchronized = true;
   return sample;

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 
+#include "hw/foreign_steps.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
 
@@ -66,6 +67,7 @@ class NtpdSource final : public ClockSource {
   NtpdOptions options_;
   NtpdState state_;  // at the latest good sample
   OffsetTrend trend_;
+  ForeignSteps steps_{2};
   std::uint16_t sequence_ = 0;
   int socket_ = -1;
   bool answered_ = false;

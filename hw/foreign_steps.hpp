@@ -1,0 +1,77 @@
+// ForeignSteps: by how much somebody has set the kernel's clock behind its keeper's back (`date`, a
+// hypervisor's agent). The keeper goes on stating the error of before until its filter has seen
+// enough new measurements. Owned by the clock thread.
+#pragma once
+
+#include <cmath>
+#include <cstdlib>
+#include <ctime>
+#include <optional>
+#include <utility>
+
+#include "src/base/time.hpp"
+
+namespace driftlock {
+
+// When the machine started, by the system clock. Slewing leaves it alone; only a step moves it.
+inline Interval read_boot_time() {
+  const auto read = [](clockid_t clock) {
+    timespec now{};
+    clock_gettime(clock, &now);
+    return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
+  };
+  const Nanoseconds before_ns = read(CLOCK_BOOTTIME);
+  const Nanoseconds now_ns = read(CLOCK_REALTIME);
+  return {now_ns - read(CLOCK_BOOTTIME) - kMicrosecond, now_ns - before_ns + kMicrosecond};
+}
+
+class ForeignSteps {
+ public:
+  // The keeper knows of a step after so many measurements.
+  explicit ForeignSteps(int measurements) : measurements_(measurements) {}
+
+  // What is to be added to the keeper's error. `measured_s`: the offset of its latest measurement;
+  // `pending_s`: what it has still to correct.
+  [[nodiscard]] Nanoseconds update(const Interval& boot_time, double measured_s, double pending_s) {
+    const bool stepped = boot_time_ && !boot_time_->overlaps(boot_time);
+    if (stepped) last_step_ns_ = boot_time.middle() - boot_time_->middle();
+    if (stepped || !boot_time_ || boot_time.half_width() < boot_time_->half_width()) {
+      boot_time_ = boot_time;
+    }
+    const bool measured = std::exchange(measured_s_, measured_s) != measured_s;
+    const double was_pending_s = std::exchange(pending_s_, pending_s);
+    const bool leap_second = std::abs(std::abs(last_step_ns_) - kSecond) < kMillisecond;
+    if (stepped && !leap_second) {
+      sum_ns_ += last_step_ns_;
+      left_ = measurements_;
+    } else if (measured && left_ > 0) {
+      --left_;
+    }
+    // Its own step undoes what it has measured. It may tell of that a sample later.
+    const bool own =
+        (measured && is_last_step(-measured_s)) || (stepped && is_last_step(was_pending_s));
+    if (own || left_ == 0) sum_ns_ = 0;
+    return std::abs(sum_ns_);
+  }
+  // The keeper begins anew, and measures before it states anything.
+  void forget() {
+    boot_time_.reset();
+    sum_ns_ = 0;
+  }
+
+ private:
+  [[nodiscard]] bool is_last_step(double seconds) const {
+    const double step_s = static_cast<double>(last_step_ns_) * 1e-9;
+    return std::fabs(seconds - step_s) < 0.1 * std::fabs(step_s);
+  }
+
+  int measurements_;
+  std::optional<Interval> boot_time_;
+  double measured_s_ = 0.0;
+  double pending_s_ = 0.0;
+  Nanoseconds last_step_ns_ = 0;
+  Nanoseconds sum_ns_ = 0;
+  int left_ = 0;
+};
+
+}  // namespace driftlock
