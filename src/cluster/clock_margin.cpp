@@ -2,23 +2,23 @@
 
 #include <algorithm>
 #include <cmath>
+#include <optional>
 
 namespace driftlock {
 
 void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
   if (!margin.known || snapshot.state == ClockState::kLost) return;
   const double age_ns = margin.age_ns(snapshot.anchor_ticks, snapshot.tai_ns_per_tick);
+  std::optional<Interval> common;
   if (std::fabs(age_ns) < static_cast<double>(ClockMargin::kAgeMax)) {
     const auto ticks =
         static_cast<double>(static_cast<std::int64_t>(snapshot.anchor_ticks - margin.ticks));
     const double slow = ticks >= 0.0 ? margin.min_rate : margin.max_rate;
     const double fast = ticks >= 0.0 ? margin.max_rate : margin.min_rate;
-    snapshot.hard_earliest_ns =
-        std::min(snapshot.hard_earliest_ns,
-                 margin.tai.earliest + static_cast<Nanoseconds>(std::floor(ticks * slow)));
-    snapshot.hard_latest_ns =
-        std::max(snapshot.hard_latest_ns,
-                 margin.tai.latest + static_cast<Nanoseconds>(std::ceil(ticks * fast)));
+    common = {margin.tai.earliest + static_cast<Nanoseconds>(std::floor(ticks * slow)),
+              margin.tai.latest + static_cast<Nanoseconds>(std::ceil(ticks * fast))};
+    snapshot.hard_earliest_ns = std::min(snapshot.hard_earliest_ns, common->earliest);
+    snapshot.hard_latest_ns = std::max(snapshot.hard_latest_ns, common->latest);
     snapshot.min_tai_ns_per_tick = std::min(snapshot.min_tai_ns_per_tick, margin.min_rate);
     snapshot.max_tai_ns_per_tick = std::max(snapshot.max_tai_ns_per_tick, margin.max_rate);
     if (margin.estimate_good) {
@@ -28,6 +28,13 @@ void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
   snapshot.hard_earliest_ns = saturating_add(snapshot.hard_earliest_ns, -margin.guard_ns);
   snapshot.hard_latest_ns = saturating_add(snapshot.hard_latest_ns, margin.guard_ns);
   if (margin.suspected) snapshot.state = ClockState::kSuspect;
+  // Too wide to serve by, and the others agree among themselves: it hands over by their time.
+  const Interval widened{snapshot.hard_earliest_ns, snapshot.hard_latest_ns};
+  if (common && margin.suspected && margin.estimate_good &&
+      widened.half_width() > snapshot.lost_ns) {
+    snapshot.hard_earliest_ns = common->earliest;
+    snapshot.hard_latest_ns = common->latest;
+  }
 }
 
 }  // namespace driftlock

@@ -26,7 +26,8 @@ struct ClockMargin {
 };
 
 // Widens the bound so that it holds what the cluster says as well, for as long as that is young,
-// and by the guard. Pure.
+// and by the guard. Where that would make the clock LOST, the cluster's bound takes its place.
+// Pure.
 void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot);
 
 }  // namespace driftlock
