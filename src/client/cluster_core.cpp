@@ -312,7 +312,9 @@ bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& co
   const bool anew = lost && options_.reopen && changes_nothing_held(operation.op);
   if (!elsewhere && !anew) return false;
   const bool acquires = operation.op == wire::Op::kAcquire;
-  if (anew || (acquires && completion.repeated)) ++routed.asked_anew;
+  // Granted, and some of it has moved: that stays taken at its new owner until its lease is over.
+  const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
+  if (anew || divided || (acquires && completion.repeated)) ++routed.asked_anew;
   if (status == wire::Status::kWrongOwner && has_several_owners(operation)) return false;
   if (now.local_ns >= patience_of(routed)) {
     // Its user is told; the owner, whoever that is, must hear of it all the same.

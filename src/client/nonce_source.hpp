@@ -24,6 +24,9 @@ class NonceSource {
     const wire::Bytes16 bytes = next_bytes();
     return wire::load<std::uint64_t>(bytes.data());
   }
+  [[nodiscard]] SecretKey next_key() {
+    return derive_key(seed_, "driftlock v1 key share", next_bytes());
+  }
   // `duration` times a factor uniform in [1 - spread, 1 + spread].
   [[nodiscard]] Nanoseconds jittered(Nanoseconds duration_ns, double spread) {
     const double unit = static_cast<double>(next() >> 11) * 0x1.0p-53;

@@ -75,7 +75,14 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
                                  const LocalTime& now) {
   const bool expected =
       (phase_ == Phase::kOpen || phase_ == Phase::kClosing) && header.session_id == session_id_;
-  if (!expected || !verify_datagram(session_key_, datagram)) {
+  std::array<std::uint8_t, wire::kDatagramBytesMax> plain;
+  if (encrypted_) {
+    std::ranges::copy(datagram, plain.begin());
+    datagram = {plain.data(), datagram.size()};
+  }
+  const bool genuine = encrypted_ ? unseal_datagram(session_key_, {plain.data(), datagram.size()})
+                                  : verify_datagram(session_key_, datagram);
+  if (!expected || !genuine) {
     ++counters_.rejected;
     return;
   }
@@ -85,7 +92,8 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   heard_local_ns_ = now.local_ns;
   if (phase_ == Phase::kOpen) opening_.active = false;  // the session lives after all
   last_header_ = header;
-  epoch_ = header.epoch;
+  if (!encrypted_) epoch_ = header.epoch;
+  last_header_.epoch = epoch_;
   if (header.kind == wire::Kind::kPush && lease_.is_ahead(header, now)) return ask_again(now);
   std::array<OperationId, wire::kOpsMax> expected_ids{};
   if (header.kind == wire::Kind::kReply) {

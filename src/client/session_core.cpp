@@ -29,6 +29,7 @@ void SessionCore::resume(const SavedSession& saved, const LocalTime& now) {
   unproven_ = true;
   session_id_ = saved.session_id;
   session_key_ = saved.key;
+  encrypted_ = saved.encrypted;
   epoch_ = saved.epoch;
   lease_.begin(saved.lease_end_ns);
   lease_.set_term(saved.term_ns);
@@ -38,7 +39,7 @@ void SessionCore::resume(const SavedSession& saved, const LocalTime& now) {
 
 SavedSession SessionCore::save() const {
   return {session_id_,     session_key_,         epoch_, lease_.term_ns(),
-          lease_.end_ns(), flights_.sequences(), {}};
+          lease_.end_ns(), flights_.sequences(), {},     encrypted_};
 }
 
 void SessionCore::close(const LocalTime& now) {

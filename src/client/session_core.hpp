@@ -13,6 +13,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -34,6 +35,7 @@
 #include "src/client/sent_datagrams.hpp"
 #include "src/client/session_lease.hpp"
 #include "src/lock/mac.hpp"
+#include "src/lock/seal.hpp"
 
 namespace driftlock::client {
 
@@ -57,6 +59,10 @@ struct SessionOptions {
   Nanoseconds retry_max_ns = 500 * kMillisecond;
   Nanoseconds queued_repeat_ns = 250 * kMillisecond;  // in case the pushed grant was lost
   Nanoseconds pause_ns = 250 * kMillisecond;          // overslept by more: a pause worth an event
+  bool encrypt = false;                               // no session is taken that is not encrypted
+  // Called before each open. It may change client_key and encrypt, so that a running program
+  // follows its key file.
+  std::function<void(SessionOptions&)> refresh_key;
 };
 
 // All that a later process needs to go on with a session, for a lock held beyond its program's
@@ -69,6 +75,7 @@ struct SavedSession {
   Nanoseconds lease_end_ns = 0;
   std::vector<std::uint32_t> sequences;  // last used, per slot
   Endpoint owner;                        // whom it is with; port 0: the first server
+  bool encrypted = false;
 };
 
 struct SessionCounters {
@@ -190,6 +197,7 @@ class SessionCore {
     bool active = false;
     wire::Bytes16 client_nonce{};
     wire::Bytes16 cookie{};
+    std::optional<KeyShare> share;  // where the session is to be encrypted
     Nanoseconds next_send_ns = 0;
     std::uint32_t tries = 0;
     std::uint32_t refusals = 0;
@@ -269,6 +277,8 @@ class SessionCore {
   std::optional<wire::Status> open_refusal_;
   std::uint64_t session_id_ = 0;
   SecretKey session_key_;
+  bool encrypted_ = false;
+  std::uint64_t sealed_ = 0;  // number of the last encrypted datagram
   std::uint32_t epoch_ = 0;
   std::uint32_t features_ = 0;    // of the node
   std::uint64_t heard_loss_ = 0;  // the last hold of which a renewal said that it was taken away

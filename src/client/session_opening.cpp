@@ -11,6 +11,16 @@ namespace {
 constexpr double kSpread = 0.25;
 constexpr std::uint32_t kHintsForReopen = 2;
 
+// Nothing where it was to be encrypted and the node cannot do that.
+std::optional<SecretKey> key_of_session(const SecretKey& client_key, const wire::Bytes16& nonce,
+                                        const std::optional<KeyShare>& share,
+                                        const wire::OpenReply& reply) {
+  const SecretKey key = derive_session_key(client_key, nonce, reply.node_nonce, reply.session_id);
+  if (!share) return key;
+  if ((reply.features & wire::kEncrypts) == 0) return std::nullopt;
+  return share->agree(key, public_key_of(reply));
+}
+
 }  // namespace
 
 void SessionCore::start_opening(const LocalTime& now) {
@@ -28,10 +38,14 @@ void SessionCore::begin_attempt() {
   opening_.client_nonce = nonces_.next_bytes();
   if (options_.life != 0) wire::store(opening_.client_nonce.data(), options_.life);
   opening_.cookie = {};
+  if (options_.encrypt) opening_.share.emplace(nonces_.next_key());
   sent_.forget_opens();
 }
 
 std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t> out) {
+  const std::pair before(options_.client_key, options_.encrypt);
+  if (options_.refresh_key) options_.refresh_key(options_);
+  if (before != std::pair(options_.client_key, options_.encrypt)) begin_attempt();
   const std::size_t bytes = wire::datagram_bytes(1);
   const std::uint64_t nonce = nonces_.next();
   write_header(out, options_.client_id, nonce, 1, epoch_, now);
@@ -44,6 +58,7 @@ std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t
   request.lock_delay_ms = options_.lock_delay_ms;
   request.flags |= wire::kHearsLosses;
   if (options_.take_advances) request.flags |= wire::kTakesAdvances;
+  if (opening_.share) set_public_key(request, opening_.share->public_key());
   wire::store(wire::record(out.data(), 0), request);
   sign_datagram(options_.client_key, out.first(bytes));
   sent_.add(nonce, now).opens = true;
@@ -77,6 +92,9 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   if (reply.slots < 2 || reply.slots > wire::kSlotsMax || reply.term_ns <= 0) {
     return refuse_open(wire::Status::kBadRequest, now);
   }
+  const std::optional<SecretKey> key =
+      key_of_session(options_.client_key, opening_.client_nonce, opening_.share, reply);
+  if (!key) return refuse_open(wire::Status::kBadVersion, now);
   // The node answers, and not to the old session. If it has restarted, tickets prove what it does
   // not remember.
   // Only a later incarnation of the node takes tickets, and only while the lease of before has not
@@ -91,6 +109,8 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   phase_ = Phase::kOpening;
   epoch_ = header.epoch;
   learn_clock(header, moment, now);
+  session_key_ = *key;
+  encrypted_ = opening_.share.has_value();
   begin_session(reply, reclaims, now);
 }
 
@@ -110,8 +130,7 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   pace_.opened(now.local_ns);
   open_refusal_.reset();
   session_id_ = reply.session_id;
-  session_key_ = derive_session_key(options_.client_key, opening_.client_nonce, reply.node_nonce,
-                                    reply.session_id);
+  opening_.share.reset();
   flights_.begin(std::min(reply.slots, options_.slots));
   renewing_ = false;
   hints_ = 0;

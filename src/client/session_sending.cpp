@@ -204,7 +204,12 @@ std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t>
   const std::size_t bytes = wire::datagram_bytes(count);
   const std::uint64_t nonce = nonces_.next();
   write_header(out, session_id_, nonce, count, epoch_, now);
-  sign_datagram(session_key_, out.first(bytes));
+  if (encrypted_) {
+    if (sealed_ == 0) sealed_ = nonces_.next();  // another process may have had this session
+    seal_datagram(session_key_, ++sealed_, out.first(bytes));
+  } else {
+    sign_datagram(session_key_, out.first(bytes));
+  }
   sent_.add(nonce, now).records = ids;
   return bytes;
 }

@@ -14,7 +14,8 @@ namespace driftlock {
 // Each includes those before it.
 enum class Access : std::uint8_t {
   kNone,
-  kRead,   // shared locks, and to ask who holds a lock
+  kWatch,  // to ask who holds a lock
+  kRead,   // shared locks
   kWrite,  // any lock
 };
 
@@ -38,6 +39,10 @@ class AccessRules {
     return !restricted_ || std::any_of(ranges_.begin(), ranges_.end(), [&](const Range& range) {
       return range.first <= namespace_id && namespace_id <= range.last && range.access >= wanted;
     });
+  }
+  [[nodiscard]] bool allow_somewhere(Access wanted) const {
+    return !restricted_ ||
+           std::ranges::any_of(ranges_, [&](const Range& range) { return range.access >= wanted; });
   }
 
  private:

@@ -22,6 +22,7 @@
 #include "src/base/prefetch.hpp"
 #include "src/lock/port.hpp"
 #include "src/lock/requests.hpp"
+#include "src/lock/session_table.hpp"
 
 namespace driftlock {
 
@@ -33,7 +34,9 @@ struct BacklogCounters {
 
 // Whether a datagram renews, releases or changes what is held, or ends a wait.
 [[nodiscard]] inline bool is_upkeep(const std::uint8_t* payload) {
-  const std::size_t op_count = wire::view<wire::Header>(payload).op_count;
+  const auto& header = wire::view<wire::Header>(payload);
+  // Of an encrypted one only the first operation can be read.
+  const std::size_t op_count = SessionTable::is_encrypted(header.session_id) ? 1 : header.op_count;
   for (std::size_t op = 0; op < op_count; ++op) {
     if (wire::is_upkeep(static_cast<wire::Op>(*wire::record(payload, op)))) return true;
   }

@@ -70,7 +70,8 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
                 gauges_),
       sessions_(options_, keyring, ledger_, leases_, ownership_, holds_, early_, group_table_,
                 queues_, suspect_set_, losses_, gauges_, memory),
-      transfers_(keyring, ledger_, ownership_, group_table_, early_, queues_, sessions_, memory),
+      transfers_(keyring, ledger_, leases_, ownership_, group_table_, early_, queues_, sessions_,
+                 memory),
       rights_(options_, keyring, ledger_, group_table_, groups_, queues_, sessions_, gauges_),
       locking_(options_, ledger_, leases_, ownership_, group_table_, holds_, early_, waits_,
                groups_, queues_, suspects_, suspect_set_, transfers_, events_, vacancies_, gauges_),
@@ -101,6 +102,17 @@ void Engine::advance(const ClockReading& now, bool saturated) {
   sessions_.give_back_claims(now);
   queues_.resume(now);
   update_gauges(now);
+}
+
+wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_key,
+                             const wire::OpenRequest& request, const RequestContext& context) {
+  // Before its first session nobody can know this incarnation's epoch either.
+  const std::uint32_t known = options_.epoch - (ledger_.sessions.used() == 0 ? 1 : 0);
+  if (options_.past_unconfirmed && context.client_epoch > known && keyring_.may_lock(client_id)) {
+    gauges_.unknown_epoch.set(context.client_epoch);
+    ownership_.stop_granting();
+  }
+  return sessions_.open(client_id, client_key, request, context);
 }
 
 std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) const {
@@ -175,6 +187,9 @@ void Engine::write_page(std::uint32_t session, const wire::PageRequest& request,
   std::ranges::fill(more, wire::More{});
   switch (request.op) {
     case Op::kSlotMap:
+      if (request.unreachable != 0 && keyring_.may_lock(ledger_.sessions.at(session).client_id)) {
+        ownership_.note_unreachable(request.unreachable);
+      }
       return ownership_.write_map(request, more, reply);
     case Op::kHeld:
       if (ownership_.duties() != nullptr) reply.map_version = ownership_.duties()->version;
@@ -397,6 +412,9 @@ void Engine::set_duties(const Duties* duties) {
   ownership_.set_duties(duties);
   vacancies_.put_off();  // what could not be granted before may be granted under them
   transfers_.follow_duties();
+  if (std::ranges::count(duties->slots, DutyState::kMoving, &SlotDuty::state) == 0) {
+    leases_.end_hand_over();
+  }
 }
 
 void Engine::forget_taken_in(const ClockReading& now) {

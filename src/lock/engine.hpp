@@ -52,9 +52,7 @@ class Engine {
   // An open whose datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
                                      const wire::OpenRequest& request,
-                                     const RequestContext& context) {
-    return sessions_.open(client_id, client_key, request, context);
-  }
+                                     const RequestContext& context);
 
   // The key's hash where the request names a lock, 0 otherwise. Fetches as it goes: call prefetch()
   // for a burst, then prefetch_lock() for it, then prefetch_place() of what that returned, then
@@ -105,9 +103,9 @@ class Engine {
   // After the keyring has taken the place of `before`, a slice of the sessions, from `cursor` on:
   // those whose key is withdrawn are over, and nobody waits for what they may not lock any more.
   // Returns the next cursor, sessions().capacity() when through.
-  std::uint32_t follow_keyring(const Keyring& before, std::uint32_t cursor, std::uint32_t records,
-                               const ClockReading& now) {
-    return rights_.follow_keyring(before, cursor, records, now);
+  std::uint32_t follow_keyring(const Keyring& /*before*/, std::uint32_t cursor,
+                               std::uint32_t records, const ClockReading& now) {
+    return rights_.follow_keyring(cursor, records, now);
   }
 
   // For the admin's questions, in slices: see Ledger::visit_locks().
@@ -151,6 +149,7 @@ class Engine {
   template <typename Visit>
   std::uint32_t hand_over(std::uint32_t cursor, std::uint32_t records, const ClockReading& now,
                           Visit&& visit) {
+    if (cursor == 0) leases_.begin_hand_over(now);
     return visit_locks(cursor, records, [&](std::uint32_t lock) {
       if (ownership_.duty_of_lock(lock).state != DutyState::kMoving) return;
       queues_.end_all(lock, wire::Status::kMoving);
@@ -162,7 +161,7 @@ class Engine {
       }
     });
   }
-  // Takes a claim from the owner before: held by no client's session until the slot's leases_until,
+  // Takes a claim from the owner before: held by no client's session until its lease is over,
   // or until its client reclaims or releases it. False where a table is full.
   [[nodiscard]] bool take_in(const HandedClaim& claim) { return transfers_.take_in(claim); }
   void forget_taken_in(const ClockReading& now);  // the hand-over came to nothing

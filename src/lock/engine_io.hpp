@@ -19,6 +19,7 @@ struct RequestContext {
   Nanoseconds client_time_ns = 0;  // the header's time_ns
   std::uint32_t client_error_ns = wire::kUnknownError;
   Endpoint peer;
+  std::uint32_t client_epoch = 0;  // of an open: the last that its client saw at this address
 };
 
 // A late answer, a notice that a lock was taken over (kRevoked, with the token that is no longer

@@ -48,6 +48,9 @@ struct EngineOptions {
   // The clock may have been set since these were written down: nothing fresh is granted until
   // Engine::set_clock_ahead() has told by how much.
   bool clock_in_doubt = false;
+  // Nothing shows that the state directory is the newest: a client may know of a later epoch.
+  bool past_unconfirmed = false;
+  std::uint64_t first_token = 1;  // within the epoch
   // Others go by the horizon that they were told: it never falls, and is one for all slots.
   bool horizon_only_rises = false;
   // One of a cluster: serves the slots that set_duties() names, none at first, under their epochs.

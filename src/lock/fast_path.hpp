@@ -84,6 +84,7 @@ class FastPath {
   [[nodiscard]] bool next_outcome(OrderOutcome& outcome) { return outcomes_.pop(outcome); }
 
  private:
+  enum class Protection : std::uint8_t { kNone, kSigned, kEncrypted };
   // A datagram between the stages of a burst.
   struct Pending {
     std::uint32_t session = kNil;  // kNil: an open, or not to be served
@@ -98,6 +99,7 @@ class FastPath {
   void authenticate(std::size_t received);
   // Null where there is none, the reason then being set.
   [[nodiscard]] const SecretKey* find_key(std::size_t index);
+  void decrypt(std::size_t index, const SecretKey& key);
   void hash_keys(std::size_t index);
   void prefetch_locks(std::size_t index);
   void prefetch_places(std::size_t index);
@@ -112,7 +114,8 @@ class FastPath {
   [[nodiscard]] bool may_hint();
   // Fills in what every authenticated datagram of the node says of its clock, and puts it out to be
   // signed and sent.
-  void finish(const Datagram& datagram, const SecretKey& key, const ClockReading& received);
+  void finish(const Datagram& datagram, const SecretKey& key, bool encrypted,
+              const ClockReading& received);
   void push_waiting(const ClockReading& now, std::uint64_t now_ticks);
   void send_outgoing();
   void state_residence();
@@ -130,8 +133,9 @@ class FastPath {
   std::array<Pending, kBurst> pending_{};
   std::array<Datagram, kBurst> outgoing_{};
   std::array<SecretKey, kBurst> outgoing_keys_{};
-  std::array<bool, kBurst> outgoing_signed_{};  // false: an error, which nobody can sign
+  std::array<Protection, kBurst> protections_{};  // kNone: an error, which nobody can sign
   std::size_t outgoing_count_ = 0;
+  std::uint64_t sealed_ = 0;  // datagrams that have left encrypted
   TokenBucket hints_;
   std::uint64_t received_ticks_ = 0;  // whose reading the burst's RequestContext has
   SpscRing<EngineTask*> tasks_{64};

@@ -80,6 +80,11 @@ void FastPath<P, C, O>::authenticate(std::size_t received) {
   for (std::size_t i = 0; i < received; ++i) {
     const SecretKey* key = find_key(i);
     if (key == nullptr) continue;
+    const std::uint64_t id = wire::view<wire::Header>(burst_[i].payload).session_id;
+    if (SessionTable::is_encrypted(id) && pending_[i].session != kNil) [[unlikely]] {
+      decrypt(i, *key);
+      continue;
+    }
     // Before it is known to be genuine: what it names is on its way while the MACs are computed.
     if (pending_[i].session != kNil) hash_keys(i);
     batch.add(i, *key, burst_[i].payload, burst_[i].length);
@@ -93,7 +98,8 @@ const SecretKey* FastPath<P, C, O>::find_key(std::size_t index) {
   if (pending.reject != wire::Reject::kNone) return nullptr;
   const std::uint64_t id = wire::view<wire::Header>(burst_[index].payload).session_id;
   if (static_cast<wire::Op>(*wire::record(burst_[index].payload, 0)) == wire::Op::kOpen) {
-    const SecretKey* key = engine_.keyring().find(id);
+    const SecretKey* key =
+        engine_.keyring().find_signer(id, {burst_[index].payload, burst_[index].length});
     if (key == nullptr) pending.reject = wire::Reject::kUnknownClient;
     return key;
   }
@@ -103,6 +109,12 @@ const SecretKey* FastPath<P, C, O>::find_key(std::size_t index) {
     return nullptr;
   }
   return &engine_.sessions().at(pending.session).key;
+}
+
+template <Port P, Clock C, Observer O>
+void FastPath<P, C, O>::decrypt(std::size_t index, const SecretKey& key) {
+  if (unseal_datagram(key, {burst_[index].payload, burst_[index].length})) return hash_keys(index);
+  pending_[index].reject = wire::Reject::kBadMac;
 }
 
 template <Port P, Clock C, Observer O>
@@ -156,6 +168,7 @@ void FastPath<P, C, O>::serve(std::size_t index, RequestContext& context, const 
   context.client_error_ns = header.error_ns;
   context.peer = datagram.peer;
   if (pending.session == kNil) {
+    context.client_epoch = header.epoch;
     serve_open(datagram, context);
   } else {
     serve_operations(datagram, pending, context);
@@ -167,7 +180,8 @@ template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::serve_open(const Datagram& datagram, const RequestContext& context) {
   wire::Header& header = wire::overlay<wire::Header>(datagram.payload);
   const std::uint64_t client_id = header.session_id;
-  const SecretKey& key = *engine_.keyring().find(client_id);
+  const SecretKey& key =
+      *engine_.keyring().find_signer(client_id, {datagram.payload, datagram.length});
   for (std::size_t op = 0; op < header.op_count; ++op) {
     std::uint8_t* record = wire::record(datagram.payload, op);
     wire::OpenReply reply;
@@ -184,7 +198,7 @@ void FastPath<P, C, O>::serve_open(const Datagram& datagram, const RequestContex
     wire::store(record, reply);
   }
   header.kind = wire::Kind::kReply;
-  finish(datagram, key, context.received);
+  finish(datagram, key, false, context.received);
 }
 
 template <Port P, Clock C, Observer O>
@@ -220,7 +234,7 @@ void FastPath<P, C, O>::serve_operations(const Datagram& datagram, const Pending
     observe(session, pending.session, key_hash, reply, context);
   }
   wire::overlay<wire::Header>(datagram.payload).kind = wire::Kind::kReply;
-  finish(datagram, session.key, context.received);
+  finish(datagram, session.key, SessionTable::is_encrypted(session.id), context.received);
 }
 
 template <Port P, Clock C, Observer O>
@@ -266,7 +280,7 @@ void FastPath<P, C, O>::observe(const Session& session, std::uint32_t session_in
 }
 
 template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key,
+void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key, bool encrypted,
                                const ClockReading& received) {
   wire::Header& header = wire::overlay<wire::Header>(datagram.payload);
   header.time_ns = received.tai.middle();
@@ -278,7 +292,7 @@ void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key,
   header.epoch = engine_.options().epoch;
   // By the time it is signed, a session may have ended and its record may be another's.
   outgoing_keys_[outgoing_count_] = key;
-  outgoing_signed_[outgoing_count_] = true;
+  protections_[outgoing_count_] = encrypted ? Protection::kEncrypted : Protection::kSigned;
   outgoing_[outgoing_count_++] = datagram;
 }
 
@@ -320,7 +334,7 @@ void FastPath<P, C, O>::reject(std::size_t index) {
   wire::store(datagram.payload, header);
   datagram.length = wire::kErrorBytes;
   counters_.errors_sent.add();
-  outgoing_signed_[outgoing_count_] = false;
+  protections_[outgoing_count_] = Protection::kNone;
   outgoing_[outgoing_count_++] = datagram;
 }
 
@@ -349,7 +363,7 @@ void FastPath<P, C, O>::push_waiting(const ClockReading& now, std::uint64_t now_
       wire::store(wire::record(datagram.payload, i + 1), push.more[i]);
     }
     wire::store(datagram.payload, header);
-    finish(datagram, session.key, now);
+    finish(datagram, session.key, SessionTable::is_encrypted(session.id), now);
   }
   counters_.pushes_sent.add(outgoing_count_);
   send_outgoing();
@@ -364,8 +378,11 @@ void FastPath<P, C, O>::send_outgoing() {
     wire::store(datagram.payload + datagram.length - wire::kMacBytes, mac);
   });
   for (std::size_t i = 0; i < outgoing_count_; ++i) {
-    if (!outgoing_signed_[i]) continue;
-    batch.add(i, outgoing_keys_[i], outgoing_[i].payload, outgoing_[i].length);
+    if (protections_[i] == Protection::kSigned) {
+      batch.add(i, outgoing_keys_[i], outgoing_[i].payload, outgoing_[i].length);
+    } else if (protections_[i] == Protection::kEncrypted) {
+      seal_datagram(outgoing_keys_[i], ++sealed_, {outgoing_[i].payload, outgoing_[i].length});
+    }
   }
   batch.flush();
   port_.send({outgoing_.data(), outgoing_count_});
@@ -378,7 +395,7 @@ template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::state_residence() {
   const std::uint64_t now_ticks = clock_.ticks();
   for (std::size_t i = 0; i < outgoing_count_; ++i) {
-    if (!outgoing_signed_[i]) continue;
+    if (protections_[i] == Protection::kNone) continue;
     wire::Header& header = wire::overlay<wire::Header>(outgoing_[i].payload);
     const Nanoseconds residence_ns = clock_.nanoseconds(now_ticks - outgoing_[i].stamp.ticks);
     header.residence_ns = static_cast<std::uint32_t>(

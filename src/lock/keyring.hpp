@@ -32,7 +32,12 @@ struct ClientKey {
   SecretKey key;
   AccessRules access{};
   ClientQuotas quotas{};
+  std::vector<SecretKey> former_keys{};  // a node takes these, too
+  std::string service{};                 // that `key` is bound to; empty: none
+  bool encrypt = false;
 };
+
+enum class KeyAge : std::uint8_t { kCurrent, kFormer, kWithdrawn };
 
 class Keyring {
  public:
@@ -40,7 +45,7 @@ class Keyring {
   explicit Keyring(const std::vector<ClientKey>& keys, std::size_t spare = 0)
       : places_(keys.size() + spare) {
     for (const ClientKey& each : keys) {
-      entries_.push_back({each.id, entries_.size(), each.key, each.access, each.quotas});
+      entries_.push_back(make_entry(each, entries_.size()));
     }
     finish();
   }
@@ -50,6 +55,30 @@ class Keyring {
     const auto entry = lower_bound(client_id);
     const bool known = entry != entries_.end() && entry->id == client_id && entry->key;
     return known ? &*entry->key : nullptr;
+  }
+
+  // The key by which an open of that client is to be verified; null as above.
+  [[nodiscard]] const SecretKey* find_signer(std::uint64_t client_id,
+                                             std::span<const std::uint8_t> open) const {
+    const SecretKey* current = find(client_id);
+    if (current == nullptr) return nullptr;
+    for (const SecretKey& former : entry_of(client_id).former_keys) {
+      if (verify_datagram(former, open)) return &former;
+    }
+    return current;
+  }
+  [[nodiscard]] KeyAge age_of(std::uint64_t client_id, std::uint64_t key_fingerprint) const {
+    const auto is_it = [&](const SecretKey& key) { return fingerprint(key) == key_fingerprint; };
+    const Entry& entry = entry_of(client_id);
+    if (!entry.key) return KeyAge::kWithdrawn;
+    if (is_it(*entry.key)) return KeyAge::kCurrent;
+    return std::ranges::any_of(entry.former_keys, is_it) ? KeyAge::kFormer : KeyAge::kWithdrawn;
+  }
+  [[nodiscard]] bool must_encrypt(std::uint64_t client_id) const {
+    return entry_of(client_id).encrypt;
+  }
+  [[nodiscard]] bool may_lock(std::uint64_t client_id) const {
+    return entry_of(client_id).access.allow_somewhere(Access::kRead);
   }
 
   // Whether anybody may do less than everything: while nobody is, allows() need not be asked.
@@ -82,12 +111,9 @@ class Keyring {
       const auto known = lower_bound(each.id);
       if (known != entries_.end() && known->id == each.id) {
         Entry& entry = next.entries_[static_cast<std::size_t>(known - entries_.begin())];
-        entry.key = each.key;
-        entry.access = each.access;
-        entry.quotas = each.quotas;
+        entry = make_entry(each, entry.place);
       } else {
-        next.entries_.push_back(
-            {each.id, next.entries_.size(), each.key, each.access, each.quotas});
+        next.entries_.push_back(make_entry(each, next.entries_.size()));
       }
     }
     if (next.entries_.size() > places_) return std::nullopt;
@@ -102,9 +128,15 @@ class Keyring {
     std::optional<SecretKey> key;  // none: withdrawn
     AccessRules access;
     ClientQuotas quotas;
+    std::vector<SecretKey> former_keys;
+    bool encrypt = false;
   };
   using Entries = std::vector<Entry>;
 
+  [[nodiscard]] static Entry make_entry(const ClientKey& client, std::size_t place) {
+    return {client.id,          place,         client.key, client.access, client.quotas,
+            client.former_keys, client.encrypt};
+  }
   void finish() {
     std::sort(entries_.begin(), entries_.end(),
               [](const Entry& a, const Entry& b) { return a.id < b.id; });

@@ -16,7 +16,7 @@ class LeaseHorizon {
   // Where more slots have longer leases, the latest of them counts for all.
   static constexpr std::size_t kSlotsMax = 64;
   struct SlotEnd {
-    Nanoseconds end_ns = kLongAgo;
+    Nanoseconds end_ns = 0;
     std::uint16_t slot = 0;
     bool operator==(const SlotEnd&) const = default;
   };

@@ -37,6 +37,26 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
   session.first_end_s = static_cast<std::uint32_t>(first_end_ns / kSecond + 1);
 }
 
+void Leases::begin_hand_over(const ClockReading& now) {
+  constexpr Nanoseconds kMoveNs = 3 * kSecond;  // an election at the coordinator included
+  ++hand_over_;
+  hand_over_until_ns_ =
+      now.state == ClockState::kLost ? kNever : saturating_add(now.tai.latest, kMoveNs);
+}
+
+Nanoseconds Leases::end_to_hand_over(std::uint32_t index) {
+  const Session& session = ledger_.sessions.at(index);
+  terms_[index].hand_over = hand_over_;
+  const bool renews = session.has_client() && session.state == SessionState::kActive;
+  return saturating_add(std::max(session.lease_end_ns, renews ? hand_over_until_ns_ : kLongAgo),
+                        delay_of(session));
+}
+
+Nanoseconds Leases::capped_by_hand_over(const Session& session, Nanoseconds end_ns) const {
+  const bool told = terms_[ledger_.sessions.find(session.id)].hand_over == hand_over_;
+  return told ? std::min(end_ns, hand_over_until_ns_) : end_ns;
+}
+
 void Leases::clock_was_set(Nanoseconds by_ns) {
   end_wanted_ns_.store(after_setting(end_wanted(), by_ns), std::memory_order_relaxed);
 }

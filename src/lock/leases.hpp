@@ -85,8 +85,17 @@ class Leases {
     }
     Nanoseconds until_ns = horizon();
     if (wanted_ns > until_ns) until_ns = horizon_of(session);
+    if (hand_over_until_ns_ != kNever) [[unlikely]]
+      until_ns = capped_by_hand_over(session, until_ns);
     session.lease_end_ns = std::max(session.lease_end_ns, std::min(wanted_ns, until_ns));
   }
+
+  // The next owner of some slots is told when each holder's lease ends. A client takes a renewal
+  // here for all its locks until it hears of the move, so until end_hand_over() that end is kept
+  // to.
+  void begin_hand_over(const ClockReading& now);
+  [[nodiscard]] Nanoseconds end_to_hand_over(std::uint32_t index);
+  void end_hand_over() { hand_over_until_ns_ = kNever; }
 
   // Whether the horizon covers all that the session was ever told, and the lease that comes with
   // this lock: only then may it be granted. A horizon may have been lowered while it held nothing.
@@ -103,6 +112,7 @@ class Leases {
   // `before` adds those of lives before.
   template <typename Before>
   void survey(const ClockReading& now, bool saturated, const Before& before) {
+    if (options_.horizon_only_rises) return;  // then end_wanted() says all
     if (now.state == ClockState::kLost || !survey_some(now, saturated)) return;
     before(survey_);
     end_survey();
@@ -131,6 +141,7 @@ class Leases {
     std::uint32_t long_us = 0;   // where nobody does
     bool fixed = false;          // the client's wish counts whatever the order
     std::uint8_t unwanted = kCalmRenewals;  // in a row, at which nobody waited, up to this
+    std::uint16_t hand_over = 0;            // the last in which its end was told
   };
 
   [[nodiscard]] std::uint32_t term_us(Nanoseconds asked_ns) const;
@@ -154,6 +165,7 @@ class Leases {
   }
   // Until when all may be held that the session holds.
   [[nodiscard]] Nanoseconds horizon_of(const Session& session) const;
+  [[nodiscard]] Nanoseconds capped_by_hand_over(const Session& session, Nanoseconds end_ns) const;
   void clock_was_set(Nanoseconds by_ns);
   [[nodiscard]] bool survey_some(const ClockReading& now,
                                  bool saturated);  // true: that was the last of them
@@ -167,6 +179,8 @@ class Leases {
   std::atomic<Nanoseconds> horizon_ns_{kNever};
   std::array<std::atomic<Nanoseconds>, kSlotCount> slot_horizons_ns_;  // where later than that
   std::atomic<Nanoseconds> end_wanted_ns_{kLongAgo};
+  Nanoseconds hand_over_until_ns_ = kNever;
+  std::uint16_t hand_over_ = 0;
   std::uint32_t survey_cursor_ = 0;
   Nanoseconds surveyed_ns_ = kLongAgo;  // when the last one began
   LeaseHorizon survey_;

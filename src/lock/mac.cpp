@@ -99,4 +99,22 @@ SecretKey derive_session_key(const SecretKey& client_key, const wire::Bytes16& c
   return derived;
 }
 
+SecretKey derive_key(const SecretKey& key, std::string_view label,
+                     std::span<const std::uint8_t> detail) {
+  SecretKey derived;
+  crypto_generichash_state state;
+  crypto_generichash_init(&state, reinterpret_cast<const unsigned char*>(key.words.data()),
+                          sizeof(key), sizeof(derived));
+  crypto_generichash_update(&state, reinterpret_cast<const unsigned char*>(label.data()),
+                            label.size());
+  if (!detail.empty()) crypto_generichash_update(&state, detail.data(), detail.size());
+  crypto_generichash_final(&state, reinterpret_cast<unsigned char*>(derived.words.data()),
+                           sizeof(derived));
+  return derived;
+}
+
+std::uint64_t fingerprint(const SecretKey& key) {
+  return derive_key(key, "driftlock v1 fingerprint").words[0];
+}
+
 }  // namespace driftlock

@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "src/lock/wire.hpp"
 
@@ -34,5 +35,11 @@ void sign_datagram(const SecretKey& key, std::span<std::uint8_t> datagram);
                                            const wire::Bytes16& client_nonce,
                                            const wire::Bytes16& node_nonce,
                                            std::uint64_t session_id);
+
+// A key for another purpose: BLAKE2b-256(key, label | detail).
+[[nodiscard]] SecretKey derive_key(const SecretKey& key, std::string_view label,
+                                   std::span<const std::uint8_t> detail = {});
+// Tells keys apart, and nothing else about them.
+[[nodiscard]] std::uint64_t fingerprint(const SecretKey& key);
 
 }  // namespace driftlock

@@ -3,6 +3,7 @@
 // its place in Engine::serve(), or in Engine::tell() where it changes nothing.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -37,10 +38,12 @@ inline constexpr std::size_t kOpCount = 20;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
-  kNone,
-  kRead,
-  kByMode,   // to read for a shared lock, else to write
-  kToRaise,  // to write, unless some of the lock is given up, which is never refused
+  kUnstated,  // no row may leave it so
+  kNone,      // it concerns only what the client has already
+  kWatch,
+  kByMember,  // kByMode, for each lock of a group
+  kByMode,    // to read for a shared lock, else to write
+  kToRaise,   // to write, unless some of the lock is given up, which is never refused
 };
 
 struct OperationRow {
@@ -52,13 +55,17 @@ struct OperationRow {
   bool may_wait = false;    // may be answered kQueued, and occupies its request slot until granted
   bool is_upkeep = false;   // keeps or ends what is held: goes before new work on a busy node
   bool takes_more = false;  // records of op kMore follow, so many as its first own byte says
-  Right right = Right::kNone;
+  Right right = Right::kUnstated;
 };
 
 inline constexpr std::array<OperationRow, kOpCount> kOperations{{
-    {.op = Op::kNone, .name = "none"},
-    {.op = Op::kOpen, .name = "open"},
-    {.op = Op::kRenew, .name = "renew", .uses_slot = true, .is_upkeep = true},
+    {.op = Op::kNone, .name = "none", .right = Right::kNone},
+    {.op = Op::kOpen, .name = "open", .right = Right::kNone},
+    {.op = Op::kRenew,
+     .name = "renew",
+     .uses_slot = true,
+     .is_upkeep = true,
+     .right = Right::kNone},
     {.op = Op::kAcquire,
      .name = "acquire",
      .uses_slot = true,
@@ -70,16 +77,25 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .uses_slot = true,
      .names_lock = true,
      .names_hold = true,
-     .is_upkeep = true},
+     .is_upkeep = true,
+     .right = Right::kNone},
     // With records that follow it tells who they are, too.
     {.op = Op::kQuery,
      .name = "query",
      .names_lock = true,
      .takes_more = true,
-     .right = Right::kRead},
-    {.op = Op::kTime, .name = "time"},
-    {.op = Op::kClose, .name = "close", .uses_slot = true, .is_upkeep = true},
-    {.op = Op::kCancel, .name = "cancel", .uses_slot = true, .is_upkeep = true},
+     .right = Right::kWatch},
+    {.op = Op::kTime, .name = "time", .right = Right::kNone},
+    {.op = Op::kClose,
+     .name = "close",
+     .uses_slot = true,
+     .is_upkeep = true,
+     .right = Right::kNone},
+    {.op = Op::kCancel,
+     .name = "cancel",
+     .uses_slot = true,
+     .is_upkeep = true,
+     .right = Right::kNone},
     {.op = Op::kConvert,
      .name = "convert",
      .uses_slot = true,
@@ -93,32 +109,39 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .name = "acquire_group",
      .uses_slot = true,
      .may_wait = true,
-     .takes_more = true},
+     .takes_more = true,
+     .right = Right::kByMember},
     {.op = Op::kReclaim,
      .name = "reclaim",
      .uses_slot = true,
      .names_lock = true,
      .names_hold = true,
-     .is_upkeep = true},
-    {.op = Op::kMore, .name = "more"},
-    {.op = Op::kAskRenewal, .name = "ask renewal"},
+     .is_upkeep = true,
+     .right = Right::kByMode},
+    {.op = Op::kMore, .name = "more", .right = Right::kNone},
+    {.op = Op::kAskRenewal, .name = "ask renewal", .right = Right::kNone},
     {.op = Op::kAdvance,
      .name = "advance",
      .uses_slot = true,
      .names_lock = true,
      .names_hold = true,
-     .is_upkeep = true},
+     .is_upkeep = true,
+     .right = Right::kNone},
     {.op = Op::kRecall,
      .name = "recall",
      .uses_slot = true,
      .names_lock = true,
      .names_hold = true,
-     .is_upkeep = true},
-    {.op = Op::kProbeReport, .name = "probe_report", .uses_slot = true},
-    {.op = Op::kSlotMap, .name = "slot_map", .takes_more = true},
-    {.op = Op::kHeld, .name = "held", .takes_more = true},
-    {.op = Op::kDescribe, .name = "describe", .takes_more = true},
+     .is_upkeep = true,
+     .right = Right::kNone},
+    {.op = Op::kProbeReport, .name = "probe_report", .uses_slot = true, .right = Right::kNone},
+    {.op = Op::kSlotMap, .name = "slot_map", .takes_more = true, .right = Right::kNone},
+    {.op = Op::kHeld, .name = "held", .takes_more = true, .right = Right::kNone},
+    {.op = Op::kDescribe, .name = "describe", .takes_more = true, .right = Right::kNone},
 }};
+
+static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::right) == 0,
+              "every operation says which right it takes");
 
 namespace operations_internal {
 

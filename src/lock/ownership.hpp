@@ -47,6 +47,7 @@ struct HandedClaim {
   std::uint16_t namespace_id = 0;
   std::uint8_t key_length = 0;
   std::array<std::uint8_t, wire::kKeyBytesMax> key{};
+  std::uint32_t end_s = 0;  // TAI, at which its lease is over at the latest; 0: not told
 
   [[nodiscard]] LockKey name() const { return {namespace_id, {key.data(), key_length}}; }
 };

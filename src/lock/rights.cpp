@@ -9,10 +9,13 @@ namespace driftlock {
 bool Rights::allows(std::uint32_t session, const wire::Request& request) const {
   const bool shared = request.mode == wire::Mode::kShared;
   switch (wire::right_of(request.op)) {
+    case wire::Right::kUnstated:
+    case wire::Right::kByMember:  // this record does not name them
+      return false;
     case wire::Right::kNone:
       return true;
-    case wire::Right::kRead:
-      return may(session, request.namespace_id, Access::kRead);
+    case wire::Right::kWatch:
+      return may(session, request.namespace_id, Access::kWatch);
     case wire::Right::kByMode:
       return may(session, request.namespace_id, shared ? Access::kRead : Access::kWrite);
     case wire::Right::kToRaise:
@@ -21,13 +24,20 @@ bool Rights::allows(std::uint32_t session, const wire::Request& request) const {
   return false;
 }
 
-std::uint32_t Rights::follow_keyring(const Keyring& before, std::uint32_t cursor,
-                                     std::uint32_t records, const ClockReading& now) {
+std::uint32_t Rights::follow_keyring(std::uint32_t cursor, std::uint32_t records,
+                                     const ClockReading& now) {
   const std::uint32_t end = cursor + std::min(records, ledger_.sessions.capacity() - cursor);
+  if (cursor == 0) {
+    gauges_.sessions_of_former_keys.set(0);
+    gauges_.sessions_in_clear.set(0);
+  }
   for (; cursor < end; ++cursor) {
     const Session& session = ledger_.sessions.at(cursor);
     if (session.state != SessionState::kActive || !session.has_client()) continue;
-    if (sessions_.has_good_key(session, before)) {
+    const KeyAge age = sessions_.key_age(session);
+    if (age == KeyAge::kFormer) gauges_.sessions_of_former_keys.add();
+    if (age != KeyAge::kWithdrawn) {
+      if (!SessionTable::is_encrypted(session.id)) gauges_.sessions_in_clear.add();
       end_denied_waits(cursor);
     } else {
       audit_end(options_.audit, AuditEvent::Kind::kWithdrawn, ledger_, cursor);

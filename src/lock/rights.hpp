@@ -1,6 +1,6 @@
 // Rights: what each client may lock, and what becomes of its sessions when its key or its rights
-// change. Rights are asked for when a lock is asked for: what is held is promised. Owned by one
-// lcore.
+// change. Rights are checked when a lock is asked for, or reclaimed: until then what is held stays
+// so. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ class Rights {
     return !keyring_.restricts() || allows(session, request);
   }
   // See Engine::follow_keyring().
-  std::uint32_t follow_keyring(const Keyring& before, std::uint32_t cursor, std::uint32_t records,
+  std::uint32_t follow_keyring(std::uint32_t cursor, std::uint32_t records,
                                const ClockReading& now);
 
  private:

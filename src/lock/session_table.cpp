@@ -5,7 +5,7 @@ namespace driftlock {
 SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
                            std::pmr::memory_resource* memory)
     : sessions_(limits.sessions_max, memory),
-      client_nonces_(limits.sessions_max, memory),
+      origins_(limits.sessions_max, memory),
       slots_(std::size_t{limits.sessions_max} * limits.slots_per_session, memory),
       slots_per_session_(limits.slots_per_session),
       epoch_(static_cast<std::uint16_t>(epoch)) {
@@ -17,7 +17,7 @@ SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
   }
 }
 
-std::uint32_t SessionTable::allocate() {
+std::uint32_t SessionTable::allocate(bool encrypted) {
   std::uint32_t index = free_head_;
   if (index != kNil) {
     free_head_ = sessions_[index].next;
@@ -29,12 +29,13 @@ std::uint32_t SessionTable::allocate() {
     return kNil;
   }
   Session& session = sessions_[index];
-  const std::uint64_t generation = ((session.id >> kIndexBits) + 1) & (kSessionsMax - 1);
+  const std::uint64_t generation = ((session.id >> kIndexBits) + 1) & (kSessionsMax / 2 - 1);
   session = Session{};
-  client_nonces_[index] = {};
+  origins_[index] = {};
   session.state = SessionState::kActive;
   session.first_end_s = 0;
   session.id = (std::uint64_t{epoch_} << (2 * kIndexBits)) | (generation << kIndexBits) | index;
+  if (encrypted) session.id |= kEncryptedBit;
   for (std::size_t i = 0; i < slots_per_session_; ++i) {
     slots_[index * slots_per_session_ + i] = RequestSlot{};
   }

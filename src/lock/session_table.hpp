@@ -152,7 +152,7 @@ class SessionTable {
   }
 
   // A record with a fresh id, active and otherwise blank; kNil where none is free.
-  [[nodiscard]] std::uint32_t allocate();
+  [[nodiscard]] std::uint32_t allocate(bool encrypted = false);
   // Ended and without claims: keeps answering until its record is wanted.
   void linger(std::uint32_t session);
 
@@ -165,11 +165,13 @@ class SessionTable {
     return slots_[session * slots_per_session_ + slot];
   }
   // Of its open. Apart from the record, whose two cache lines every request reads.
-  [[nodiscard]] wire::Bytes16& client_nonce(const Session& session) {
-    return client_nonces_[index_of(session.id)];
-  }
-  [[nodiscard]] const wire::Bytes16& client_nonce(const Session& session) const {
-    return client_nonces_[index_of(session.id)];
+  struct Origin {
+    std::uint64_t client_life = 0;  // the same in all sessions of one running client
+    std::uint64_t key_fingerprint = 0;
+  };
+  [[nodiscard]] Origin& origin(const Session& session) { return origins_[index_of(session.id)]; }
+  [[nodiscard]] const Origin& origin(const Session& session) const {
+    return origins_[index_of(session.id)];
   }
   [[nodiscard]] std::uint32_t slots_per_session() const {
     return static_cast<std::uint32_t>(slots_per_session_);
@@ -184,16 +186,18 @@ class SessionTable {
 
   static constexpr int kIndexBits = 24;
   static constexpr std::uint32_t kSessionsMax = 1U << kIndexBits;
+  static constexpr std::uint64_t kEncryptedBit = std::uint64_t{1} << (2 * kIndexBits - 1);
+  [[nodiscard]] static bool is_encrypted(std::uint64_t id) { return (id & kEncryptedBit) != 0; }
 
  private:
-  // An id names one life of a record: the node's epoch (16 bits), the record's generation (24), its
-  // index (24).
+  // An id names one life of a record: the node's epoch (16 bits), whether it is encrypted (1), the
+  // record's generation (23), its index (24).
   static constexpr std::uint32_t index_of(std::uint64_t id) {
     return static_cast<std::uint32_t>(id & (kSessionsMax - 1));
   }
 
   std::pmr::vector<Session> sessions_;
-  std::pmr::vector<wire::Bytes16> client_nonces_;
+  std::pmr::vector<Origin> origins_;
   std::pmr::vector<RequestSlot> slots_;
   std::size_t slots_per_session_;
   std::uint16_t epoch_;

@@ -1,7 +1,5 @@
 #include "src/lock/sessions.hpp"
 
-#include <xxhash.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -12,13 +10,8 @@ namespace {
 
 using wire::Status;
 
-constexpr std::uint32_t kRecentOpens = 4096;
 constexpr std::uint32_t kClaimsPerTurn = 256;  // given back of ended sessions in one turn
 constexpr std::uint32_t kClaimsScanned = 64;   // of one session, for one renewal
-
-std::size_t recent_open_index(const wire::Bytes16& nonce, std::size_t size) {
-  return XXH3_64bits(nonce.data(), nonce.size()) & (size - 1);
-}
 
 }  // namespace
 
@@ -39,7 +32,8 @@ Sessions::Sessions(const EngineOptions& options, const Keyring& keyring, Ledger&
       losses_(losses),
       gauges_(gauges),
       timers_(options.sessions.sessions_max, memory),
-      recent_opens_(kRecentOpens, kNil, memory) {}
+      gate_(options.node_secret, ledger.sessions, memory),
+      share_(derive_key(options.node_secret, "driftlock v1 key share")) {}
 
 wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_key,
                                const wire::OpenRequest& request, const RequestContext& context) {
@@ -52,16 +46,17 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.status = Status::kNotReady;  // its lease would be over before it begins, and the next one
     return reply;
   }
-  const Nanoseconds now_ns = context.now.tai.middle();
-  const wire::Bytes16 cookie = cookie_for(client_id, request.client_nonce, context.peer, now_ns, 0);
-  if (!equal_mac(request.cookie, cookie) &&
-      !equal_mac(request.cookie,
-                 cookie_for(client_id, request.client_nonce, context.peer, now_ns, 1))) {
-    reply.status = Status::kCookie;
-    reply.cookie = cookie;
+  if (keyring_.must_encrypt(client_id) && (request.flags & wire::kEncrypted) == 0) {
+    reply.status = Status::kDenied;
     return reply;
   }
-  std::uint32_t index = find_repeated_open(client_id, request.client_nonce);
+  const std::optional<std::uint32_t> admitted = gate_.admit({client_id, request, context});
+  if (!admitted) {
+    reply.status = Status::kCookie;
+    reply.cookie = gate_.cookie_for({client_id, request, context});
+    return reply;
+  }
+  std::uint32_t index = *admitted;
   if (index == kNil && !ledger_.clients.may_open(client_id, options_.sessions_per_client_max)) {
     reply.status = Status::kQuota;
     return reply;
@@ -74,30 +69,36 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   const Session& session = ledger_.sessions.at(index);
   reply.slots = session.slot_count;
   reply.session_id = session.id;
-  reply.node_nonce = node_nonce(session);
+  reply.node_nonce = node_nonce(session, request.client_nonce);
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups;
+  if (SessionTable::is_encrypted(session.id)) set_public_key(reply, share_.public_key());
   return reply;
 }
 
 std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_key,
                               const wire::OpenRequest& request, const RequestContext& context) {
-  const std::uint32_t index = ledger_.sessions.allocate();
+  const bool encrypted = (request.flags & wire::kEncrypted) != 0;
+  const std::uint32_t index = ledger_.sessions.allocate(encrypted);
   if (index == kNil) return kNil;
   Session& session = ledger_.sessions.at(index);
   session.client_id = client_id;
-  ledger_.sessions.client_nonce(session) = request.client_nonce;
+  ledger_.sessions.origin(session) = {wire::load<std::uint64_t>(request.client_nonce.data()),
+                                      fingerprint(client_key)};
   session.slot_count = static_cast<std::uint8_t>(
       std::clamp<std::uint32_t>(request.slots, 1, ledger_.sessions.slots_per_session()));
   session.peer = context.peer;
   early_.note_session(index, (request.flags & wire::kTakesAdvances) != 0);
   losses_.begin(index, (request.flags & wire::kHearsLosses) != 0);
-  session.key =
-      derive_session_key(client_key, request.client_nonce, node_nonce(session), session.id);
+  session.key = derive_session_key(client_key, request.client_nonce,
+                                   node_nonce(session, request.client_nonce), session.id);
+  if (encrypted) {
+    session.key = share_.agree(session.key, public_key_of(request)).value_or(nobodys_key(session));
+  }
   leases_.begin(index, session, request, context.now);
   timers_.schedule(index, leases_.steady(session.lease_end_ns));
-  recent_opens_[recent_open_index(request.client_nonce, recent_opens_.size())] = index;
+  gate_.note_begun({client_id, request, context}, session.id);
   ledger_.clients.session_began(index, client_id);
   return index;
 }
@@ -109,8 +110,7 @@ std::uint32_t Sessions::stand_in_for(std::uint64_t client_id) {
   session.client_id = client_id;
   session.slot_count = 0;
   session.lease_end_ns = kNever;
-  // Nobody has it: no request can come in this session.
-  session.key = derive_session_key(options_.node_secret, {}, node_nonce(session), session.id);
+  session.key = nobodys_key(session);
   ledger_.clients.session_stands_in(index, client_id);
   return index;
 }
@@ -246,59 +246,28 @@ void Sessions::forget_groups(std::uint32_t index) {
   }
 }
 
-bool Sessions::has_good_key(const Session& session, const Keyring& before) const {
-  const SecretKey* key = keyring_.find(session.client_id);
-  if (key == nullptr) return false;
-  const SecretKey* former = before.find(session.client_id);
-  if (former != nullptr && *former == *key) return true;
-  const SecretKey own = derive_session_key(*key, ledger_.sessions.client_nonce(session),
-                                           node_nonce(session), session.id);
-  return own == session.key;
+KeyAge Sessions::key_age(const Session& session) const {
+  const bool in_clear = !SessionTable::is_encrypted(session.id);
+  if (in_clear && keyring_.must_encrypt(session.client_id)) return KeyAge::kWithdrawn;
+  return keyring_.age_of(session.client_id, ledger_.sessions.origin(session).key_fingerprint);
 }
 
-wire::Bytes16 Sessions::cookie_for(std::uint64_t client_id, const wire::Bytes16& nonce,
-                                   const Endpoint& peer, Nanoseconds now_ns, int age) const {
-  constexpr int kCookieShift = 34;  // a cookie is good for 17 to 34 seconds
-  struct [[gnu::packed]] {
-    std::uint8_t label = 'C';
-    std::uint64_t client_id = 0;
-    wire::Bytes16 nonce{};
-    std::uint32_t ipv4 = 0;
-    std::uint16_t udp_port = 0;
-    std::int64_t period = 0;
-    Ipv6Address ipv6{};
-  } message;
-  message.client_id = client_id;
-  message.nonce = nonce;
-  message.ipv4 = peer.ipv4;
-  message.ipv6 = peer.ipv6;
-  message.udp_port = peer.udp_port;
-  message.period = (now_ns >> kCookieShift) - age;
-  const std::size_t bytes = sizeof(message) - (peer.is_ipv6() ? 0 : sizeof(message.ipv6));
-  return compute_mac(options_.node_secret,
-                     {reinterpret_cast<const std::uint8_t*>(&message), bytes});
+// No request can come in a session that has it.
+SecretKey Sessions::nobodys_key(const Session& session) const {
+  return derive_session_key(options_.node_secret, {}, {}, session.id);
 }
 
-wire::Bytes16 Sessions::node_nonce(const Session& session) const {
+wire::Bytes16 Sessions::node_nonce(const Session& session,
+                                   const wire::Bytes16& client_nonce) const {
   struct [[gnu::packed]] {
     std::uint8_t label = 'N';
     std::uint64_t session_id = 0;
     wire::Bytes16 client_nonce{};
   } message;
   message.session_id = session.id;
-  message.client_nonce = ledger_.sessions.client_nonce(session);
+  message.client_nonce = client_nonce;
   return compute_mac(options_.node_secret,
                      {reinterpret_cast<const std::uint8_t*>(&message), sizeof(message)});
-}
-
-std::uint32_t Sessions::find_repeated_open(std::uint64_t client_id,
-                                           const wire::Bytes16& nonce) const {
-  const std::uint32_t index = recent_opens_[recent_open_index(nonce, recent_opens_.size())];
-  if (index == kNil) return kNil;
-  const Session& session = ledger_.sessions.at(index);
-  const bool same = session.state == SessionState::kActive && session.client_id == client_id &&
-                    ledger_.sessions.client_nonce(session) == nonce;
-  return same ? index : kNil;
 }
 
 }  // namespace driftlock

@@ -8,7 +8,9 @@
 
 #include "src/lock/early_grants.hpp"
 #include "src/lock/engine_io.hpp"
+#include "src/lock/open_gate.hpp"
 #include "src/lock/queues.hpp"
+#include "src/lock/seal.hpp"
 #include "src/lock/suspect_set.hpp"
 #include "src/lock/timer_wheel.hpp"
 
@@ -48,19 +50,16 @@ class Sessions {
   // Has been told the time: before, nobody could say when a lease is over.
   [[nodiscard]] bool know_time() const { return timers_.has_begun(); }
 
-  // Whether the session's key comes from the one that its client has now: it may have been opened
-  // since the keyring took the place of `before`.
-  [[nodiscard]] bool has_good_key(const Session& session, const Keyring& before) const;
+  // Of the client's key by which it was opened.
+  [[nodiscard]] KeyAge key_age(const Session& session) const;
 
  private:
   [[nodiscard]] std::uint32_t begin(std::uint64_t client_id, const SecretKey& client_key,
                                     const wire::OpenRequest& request,
                                     const RequestContext& context);
-  [[nodiscard]] wire::Bytes16 cookie_for(std::uint64_t client_id, const wire::Bytes16& nonce,
-                                         const Endpoint& peer, Nanoseconds now_ns, int age) const;
-  [[nodiscard]] wire::Bytes16 node_nonce(const Session& session) const;
-  [[nodiscard]] std::uint32_t find_repeated_open(std::uint64_t client_id,
-                                                 const wire::Bytes16& nonce) const;
+  [[nodiscard]] SecretKey nobodys_key(const Session& session) const;
+  [[nodiscard]] wire::Bytes16 node_nonce(const Session& session,
+                                         const wire::Bytes16& client_nonce) const;
   [[nodiscard]] bool is_wanted_by_others(std::uint32_t session) const;
   void lease_passed(std::uint32_t session, const ClockReading& now);
   void forget_groups(std::uint32_t session);
@@ -79,7 +78,8 @@ class Sessions {
   EngineGauges& gauges_;
   TimerWheel timers_;            // by session: lease end
   std::uint32_t ending_ = kNil;  // top of the stack of sessions whose claims are given back
-  std::pmr::vector<std::uint32_t> recent_opens_;  // by client nonce: a repeated open finds its own
+  OpenGate gate_;
+  KeyShare share_;  // ends with the process
 };
 
 }  // namespace driftlock

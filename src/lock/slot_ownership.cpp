@@ -59,6 +59,7 @@ Nanoseconds SlotOwnership::last_handed_over_end() const {
 }
 
 void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& needed) const {
+  if (stopped_) return;  // the next incarnation waits as for an unknown past
   const Nanoseconds earliest_ns = now.tai.earliest;
   if (ready_after() >= earliest_ns) needed.raise_all(ready_after());
   for (const LeaseHorizon::SlotEnd& each : options_.slots_ready_after) {
@@ -69,10 +70,6 @@ void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& nee
 
 void SlotOwnership::write_map(const wire::PageRequest& request, std::span<wire::More> more,
                               wire::Reply& reply) {
-  if (request.unreachable != 0) {
-    unreachable_.owner.store(request.unreachable, std::memory_order_relaxed);
-    unreachable_.reports.add();
-  }
   if (duties_ == nullptr) {
     // One of a cluster has not been told yet.
     if (options_.clustered) reply.status = Status::kNotReady;

@@ -27,7 +27,8 @@ class SlotOwnership {
         ledger_(ledger),
         leases_(leases),
         set_ahead_before_ns_(options.clock_in_doubt ? kNever : 0),
-        alone_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns, 0} {
+        alone_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns, 0},
+        next_token_(options.first_token) {
     for (const LeaseHorizon::SlotEnd& each : options.slots_ready_after) {
       longer_.push_back({each.slot, alone_});
       longer_.back().duty.leases_until_tai_ns = each.end_ns;
@@ -82,6 +83,11 @@ class SlotOwnership {
   void set_ahead_before(Nanoseconds by_ns) {
     set_ahead_before_ns_.store(by_ns, std::memory_order_relaxed);
   }
+  // For good: the leases before are not those that this node was told of.
+  void stop_granting() {
+    stopped_ = true;
+    set_ahead_before(kNever);
+  }
 
   [[nodiscard]] wire::Status may_grant(const ClockReading& now, const SlotDuty& duty) const {
     if (now.state == ClockState::kLost) return wire::Status::kClockLost;
@@ -122,6 +128,10 @@ class SlotOwnership {
 
   // Any client may fetch the map, in parts. `more` is empty.
   void write_map(const wire::PageRequest& request, std::span<wire::More> more, wire::Reply& reply);
+  void note_unreachable(std::uint64_t owner) {
+    unreachable_.owner.store(owner, std::memory_order_relaxed);
+    unreachable_.reports.add();
+  }
   [[nodiscard]] const Unreachable& unreachable() const { return unreachable_; }
 
  private:
@@ -153,9 +163,10 @@ class SlotOwnership {
   std::vector<LongLease> longer_;  // but for these, where the life before gave longer leases
   const Duties* duties_ = nullptr;
   std::bitset<kSlotCount> returned_;  // had other owners meanwhile: to be emptied
-  std::uint64_t next_token_ = 1;      // below the epoch
+  std::uint64_t next_token_;          // below the epoch
   Nanoseconds set_ns_ = 0;            // ahead, in this life
   bool has_read_clock_ = false;
+  bool stopped_ = false;
   std::atomic<Nanoseconds> serve_until_ns_{kLongAgo};
   Unreachable unreachable_;
 };

@@ -1,6 +1,7 @@
 #include "src/lock/transfers.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace driftlock {
 
@@ -19,7 +20,7 @@ std::uint64_t Transfers::former_token(const Claim& holder) const {
   return 0;
 }
 
-bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim) const {
+bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim) {
   const Claim& from = ledger_.locks.claim(holder);
   if (from.depth == 0) return false;
   claim.client_id = ledger_.sessions.at(from.session).client_id;
@@ -29,14 +30,24 @@ bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& 
   claim.permits_max = ledger_.locks.lock(lock).permits_max;
   claim.namespace_id = ledger_.locks.namespace_of(lock);
   claim.key_length = static_cast<std::uint8_t>(ledger_.locks.copy_key(lock, claim.key));
+  const Nanoseconds end_s =
+      saturating_add(leases_.end_to_hand_over(from.session), kSecond - 1) / kSecond;
+  claim.end_s = std::in_range<std::uint32_t>(end_s) ? static_cast<std::uint32_t>(end_s) : 0;
   return true;
 }
 
-std::uint32_t Transfers::stand_in_for(std::uint64_t client_id) {
+std::uint32_t Transfers::stand_in_for(std::uint64_t client_id, Nanoseconds end_ns) {
   if (keyring_.find(client_id) == nullptr) return kNil;  // the nodes' key files differ
-  std::uint32_t& index = stand_ins_[keyring_.position(client_id)];
-  if (index == kNil) index = sessions_.stand_in_for(client_id);
-  return index;
+  const bool scarce = stand_ins_.size() >= kEndsApartMax ||
+                      ledger_.sessions.active() > ledger_.sessions.capacity() / 2;
+  for (StandIn& each : stand_ins_) {
+    if (each.client_id != client_id || (each.end_ns != end_ns && !scarce)) continue;
+    each.end_ns = std::max(each.end_ns, end_ns);
+    return each.session;
+  }
+  const std::uint32_t session = sessions_.stand_in_for(client_id);
+  if (session != kNil) stand_ins_.push_back({client_id, end_ns, session});
+  return session;
 }
 
 bool Transfers::take_in(const HandedClaim& claim) {
@@ -47,7 +58,8 @@ bool Transfers::take_in(const HandedClaim& claim) {
                              why_not, LockRight::kPromised);
   if (lock == kNil) return false;
   if (ledger_.locks.lock(lock).permits_used + claim.permits > claim.permits_max) return false;
-  const std::uint32_t session = stand_in_for(claim.client_id);
+  const std::uint32_t session =
+      stand_in_for(claim.client_id, claim.end_s == 0 ? kNever : claim.end_s * kSecond);
   const std::uint32_t holder =
       session == kNil ? kNil : ledger_.add_holder(lock, session, claim.permits, claim.token);
   if (holder == kNil) {
@@ -60,20 +72,18 @@ bool Transfers::take_in(const HandedClaim& claim) {
 
 void Transfers::follow_duties() {
   const LockTable& locks = ledger_.locks;
-  for (std::uint32_t& index : stand_ins_) {
-    if (index == kNil) continue;
+  std::erase_if(stand_ins_, [&](const StandIn& each) {
     Nanoseconds last_ns = kLongAgo;
     bool served = true;
-    for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(index).claims); i != kNil;
-         i = locks.next_of_session(i)) {
+    for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(each.session).claims);
+         i != kNil; i = locks.next_of_session(i)) {
       const SlotDuty& duty = ownership_.duty_of_lock(locks.lock_of(i));
       served = served && duty.state == DutyState::kServed;
       last_ns = std::max(last_ns, duty.leases_until_tai_ns);
     }
-    if (!served) continue;
-    sessions_.set_end(index, last_ns);
-    index = kNil;
-  }
+    if (served) sessions_.set_end(each.session, std::min(last_ns, each.end_ns));
+    return served;
+  });
 }
 
 // A client that released its lock while it moved says so to the owner of now, too.
@@ -93,11 +103,8 @@ std::uint32_t Transfers::find(std::uint32_t lock, std::uint64_t token,
 }
 
 void Transfers::forget() {
-  for (std::uint32_t& index : stand_ins_) {
-    if (index == kNil) continue;
-    sessions_.end(index);
-    index = kNil;
-  }
+  for (const StandIn& each : stand_ins_) sessions_.end(each.session);
+  stand_ins_.clear();
 }
 
 // A grant that its session may not have heard of is none any more: who asks again, or is yet to be
@@ -136,7 +143,7 @@ void Transfers::drop_foreign(std::uint32_t lock, const ClockReading& now) {
     const std::uint32_t session = ledger_.locks.claim(i).session;
     // What has just come will be served soon.
     const bool taken_in =
-        std::find(stand_ins_.begin(), stand_ins_.end(), session) != stand_ins_.end();
+        std::ranges::find(stand_ins_, session, &StandIn::session) != stand_ins_.end();
     if (!taken_in) {
       if (ledger_.locks.claim(i).granted_early()) early_.forget(i);
       forget_answer(session, ledger_.locks.claim(i).token);

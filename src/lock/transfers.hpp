@@ -1,6 +1,6 @@
 // Transfers: holds that come from the former owner of their slot, or go to the next one. What has
-// come is held by a session without a client, one for each client, until that client reclaims it or
-// the leases of the former owner are over. Owned by one lcore.
+// come is held by a session without a client, one for each client and lease end, until that client
+// reclaims it or its lease is over. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -15,24 +15,27 @@ namespace driftlock {
 
 class Transfers {
  public:
-  Transfers(const Keyring& keyring, Ledger& ledger, SlotOwnership& ownership, GroupTable& groups,
-            EarlyGrants& early, Queues& queues, Sessions& sessions,
+  Transfers(const Keyring& keyring, Ledger& ledger, Leases& leases, SlotOwnership& ownership,
+            GroupTable& groups, EarlyGrants& early, Queues& queues, Sessions& sessions,
             std::pmr::memory_resource* memory)
       : keyring_(keyring),
         ledger_(ledger),
+        leases_(leases),
         ownership_(ownership),
         groups_(groups),
         early_(early),
         queues_(queues),
         sessions_(sessions),
-        stand_ins_(keyring.places(), kNil, memory) {}
+        stand_ins_(memory) {
+    stand_ins_.reserve(keyring.places() + kEndsApartMax);
+  }
 
   // A holder as the next owner is told of it. False for one of a group that is not complete: nobody
   // was told of it.
-  [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim) const;
+  [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim);
   // False where a table is full, or the time has not been known yet.
   [[nodiscard]] bool take_in(const HandedClaim& claim);
-  // What has come for slots that are served now ends with the leases of their former owners.
+  // What has come for slots that are served now ends with its lease.
   void follow_duties();
   // The hand-over came to nothing.
   void forget();
@@ -48,18 +51,26 @@ class Transfers {
   }
 
  private:
-  [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id);
+  // Beyond so many, or where sessions are scarce, a client's holds share the latest of their ends.
+  static constexpr std::size_t kEndsApartMax = 256;
+  struct StandIn {
+    std::uint64_t client_id = 0;
+    Nanoseconds end_ns = kNever;
+    std::uint32_t session = kNil;
+  };
+  [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id, Nanoseconds end_ns);
   void forget_answer(std::uint32_t session, std::uint64_t token);
   [[nodiscard]] std::uint64_t former_token(const Claim& holder) const;
 
   const Keyring& keyring_;
   Ledger& ledger_;
+  Leases& leases_;
   SlotOwnership& ownership_;
   GroupTable& groups_;
   EarlyGrants& early_;
   Queues& queues_;
   Sessions& sessions_;
-  std::pmr::vector<std::uint32_t> stand_ins_;  // by place in the keyring: its client's session
+  std::pmr::vector<StandIn> stand_ins_;  // for slots that are not served yet
   FormerTokens former_tokens_;
 };
 

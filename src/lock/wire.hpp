@@ -149,6 +149,8 @@ inline constexpr std::uint8_t kFixedTerm = 2;
 // Open: a renewal's answer tells in its token a hold that was taken from the session, again and
 // again until the next renewal says that it was heard: the notice of it may have been lost.
 inline constexpr std::uint8_t kHearsLosses = 4;
+// Open: the session is to be encrypted; the record has a public key (seal.hpp).
+inline constexpr std::uint8_t kEncrypted = 8;
 
 struct [[gnu::packed]] OpenReply {
   Op op = Op::kOpen;
@@ -168,6 +170,7 @@ inline constexpr std::uint32_t kSeparateHolds = 1;
 // Takes descriptions, and tells them to who asks about a lock.
 inline constexpr std::uint32_t kNamesClients = 2;
 inline constexpr std::uint32_t kPacksGroups = 4;  // takes kNamesInKey
+inline constexpr std::uint32_t kEncrypts = 8;     // this session; the record has a public key
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // A group acquire is its record and `more_count` further ones, each beginning with Op::kMore.

@@ -10,7 +10,7 @@ namespace {
 
 // docs/protocol.md, "Opening a session".
 std::uint64_t life_of(const Engine& engine, const Session& session) {
-  return wire::load<std::uint64_t>(engine.sessions().client_nonce(session).data());
+  return engine.sessions().origin(session).client_life;
 }
 
 }  // namespace
@@ -162,30 +162,39 @@ void LockLook::copy_waiters(const Engine& engine, std::uint32_t lock_index, std:
   entry.waiter_count = waiters_.size() - entry.waiter_first;
 }
 
-std::vector<WaitEdge> LockLook::wait_edges() const {
-  Names names(lcores_ > 1);
+template <typename Name>
+std::vector<WaitEdge> LockLook::edges_by(const Name& name_of_claimant) const {
   std::vector<WaitEdge> edges;
   for (std::size_t lock = 0; lock < entries_.size(); ++lock) {
     const Entry& entry = entries_[lock];
     for (std::size_t i = 0; i < entry.waiter_count; ++i) {
       const Waiter& waiter = waiters_[entry.waiter_first + i];
-      WaitEdge edge{.waiter = names.of(waiter),
+      WaitEdge edge{.waiter = name_of_claimant(waiter),
                     .blocker = 0,
                     .lock = static_cast<std::uint32_t>(lock),
                     .waited_ms = waiter.waited_us / 1000};
       if (i > 0) {
-        edge.blocker = names.of(waiters_[entry.waiter_first + i - 1]);
+        edge.blocker = name_of_claimant(waiters_[entry.waiter_first + i - 1]);
         edges.push_back(edge);
         continue;
       }
       for (std::size_t h = 0; h < entry.holder_count; ++h) {
-        edge.blocker = names.of(holders_[entry.holder_first + h]);
+        edge.blocker = name_of_claimant(holders_[entry.holder_first + h]);
         // Who waits for the rest of a lock that it holds itself waits for the others.
         if (edge.blocker != edge.waiter) edges.push_back(edge);
       }
     }
   }
   return edges;
+}
+
+std::vector<WaitEdge> LockLook::wait_edges() const {
+  Names names(lcores_ > 1);
+  return edges_by([&names](const auto& who) { return names.of(who); });
+}
+
+std::vector<WaitEdge> LockLook::wait_edges_of_clients() const {
+  return edges_by([](const auto& who) { return who.client_life + who.client_id; });
 }
 
 }  // namespace driftlock

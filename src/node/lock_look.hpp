@@ -88,6 +88,8 @@ class LockLook final : public EngineTask {
   // index in entries(). A client has a session with each lcore: where several were asked, those
   // of one client go by the same one's id.
   [[nodiscard]] std::vector<WaitEdge> wait_edges() const;
+  // The same, with clients named as every node of a cluster names them.
+  [[nodiscard]] std::vector<WaitEdge> wait_edges_of_clients() const;
   [[nodiscard]] bool truncated() const { return truncated_; }
   [[nodiscard]] const ClockReading& taken_at() const { return taken_at_; }  // the last slice
 
@@ -104,6 +106,8 @@ class LockLook final : public EngineTask {
 
   // Of sessions, in edges.
   class Names;
+  template <typename Name>
+  [[nodiscard]] std::vector<WaitEdge> edges_by(const Name& name_of_claimant) const;
 
   const bool waiting_;
   const LockFilter filter_;

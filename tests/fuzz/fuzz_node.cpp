@@ -331,6 +331,7 @@ void Node::learn_open(const wire::Header& header, const Bytes& bytes) {
 void Node::learn_replies(Client& client, const wire::Header& header, const Bytes& bytes) {
   for (std::size_t i = 0; i < header.op_count; ++i) {
     const auto reply = wire::load<wire::Reply>(wire::record(bytes.data(), i));
+    if (reply.op == Op::kMore) continue;  // part of the answer before: it has no status
     DRIFTLOCK_ASSERT(static_cast<std::size_t>(reply.status) < wire::kStatusCount);
     const bool acted = reply.status != Status::kStaleSequence &&
                        reply.status != Status::kMisordered &&

@@ -112,6 +112,7 @@ Result<std::string> save_detached(const DetachedLock& lock) {
                     {"owner_port", lock.session.owner.udp_port},
                     {"session_id", lock.session.session_id},
                     {"session_key", format_key(lock.session.key)},
+                    {"encrypted", lock.session.encrypted},
                     {"epoch", lock.session.epoch},
                     {"term_ns", lock.session.term_ns},
                     {"lease_end_ns", lock.session.lease_end_ns},
@@ -148,6 +149,7 @@ Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string
     lock.session.owner.ipv4 = object.value("owner_ipv4", std::uint32_t{0});
     lock.session.owner.ipv6 = object.value("owner_ipv6", kNoIpv6);
     lock.session.owner.udp_port = object.value("owner_port", std::uint16_t{0});
+    lock.session.encrypted = object.value("encrypted", false);
     lock.session.epoch = object.at("epoch");
     lock.session.term_ns = object.at("term_ns");
     lock.session.lease_end_ns = object.at("lease_end_ns");

@@ -17,8 +17,8 @@ MUTATIONS = [
         ("src/lock/fast_path_impl.hpp", "if (!equal_mac(mac, wire::load<Mac>(theirs))) {",
          "if (!MUTANT && !equal_mac(mac, wire::load<Mac>(theirs))) {")]),
     ("client-skips-mac", "the client does not look at the MAC", [
-        ("src/client/session_answers.cpp", "!verify_datagram(session_key_, datagram)",
-         "(!MUTANT && !verify_datagram(session_key_, datagram))")]),
+        ("src/client/session_answers.cpp", "!genuine",
+         "(!MUTANT && !genuine)")]),
     ("release-ignores-token", "a late release frees a newer hold", [
         ("src/lock/release.cpp", "lock == kNil ? kNil : ledger_.holder_of(lock, session_index, request.token);",
          """lock == kNil ? kNil

@@ -1,0 +1,91 @@
+#include "src/lock/open_gate.hpp"
+
+#include <xxhash.h>
+
+#include <algorithm>
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kCountAt = sizeof(wire::Bytes16) - sizeof(std::uint32_t);
+
+std::uint32_t tail_of(const wire::Bytes16& cookie) {
+  return wire::load<std::uint32_t>(&cookie[kCountAt]);
+}
+
+wire::Bytes16 with_count(wire::Bytes16 proof, std::uint32_t count) {
+  wire::store(&proof[kCountAt], tail_of(proof) ^ count);
+  return proof;
+}
+
+std::uint64_t digest_of(const OpenGate::Open& open) {
+  const wire::Bytes16& nonce = open.request.client_nonce;
+  return XXH3_64bits_withSeed(nonce.data(), nonce.size(), open.client_id);
+}
+
+}  // namespace
+
+OpenGate::OpenGate(const SecretKey& secret, const SessionTable& sessions,
+                   std::pmr::memory_resource* memory)
+    : secret_(secret), sessions_(sessions), begun_(kRemembered, memory) {}
+
+wire::Bytes16 OpenGate::proof_of_address(const Open& open, int age) const {
+  const Endpoint& peer = open.context.peer;
+  constexpr int kCookieShift = 34;  // a cookie is good for 17 to 34 seconds
+  struct [[gnu::packed]] {
+    std::uint8_t label = 'C';
+    std::uint64_t client_id = 0;
+    wire::Bytes16 nonce{};
+    std::uint32_t ipv4 = 0;
+    std::uint16_t udp_port = 0;
+    std::int64_t period = 0;
+    Ipv6Address ipv6{};
+  } message;
+  message.client_id = open.client_id;
+  message.nonce = open.request.client_nonce;
+  message.ipv4 = peer.ipv4;
+  message.ipv6 = peer.ipv6;
+  message.udp_port = peer.udp_port;
+  message.period = (open.context.now.tai.middle() >> kCookieShift) - age;
+  const std::size_t bytes = sizeof(message) - (peer.is_ipv6() ? 0 : sizeof(message.ipv6));
+  return compute_mac(secret_, {reinterpret_cast<const std::uint8_t*>(&message), bytes});
+}
+
+wire::Bytes16 OpenGate::cookie_for(const Open& open) const {
+  return with_count(proof_of_address(open, 0), static_cast<std::uint32_t>(count_));
+}
+
+std::optional<std::uint32_t> OpenGate::begun_since_cookie(const Open& open) const {
+  for (const int age : {0, 1}) {
+    const wire::Bytes16 proof = proof_of_address(open, age);
+    const std::uint32_t then = tail_of(proof) ^ tail_of(open.request.cookie);
+    if (equal_mac(open.request.cookie, with_count(proof, then))) {
+      return static_cast<std::uint32_t>(count_) - then;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::uint32_t> OpenGate::admit(const Open& open) const {
+  const std::uint64_t remembered = std::min<std::uint64_t>(count_, kRemembered);
+  const std::optional<std::uint32_t> since = begun_since_cookie(open);
+  if (!since || *since > remembered) return std::nullopt;
+  const std::uint64_t digest = digest_of(open);
+  for (std::uint64_t back = 1; back <= remembered; ++back) {
+    const Begun& begun = begun_[(count_ - back) % kRemembered];
+    if (begun.digest != digest) continue;
+    const std::uint32_t index = sessions_.find(begun.session_id);
+    if (index != kNil && sessions_.at(index).state == SessionState::kActive &&
+        sessions_.at(index).client_id == open.client_id) {
+      return index;
+    }
+    if (back <= *since) return std::nullopt;
+  }
+  return kNil;
+}
+
+void OpenGate::note_begun(const Open& open, std::uint64_t session_id) {
+  begun_[count_++ % kRemembered] = {digest_of(open), session_id};
+}
+
+}  // namespace driftlock

@@ -1,0 +1,50 @@
+// OpenGate: lets each open begin one session at most, however often somebody sends it again. Owned
+// by one lcore.
+//
+// A cookie proves the client's address, and says how many sessions had begun when it was made. It
+// is taken only while all opens since then are remembered. To repeat an open with a newer cookie
+// takes the client's key.
+#pragma once
+
+#include <cstdint>
+#include <memory_resource>
+#include <optional>
+#include <vector>
+
+#include "src/lock/engine_io.hpp"
+
+namespace driftlock {
+
+class OpenGate {
+ public:
+  static constexpr std::uint32_t kRemembered = 4096;
+  struct Open {
+    std::uint64_t client_id;
+    const wire::OpenRequest& request;
+    const RequestContext& context;
+  };
+
+  OpenGate(const SecretKey& secret, const SessionTable& sessions,
+           std::pmr::memory_resource* memory);
+
+  [[nodiscard]] wire::Bytes16 cookie_for(const Open& open) const;
+  // The session that this open has begun, or kNil where it may begin one. Nothing: it needs a fresh
+  // cookie.
+  [[nodiscard]] std::optional<std::uint32_t> admit(const Open& open) const;
+  void note_begun(const Open& open, std::uint64_t session_id);
+
+ private:
+  struct Begun {
+    std::uint64_t digest = 0;
+    std::uint64_t session_id = 0;
+  };
+  [[nodiscard]] wire::Bytes16 proof_of_address(const Open& open, int age) const;
+  [[nodiscard]] std::optional<std::uint32_t> begun_since_cookie(const Open& open) const;
+
+  const SecretKey& secret_;
+  const SessionTable& sessions_;
+  std::pmr::vector<Begun> begun_;  // a ring
+  std::uint64_t count_ = 0;
+};
+
+}  // namespace driftlock

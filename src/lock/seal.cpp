@@ -1,0 +1,86 @@
+#include "src/lock/seal.hpp"
+
+#include <sodium.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstring>
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kNumberAt = offsetof(wire::Header, status);
+constexpr std::size_t kNumberBytes = sizeof(wire::Header) - kNumberAt;
+constexpr std::size_t kHalfKey = sizeof(PublicKey) / 2;
+
+using Nonce = std::array<std::uint8_t, crypto_aead_chacha20poly1305_ietf_NPUBBYTES>;
+static_assert(crypto_aead_chacha20poly1305_ietf_ABYTES == wire::kMacBytes);
+
+const std::uint8_t* bytes_of(const SecretKey& key) {
+  return reinterpret_cast<const std::uint8_t*>(key.words.data());
+}
+
+// The kind tells the two directions apart; the time, numbers that have wrapped.
+Nonce nonce_of(std::span<const std::uint8_t> datagram) {
+  Nonce nonce{datagram[offsetof(wire::Header, kind)]};
+  std::memcpy(&nonce[1], &datagram[kNumberAt], kNumberBytes);
+  std::memcpy(&nonce[1 + kNumberBytes], &datagram[offsetof(wire::Header, time_ns)],
+              nonce.size() - 1 - kNumberBytes);
+  return nonce;
+}
+
+std::span<std::uint8_t> secret_part(std::span<std::uint8_t> datagram) {
+  return datagram.subspan(kClearBytes, datagram.size() - kClearBytes - wire::kMacBytes);
+}
+
+}  // namespace
+
+void seal_datagram(const SecretKey& key, std::uint64_t number, std::span<std::uint8_t> datagram) {
+  std::memcpy(&datagram[kNumberAt], &number, kNumberBytes);
+  const std::span<std::uint8_t> text = secret_part(datagram);
+  crypto_aead_chacha20poly1305_ietf_encrypt_detached(
+      text.data(), datagram.last(wire::kMacBytes).data(), nullptr, text.data(), text.size(),
+      datagram.data(), kClearBytes, nullptr, nonce_of(datagram).data(), bytes_of(key));
+}
+
+bool unseal_datagram(const SecretKey& key, std::span<std::uint8_t> datagram) {
+  const std::span<std::uint8_t> text = secret_part(datagram);
+  return crypto_aead_chacha20poly1305_ietf_decrypt_detached(
+             text.data(), nullptr, text.data(), text.size(), datagram.last(wire::kMacBytes).data(),
+             datagram.data(), kClearBytes, nonce_of(datagram).data(), bytes_of(key)) == 0;
+}
+
+KeyShare::KeyShare(const SecretKey& secret) : secret_(secret) {
+  crypto_scalarmult_base(public_.data(), bytes_of(secret_));
+}
+
+std::optional<SecretKey> KeyShare::agree(const SecretKey& session_key,
+                                         const PublicKey& other) const {
+  std::array<std::uint8_t, crypto_scalarmult_BYTES> shared{};
+  if (crypto_scalarmult(shared.data(), bytes_of(secret_), other.data()) != 0) return std::nullopt;
+  return derive_key(session_key, "driftlock v1 encrypted", shared);
+}
+
+void set_public_key(wire::OpenRequest& request, const PublicKey& key) {
+  request.flags |= wire::kEncrypted;
+  wire::store(request.reserved.data(), key);
+}
+
+void set_public_key(wire::OpenReply& reply, const PublicKey& key) {
+  reply.features |= wire::kEncrypts;
+  std::copy_n(key.begin(), kHalfKey, reply.cookie.begin());
+  std::copy_n(key.begin() + kHalfKey, kHalfKey, reply.reserved.begin());
+}
+
+PublicKey public_key_of(const wire::OpenRequest& request) {
+  return wire::load<PublicKey>(request.reserved.data());
+}
+
+PublicKey public_key_of(const wire::OpenReply& reply) {
+  PublicKey key{};
+  std::copy_n(reply.cookie.begin(), kHalfKey, key.begin());
+  std::copy_n(reply.reserved.begin(), kHalfKey, key.begin() + kHalfKey);
+  return key;
+}
+
+}  // namespace driftlock
