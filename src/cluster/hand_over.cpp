@@ -134,6 +134,11 @@ void HolderReceiver::received(const TableMessage& message, const Member& member,
   if (!is_current(message)) {
     if (message.op != TableOp::kBegin) return;
     if (!may_begin(message, member, now)) return;
+    // One that comes late, or again, must not take the place of the one under way.
+    const std::tuple order(message.map_version, message.incarnation, message.hand_over);
+    const auto [last, is_first] = last_begun_.try_emplace(message.from, order);
+    if (!is_first && order <= last->second) return;
+    last->second = order;
     head_ = message;
     known_ = true;
     refused_ = told_ = false;

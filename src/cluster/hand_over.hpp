@@ -12,7 +12,9 @@
 // reclaimed by ticket and nothing fresh is granted before their leases are over.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <tuple>
 #include <vector>
 
 #include "src/cluster/member.hpp"
@@ -77,6 +79,9 @@ class HolderReceiver {
            message.hand_over == head_.hand_over;
   }
 
+  // Of each sender: the map that it knew, its incarnation and the number, when its last hand-over
+  // began.
+  std::map<NodeId, std::tuple<std::uint64_t, std::uint32_t, std::uint64_t>> last_begun_;
   bool known_ = false;
   TableMessage head_;
   std::uint64_t wanted_ = 0;  // the next datagram

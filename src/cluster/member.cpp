@@ -17,11 +17,15 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
       self_(self.record),
       identity_(self.identity),
       own_leases_ns_(self.record.horizon_tai_ns),
+      unknown_epoch_(self.unknown_epoch),
+      unknown_leases_ns_(self.unknown_leases_ns),
       version_before_(self.map_version),
       highest_epoch_(self.epoch_seen) {
   DRIFTLOCK_ASSERT(self_.id != 0 && self_.shards != 0 && identity_.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self_.grace_ns = options.grace_ns;
+  self_.standing_ns = std::min(options.quiet_ns, options.grace_ns / 3);
+  self_.start = identity_.start;
 }
 
 void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
@@ -49,17 +53,26 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
     case MemberPhase::kOusted:
       return;
   }
-  wake(std::max(due_ns_, middle + kMillisecond));
+  // What is due and not done waits for an answer, which wakes it.
+  for (const Nanoseconds due_ns : {due_ns_, ask_due_ns_}) {
+    if (due_ns > middle) wake(due_ns);
+  }
 }
 
 void Member::act_as_member(const ClockReading& now) {
   want_horizon(now);
   raise_horizon();
-  if (now.tai.middle() >= due_ns_ && !open_.waits_for(Purpose::kRenew)) begin_renewal(now);
+  const Nanoseconds due_ns = renewal_due(now);
+  if (now.tai.middle() < due_ns) {
+    wake(due_ns);
+  } else if (!open_.waits_for(Purpose::kRenew)) {
+    begin_renewal(now);
+  }
   if (now.tai.middle() >= ask_due_ns_) ask_peers(now);
   if (yielding_) begin_yield(now);
   consider_take_over(now);
   consider_move(now);
+  consider_removal(now);
 }
 
 // Until the next renewal is confirmed no more can be promised than what is published now.
@@ -80,10 +93,9 @@ void Member::raise_horizon() {
       std::max(horizon_ns_, std::min(horizon_cap_ns_, std::max(written_horizon_ns_, promised)));
 }
 
-Nanoseconds Member::lease_end() const {
-  const Nanoseconds promised = std::min(promised_by_all(&Peer::got_end_ns),
-                                        saturating_add(confirmed_at_ns_, options_.grace_ns));
-  return std::max(written_end_ns_, promised);
+Nanoseconds Member::carried_until() const {
+  return std::min(promised_by_all(&Peer::got_end_ns),
+                  saturating_add(confirmed_at_ns_, options_.grace_ns));
 }
 
 Nanoseconds Member::serve_until() const {
@@ -134,10 +146,24 @@ void Member::begin_read(const ClockReading& now) {
   due_ns_ = now.tai.middle() + options_.renew_ns;
 }
 
+// Put off for as long as the peers' answers are on time, and the record says all that they cannot.
+Nanoseconds Member::renewal_due(const ClockReading& now) const {
+  const bool has_news =
+      self_.state != written_state_ || self_.lease_end_tai_ns != written_end_ns_ ||
+      horizon_wanted_ns_ > saturating_add(written_horizon_ns_, options_.grace_ns / 2);
+  if (lapsed_ || yielding_ || has_news) return due_ns_;
+  const Nanoseconds patience_ns =
+      options_.renew_ns + (options_.ownership_ns - options_.renew_ns) / 6;
+  const Nanoseconds end_ns =
+      std::min(saturating_add(carried_until(), patience_ns), self_.stands_until());
+  return std::max(due_ns_, saturating_add(end_ns, -options_.ownership_ns - now.tai.half_width()));
+}
+
 void Member::begin_renewal(const ClockReading& now) {
   self_.lease_end_tai_ns =
       std::max(self_.lease_end_tai_ns, saturating_add(now.tai.latest, options_.ownership_ns));
   self_.horizon_tai_ns = std::max(self_.horizon_tai_ns, horizon_wanted_ns_);
+  written_state_ = self_.state;
   CoordinatorRequest& request = ask(Purpose::kRenew, now);
   request.expected.push_back({keys_.node(self_.id), self_revision_});
   request.puts = {{keys_.node(self_.id), encode(self_), 0}};
@@ -158,6 +184,8 @@ void Member::answered(const CoordinatorAnswer& answer) {
   if (!asked) return;
   wake(now.tai.middle());
   if (!answer.reached) {
+    was_unanswered_ = true;
+    if (map_revision_ == 0 && highest_epoch_ == 0) read_at_ns_ = kNever;  // see joins_after()
     if (trouble_.empty()) note("the coordinator does not answer: " + answer.trouble, true);
     trouble_ = answer.trouble.empty() ? "no answer" : answer.trouble;
     if (asked->purpose == Purpose::kRenew) ++counters_.renewals_failed;
@@ -225,15 +253,16 @@ void Member::settle(const OpenRequest& asked, const CoordinatorAnswer& answer,
     case Purpose::kLeave:
       phase_ = MemberPhase::kLeft;
       return;
+    case Purpose::kRemove:
     case Purpose::kMove:
     case Purpose::kKeep:
-      return;  // the map says it all
+      return;  // what was read says it all
   }
 }
 
 void Member::confirm(const OpenRequest& asked, const ClockReading& now) {
   ++counters_.renewals;
-  if (now.tai.latest >= written_end_ns_) {
+  if (now.tai.latest >= saturating_add(written_end_ns_, self_.standing_ns)) {
     continuous_since_ns_ = now.tai.latest;
     joined_revision_ = self_revision_;
   }
@@ -247,7 +276,7 @@ void Member::confirm(const OpenRequest& asked, const ClockReading& now) {
   self_.confirmed_revision = self_revision_;
   raise_horizon();
   for (auto& [id, peer] : peers_) {
-    peer.lapsed = asked.begun_earliest_ns > peer.record.lease_end_tai_ns;
+    peer.lapsed = asked.begun_earliest_ns > peer.record.stands_until();
   }
 }
 
@@ -258,6 +287,18 @@ void Member::look_at_state() {
 
 void Member::leave() {
   if (phase_ == MemberPhase::kMember) phase_ = MemberPhase::kLeaving;
+}
+
+// Not while it has standing: it would no longer be asked for promises.
+void Member::consider_removal(const ClockReading& now) {
+  const auto peer = peers_.find(removed_);
+  if (peer == peers_.end() || seems_alive(peer->second, now) || map_.count_of(removed_) != 0) {
+    removed_ = 0;
+  } else if (now.tai.earliest > peer->second.record.stands_until()) {
+    CoordinatorRequest& request = ask(Purpose::kRemove, now);
+    request.expected.push_back({keys_.node(removed_), peer->second.mod_revision});
+    request.deletes = {keys_.node(std::exchange(removed_, 0))};
+  }
 }
 
 void Member::note(std::string text, bool trouble) {

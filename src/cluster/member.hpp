@@ -14,11 +14,13 @@
 //  - promised by all the others (the peers that may take over): each will not before that instant.
 //    So a coordinator that elects a leader, or is gone for a while, stops nobody. This carries
 //    until `grace` after the coordinator's last word, and not once the lease has lapsed.
+// While promises carry it the record is written once in `quiet`, and a node's standing, its right
+// to take over, outlasts its written lease by as much.
 //
 // Why that is safe. A peer takes over only when its `earliest` is past my record's end and past its
 // own promise to me, and I serve only while my `latest` is before one of these: for any taker my
-// end came first. Only who has a lease written at the coordinator, and not over, takes over. A peer
-// whose written lease I saw ended in the answer to my renewal is left out of "all the others": when
+// end came first. Only who has its standing takes over. A peer
+// whose standing I saw ended in the answer to my renewal is left out of "all the others": when
 // it writes again it takes over nothing for `grace`, which is longer than I rely on promises
 // without asking it; and a swap that it sent before fails, because my renewal changed my record.
 // The lease horizon (no client is promised a lease past it) is published and promised in the same
@@ -53,6 +55,8 @@ struct MemberOptions {
   std::string prefix = "/driftlock/main/";
   Nanoseconds ownership_ns = 200 * kMillisecond;  // term of the ownership lease
   Nanoseconds renew_ns = 66 * kMillisecond;       // between two renewals
+  // Between two at the coordinator, while promises carry the lease; a third of `grace` at most.
+  Nanoseconds quiet_ns = kSecond;
   Nanoseconds grace_ns = 5 * kSecond;  // promises carry so long past the coordinator's last word
   Nanoseconds stagger_ns = 5 * kMillisecond;  // between two survivors' attempts to take over
   Nanoseconds term_default_ns = 5 * kSecond;  // of clients: the horizon stays so far ahead
@@ -67,6 +71,10 @@ struct Incarnation {
   Identity identity;
   std::uint32_t epoch_seen = 0;   // no token that it knew of, or gave, has a higher one
   std::uint64_t map_version = 0;  // the newest map of the cluster's that it has seen
+  // Where its state is lost, and the coordinator has no map either: what to begin above, and how
+  // long to wait.
+  std::uint32_t unknown_epoch = 0;
+  Nanoseconds unknown_leases_ns = 0;
 };
 
 // A hand-over to be carried out. When `to` is ready, freeze(): the engine of `from` stops serving
@@ -121,6 +129,12 @@ class Member {
   // Engines serve what map() gives to this node, but for moving(), while `latest` is before
   // serve_until(), and promise no lease past horizon().
   [[nodiscard]] const SlotMap& map() const { return map_; }
+  // Rises whenever map() changes. Its version may not: a coordinator that was put back counts anew.
+  [[nodiscard]] std::uint64_t map_changes() const { return map_changes_; }
+  // Of any map that it has heard of: to be kept on disk.
+  [[nodiscard]] std::uint64_t newest_version() const {
+    return std::max(version_before_, map_.version);
+  }
   [[nodiscard]] Nanoseconds serve_until() const;
   [[nodiscard]] Nanoseconds horizon() const { return horizon_ns_; }
   [[nodiscard]] const MoveOrder* moving() const { return stands_still(stage_) ? &move_ : nullptr; }
@@ -144,6 +158,8 @@ class Member {
   void yield();
   void yielded() { yield_stopped_ = true; }
   void leave();  // after a drain: writes that this node is gone
+  // Deletes the record of a node that is silent and owns nothing; of any other it does not.
+  void remove(NodeId node) { removed_ = node; }
   // Clients say that they do not reach that node: it is told, and takes the hint if it hears
   // nobody.
   void report_unreachable(NodeId node);
@@ -159,6 +175,7 @@ class Member {
     Nanoseconds got_end_ns = kLongAgo;  // by it to me
     Nanoseconds got_horizon_ns = kLongAgo;
     bool heard = false;  // since my start, or my first renewal after a lapse
+    bool seen_to_renew = false;
   };
   struct Counters {
     std::uint64_t renewals = 0;
@@ -168,6 +185,7 @@ class Member {
     std::uint64_t lapses = 0;
     std::uint64_t promises = 0;
     std::uint64_t yields = 0;
+    std::uint64_t put_backs = 0;  // times that the coordinator had forgotten
   };
   struct Note {  // worth a line in the log
     std::string text;
@@ -196,12 +214,14 @@ class Member {
   // member.cpp: renewals, answers
   CoordinatorRequest& ask(Purpose purpose, const ClockReading& now);
   void begin_read(const ClockReading& now);
+  [[nodiscard]] Nanoseconds renewal_due(const ClockReading& now) const;
   void begin_renewal(const ClockReading& now);
   void act_as_member(const ClockReading& now);
   void confirm(const OpenRequest& asked, const ClockReading& now);
   void settle(const OpenRequest& asked, const CoordinatorAnswer& answer, const ClockReading& now);
   void check_lapse(const ClockReading& now);
   void look_at_state();
+  void consider_removal(const ClockReading& now);
   void want_horizon(const ClockReading& now);
   void raise_horizon();
   void note(std::string text, bool trouble = false);
@@ -210,6 +230,7 @@ class Member {
   // member_join.cpp: from what is written to a record of its own; and anew, where that was lost
   void consider_join(const ClockReading& now);
   [[nodiscard]] Nanoseconds joins_after() const;
+  [[nodiscard]] bool has_wrong_key(const ClockReading& now);
   [[nodiscard]] bool waits_for_news(const ClockReading& now) const;
   [[nodiscard]] bool may_resume(const ClockReading& now);
   [[nodiscard]] bool misses_a_peer(const ClockReading& now) const;
@@ -231,12 +252,13 @@ class Member {
   void ask_peers(const ClockReading& now);
   void promise(const PeerMessage& message, const ClockReading& now);
   [[nodiscard]] Nanoseconds promised_by_all(Nanoseconds Peer::*what) const;
-  [[nodiscard]] Nanoseconds lease_end() const;
+  [[nodiscard]] Nanoseconds carried_until() const;
+  [[nodiscard]] Nanoseconds lease_end() const { return std::max(written_end_ns_, carried_until()); }
 
   // member_map.cpp: changes of the map
   void consider_take_over(const ClockReading& now);
   void begin_take_over(NodeId gone, const ClockReading& now);
-  [[nodiscard]] std::vector<OwnerEndpoint> living(const ClockReading& now, bool draining_too) const;
+  [[nodiscard]] std::vector<OwnerEndpoint> living(const ClockReading& now) const;
   OpenRequest& begin_map_change(Purpose purpose, const SlotMap& map, const ClockReading& now);
   void begin_yield(const ClockReading& now);
 
@@ -259,11 +281,12 @@ class Member {
   std::deque<PeerMessage> messages_;
   std::deque<Note> notes_;
   Nanoseconds wake_at_ns_ = kLongAgo;
-  Nanoseconds due_ns_ = kLongAgo;      // the next renewal
+  Nanoseconds due_ns_ = kLongAgo;      // the next renewal at the earliest
   Nanoseconds ask_due_ns_ = kLongAgo;  // the next question to peers
 
   std::int64_t revision_ = 0;  // the newest that the coordinator has told
   SlotMap map_;
+  std::uint64_t map_changes_ = 0;
   std::int64_t map_revision_ = 0;
   std::int64_t self_revision_ = 0;
   std::int64_t identity_revision_ = 0;
@@ -279,6 +302,8 @@ class Member {
   Nanoseconds read_at_ns_ = kNever;    // `latest` when it had first read what is written
 
   Nanoseconds own_leases_ns_ = kLongAgo;  // of the incarnations before, as this node's disk has it
+  const std::uint32_t unknown_epoch_;
+  const Nanoseconds unknown_leases_ns_;
 
   // From before the coordinator was put back, if it was.
   Nanoseconds put_back_until_ns_ = kNever;
@@ -293,6 +318,7 @@ class Member {
   Nanoseconds horizon_ns_ = kLongAgo;      // in force
   Nanoseconds written_end_ns_ = kLongAgo;  // confirmed by the coordinator
   Nanoseconds written_horizon_ns_ = kLongAgo;
+  NodeState written_state_ = NodeState::kUp;
   Nanoseconds confirmed_at_ns_ = kLongAgo;    // `earliest` when that was asked
   Nanoseconds continuous_since_ns_ = kNever;  // `latest` when the lease last began anew
   bool lapsed_ = true;
@@ -319,6 +345,8 @@ class Member {
   bool yield_stopped_ = false;
   bool yield_hint_ = false;
   bool may_take_over_ = true;
+  NodeId removed_ = 0;           // whose record is to go
+  bool was_unanswered_ = false;  // by the coordinator, ever
   bool drained_ = false;
   bool doubted_ = false;
   std::string trouble_;

@@ -9,6 +9,12 @@ namespace driftlock::cluster {
 // Until when somebody may serve under this node's id.
 Nanoseconds Member::joins_after() const {
   if (before_identity_ == identity_) return kLongAgo;  // its own join, whose answer was lost
+  // An empty coordinator may have been emptied. A node that remembers nothing lets those who do go
+  // first, unless it was told that the service is new and has found it so at once.
+  if (map_revision_ == 0 && highest_epoch_ == 0 && (unknown_leases_ns_ != 0 || was_unanswered_)) {
+    return saturating_add(read_at_ns_,
+                          options_.grace_ns + self_.standing_ns + 2 * options_.ownership_ns);
+  }
   if (!before_) {  // somebody has removed the record of a node that owns slots
     return map_.count_of(self_.id) == 0 ? kLongAgo : saturating_add(read_at_ns_, options_.grace_ns);
   }
@@ -50,9 +56,33 @@ bool Member::misses_a_peer(const ClockReading& now) const {
   });
 }
 
+// The record of a node that is gone keeps nobody out: all may have been given a new key at once.
+bool Member::has_wrong_key(const ClockReading& now) {
+  const auto other = std::ranges::find_if(peers_, [&](const auto& each) {
+    const Peer& peer = each.second;
+    const bool may_live =
+        peer.seen_to_renew ||
+        now.tai.earliest <= saturating_add(peer.record.stands_until(), peer.record.grace_ns);
+    return peer.mod_revision != 0 && may_live && !self_.shares_keys_with(peer.record);
+  });
+  if (other == peers_.end()) return false;
+  const std::string why = "the key in cluster.key_file is not that of node " +
+                          std::to_string(other->first) +
+                          ": this node does not join. Copy the file from there, and restart";
+  if (std::exchange(why_out_, why) != why) note(why, true);
+  return true;
+}
+
 void Member::consider_join(const ClockReading& now) {
   if (open_.waits_for(Purpose::kJoin) || open_.waits_for(Purpose::kRead)) return;
-  if (!has_waited_ && version_before_ > map_.version) return begin_read(now);
+  if (has_wrong_key(now)) {
+    if (now.tai.middle() >= saturating_add(due_ns_, options_.quiet_ns)) begin_read(now);
+    return;
+  }
+  if (!has_waited_ && version_before_ > map_.version) {
+    if (trouble_.empty() || now.tai.middle() >= due_ns_) begin_read(now);
+    return;
+  }
   if (waits_for_news(now)) {
     if (now.tai.middle() >= ask_due_ns_) ask_peers(now);
     return;
@@ -63,8 +93,13 @@ void Member::consider_join(const ClockReading& now) {
     if (due) begin_join(now);
     return;
   }
-  why_out_ = "another machine may serve as node " + std::to_string(self_.id) +
-             " yet: this node waits until that cannot be";
+  const std::string why =
+      map_revision_ == 0 && !before_
+          ? "etcd and the state directory are both empty: this node waits for nodes that may know "
+            "the past (node.new_service says that there are none)"
+          : "another machine may serve as node " + std::to_string(self_.id) +
+                " yet: this node waits until that cannot be";
+  if (std::exchange(why_out_, why) != why) note(why);
   wake(saturating_add(from, now.tai.half_width() + kMicrosecond));
   if (due) begin_read(now);  // whether it is renewed
 }
@@ -78,6 +113,11 @@ void Member::begin_join(const ClockReading& now) {
         leases_until, saturating_add(before_->horizon_tai_ns, on_disk ? 0 : before_->grace_ns));
   }
   const bool first = map_revision_ == 0;  // there is no map
+  if (first && unknown_leases_ns_ != 0) {
+    highest_epoch_ = std::max(highest_epoch_, unknown_epoch_);
+    leases_until = std::max(
+        leases_until, saturating_add(std::min(read_at_ns_, now.tai.latest), unknown_leases_ns_));
+  }
   SlotMap map = map_;
   // A node that was alone told its clients of maps as well, with its epochs for versions.
   map.version =
@@ -105,6 +145,7 @@ void Member::begin_join(const ClockReading& now) {
   want_horizon(now);
   self_.lease_end_tai_ns = saturating_add(now.tai.latest, options_.ownership_ns);
   self_.horizon_tai_ns = std::max(self_.horizon_tai_ns, horizon_wanted_ns_);
+  written_state_ = self_.state;
   CoordinatorRequest& request = ask(Purpose::kJoin, now);
   request.expected.push_back({keys_.node(self_.id), self_revision_});
   request.puts = {{keys_.node(self_.id), encode(self_), 0},
@@ -125,9 +166,11 @@ void Member::was_put_back() {
   if (phase_ == MemberPhase::kLeft || phase_ == MemberPhase::kOusted) return;
   put_back_until_ns_ = kNever;
   epoch_before_ = highest_epoch_;
+  ++counters_.put_backs;
   phase_ = MemberPhase::kPutBack;
   why_out_ =
-      "the coordinator was emptied, or put back to an earlier state: this node joins anew when "
+      "the cluster's keys in etcd were deleted, or put back to an earlier state: this node joins "
+      "anew when "
       "every lease of before is over";
   note(why_out_, true);
 }

@@ -24,29 +24,30 @@ bool Member::seems_alive(const Peer& peer, const ClockReading& now) const {
          now.estimate_ns < std::max(peer.record.lease_end_tai_ns, peer.promised_end_ns);
 }
 
-// In the order of node ids, this one among them.
-std::vector<OwnerEndpoint> Member::living(const ClockReading& now, bool draining_too) const {
-  std::map<NodeId, const NodeRecord*> nodes;
-  if (!lapsed_ && !yielding_) nodes[self_.id] = &self_;
-  for (const auto& [id, peer] : peers_) {
-    if (seems_alive(peer, now)) nodes[id] = &peer.record;
-  }
+// Who can take slots, this node among them, in the order of their ids.
+std::vector<OwnerEndpoint> Member::living(const ClockReading& now) const {
   std::vector<OwnerEndpoint> endpoints;
-  for (const auto& [id, record] : nodes) {
-    if (record->state != NodeState::kUp && !draining_too) continue;
-    const std::vector<OwnerEndpoint> own = endpoints_of(*record);
-    endpoints.insert(endpoints.end(), own.begin(), own.end());
+  endpoints.reserve(peers_.size() + 1);
+  const auto add = [&](const NodeRecord& record) {
+    if (record.state != NodeState::kUp || !self_.shares_keys_with(record)) return;
+    for (std::uint16_t shard = 0; shard < record.shards; ++shard)
+      endpoints.push_back({record.id, shard});
+  };
+  for (const auto& [id, peer] : peers_) {
+    if (seems_alive(peer, now)) add(peer.record);
   }
+  if (!lapsed_ && !yielding_) add(self_);
+  std::sort(endpoints.begin(), endpoints.end());
   return endpoints;
 }
 
 void Member::consider_take_over(const ClockReading& now) {
   const bool may = phase_ == MemberPhase::kMember && !lapsed_ && !yielding_ && may_take_over_ &&
-                   now.tai.latest < written_end_ns_ && !open_.waits_for_a_map();
+                   now.tai.latest < saturating_add(written_end_ns_, self_.standing_ns) &&
+                   !open_.waits_for_a_map();
   if (!may) return;
-  std::vector<OwnerEndpoint> alive = living(now, true);
-  const auto rank = std::count_if(alive.begin(), alive.end(), [this](const OwnerEndpoint& each) {
-    return each.node < self_.id && each.shard == 0;
+  const auto rank = std::ranges::count_if(peers_, [&](const auto& each) {
+    return each.first < self_.id && seems_alive(each.second, now);
   });
   for (const NodeId id : placement_.owners(map_)) {
     if (id == self_.id) continue;
@@ -68,7 +69,7 @@ void Member::consider_take_over(const ClockReading& now) {
 }
 
 void Member::begin_take_over(NodeId gone, const ClockReading& now) {
-  std::vector<OwnerEndpoint> survivors = living(now, false);
+  std::vector<OwnerEndpoint> survivors = living(now);
   if (survivors.empty()) survivors = endpoints_of(self_);
   const Peer& peer = peers_[gone];
   Nanoseconds leases_until = std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns);
@@ -119,7 +120,7 @@ void Member::yield() {
 
 void Member::begin_yield(const ClockReading& now) {
   if (!yield_stopped_ || open_.waits_for_a_map() || now.tai.latest >= lease_end()) return;
-  const std::vector<OwnerEndpoint> others = living(now, false);
+  const std::vector<OwnerEndpoint> others = living(now);
   const bool over = map_.count_of(self_.id) == 0;
   if (over || others.empty()) {
     // With nobody to take them they are better served for few than for nobody; but not before what

@@ -6,7 +6,7 @@
 namespace driftlock::cluster {
 
 void Member::consider_move(const ClockReading& now) {
-  std::vector<OwnerEndpoint> members = living(now, false);
+  std::vector<OwnerEndpoint> members = living(now);
   if (members != members_) {
     members_ = members;
     members_since_ns_ = now.tai.middle();

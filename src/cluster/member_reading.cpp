@@ -42,7 +42,7 @@ void Member::absorb(const CoordinatorAnswer& answer) {
     absorb_map(*map);
     if (phase_ == MemberPhase::kPutBack) return;
   } else if (reads(answer, keys_.map()) && map_revision_ == 0) {
-    map_ = {};
+    if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
   absorb_nodes(answer);
   open_.settle([this](const std::string& key) {
@@ -89,10 +89,14 @@ void Member::absorb_map(const KeyValue& pair) {
 // Whatever was bound to the map before can no longer be applied.
 void Member::take_map(SlotMap map, std::int64_t revision) {
   map_ = map;
+  ++map_changes_;
   map_revision_ = revision;
   highest_epoch_ = std::max(highest_epoch_, map_.highest_epoch());
   horizon_cap_ns_ = kNever;
-  if (map_.version >= version_before_) has_waited_ = false;  // it counts on from all that was known
+  // It counts on from all that was known. Until this node has joined, one of the same version may
+  // be another map than its clients know by that.
+  if (map_.version >= version_before_ + (phase_ == MemberPhase::kMember ? 0 : 1))
+    has_waited_ = false;
   check_move();
 }
 
@@ -121,6 +125,7 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
     if (peer.record.incarnation != record.value().incarnation) {
       peer.promised_end_ns = peer.promised_horizon_ns = kLongAgo;
     }
+    if (peer.mod_revision != 0 && pair.mod_revision > peer.mod_revision) peer.seen_to_renew = true;
     peer.record = record.value();
     peer.mod_revision = pair.mod_revision;
   }

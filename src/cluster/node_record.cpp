@@ -1,5 +1,6 @@
 #include "src/cluster/node_record.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 #include "src/cluster/bytes.hpp"
@@ -9,50 +10,86 @@ namespace {
 
 constexpr std::uint32_t kMagic = 0x324E4C44;  // "DLN2"
 
-// The first version refuses a record with further fields, but takes any name. So IPv6 addresses
-// follow the name, which has no blanks, in hexadecimal digits.
+// The first version refuses a record with further fields, but takes any name. So these follow the
+// name, which has no blanks, in hexadecimal digits.
+constexpr std::string_view kMoreMark = " more=";
 constexpr std::string_view kIpv6Mark = " ipv6=";
 constexpr std::array kIpv6Fields{&NodeRecord::ipv6, &NodeRecord::peer_ipv6,
                                  &NodeRecord::gossip_ipv6};
-constexpr std::size_t kIpv6Digits = 2 * sizeof(Ipv6Address) * kIpv6Fields.size();
 
-std::string name_with_ipv6(const NodeRecord& record) {
+// Nothing where all of them are 0.
+std::string appendix(std::string_view mark, const std::string& bytes) {
   constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string digits;
-  for (const auto field : kIpv6Fields) {
-    for (const std::uint8_t byte : record.*field)
-      digits += {kDigits[byte >> 4], kDigits[byte & 15]};
-  }
-  if (digits.find_first_not_of('0') == std::string::npos) return record.name;
-  return record.name + std::string(kIpv6Mark) + digits;
+  if (bytes.find_first_not_of('\0') == std::string::npos) return "";
+  std::string text(mark);
+  for (const char byte : bytes) text += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
+  return text;
 }
 
-// False where they are damaged.
-bool take_ipv6_from_name(NodeRecord& record) {
-  const std::size_t mark = record.name.find(kIpv6Mark);
-  if (mark == std::string::npos) return true;
-  if (record.name.size() != mark + kIpv6Mark.size() + kIpv6Digits) return false;
-  const char* at = record.name.data() + mark + kIpv6Mark.size();
-  for (const auto field : kIpv6Fields) {
-    for (std::uint8_t& byte : record.*field) {
-      if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return false;
-      at += 2;
-    }
+// Takes the last one off the name and has it read. False where it is damaged.
+template <typename Read>
+bool take_appendix(std::string& name, std::string_view mark, const Read& read) {
+  const std::size_t found = name.find(mark);
+  if (found == std::string::npos) return true;
+  std::string bytes;
+  for (std::size_t at = found + mark.size(); at < name.size(); at += 2) {
+    const char* digits = &name[at];
+    std::uint8_t byte = 0;
+    if (at + 2 > name.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
+      return false;
+    bytes += static_cast<char>(byte);
   }
-  record.name.resize(mark);
-  return true;
+  name.resize(found);
+  Reader reader(bytes);
+  return read(reader);
+}
+
+std::string long_name(const NodeRecord& record) {
+  Writer more;
+  more.put(record.standing_ns).put(record.start).put(static_cast<std::uint8_t>(record.keys.size()));
+  for (const std::uint32_t key : record.keys) more.put(key);
+  Writer ipv6;
+  for (const auto field : kIpv6Fields) {
+    for (const std::uint8_t byte : record.*field) ipv6.put(byte);
+  }
+  return record.name + appendix(kMoreMark, more.take()) + appendix(kIpv6Mark, ipv6.take());
+}
+
+bool shorten_name(NodeRecord& record) {
+  const auto read_ipv6 = [&record](Reader& reader) {
+    for (const auto field : kIpv6Fields) {
+      for (std::uint8_t& byte : record.*field) byte = reader.get<std::uint8_t>();
+    }
+    return reader.complete();
+  };
+  const auto read_more = [&record](Reader& reader) {
+    record.standing_ns = reader.get<Nanoseconds>();
+    record.start = reader.get<std::uint64_t>();
+    record.keys.resize(reader.get<std::uint8_t>());
+    for (std::uint32_t& key : record.keys) key = reader.get<std::uint32_t>();
+    return !reader.failed() && record.standing_ns >= 0;  // a later version may add to it
+  };
+  return take_appendix(record.name, kIpv6Mark, read_ipv6) &&
+         take_appendix(record.name, kMoreMark, read_more);
 }
 
 }  // namespace
 
+bool NodeRecord::shares_keys_with(const NodeRecord& other) const {
+  if (keys.empty() || other.keys.empty()) return true;
+  return std::ranges::count(keys, other.keys.front()) != 0 &&
+         std::ranges::count(other.keys, keys.front()) != 0;
+}
+
+// Earlier versions know one end, for serving and for standing: they are told the later.
 std::string encode(const NodeRecord& record) {
   Writer writer;
-  writer.put(kMagic).put(record.id).text(name_with_ipv6(record));
+  writer.put(kMagic).put(record.id).text(long_name(record));
   writer.put(record.ipv4).put(record.udp_port);
   writer.put(record.shards).put(record.peer_ipv4).put(record.peer_port);
   writer.put(record.gossip_ipv4).put(record.gossip_port);
   writer.put(static_cast<std::uint8_t>(record.state)).put(record.incarnation);
-  writer.put(record.lease_end_tai_ns).put(record.horizon_tai_ns).put(record.grace_ns);
+  writer.put(record.stands_until()).put(record.horizon_tai_ns).put(record.grace_ns);
   writer.put(record.confirmed_revision);
   return writer.take();
 }
@@ -76,9 +113,10 @@ Result<NodeRecord> decode_node_record(std::string_view bytes) {
   record.horizon_tai_ns = reader.get<Nanoseconds>();
   record.grace_ns = reader.get<Nanoseconds>();
   record.confirmed_revision = reader.get<std::int64_t>();
-  const bool sound = take_ipv6_from_name(record) && record.id != 0 && record.shards != 0 &&
+  const bool sound = shorten_name(record) && record.id != 0 && record.shards != 0 &&
                      (record.state == NodeState::kUp || record.state == NodeState::kDraining);
   if (!reader.complete() || !sound) return Error{"the node record is damaged"};
+  record.lease_end_tai_ns = saturating_add(record.lease_end_tai_ns, -record.standing_ns);
   return record;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
@@ -38,7 +39,17 @@ struct NodeRecord {
   Ipv6Address ipv6{};         // beside `ipv4`, or in its place
   Ipv6Address peer_ipv6{};    // where `peer_ipv4` is 0
   Ipv6Address gossip_ipv6{};  // where `gossip_ipv4` is 0
+  // For so long after its lease's end it may take slots over, and so must be asked for promises.
+  Nanoseconds standing_ns = 0;
+  std::uint64_t start =
+      0;  // random, of this incarnation; 0: of a release that numbers no datagrams
+  std::vector<std::uint32_t> keys{};  // fingerprints of its cluster keys; it signs with the first
 
+  [[nodiscard]] Nanoseconds stands_until() const {
+    return saturating_add(lease_end_tai_ns, standing_ns);
+  }
+  // Whether each takes what the other signs, as far as both tell.
+  [[nodiscard]] bool shares_keys_with(const NodeRecord& other) const;
   [[nodiscard]] Endpoint client_endpoint() const { return HostAddresses{ipv4, ipv6}.at(udp_port); }
   [[nodiscard]] Endpoint peer_endpoint() const { return {peer_ipv4, peer_port, {}, peer_ipv6}; }
   // The lcore that serves what a map gives to `shard`: who made the map may have known this node

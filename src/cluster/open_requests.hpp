@@ -28,6 +28,7 @@ enum class Purpose : std::uint8_t {
   kKeep,  // the map as it is, but newer: what was asked for before can then not be applied
   kYield,
   kLeave,
+  kRemove,  // another node's record
 };
 
 struct OpenRequest {

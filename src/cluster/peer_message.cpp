@@ -40,10 +40,8 @@ wire::Header peer_header(NodeId from, std::uint32_t incarnation, std::uint64_t s
   return header;
 }
 
-std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
-                                                   const ClockReading& now,
-                                                   const SecretKey& cluster_key) {
-  std::array<std::uint8_t, kPeerMessageBytes> out{};
+std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& now) {
+  std::vector<std::uint8_t> out(kPeerMessageBytes);
   wire::store(out.data(), peer_header(message.from, message.incarnation, message.sequence, 1, now));
   Record record;
   record.op = static_cast<std::uint8_t>(message.op);
@@ -56,18 +54,34 @@ std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
   record.lease_end_ns = message.lease_end_tai_ns;
   record.horizon_ns = message.horizon_tai_ns;
   wire::store(wire::record(out.data(), 0), record);
+  return out;
+}
+
+bool is_between_nodes(std::span<const std::uint8_t> datagram) {
+  if (datagram.size() < wire::kDatagramBytesMin || datagram.size() > wire::kDatagramBytesMax)
+    return false;
+  const auto header = wire::load<wire::Header>(datagram.data());
+  return header.magic == wire::kMagic && header.version == wire::kVersion &&
+         header.kind == wire::Kind::kTransfer && header.length == datagram.size() &&
+         datagram.size() == wire::datagram_bytes(header.op_count);
+}
+
+std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
+                                                   const ClockReading& now,
+                                                   const SecretKey& cluster_key) {
+  auto out = wire::load<std::array<std::uint8_t, kPeerMessageBytes>>(write(message, now).data());
   sign_datagram(cluster_key, out);
   return out;
 }
 
 std::optional<PeerMessage> decode_peer_message(std::span<const std::uint8_t> datagram, NodeId self,
                                                const SecretKey& cluster_key) {
+  if (!is_between_nodes(datagram) || !verify_datagram(cluster_key, datagram)) return std::nullopt;
+  return read_peer_message(datagram, self);
+}
+
+std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datagram, NodeId self) {
   if (datagram.size() != kPeerMessageBytes) return std::nullopt;
-  const auto header = wire::load<wire::Header>(datagram.data());
-  const bool sound = header.magic == wire::kMagic && header.version == wire::kVersion &&
-                     header.kind == wire::Kind::kTransfer && header.length == kPeerMessageBytes &&
-                     header.op_count == 1;
-  if (!sound || !verify_datagram(cluster_key, datagram)) return std::nullopt;
   const auto record = wire::load<Record>(wire::record(datagram.data(), 0));
   const auto op = static_cast<PeerOp>(record.op);
   const bool known =

@@ -45,7 +45,13 @@ inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);
 [[nodiscard]] wire::Header peer_header(NodeId from, std::uint32_t incarnation,
                                        std::uint64_t sequence, std::size_t records,
                                        const ClockReading& now);
-// The sender's clock goes into the header, as in every datagram.
+[[nodiscard]] bool is_between_nodes(std::span<const std::uint8_t> datagram);
+// Without its MAC, which is PeerChannel's business. Nothing is read of another kind of message.
+[[nodiscard]] std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& now);
+[[nodiscard]] std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datagram,
+                                                           NodeId self);
+
+// Signed and not numbered, as the first release sends it.
 [[nodiscard]] std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
                                                                  const ClockReading& now,
                                                                  const SecretKey& cluster_key);

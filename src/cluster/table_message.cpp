@@ -21,9 +21,12 @@ struct [[gnu::packed]] Head {
   std::uint64_t map_version = 0;
   std::uint64_t hand_over = 0;
   std::uint64_t datagrams = 0;
-  std::array<std::uint8_t, 48> reserved3{};
+  std::array<std::uint8_t, 48> ends_s{};  // of the holders' leases, 32 bits each
 };
 static_assert(sizeof(Head) == wire::kRecordBytes);
+constexpr std::size_t kEndBytes = sizeof(HandedClaim::end_s);
+constexpr std::size_t kEndsMax = sizeof(Head::ends_s) / kEndBytes;
+static_assert(kHoldersPerDatagram <= kEndsMax);
 
 struct [[gnu::packed]] Holder {
   std::uint8_t reserved0 = 0;
@@ -81,8 +84,7 @@ std::optional<HandedClaim> claim_of(const Holder& record) {
 
 }  // namespace
 
-std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
-                                 const SecretKey& cluster_key) {
+std::vector<std::uint8_t> write(const TableMessage& message, const ClockReading& now) {
   const std::size_t records = records_of(message);
   DRIFTLOCK_ASSERT(records <= wire::kOpsMax);
   std::vector<std::uint8_t> out(wire::datagram_bytes(records));
@@ -98,25 +100,33 @@ std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading
   head.map_version = message.map_version;
   head.hand_over = message.hand_over;
   head.datagrams = message.datagrams;
+  for (std::size_t i = 0; i < std::min(message.holders.size(), kEndsMax); ++i) {
+    wire::store(&head.ends_s[i * kEndBytes], message.holders[i].end_s);
+  }
   wire::store(wire::record(out.data(), 0), head);
   if (message.op == TableOp::kBegin) store_slots(wire::record(out.data(), 1), message.slots);
   for (std::size_t i = 0; i < message.holders.size(); ++i) {
     wire::store(wire::record(out.data(), 1 + i), record_of(message.holders[i]));
   }
+  return out;
+}
+
+std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
+                                 const SecretKey& cluster_key) {
+  std::vector<std::uint8_t> out = write(message, now);
   sign_datagram(cluster_key, out);
   return out;
 }
 
 std::optional<TableMessage> decode_table_message(std::span<const std::uint8_t> datagram,
                                                  NodeId self, const SecretKey& cluster_key) {
-  if (datagram.size() < wire::kDatagramBytesMin || datagram.size() > wire::kDatagramBytesMax) {
-    return std::nullopt;
-  }
+  if (!is_between_nodes(datagram) || !verify_datagram(cluster_key, datagram)) return std::nullopt;
+  return read_table_message(datagram, self);
+}
+
+std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> datagram,
+                                               NodeId self) {
   const auto header = wire::load<wire::Header>(datagram.data());
-  const bool sound = header.magic == wire::kMagic && header.version == wire::kVersion &&
-                     header.kind == wire::Kind::kTransfer && header.length == datagram.size() &&
-                     datagram.size() == wire::datagram_bytes(header.op_count);
-  if (!sound || !verify_datagram(cluster_key, datagram)) return std::nullopt;
   const auto head = wire::load<Head>(wire::record(datagram.data(), 0));
   TableMessage message;
   message.op = static_cast<TableOp>(head.op);
@@ -141,6 +151,8 @@ std::optional<TableMessage> decode_table_message(std::span<const std::uint8_t> d
     const auto claim = claim_of(wire::load<Holder>(wire::record(datagram.data(), 1 + i)));
     if (!claim) return std::nullopt;
     message.holders.push_back(*claim);
+    if (i < kEndsMax)
+      message.holders.back().end_s = wire::load<std::uint32_t>(&head.ends_s[i * kEndBytes]);
   }
   return message;
 }

@@ -37,6 +37,12 @@ struct TableMessage {
 
 inline constexpr std::size_t kHoldersPerDatagram = wire::kOpsSentMax - 1;
 
+// Without its MAC, which is PeerChannel's business. What is read has passed is_between_nodes().
+[[nodiscard]] std::vector<std::uint8_t> write(const TableMessage& message, const ClockReading& now);
+[[nodiscard]] std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> datagram,
+                                                             NodeId self);
+
+// Signed and not numbered, as the first release sends it.
 [[nodiscard]] std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
                                                const SecretKey& cluster_key);
 // Nothing where it is malformed, signed by another key, or for another node.

@@ -35,7 +35,7 @@ RUNS = [
     Run("leases", "DEATHS GRACE_A=2"),
     *(Run("leases", guard, False) for guard in (
         "NO_CARRY_END", "NO_LAPSE", "NO_LEAVING_OUT", "NO_RECORD_CONDITION", "NO_MAP_CONDITION",
-        "NO_RECORD", "NO_PROMISE", "NO_SETTLING")),
+        "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING")),
     # Not needed while all clocks are exact; docs/ownership.md says why they stay.
     Run("leases", "NO_OPEN_SWAP"),
     Run("leases", "NO_WRITTEN"),

@@ -9,6 +9,9 @@
  */
 #define N 3
 #define LEASE 2
+#ifndef QUIET  /* by how much standing outlasts the written lease */
+#define QUIET 1
+#endif
 #ifndef GRACE_A  /* cluster.grace_ms of each node */
 #define GRACE_A 3
 #endif
@@ -21,16 +24,16 @@
 
 /* at the coordinator */
 byte owner;
-byte record[N];             /* the lease that each record tells */
+byte record[N];             /* the standing that each record tells; its lease ends QUIET before */
 
 /* at each node */
 bool member[N];
 bool lapsed[N];
 bool mine[N];               /* its map gives it the slot */
-byte written[N];            /* its lease, confirmed */
+byte written[N];            /* the same, confirmed */
 byte carried[N];            /* until when promises carry it without the coordinator's word */
 byte settling[N];           /* it has come back, and takes nothing over yet */
-bool left_out[9];           /* OF(n, m): n does not ask m, whose lease it saw ended */
+bool left_out[9];           /* OF(n, m): n does not ask m, whose standing it saw ended */
 byte promised_by[9];        /* OF(n, m): by m to n */
 byte promised_to[9];        /* OF(n, m): by n to m */
 
@@ -64,7 +67,7 @@ inline lease_end(n, out) {
     fi
   }
 #endif
-  out = (written[n] > least -> written[n] : least);
+  out = (written[n] > least + QUIET -> written[n] - QUIET : least);
   least = 0; k = 0
 }
 
@@ -82,7 +85,7 @@ inline check_lapse(n, end) {
      fi
   :: else
   fi;
-  if :: written[n] == 0 -> settling[n] = 0 :: else fi   /* of no use: only a written lease takes over */
+  if :: written[n] == 0 -> settling[n] = 0 :: else fi   /* of no use: only who has standing takes over */
 }
 
 #define SERVES(n, end) (member[n] && !lapsed[n] && mine[n] && end > 0)
@@ -110,10 +113,12 @@ inline time_passes() {
 
 /* At the coordinator. The answer reads all records. */
 inline write_record(n) {
-  record[n] = LEASE;
-  answer[n] = 1; answer_lease[n] = LEASE; answer_carried[n] = GRACE(n);
+  record[n] = LEASE + QUIET;
+  answer[n] = 1; answer_lease[n] = LEASE + QUIET; answer_carried[n] = GRACE(n);
 #ifdef NO_LEAVING_OUT
   for (i : 0 .. N - 1) { answer_out[OF(n, i)] = (i != n) }
+#elif defined(NO_STANDING)
+  for (i : 0 .. N - 1) { answer_out[OF(n, i)] = (i != n && record[i] <= QUIET) }
 #else
   for (i : 0 .. N - 1) { answer_out[OF(n, i)] = (i != n && record[i] == 0) }
 #endif
@@ -146,7 +151,7 @@ inline hear_answer(n) {
 #ifdef NO_RECORD
 #define RECORD_OVER 1
 #else
-#define RECORD_OVER (record[owner] == 0)
+#define RECORD_OVER (record[owner] <= QUIET)
 #endif
 #ifdef NO_PROMISE
 #define PROMISE_OVER(n) 1
@@ -207,7 +212,7 @@ inline hear_answer(n) {
 init {
   d_step {
     mine[0] = 1;
-    for (i : 0 .. N - 1) { record[i] = LEASE; written[i] = LEASE; carried[i] = GRACE(i); member[i] = 1 }
+    for (i : 0 .. N - 1) { record[i] = LEASE + QUIET; written[i] = LEASE + QUIET; carried[i] = GRACE(i); member[i] = 1 }
     i = 0
   }
   do

@@ -1,0 +1,63 @@
+// PeerChannel: makes each datagram between two nodes good once. It is bound to both incarnations,
+// has a rising number, and is signed or encrypted. Owned by the cluster thread, or the simulator.
+// docs/protocol.md, "Between nodes".
+//
+// Nodes of the first release read none of the fields concerned, and fill in none: what such a node
+// sends is taken while its record says that it is one.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "src/cluster/member.hpp"
+
+namespace driftlock::cluster {
+
+// Which numbers have come, of the latest so many (RFC 4303, section 3.4.3).
+class ReplayWindow {
+ public:
+  [[nodiscard]] bool take(std::uint64_t number);
+
+ private:
+  std::uint64_t highest_ = 0;
+  std::bitset<256> seen_;  // bit i: highest_ - i
+};
+
+enum class Arrival : std::uint8_t {
+  kForged,  // malformed, or under no key of this node's
+  kRepeated,
+  kUnbound,  // genuine, but from or for another incarnation than is on record
+  kFresh,
+};
+
+class PeerChannel {
+ public:
+  // Sends under the first key, and takes all. Encrypted datagrams are taken in any case.
+  PeerChannel(const Member& member, std::vector<SecretKey> keys, bool encrypts);
+
+  // Of what write() has made of a message.
+  [[nodiscard]] std::vector<std::uint8_t> protect(std::vector<std::uint8_t> datagram);
+  // Decrypts in place.
+  [[nodiscard]] Arrival admit(std::span<std::uint8_t> datagram, const ClockReading& now);
+
+ private:
+  [[nodiscard]] const NodeRecord* record_of(NodeId node) const;
+
+  const Member& member_;
+  std::vector<SecretKey> keys_;
+  bool encrypts_;
+  std::map<NodeId, std::uint64_t> sent_;
+  std::map<std::uint64_t, ReplayWindow> windows_;  // by the sender's start
+};
+
+// What of it is for a Member. Unbound, it can only tell of maps and epochs, which never fall: that
+// is how nodes find out that the coordinator's records are out of date.
+[[nodiscard]] std::optional<PeerMessage> message_for(const Member& member,
+                                                     std::span<const std::uint8_t> datagram,
+                                                     Arrival arrival);
+
+}  // namespace driftlock::cluster
