@@ -17,6 +17,8 @@ std::vector<Fault> between_nodes(const Fault& fault) {
     case FaultKind::kNodeCut:
       there.kind = back.kind = FaultKind::kPartition;
       return {there, back};
+    case FaultKind::kEavesdropper:
+      return {there};
     case FaultKind::kPeerOneWay:
       there.kind = FaultKind::kPartition;
       return {there};
@@ -46,9 +48,11 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
       store_(events, Random(options.seed, 12), options.nodes, totals),
       peers_(events, Random(options.seed, 13), options.nodes, options.nodes, totals),
       gossip_(events, Random(options.seed, 15), options.nodes, options.nodes, totals),
-      ownership_(events, slots, options.nodes,
-                 [this](std::uint32_t node) { return members_[node]->view(); }) {
+      ownership_(events, slots, options.nodes, [this](std::uint32_t node, bool with_clock) {
+        return members_[node]->view(with_clock);
+      }) {
   MemberPlan plan = member_plan(std::move(slots));
+  plan.encrypts = options.seed % 16 == 0;
   for (std::uint32_t i = 0; i < places_.size(); ++i) {
     plan.index = i;
     clocks_.push_back(
@@ -71,6 +75,9 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
   store_.connect([this](std::uint32_t node, std::uint64_t life, cluster::CoordinatorAnswer answer) {
     members_[node]->answered(life, std::move(answer));
   });
+  if (options.faults[static_cast<std::size_t>(FaultKind::kNodeFreeze)]) {
+    store_.on_swap_held([this](std::uint32_t node) { freeze_next_owner(node); });
+  }
   peers_.connect([this](Packet packet) { members_[packet.node]->receive(std::move(packet)); },
                  [](const Packet&) {});
   gossip_.connect([this](Packet packet) { clocks_[packet.node]->receive(std::move(packet)); },
@@ -126,6 +133,15 @@ void Cluster::move_by_hand(const Fault& fault) {
                     members_[to]->move(first, count, static_cast<cluster::NodeId>(i + 1));
                   });
   }
+}
+
+// Chance alone seldom silences a node just while slots are on their way to it.
+void Cluster::freeze_next_owner(std::uint32_t giver) {
+  const cluster::MoveOrder* move = members_[giver]->member()->moving();
+  if (move == nullptr) return;
+  SimNode& next = *places_[move->to.node - 1].node;
+  if (next.frozen() || returns_.chance(0.5)) return;
+  next.freeze(events_.now_ns() + returns_.between(0, 2 * kSecond));
 }
 
 void Cluster::start_again(std::uint32_t node) {

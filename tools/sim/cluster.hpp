@@ -44,6 +44,7 @@ class Cluster {
   void watch(std::uint32_t node);
   void fuse_clocks();
   void move_by_hand(const Fault& fault);
+  void freeze_next_owner(std::uint32_t giver);
   void start_again(std::uint32_t node);
   void copy(const Fault& fault);
   template <typename Each>

@@ -67,7 +67,10 @@ void SimMember::started() {
       cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_},
       [this] { return read_clock(); });
   store_.watch(plan_.index, thread_.life());
-  blocked_ = gives_ = gave_away_ = stopping_ = false;
+  blocked_ = gives_ = stopping_ = false;
+  was_answered_ = true;
+  channel_.emplace(*member_, std::vector{plan_.key}, plan_.encrypts);
+  reach_ = cluster::ClientReach(plan_.silence_ns);
   sender_ = {};
   receiver_ = {};
   stop_by_ns_ = kNever;
@@ -76,10 +79,10 @@ void SimMember::started() {
   packets_.clear();
   duties_.reset();
   next_duties_.reset();
-  told_version_ = told_move_ = told_nodes_ = 0;
+  told_map_ = told_move_ = told_nodes_ = 0;
   told_gossip_ = {};
-  heard_ = reports_ = 0;
-  heard_at_ns_ = reported_at_ns_ = kLongAgo;
+  reports_ = 0;
+  reported_at_ns_ = kLongAgo;
   set_serve_until(kLongAgo);
   plan_turn(events_.now_ns());
 }
@@ -90,12 +93,12 @@ void SimMember::crashed() {
   serve_until_ns_ = kLongAgo;
 }
 
-NodeView SimMember::view() const {
+NodeView SimMember::view(bool with_clock) const {
   NodeView view;
   view.runs = node_.up() && !node_.frozen();
   view.duties = duties_.get();
   view.serve_until_tai_ns = serve_until_ns_;
-  view.now = node_.read();
+  if (with_clock) view.now = node_.read();
   return view;
 }
 
@@ -153,6 +156,7 @@ void SimMember::hear() {
     if (answer) {
       member_->answered(std::exchange(answers_.front(), {}));
       answers_.pop_front();
+      was_answered_ = true;
     } else {
       listen(std::exchange(packets_.front(), {}));
       packets_.pop_front();
@@ -170,36 +174,40 @@ void SimMember::decide() {
   if (!stand_still([this, now] { apply(now); })) apply(now);
 }
 
-void SimMember::listen(const Packet& packet) {
-  const cluster::NodeId self = member_->self().id;
-  const auto message = cluster::decode_peer_message(packet.bytes, self, plan_.key);
-  const auto table = cluster::decode_table_message(packet.bytes, self, plan_.key);
-  if (packet.tampered && (message || table)) {
+void SimMember::listen(Packet packet) {
+  const ClockReading now = node_.read();
+  const cluster::Arrival arrival = channel_->admit(packet.bytes, now);
+  if (packet.tampered && arrival != cluster::Arrival::kForged) {
     events_.violate("forgery", "a node took what no node has signed");
   }
-  if (message) member_->received(*message);
-  if (const auto news = message ? member_->news_for(*message) : std::nullopt) {
-    const auto bytes = cluster::encode(*news, node_.read(), plan_.key);
-    peers_.send({.client = plan_.index,
-                 .node = packet.client,
-                 .to_node = true,
-                 .bytes = {bytes.begin(), bytes.end()}});
+  if (const auto message = cluster::message_for(*member_, packet.bytes, arrival)) {
+    member_->received(*message);
+    if (const auto news = member_->news_for(*message)) {
+      peers_.send({.client = plan_.index,
+                   .node = packet.client,
+                   .to_node = true,
+                   .bytes = channel_->protect(cluster::write(*news, now))});
+    }
   }
+  if (arrival != cluster::Arrival::kFresh) return;
+  taken_.resize(std::max(taken_.size(), packet.number + 1));
+  if (taken_[packet.number]) events_.violate("replay", "a node took another's datagram twice");
+  taken_[packet.number] = true;
+  const auto table = cluster::read_table_message(packet.bytes, member_->self().id);
   if (!table) return;
-  const ClockReading now = node_.read();
   member_->heard_of_map(table->map_version);
   sender_.received(*table, now);
   receiver_.received(*table, *member_, now);
 }
 
-void SimMember::send(cluster::NodeId to, std::span<const std::uint8_t> bytes) {
+void SimMember::send(cluster::NodeId to, std::vector<std::uint8_t> bytes) {
   const auto peer = member_->peers().find(to);
   if (peer == member_->peers().end() || peer->second.record.id == 0) return;  // nobody knows where
   Packet packet;
   packet.client = plan_.index;
   packet.node = node_at({peer->second.record.peer_ipv4, 0, {}});
   packet.to_node = true;
-  packet.bytes.assign(bytes.begin(), bytes.end());
+  packet.bytes = channel_->protect(std::move(bytes));
   peers_.send(std::move(packet));
 }
 
@@ -220,11 +228,11 @@ void SimMember::hand_over(const ClockReading& now) {
     bool taken = true;
     for (const HandedClaim& holder : receiver_.to_take()) taken = taken && engine.take_in(holder);
     if (const auto answer = receiver_.answer(taken, *member_)) {
-      send(answer->to, cluster::encode(*answer, now, plan_.key));
+      send(answer->to, cluster::write(*answer, now));
     }
   }
   cluster::TableMessage message;
-  while (sender_.next(message, now)) send(message.to, cluster::encode(message, now, plan_.key));
+  while (sender_.next(message, now)) send(message.to, cluster::write(message, now));
   if (const auto end = sender_.take_end(now)) {
     if (end->second == cluster::HandOver::kWithLocks) trace("its holders are handed over");
     member_->transferred(end->first, end->second);
@@ -234,7 +242,7 @@ void SimMember::hand_over(const ClockReading& now) {
 // Less before more: what is given up is given up before anything else is served for longer.
 void SimMember::apply(const ClockReading& now) {
   highest_epoch_ = std::max(highest_epoch_, member_->highest_epoch());
-  map_version_ = std::max(map_version_, member_->map().version);
+  map_version_ = std::max(map_version_, member_->newest_version());
   cluster::MoveOrder order;
   if (!sender_.is_settling(*member_, now) && member_->next_move(order)) {
     sender_.begin(order, *member_, now);
@@ -243,11 +251,11 @@ void SimMember::apply(const ClockReading& now) {
     gives_ = member_->freeze(*ready);
   }
   const std::uint64_t move = member_->moving() != nullptr ? member_->moving()->id : 0;
-  if (member_->map().version == told_version_ && move == told_move_ &&
+  if (member_->map_changes() == told_map_ && move == told_move_ &&
       member_->peers().size() == told_nodes_) {
     return finish(now);
   }
-  told_version_ = member_->map().version;
+  told_map_ = member_->map_changes();
   told_move_ = move;
   told_nodes_ = member_->peers().size();
   next_duties_ = std::make_unique<Duties>();
@@ -299,7 +307,7 @@ void SimMember::speak(const ClockReading& now) {
   while (member_->next_request(request)) store_.begin(plan_.index, thread_.life(), request);
   cluster::PeerMessage message;
   while (member_->next_message(message)) {
-    send(message.to, cluster::encode(message, now, plan_.key));
+    send(message.to, cluster::write(message, now));
   }
   Member::Note note;
   while (member_->next_note(note)) trace(note.text);
@@ -308,9 +316,6 @@ void SimMember::speak(const ClockReading& now) {
 void SimMember::watch_clients(const ClockReading& now) {
   Engine& engine = *node_.engine();
   const Nanoseconds now_ns = now.tai.middle();
-  const std::uint64_t heard = node_.heard();
-  if (heard != heard_) heard_at_ns_ = now_ns;
-  heard_ = heard;
   const std::uint64_t reports = engine.unreachable().reports.read();
   if (reports != reports_ && now_ns - reported_at_ns_ > 10 * kMillisecond) {
     reports_ = reports;
@@ -320,25 +325,27 @@ void SimMember::watch_clients(const ClockReading& now) {
       if (cluster::endpoint_word_of(*member_, {id, 0}) == owner) member_->report_unreachable(id);
     }
   }
-  const bool deaf =
-      now_ns - heard_at_ns_ >= plan_.silence_ns && engine.gauges().sessions_active.read() != 0;
-  if (member_->take_yield_hint() && deaf && !gave_away_) {
-    member_->yield();
-    set_serve_until(kLongAgo);
-    member_->yielded();
-    gave_away_ = true;
-    heard_then_ = heard;
-  } else if (gave_away_ && heard != heard_then_) {
-    gave_away_ = false;
-    member_->drain(false);
+  const bool reported = member_->take_yield_hint() && owns_;
+  switch (reach_.turn({now_ns, node_.heard(), node_.pushed(), reported})) {
+    case cluster::ClientReach::Step::kNone:
+      break;
+    case cluster::ClientReach::Step::kAskClients:
+      engine.ask_sessions(0, engine.sessions().capacity());
+      return node_.wake();
+    case cluster::ClientReach::Step::kYield:
+      member_->yield();
+      set_serve_until(kLongAgo);
+      return member_->yielded();
+    case cluster::ClientReach::Step::kReturn:
+      return member_->drain(false);
   }
 }
 
 void SimMember::watch_clocks() {
   member_->judge_clock(clocks_.take_over_allowed(), clocks_.hand_over_wanted());
-  clocks_.tell_owned(std::ranges::any_of(member_->map().slots, [this](const auto& slot) {
-    return slot.owner.node == member_->self().id;
-  }));
+  if (!std::exchange(was_answered_, false)) return;  // nothing else changes the map or the peers
+  owns_ = member_->map().count_of(member_->self().id) != 0;
+  clocks_.tell_owned(owns_);
   PeerList gossips = cluster::gossiping_peers(*member_);
   if (gossips == told_gossip_) return;
   clocks_.set_peers(gossips);

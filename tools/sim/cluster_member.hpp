@@ -9,9 +9,11 @@
 #include <optional>
 #include <vector>
 
+#include "src/cluster/client_reach.hpp"
 #include "src/cluster/duties.hpp"
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
+#include "src/cluster/peer_channel.hpp"
 #include "tools/sim/cluster_clocks.hpp"
 #include "tools/sim/cluster_ownership.hpp"
 #include "tools/sim/cluster_store.hpp"
@@ -27,6 +29,7 @@ struct MemberPlan {
   std::vector<std::uint16_t> slots;             // of the run's locks, by their numbers
   Nanoseconds silence_ns = 300 * kMillisecond;  // of clients, before it believes that it is cut off
   Nanoseconds drain_ns = 3 * kSecond;           // at an orderly end
+  bool encrypts = false;
 };
 
 class SimMember {
@@ -53,14 +56,14 @@ class SimMember {
   void stop() { stopping_ = true; }  // an orderly end; over when it is down
 
   [[nodiscard]] const cluster::Member* member() const { return member_ ? &*member_ : nullptr; }
-  [[nodiscard]] NodeView view() const;
+  [[nodiscard]] NodeView view(bool with_clock = true) const;
   [[nodiscard]] std::string describe() const;
 
  private:
   void plan_turn(Nanoseconds when_ns);
   void turn();
   void hear();
-  void listen(const Packet& packet);
+  void listen(Packet packet);
   void decide();
   [[nodiscard]] ClockReading read_clock() const;
   [[nodiscard]] bool stand_still(std::function<void()> then);
@@ -71,7 +74,7 @@ class SimMember {
   void drop_foreign(std::uint32_t cursor, const ClockReading& now);
   void finish(const ClockReading& now);
   void speak(const ClockReading& now);
-  void send(cluster::NodeId to, std::span<const std::uint8_t> bytes);
+  void send(cluster::NodeId to, std::vector<std::uint8_t> bytes);
   void hand_over(const ClockReading& now);
   void look_at_end(const ClockReading& now);
   void set_serve_until(Nanoseconds until_tai_ns);
@@ -104,20 +107,20 @@ class SimMember {
   std::unique_ptr<Duties> duties_;
   std::unique_ptr<Duties> next_duties_;
   Nanoseconds serve_until_ns_ = kLongAgo;  // as the engine has it
-  std::uint64_t told_version_ = 0;
+  std::uint64_t told_map_ = 0;
   std::uint64_t told_move_ = 0;
   std::size_t told_nodes_ = 0;
   PeerList told_gossip_;
   cluster::HolderSender sender_;
   cluster::HolderReceiver receiver_;
   bool gives_ = false;  // the slots that move stand still from now on
-  // Own evidence that clients do not reach this node.
-  std::uint64_t heard_ = 0;
-  Nanoseconds heard_at_ns_ = kLongAgo;
+  std::optional<cluster::PeerChannel> channel_;
+  std::vector<bool> taken_;  // by a packet's number, in any incarnation
+  cluster::ClientReach reach_{0};
   std::uint64_t reports_ = 0;
   Nanoseconds reported_at_ns_ = kLongAgo;
-  bool gave_away_ = false;
-  std::uint64_t heard_then_ = 0;
+  bool was_answered_ = false;
+  bool owns_ = false;
   bool stopping_ = false;
   Nanoseconds stop_by_ns_ = kNever;
 };

@@ -89,4 +89,15 @@ CLUSTER_MUTATIONS = [
         }
         return true;
       }() : intersect(bounds, bounds.size() - faulty_max, fused.hard));""")]),
+    ("standing-ignored", "a node that writes seldom is not asked for its promise, and may take over", [
+        (MEMBER, "> peer.record.stands_until();",
+         "> (MUTANT ? peer.record.lease_end_tai_ns : peer.record.stands_until());")]),
+    ("peer-datagram-twice", "a recorded hand-over or report is taken again", [
+        ("src/cluster/peer_channel.cpp", "age >= seen_.size() || seen_[age]",
+         "age >= seen_.size() || (!MUTANT && seen_[age])")]),
+    ("peer-datagram-of-before", "what was meant for an earlier incarnation is taken by this one", [
+        ("src/cluster/peer_channel.cpp", "header.residence_ns == static_cast<std::uint32_t>(member_.self().start);",
+         "(MUTANT || header.residence_ns == static_cast<std::uint32_t>(member_.self().start));")]),
+    ("open-twice", "a recorded open begins another session", [
+        ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
 ]

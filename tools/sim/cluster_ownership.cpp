@@ -30,7 +30,7 @@ bool Ownership::serves(const NodeView& view, std::uint16_t slot) {
 }
 
 void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
-  const NodeView view = look_(node);
+  const NodeView view = look_(node, true);
   if (view.duties == nullptr) return;
   for (auto& [number, slot] : slots_) {
     const SlotDuty& duty = view.duties->slots[number];
@@ -54,14 +54,16 @@ void Ownership::check_slot(std::uint32_t node, std::uint16_t number, const NodeV
   }
   slot.newest_epoch = std::max(slot.newest_epoch, epoch);
   for (std::uint32_t other = 0; other < nodes_; ++other) {
-    if (other == node || !serves(look_(other), number)) continue;
+    const Duties* duties = other == node ? nullptr : look_(other, false).duties;
+    if (duties == nullptr || duties->slots[number].state != DutyState::kServed) continue;
+    if (!serves(look_(other, true), number)) continue;
     events_.violate("owner", "slot " + std::to_string(number) + " is served by " + node_name(node) +
                                  " and by " + node_name(other));
   }
 }
 
 void Ownership::granted(std::uint32_t node, std::uint32_t key, std::uint64_t token) {
-  const NodeView view = look_(node);
+  const NodeView view = look_(node, true);
   const std::uint16_t number = slot_of_key_[key];
   Slot& slot = slots_[number];
   const auto epoch = static_cast<std::uint32_t>(token >> kTokenCounterBits);

@@ -23,7 +23,7 @@ struct NodeView {
 
 class Ownership {
  public:
-  using Look = std::function<NodeView(std::uint32_t node)>;
+  using Look = std::function<NodeView(std::uint32_t node, bool with_clock)>;
   // `slots`: of the run's locks, by their numbers.
   Ownership(Events& events, std::vector<std::uint16_t> slots, std::uint32_t nodes, Look look);
 

@@ -91,6 +91,16 @@ void SimStore::begin(std::uint32_t node, std::uint64_t life, const CoordinatorRe
   asked_[number] = {node, life, request, false, history_};
   events_.after(timeout_ns_, [this, number] { give_up(number); });
   if (cut(node, false)) return;
+  // Every other such fault holds up the large requests of all nodes, too: those with a map.
+  const bool swap_held = !request.puts.empty() && request.puts.front().key.ends_with("/map") &&
+                         std::ranges::any_of(faults_, [](const Fault& each) {
+                           return each.kind == FaultKind::kStoreHeld && each.way;
+                         });
+  if (swap_held) {
+    events_.after(timeout_ns_ + random_.between(kSecond, 3 * kSecond),
+                  [this, number] { apply(number); });
+    return swap_held_(node);
+  }
   if (strikes(FaultKind::kStoreHeld, node)) {
     events_.after(timeout_ns_ + random_.spread(kMillisecond, 3 * kSecond),
                   [this, number] { apply(number); });

@@ -31,6 +31,8 @@ class SimStore {
   void end(const Fault& fault);
   // Away for so long before an earlier state answers.
   void set_outage(Nanoseconds outage_ns) { outage_ns_ = outage_ns; }
+  // Called with the node whose swap of the map is held up.
+  void on_swap_held(std::function<void(std::uint32_t)> held) { swap_held_ = std::move(held); }
 
  private:
   struct Asked {
@@ -60,6 +62,7 @@ class SimStore {
   [[nodiscard]] bool cut(std::uint32_t node, bool back);
   void count(FaultKind kind) { ++totals_.injected[static_cast<std::size_t>(kind)]; }
 
+  std::function<void(std::uint32_t)> swap_held_ = [](std::uint32_t) {};
   Events& events_;
   Random random_;
   SimTotals& totals_;

@@ -25,8 +25,14 @@ class Events {
   [[nodiscard]] Nanoseconds true_tai() const { return kStartTai + now_ns_; }
 
   void at(Nanoseconds when_ns, std::function<void()> action) {
-    agenda_.push_back({std::max(when_ns, now_ns_), order_++, std::move(action)});
-    std::push_heap(agenda_.begin(), agenda_.end(), later);
+    if (free_.empty()) {
+      free_.push_back(actions_.size());
+      actions_.emplace_back();
+    }
+    actions_[free_.back()] = std::move(action);
+    agenda_.push_back({std::max(when_ns, now_ns_), order_++, free_.back()});
+    free_.pop_back();
+    std::push_heap(agenda_.begin(), agenda_.end(), Later());
   }
   void after(Nanoseconds delay_ns, std::function<void()> action) {
     at(now_ns_ + delay_ns, std::move(action));
@@ -36,11 +42,13 @@ class Events {
   template <typename Done>
   bool run_until(Nanoseconds end_ns, Done&& done) {
     while (!broken() && !agenda_.empty() && agenda_.front().when_ns <= end_ns) {
-      std::pop_heap(agenda_.begin(), agenda_.end(), later);
-      const Entry entry = std::move(agenda_.back());
+      std::pop_heap(agenda_.begin(), agenda_.end(), Later());
+      const Entry entry = agenda_.back();
       agenda_.pop_back();
       now_ns_ = entry.when_ns;
-      entry.action();
+      const std::function<void()> action = std::move(actions_[entry.action]);
+      free_.push_back(entry.action);
+      action();
       if (done()) return true;
     }
     if (!broken()) now_ns_ = std::max(now_ns_, end_ns);
@@ -70,16 +78,20 @@ class Events {
   struct Entry {
     Nanoseconds when_ns;
     std::uint64_t order;
-    std::function<void()> action;
+    std::size_t action;  // apart, so that the heap moves little
   };
-  static bool later(const Entry& a, const Entry& b) {
-    return a.when_ns != b.when_ns ? a.when_ns > b.when_ns : a.order > b.order;
-  }
+  struct Later {
+    bool operator()(const Entry& a, const Entry& b) const {
+      return a.when_ns != b.when_ns ? a.when_ns > b.when_ns : a.order > b.order;
+    }
+  };
 
   bool trace_;
   Nanoseconds now_ns_ = 0;
   std::uint64_t order_ = 0;
   std::vector<Entry> agenda_;
+  std::vector<std::function<void()>> actions_;
+  std::vector<std::size_t> free_;
   std::string check_;
   std::string message_;
 };

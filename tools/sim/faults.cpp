@@ -62,6 +62,7 @@ constexpr std::array<Kind, kFaultKinds> kKinds{{
     {FaultKind::kThreadStall, "thread-stall", 0.2, 100 * kMillisecond, 5 * kSecond, false},
     {FaultKind::kNodeCopied, "node-copied", 0.05, 500 * kMillisecond, 10 * kSecond, false},
     {FaultKind::kNodeSetBack, "node-set-back", 0.05, 500 * kMillisecond, 10 * kSecond, false},
+    {FaultKind::kEavesdropper, "eavesdropper", 0.05, 2 * kSecond, 20 * kSecond, false},
 }};
 
 double size_of(FaultKind kind, Random& random) {
@@ -71,6 +72,7 @@ double size_of(FaultKind kind, Random& random) {
     case FaultKind::kDuplication:
     case FaultKind::kCorruption:
     case FaultKind::kReplay:
+    case FaultKind::kEavesdropper:
     case FaultKind::kStoreDouble:
       return random.unit() * 0.3;
     case FaultKind::kReordering:  // extra delay, ns
@@ -120,7 +122,7 @@ void choose_node(Fault& fault, std::uint32_t nodes, Random& random) {
     fault.node = any();
     fault.target = static_cast<int>(
         (static_cast<std::uint32_t>(fault.node) + 1 + random.below(nodes - 1)) % nodes);
-  } else if (fault.kind == FaultKind::kStorePutBack) {
+  } else if (fault.kind == FaultKind::kStorePutBack || fault.kind == FaultKind::kEavesdropper) {
     fault.node = -1;
   } else if (fault.kind >= kFirstOfCluster) {
     const bool all = fault.kind == FaultKind::kStoreDown ||

@@ -36,6 +36,7 @@ if get_option('mutants')
     'src/cluster/fusion.cpp', 'src/cluster/hand_over.cpp', 'src/cluster/member.cpp',
     'src/cluster/member_join.cpp', 'src/cluster/member_map.cpp', 'src/cluster/member_moves.cpp',
     'src/cluster/member_reading.cpp', 'src/cluster/membership.cpp', 'src/cluster/slot_map.cpp',
+    'src/cluster/peer_channel.cpp', 'src/lock/open_gate.cpp',
     # All that include a changed header of the engine.
     'src/lock/acquire.cpp', 'src/lock/answers.cpp', 'src/lock/cancel.cpp', 'src/lock/convert.cpp',
     'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/groups.cpp', 'src/lock/holds.cpp',

@@ -135,6 +135,9 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
       asked.session = header.session_id;
       note_members(asked, request.subspan(wire::record(request.data(), i) - request.data()));
     }
+    for (const auto& member : asked.members) {
+      if (member.key->unspoken.first == header.session_id) member.key->unspoken = {};
+    }
     if (asks.op == Op::kCancel && wire::load<Reply>(records.data()).status == Status::kOk) {
       see_cancel(header.session_id, asks);
     }
@@ -296,6 +299,7 @@ void Monitor::see_advance(std::uint64_t session, const Reply& reply, const wire:
   ++totals_.advances;
   Key& key = key_of({name.body.data() + wire::kGroupKeyHeadBytes, name.body[3]},
                     wire::load<std::uint16_t>(name.body.data()));
+  key.unspoken = {session, std::uint64_t{reply.token}};
   key.advance_end_ns = std::max(key.advance_end_ns, Nanoseconds{reply.lease_end_ns});
   if (events_.tracing()) {
     events_.trace("node grants in advance " + key.name.substr(0, 2) + " token " +
@@ -308,6 +312,8 @@ void Monitor::see_advance(std::uint64_t session, const Reply& reply, const wire:
 void Monitor::see_revoked(std::uint64_t session, std::uint64_t token) {
   revoked_now_.insert(token);
   for (auto& [name, key] : keys_) {
+    if (key.unspoken == std::pair(session, token))
+      events_.violate("early", "a lock is taken from who may use it without a word");
     const auto owner = key.session_of_token.find(token);
     if (owner != key.session_of_token.end() && owner->second == session) {
       return lose(key, session, token);

@@ -113,6 +113,8 @@ class Monitor {
     std::map<std::uint64_t, Stake> stakes;    // by token
     // Token of a hold to the one before its conversion, by which its holder may know it yet.
     std::map<std::uint64_t, std::uint64_t> renamed;
+    // Session and token of an early grant of which that session has said nothing yet.
+    std::pair<std::uint64_t, std::uint64_t> unspoken;
     Nanoseconds advance_end_ns = kLongAgo;  // of its grants in advance, TAI: the latest
   };
   struct Granted {

@@ -1,4 +1,5 @@
 #include "tools/sim/network.hpp"
+#include "src/lock/wire.hpp"
 
 namespace driftlock::sim {
 
@@ -78,9 +79,32 @@ void Network::deliver(Packet packet, Nanoseconds delay_ns) {
                 [&deliver, packet = std::move(packet)]() mutable { deliver(std::move(packet)); });
 }
 
+// What is rare is kept and sent again as often as what is common, and mostly beside its like: an
+// old hand-over in the middle of a new one.
+void Network::eavesdrop(Link& link, const Packet& packet) {
+  constexpr std::size_t kKept = 16;
+  std::vector<Packet>& alike = link.heard[*wire::record(packet.bytes.data(), 0)];
+  const bool rare = alike.size() < kKept;
+  if (rare) alike.push_back(packet);
+  if (!strikes(link, FaultKind::kEavesdropper)) return;
+  if (!rare) alike[random_.below(kKept)] = packet;
+  const auto any = static_cast<std::ptrdiff_t>(random_.below(link.heard.size()));
+  const std::vector<Packet>& from =
+      random_.chance(0.5) ? alike : std::next(link.heard.begin(), any)->second;
+  const Packet& again = from[random_.below(from.size())];
+  deliver(again, random_.spread(kMicrosecond, 100 * kMillisecond));
+}
+
 void Network::send(Packet packet) {
   ++totals_.datagrams;
-  const Link& link = links_[packet.client * nodes_ + packet.node];
+  if (packet.node >= nodes_) {
+    return events_.violate(
+        "address",
+        "a datagram goes to " + address_text(node_endpoint(packet.node)) + ", where no node is");
+  }
+  packet.number = sent_++;
+  Link& link = links_[packet.client * nodes_ + packet.node];
+  if (packet.bytes.size() > sizeof(wire::Header)) eavesdrop(link, packet);
   if (cut(link, packet.to_node) || strikes(link, FaultKind::kLoss)) return;
   if (strikes(link, FaultKind::kDuplication)) deliver(packet, delay(link));
   if (strikes(link, FaultKind::kReplay)) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "src/lock/port.hpp"
@@ -18,6 +19,7 @@ struct Packet {
   bool to_node = false;
   bool tampered = false;  // no longer what its sender signed
   std::vector<std::uint8_t> bytes;
+  std::size_t number = 0;  // given by its network; a copy has the same
 };
 
 // A node's address, as clients and the map of slots know it.
@@ -52,10 +54,12 @@ class Network {
  private:
   struct Link {
     std::vector<Fault> faults;
+    std::map<std::uint8_t, std::vector<Packet>> heard;  // by the first operation
   };
   [[nodiscard]] Nanoseconds delay(const Link& link);
   [[nodiscard]] bool strikes(const Link& link, FaultKind kind);
   [[nodiscard]] bool cut(const Link& link, bool to_node);
+  void eavesdrop(Link& link, const Packet& packet);
   void tamper(Packet& packet);
   void deliver(Packet packet, Nanoseconds delay_ns);
   void count(FaultKind kind) { ++totals_.injected[static_cast<std::size_t>(kind)]; }
@@ -68,6 +72,7 @@ class Network {
   std::size_t nodes_;
   std::vector<Link> links_;  // of each client to each node
   Nanoseconds base_delay_ns_;
+  std::size_t sent_ = 0;
   Deliver to_node_;
   Deliver to_client_;
 };

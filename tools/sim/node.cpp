@@ -188,6 +188,7 @@ void SimNode::turn() {
       monitor_.pushed(sent.packet.bytes);
     } else {
       monitor_.replied(sent.request, sent.packet.bytes, sent.request_tampered);
+      check_open(sent);
     }
   }
   // In a cluster the leases of the life before are a matter of slots: cluster.hpp.
@@ -202,6 +203,16 @@ void SimNode::turn() {
   plan_turn(port_.waiting() || backlog_->waiting() || engine_->has_push()
                 ? events_.now_ns() + kMicrosecond
                 : events_.now_ns() + plan_.poll_ns);
+}
+
+void SimNode::check_open(const SimPort::Sent& sent) {
+  if (sent.packet.bytes.size() != wire::datagram_bytes(1)) return;
+  const auto reply = wire::load<wire::OpenReply>(wire::record(sent.packet.bytes.data(), 0));
+  if (reply.op != wire::Op::kOpen || reply.status != wire::Status::kOk) return;
+  const auto open = wire::load<Mac>(wire::record(sent.request.data(), 1));
+  if (!sessions_.insert(std::uint64_t{reply.session_id}).second || opens_.insert(open).second)
+    return;
+  events_.violate("replay", "one open has begun two sessions");
 }
 
 // No model: to any of those who asked lately, for any time.
@@ -301,6 +312,9 @@ void SimNode::look_at_horizon() {
     horizon_ = plan_horizon(horizon_.on_disk().later_by(ahead_ns));
     write_first_horizon();
   }
+  const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), now.tai.latest);
+  if (plan_.clustered && wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
+    return;
   const std::uint64_t surveys = engine_->lease_surveys();
   LeaseHorizon needed =
       plan_.clustered ? LeaseHorizon(engine_->lease_end_wanted()) : engine_->leases_needed();
@@ -326,7 +340,7 @@ void SimNode::look_at_horizon() {
 }
 
 void SimNode::cap_horizon(Nanoseconds horizon_tai_ns) {
-  horizon_cap_ns_ = horizon_tai_ns;
+  if (std::exchange(horizon_cap_ns_, horizon_tai_ns) == horizon_tai_ns) return;
   engine_->set_lease_horizon(promised_horizon());
 }
 

@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <memory_resource>
+#include <set>
 #include <vector>
 
 #include "src/lock/backlog.hpp"
@@ -94,6 +95,7 @@ class SimNode {
   [[nodiscard]] NodeTime& time() { return time_; }
   [[nodiscard]] ClockReading read() const { return time_.read(); }
   // Datagrams received in this life.
+  [[nodiscard]] std::uint64_t pushed() const { return counters_->pushes_sent.read(); }
   [[nodiscard]] std::uint64_t heard() const { return counters_->datagrams_received.read(); }
   void wake() { plan_turn(events_.now_ns() + kMicrosecond); }
   // Called after each turn.
@@ -125,6 +127,7 @@ class SimNode {
   }
   void plan_turn(Nanoseconds when_ns);
   void flush();
+  void check_open(const SimPort::Sent& sent);
   void trace(const std::string& line) const;
 
   Events& events_;
@@ -152,6 +155,8 @@ class SimNode {
   Written written_;
   HorizonPlan horizon_;
   LeaseHorizon held_until_;  // true time, by the clients of the lives before
+  std::set<Mac> opens_;      // that have begun a session
+  std::set<std::uint64_t> sessions_;
   bool writing_ = false;
   bool held_back_ = false;  // stopped before sending
   std::function<void()> turned_ = [] {};

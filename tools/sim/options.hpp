@@ -60,8 +60,9 @@ enum class FaultKind : std::uint8_t {
   kThreadStall,   // a node's cluster thread stands still between two steps of a turn
   kNodeCopied,    // a node runs with the configuration of another, node id and all
   kNodeSetBack,   // the clock of a node that is alone is set back by an hour, and ahead again
+  kEavesdropper,  // somebody without a key hears all datagrams, and sends any of them again
 };
-inline constexpr std::size_t kFaultKinds = 43;
+inline constexpr std::size_t kFaultKinds = 44;
 
 const char* to_string(FaultKind kind);
 

@@ -115,6 +115,9 @@ void World::inject(const Fault& fault) {
     case FaultKind::kClockWalk:
       return each_target(clients_, fault,
                          [&](SimClient& client) { client.walk(fault_random_, true); });
+    case FaultKind::kEavesdropper:
+      network_.begin(fault);
+      return cluster_->begin(fault);
     case FaultKind::kNodeCut:
       network_.begin(cut_from_clients(fault));
       return cluster_->begin(fault);
@@ -153,6 +156,9 @@ void World::end(const Fault& fault, Place& place) {
 
 void World::end(const Fault& fault) {
   switch (fault.kind) {
+    case FaultKind::kEavesdropper:
+      network_.end(fault);
+      return cluster_->end(fault);
     case FaultKind::kNodeCut:
       network_.end(cut_from_clients(fault));
       return cluster_->end(fault);
