@@ -275,8 +275,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (made->descriptor < 0) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
   made->timeout_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
   driftlock::ClientOptions client_options;
-  client_options.session.client_id = key.value().id;
-  client_options.session.client_key = key.value().key;
+  driftlock::use_key(key.value(), options.key_file, client_options.session);
   client_options.session.term_ns = options.term_ns;
   client_options.session.lock_delay_ms = options.lock_delay_ms;
   client_options.namespace_id = options.namespace_id;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
 #include <string_view>
 
@@ -40,6 +41,22 @@ Result<ClientEnvironment> client_environment() {
   return found;
 }
 
+void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session) {
+  session.client_id = key.id;
+  session.client_key = key.key;
+  session.encrypt = key.encrypt;
+  std::error_code ignored;
+  session.refresh_key =
+      [path = std::filesystem::absolute(key_file, ignored)](client::SessionOptions& options) {
+        std::error_code unreadable;
+        if (!std::filesystem::is_regular_file(path, unreadable)) return;  // a pipe would block
+        const Result<ClientKey> now = load_client_key(path, options.client_id);
+        if (!now.ok()) return;
+        options.client_key = now->key;
+        options.encrypt = options.encrypt || now->encrypt;
+      };
+}
+
 Result<std::unique_ptr<Client>> connect() {
   const Result<ClientEnvironment> told = client_environment();
   if (!told.ok()) return told.error();
@@ -48,8 +65,7 @@ Result<std::unique_ptr<Client>> connect() {
   const Result<ClientKey> key = load_client_key(told->key_file, id);
   if (!key.ok()) return key.error();
   ClientOptions options;
-  options.session.client_id = key->id;
-  options.session.client_key = key->key;
+  use_key(key.value(), told->key_file, options.session);
   options.namespace_id = told->namespace_id;
   return connect_udp(told->server, std::move(options));
 }

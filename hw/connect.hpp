@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "src/client/client.hpp"
+#include "src/lock/keyring.hpp"
 
 namespace driftlock {
 
@@ -16,6 +17,9 @@ struct ClientEnvironment {
   std::uint16_t namespace_id = 0;
 };
 [[nodiscard]] Result<ClientEnvironment> client_environment();
+
+// All that a key file says of a client. The file is read again before each new session.
+void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session);
 
 [[nodiscard]] Result<std::unique_ptr<Client>> connect();
 

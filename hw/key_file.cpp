@@ -83,20 +83,41 @@ Status read_quota(const toml::node& node, std::uint32_t& quota) {
 Status read_limits(const toml::table& entry, ClientKey& client) {
   std::vector<AccessRules::Range> ranges;
   bool restricted = false;
+  constexpr std::array<std::string_view, 6> kOfTheKey{"id",         "name",    "key",
+                                                      "former_key", "service", "encrypt"};
   for (const auto& [key, value] : entry) {
     const std::string_view name = key.str();
-    if (name == "id" || name == "name" || name == "key") continue;
+    if (std::ranges::count(kOfTheKey, name) != 0) continue;
     if (std::uint32_t* const quota = quota_of(client.quotas, name); quota != nullptr) {
       const Status read = read_quota(value, *quota);
       if (!read.ok()) return Error{std::string(name) + ": " + read.error().message};
       continue;
     }
-    if (name != "read" && name != "write") return Error{std::string(name) + ": no such setting"};
+    if (name != "read" && name != "write" && name != "watch")
+      return Error{std::string(name) + ": no such setting"};
     restricted = true;
-    const Status read = read_ranges(value, name == "read" ? Access::kRead : Access::kWrite, ranges);
+    const Access access = name == "watch"  ? Access::kWatch
+                          : name == "read" ? Access::kRead
+                                           : Access::kWrite;
+    const Status read = read_ranges(value, access, ranges);
     if (!read.ok()) return Error{std::string(name) + ": " + read.error().message};
   }
   if (restricted) client.access = AccessRules(std::move(ranges));
+  return done();
+}
+
+Status read_key_use(const toml::table& entry, ClientKey& client) {
+  if (entry.contains("encrypt") && !entry["encrypt"].is_boolean())
+    return Error{"encrypt is true or false, without quotes"};
+  if (entry.contains("service") && !entry["service"].is_string())
+    return Error{"service is a name in quotes"};
+  client.encrypt = entry["encrypt"].value_or(false);
+  client.service = entry["service"].value_or("");
+  client.key = bind_key(client.key, client.service);
+  if (!entry.contains("former_key")) return done();
+  const Result<SecretKey> former = parse_key(entry["former_key"].value_or(""));
+  if (!former.ok()) return Error{"former_key: " + former.error().message};
+  client.former_keys = {bind_key(former.value(), client.service)};
   return done();
 }
 
@@ -112,12 +133,17 @@ Result<ClientKey> read_client(const std::string& path, const toml::node& node) {
   if (!key.ok()) return Error{who + ": " + key.error().message};
   ClientKey client{static_cast<std::uint64_t>(*id), (*entry)["name"].value_or(std::to_string(*id)),
                    *key};
-  const Status limits = read_limits(*entry, client);
-  if (!limits.ok()) return Error{who + ": " + limits.error().message};
+  for (const Status& read : {read_key_use(*entry, client), read_limits(*entry, client)}) {
+    if (!read.ok()) return Error{who + ": " + read.error().message};
+  }
   return client;
 }
 
 }  // namespace
+
+SecretKey bind_key(const SecretKey& key, const std::string& service) {
+  return service.empty() ? key : derive_key(key, "driftlock v1 service " + service);
+}
 
 Result<SecretKey> parse_key(const std::string& digits) {
   if (digits.size() != 2 * sizeof(SecretKey::words)) {
@@ -160,9 +186,17 @@ bool is_given(const std::string& path, const struct stat& status) {
 
 }  // namespace
 
+bool shares_group(const std::string& key_file, const std::string& socket) {
+  struct stat key {};
+  struct stat door {};
+  return stat(key_file.c_str(), &key) == 0 && stat(socket.c_str(), &door) == 0 &&
+         (key.st_mode & S_IRGRP) != 0 && key.st_gid == door.st_gid && key.st_gid != 0;
+}
+
 Status check_secret_file(const std::string& path) {
   struct stat status {};
   if (stat(path.c_str(), &status) != 0) return Error{path + ": " + std::strerror(errno)};
+  if (S_ISDIR(status.st_mode)) return Error{path + " is a directory, not a file of keys"};
   // Root may let a group read: that is how several people of one machine have one client's key.
   mode_t allowed = status.st_uid == 0 ? S_IRGRP : 0;
   if (is_given(path, status)) allowed = S_IRGRP | S_IROTH;
@@ -220,6 +254,7 @@ Result<std::vector<SecretKey>> load_shared_keys(const std::string& path) {
   bool digits = true;
   std::ifstream file(path);
   for (std::string line; digits && std::getline(file, line);) {
+    line.erase(line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) continue;
     Result<SecretKey> key = parse_key(line);
     digits = key.ok();

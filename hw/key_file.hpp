@@ -6,7 +6,11 @@
 //   name = "demo"
 //   key = "64 hexadecimal digits"
 //   write = "7, 100-199"   # at the node: namespaces in which it may take any lock,
-//   read = "*"             # and where only shared ones. With neither, it may everywhere.
+//   read = "*"             # and where only shared ones.
+//   watch = "*"            # where it may only ask who holds. With none of these: everything.
+//   former_key = "..."     # at the node: taken too, while the key is changed
+//   service = "payments"   # the key is good for the service of this name alone
+//   encrypt = true         # no session in clear
 //   sessions_max = 10      # at most, of each lcore; as locks_max and acquires_per_second_max
 #pragma once
 
@@ -31,9 +35,16 @@ namespace driftlock {
 inline constexpr std::size_t kSharedKeysMax = 3;
 [[nodiscard]] Result<std::vector<SecretKey>> load_shared_keys(const std::string& path);
 
+// What is used in the place of a key that is for one service; the key itself without a name.
+[[nodiscard]] SecretKey bind_key(const SecretKey& key, const std::string& service);
+
 // The 32 bytes of 64 hexadecimal digits, in order.
 [[nodiscard]] Result<SecretKey> parse_key(const std::string& digits);
 [[nodiscard]] std::string format_key(const SecretKey& key);
+
+inline constexpr const char* kLocalKeyFile = "/etc/driftlock/client.key";
+// Whether one group may read the key and use the socket.
+[[nodiscard]] bool shares_group(const std::string& key_file, const std::string& socket);
 
 // Refuses a file that its group or others may read or write; but root's may be read by its group.
 [[nodiscard]] Status check_secret_file(const std::string& path);

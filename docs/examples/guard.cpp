@@ -2,6 +2,7 @@
 // In this tree: build/docs/examples/guard 127.0.0.1:4780 client.key demo
 #include <cstdio>
 
+#include "hw/connect.hpp"
 #include "hw/key_file.hpp"
 #include "hw/udp_transport.hpp"
 #include "src/client/client.hpp"
@@ -18,8 +19,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   driftlock::ClientOptions options;
-  options.session.client_id = key.value().id;
-  options.session.client_key = key.value().key;
+  driftlock::use_key(key.value(), argv[2], options.session);
   auto client = driftlock::connect_udp(argv[1], std::move(options));
   if (!client.ok()) {
     std::fprintf(stderr, "%s\n", client.error().message.c_str());

@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -25,7 +26,7 @@ constexpr std::size_t kQuestionBytesMax = 4096;
 constexpr auto kSilenceMax = std::chrono::seconds(30);
 
 Error failed(const std::string& what) {
-  return Error{"admin.socket: " + what + ": " + std::strerror(errno)};
+  return Error{"socket: " + what + ": " + std::strerror(errno)};
 }
 
 std::string name_of(int peer) {
@@ -48,8 +49,8 @@ bool connects(const sockaddr_un& address) {
 Status clear_place(const std::string& path, const sockaddr_un& address) {
   struct stat status {};
   if (lstat(path.c_str(), &status) != 0) return done();
-  if (!S_ISSOCK(status.st_mode)) return Error{"admin.socket: " + path + " is not a socket"};
-  if (connects(address)) return Error{"admin.socket: another driftlockd serves " + path};
+  if (!S_ISSOCK(status.st_mode)) return Error{"socket: " + path + " is not a socket"};
+  if (connects(address)) return Error{"socket: another driftlockd serves " + path};
   if (unlink(path.c_str()) != 0) return failed("cannot remove " + path);
   return done();
 }
@@ -57,7 +58,7 @@ Status clear_place(const std::string& path, const sockaddr_un& address) {
 Status set_owner(const std::string& path, const std::string& group) {
   if (!group.empty()) {
     const struct group* entry = getgrnam(group.c_str());
-    if (entry == nullptr) return Error{"admin.group: no group \"" + group + "\" on this machine"};
+    if (entry == nullptr) return Error{"group: no group \"" + group + "\" on this machine"};
     if (chown(path.c_str(), static_cast<uid_t>(-1), entry->gr_gid) != 0) {
       return failed("cannot give " + path + " to group " + group);
     }
@@ -98,17 +99,21 @@ Result<int> listen_on(const std::string& path, const std::string& group) {
 
 }  // namespace
 
-Result<std::unique_ptr<Admin>> Admin::open(const Options::Admin& options, const NodeView& view,
-                                           const std::string& metrics_url) {
-  Result<int> listener = listen_on(options.socket, options.group);
-  if (!listener.ok()) return listener.error();
+Result<std::unique_ptr<Admin>> Admin::open(const Options::Admin& options, AdminRole role,
+                                           const NodeView& view, const std::string& metrics_url) {
+  const bool watches = role == AdminRole::kWatcher;
+  const std::string& path = watches ? options.watch_socket : options.socket;
+  Result<int> listener = listen_on(path, watches ? options.watch_group : options.group);
+  if (!listener.ok())
+    return Error{(watches ? "admin.watch_" : "admin.") + listener.error().message};
   const int wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  return std::unique_ptr<Admin>(new Admin(options.socket, *listener, wake, view, metrics_url));
+  return std::unique_ptr<Admin>(new Admin(path, role, *listener, wake, view, metrics_url));
 }
 
-Admin::Admin(std::string path, int listener, int wake, const NodeView& view,
+Admin::Admin(std::string path, AdminRole role, int listener, int wake, const NodeView& view,
              std::string metrics_url)
     : path_(std::move(path)),
+      role_(role),
       listener_(listener),
       wake_(wake),
       view_(view),
@@ -166,8 +171,9 @@ void Admin::accept_peers() {
     const int descriptor = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (descriptor < 0) return;
     if (peers_.size() == kPeersMax) {
-      close(descriptor);
-      continue;
+      const auto idlest = std::ranges::min_element(peers_, {}, &Peer::active);
+      let_go(*idlest);
+      peers_.erase(idlest);
     }
     peers_.push_back({descriptor, name_of(descriptor), {}, {}, std::chrono::steady_clock::now()});
   }
@@ -180,7 +186,7 @@ bool Admin::read_from(Peer& peer) {
   peer.unread.append(bytes.data(), static_cast<std::size_t>(count));
   std::size_t end = 0;
   while ((end = peer.unread.find('\n')) != std::string::npos) {
-    peer.unsent += answer_admin(peer.unread.substr(0, end), view_, metrics_url_, peer.name);
+    peer.unsent += answer_admin(peer.unread.substr(0, end), view_, metrics_url_, peer.name, role_);
     peer.unread.erase(0, end + 1);
   }
   if (peer.unread.size() > kQuestionBytesMax) return false;

@@ -14,11 +14,13 @@
 
 namespace driftlock {
 
+enum class AdminRole : std::uint8_t { kWatcher, kOperator };
+
 class Admin {
  public:
   // Makes the socket (mode 0660), in whose place nothing but a dead socket may be.
   [[nodiscard]] static Result<std::unique_ptr<Admin>> open(const Options::Admin& options,
-                                                           const NodeView& view,
+                                                           AdminRole role, const NodeView& view,
                                                            const std::string& metrics_url);
   ~Admin();
   Admin(const Admin&) = delete;
@@ -37,7 +39,8 @@ class Admin {
     std::chrono::steady_clock::time_point active;
   };
 
-  Admin(std::string path, int listener, int wake, const NodeView& view, std::string metrics_url);
+  Admin(std::string path, AdminRole role, int listener, int wake, const NodeView& view,
+        std::string metrics_url);
   void run();
   void accept_peers();
   // False: the peer is to be let go.
@@ -46,6 +49,7 @@ class Admin {
   void let_go(Peer& peer);
 
   const std::string path_;
+  const AdminRole role_;
   const int listener_;
   const int wake_;  // eventfd: stop
   const NodeView view_;
@@ -58,6 +62,7 @@ class Admin {
 // named in the audit log where the line changes something.
 // admin_answers.cpp
 [[nodiscard]] std::string answer_admin(const std::string& line, const NodeView& view,
-                                       const std::string& metrics_url, const std::string& asker);
+                                       const std::string& metrics_url, const std::string& asker,
+                                       AdminRole role = AdminRole::kOperator);
 
 }  // namespace driftlock

@@ -208,7 +208,7 @@ json holders_answer(const NodeView& view, const json& question) {
     if (waiting) locks.back()["queue"] = queue_answer(look, entry);
   }
   json answer{{"locks", std::move(locks)}, {"truncated", look.truncated()}};
-  if (waiting) answer["deadlocks"] = deadlocks_answer(look);
+  if (waiting) add_deadlocks_of_cluster(view, answer["deadlocks"] = deadlocks_answer(look));
   return answer;
 }
 
@@ -290,21 +290,29 @@ json predict_answer(const NodeView& view, const json& question) {
           {"proving_s", static_cast<double>(renewal.proving_ns) / 1e9}};
 }
 
-// What the node is asked to do rather than to tell.
-bool is_order(const json& question) {
+// What is not named here counts as an order: a new command is closed to who only watches.
+bool only_asks(const json& question) {
+  constexpr std::array<std::string_view, 6> kCommands{"status",          "holders", "clock",
+                                                      "clock_recording", "clocks",  "clients"};
+  constexpr std::array<std::string_view, 3> kOfCluster{"show", "where", "busiest"};
   const std::string command = question.value("command", "");
-  if (command == "predict") return question.contains("mode");
-  if (command == "cluster") return question.value("action", "show") != "show";
-  return command == "rehearse" || command == "force_release" || command == "log_level" ||
-         command == "reload_keys";
+  if (command == "predict") return !question.contains("mode");
+  if (command == "cluster")
+    return std::ranges::count(kOfCluster, question.value("action", "show")) != 0;
+  return std::ranges::count(kCommands, command) != 0;
 }
 
-json answer_question(const json& question, const NodeView& view, const std::string& metrics_url) {
+json answer_question(const json& question, const NodeView& view, const std::string& metrics_url,
+                     AdminRole role) {
   if (!question.is_object() || !question.contains("command")) {
     return {{"error", "ask with one JSON object a line, such as {\"command\": \"status\"}"}};
   }
   try {
     const std::string command = question["command"].get<std::string>();
+    if (role != AdminRole::kOperator && !only_asks(question)) {
+      return {{"error", "this socket is for watching: orders go to admin.socket"},
+              {"reason", "denied"}};
+    }
     if (command == "status") return status_answer(view, metrics_url);
     if (command == "holders") return holders_answer(view, question);
     if (command == "clock") return clock_answer(view.clock);
@@ -328,14 +336,14 @@ json answer_question(const json& question, const NodeView& view, const std::stri
 }  // namespace
 
 std::string answer_admin(const std::string& line, const NodeView& view,
-                         const std::string& metrics_url, const std::string& asker) {
+                         const std::string& metrics_url, const std::string& asker, AdminRole role) {
   const json question = json::parse(line, nullptr, false);
-  const json answer = answer_question(question, view, metrics_url);
+  const json answer = answer_question(question, view, metrics_url, role);
   // Keys are bytes; where they are not UTF-8 the odd ones are replaced.
   const auto text = [](const json& value) {
     return value.dump(-1, ' ', false, json::error_handler_t::replace);
   };
-  if (!answer.contains("error") && is_order(question)) {
+  if (!answer.contains("error") && !only_asks(question)) {
     view.audit.note("order", {{"order", text(question)}, {"by", asker}});
   }
   return text(answer) + "\n";

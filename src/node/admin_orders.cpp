@@ -54,9 +54,14 @@ json log_level_answer(const json& question) {
 }
 
 json reload_keys_answer(const NodeView& view) {
+  const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
   const Status reloaded = view.reload_keys();
   if (!reloaded.ok()) return {{"error", reloaded.error().message}};
-  return {{"reloaded", view.options.auth.keys_file}, {"edited_options", view.edited_options()}};
+  return {{"reloaded", view.options.auth.keys_file},
+          {"sessions_of_former_keys", sum_of(view.lcores, &EngineGauges::sessions_of_former_keys)},
+          {"sessions_ended", sum_of(view.lcores, &EngineGauges::sessions_withdrawn) - ended_before},
+          {"sessions_in_clear", sum_of(view.lcores, &EngineGauges::sessions_in_clear)},
+          {"edited_options", view.edited_options()}};
 }
 
 json rehearse_answer(const NodeView& view, const json& question) {

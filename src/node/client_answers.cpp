@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "src/lock/claimants.hpp"
+#include "src/node/client_clocks.hpp"
 
 namespace driftlock {
 namespace {
@@ -22,9 +23,12 @@ struct ClientLine {
   std::uint64_t operations = 0;  // of the sessions open now
   std::int64_t holding = 0;
   Nanoseconds heard_tai_ns = kLongAgo;  // the last of any session
-  ClientScore worst;                    // of its sessions, where one is among the node's worst
+  Nanoseconds clock_off_ns = 0;
+  ClientScore worst;  // of its sessions, where one is among the node's worst
 
-  [[nodiscard]] auto rank() const { return std::tuple(worst.suspect, worst.score, operations); }
+  [[nodiscard]] auto rank() const {
+    return std::tuple(worst.suspect, clock_off_ns != 0, worst.score, operations);
+  }
 };
 
 using ClientLines = std::unordered_map<std::uint64_t, ClientLine>;
@@ -90,6 +94,7 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
   json answer{{"client_id", line.client_id},   {"sessions", line.sessions},
               {"operations", line.operations}, {"holding", line.holding},
               {"score", line.worst.score},     {"suspect", line.worst.suspect}};
+  if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
   if (line.worst.score > 0.0F) answer["cause"] = to_string(line.worst.cause);
   if (now.state != ClockState::kLost) {
     answer["silent_ms"] =
@@ -109,6 +114,9 @@ json clients_list_answer(const NodeView& view, const json& question) {
   HoldCount held(view.lcores.front()->keyring.places());
   for (const auto& lcore : view.lcores) lcore->shard->ask(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
+  for (const auto& [id, off_ns] : WrongClocks::find(view.lcores)) {
+    if (clients.contains(id)) clients[id].clock_off_ns = off_ns;
+  }
   const PredictorReport report = view.predictor.report();
   for (const ClientScore& score : report.worst) {
     const auto found = clients.find(score.client_id);

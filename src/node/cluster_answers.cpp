@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/node/cluster_problems.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -39,7 +41,9 @@ json range_answers(const cluster::SlotMap& map) {
   return ranges;
 }
 
-json show(const ClusterReport& report) {
+json show(const NodeView& view) {
+  const ClusterReport report = view.cluster->report();
+  const ClockReading now = view.clock.now();
   json nodes = json::array();
   for (const ClusterReport::NodeLine& node : report.nodes) nodes.push_back(node_answer(node));
   json answer{{"self", report.self},
@@ -53,24 +57,88 @@ json show(const ClusterReport& report) {
               {"lapses", report.counters.lapses},
               {"slots_taken_over", report.counters.take_overs},
               {"slots_moved", report.counters.moves}};
+  answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
+  answer["problems"] = json::array();
+  for (const ClusterProblem& problem : problems_of(report, now)) {
+    answer["problems"].push_back({{"stops_locks", problem.stops_locks}, {"text", problem.text}});
+  }
   if (!report.trouble.empty()) answer["trouble"] = report.trouble;
   if (report.serve_until_ns != kLongAgo) answer["serve_until_ns"] = report.serve_until_ns;
   return answer;
 }
 
+json where(const ClusterReport& report, const json& question) {
+  const std::string name = question.value("key", "");
+  if (name.empty() || name.size() > kNameBytesMax)
+    return {{"error", "a lock's name has 1 to 1024 bytes"}};
+  const std::string key = key_of_name(name);
+  const std::uint16_t slot =
+      slot_of({question.value("namespace", std::uint16_t{0}),
+               {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    if (node.record.id != report.map.slots[slot].owner.node) continue;
+    json answer = node_answer(node);
+    answer["slot"] = slot;
+    return answer;
+  }
+  return {{"error", "this node knows of no owner of slot " + std::to_string(slot)}};
+}
+
+json wait_answers(const cluster::WaitList& waits) {
+  json answers = json::array();
+  for (const cluster::ListedWait& wait : waits) {
+    answers.push_back({{"node", wait.node},
+                       {"namespace", wait.namespace_id},
+                       {"key", wait.key},
+                       {"waiters", wait.waiters},
+                       {"waited_ms", wait.waited_ms},
+                       {"session_id", wait.waiter},
+                       {"waits_for", wait.blocker}});
+  }
+  return answers;
+}
+
+json remove(ClusterThread& cluster, std::int64_t id) {
+  const std::string who = "node " + std::to_string(id);
+  for (const ClusterReport::NodeLine& node : cluster.report().nodes) {
+    if (node.record.id != id) continue;
+    if (node.alive) return {{"error", who + " runs: stop it, and it leaves by itself"}};
+    if (node.slots != 0)
+      return {{"error", who + " still owns slots: wait until they are taken over"}};
+    cluster.remove(node.record.id);
+    return {{"removing", id}};
+  }
+  return {{"error", "there is no " + who}};
+}
+
 }  // namespace
+
+void add_deadlocks_of_cluster(const NodeView& view, json& deadlocks) {
+  if (view.cluster == nullptr) return;
+  const auto is_here = [&view](const cluster::ListedWait& wait) {
+    return wait.node == view.options.cluster.node_id;
+  };
+  for (const cluster::WaitList& cycle : cluster::lasting_deadlocks(view.cluster->waits())) {
+    if (!std::ranges::all_of(cycle, is_here)) deadlocks.push_back(wait_answers(cycle));
+  }
+}
 
 json cluster_answer(const NodeView& view, const json& question) {
   if (view.cluster == nullptr) {
     return {{"error", "this node is alone: cluster.coordinator = \"standalone\""}};
   }
   const std::string action = question.value("action", "show");
-  if (action == "show") return show(view.cluster->report());
+  if (action == "show") return show(view);
+  if (action == "where") return where(view.cluster->report(), question);
+  if (action == "busiest")
+    return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
+  if (action == "remove") return remove(*view.cluster, question.value("node", std::int64_t{0}));
   if (action == "drain" || action == "undrain") {
     view.cluster->drain(action == "drain");
     return {{"draining", action == "drain"}};
   }
-  if (action != "move") return {{"error", "a cluster has show, drain, undrain, move"}};
+  if (action != "move")
+    return {{"error", "a cluster has show, where, busiest, drain, undrain, move, remove"}};
   const std::int64_t first = question.value("first", std::int64_t{-1});
   const std::int64_t last = question.value("last", first);
   const std::int64_t node = question.value("node", std::int64_t{0});

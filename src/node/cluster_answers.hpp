@@ -11,4 +11,7 @@ namespace driftlock {
 // "first", "last" (slots) and "node".
 [[nodiscard]] nlohmann::json cluster_answer(const NodeView& view, const nlohmann::json& question);
 
+// Those that this node does not see in its own table.
+void add_deadlocks_of_cluster(const NodeView& view, nlohmann::json& deadlocks);
+
 }  // namespace driftlock

@@ -5,7 +5,22 @@
 
 namespace driftlock {
 
-void write_cluster(MetricWriter& out, const ClusterReport& report) {
+void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
+  const ClusterReport report = cluster.report();
+  out.gauge("driftlock_cluster_deadlocks",
+            "Cycles of clients that wait for each other, at any nodes.",
+            cluster::lasting_deadlocks(cluster.waits()).size());
+  out.gauge("driftlock_cluster_etcd_size_bytes",
+            "Size of etcd's database; 0 where it does not tell.", report.etcd_space.size_bytes);
+  out.gauge("driftlock_cluster_etcd_quota_bytes", "Size at which etcd refuses all writes.",
+            report.etcd_space.quota_bytes);
+  out.counter("driftlock_cluster_etcd_resets_total",
+              "Times that etcd was found emptied or restored.", report.counters.put_backs);
+  out.counter("driftlock_cluster_datagrams_total",
+              "Datagrams at the port for other nodes, by result.");
+  constexpr std::array kArrivals{"forged", "repeated", "other_incarnation", "ok"};
+  for (std::size_t i = 0; i < kArrivals.size(); ++i)
+    out.value(report.arrivals[i], {{"result", kArrivals[i]}});
   out.gauge("driftlock_cluster_slots", "Slots that this node owns, of 1024.",
             report.map.count_of(report.self));
   out.gauge("driftlock_cluster_serving", "1 while this node's ownership lease runs.",

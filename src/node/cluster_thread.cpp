@@ -6,9 +6,7 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
 
-#include "hw/key_file.hpp"
 #include "src/cluster/duties.hpp"
 #include "src/node/cluster_tasks.hpp"
 #include "src/node/log.hpp"
@@ -21,134 +19,7 @@ using cluster::MemberPhase;
 
 constexpr Nanoseconds kLongestWaitNs = 20 * kMillisecond;
 
-Result<std::string> first_line(const std::string& path) {
-  const Status secret = check_secret_file(path);
-  if (!secret.ok()) return secret.error();
-  std::ifstream file(path);
-  std::string line;
-  if (!std::getline(file, line)) return Error{path + " is empty"};
-  return line;
-}
-
-Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
-  EtcdOptions etcd;
-  for (std::size_t at = 0; at <= options.etcd_endpoints.size();) {
-    const std::size_t end =
-        std::min(options.etcd_endpoints.find(',', at), options.etcd_endpoints.size());
-    etcd.endpoints.push_back(options.etcd_endpoints.substr(at, end - at));
-    at = end + 1;
-  }
-  etcd.user = options.etcd_user;
-  if (!options.etcd_user.empty()) {
-    Result<std::string> password = first_line(options.etcd_password_file);
-    if (!password.ok()) return Error{"cluster.etcd_password_file: " + password.error().message};
-    etcd.password = *password;
-  }
-  etcd.ca_file = options.etcd_ca_file;
-  etcd.cert_file = options.etcd_cert_file;
-  etcd.key_file = options.etcd_key_file;
-  etcd.timeout_ns = options.etcd_timeout_ms * kMillisecond;
-  etcd.watch_prefix = "/driftlock/" + options.name + "/";
-  return etcd;
-}
-
-cluster::MemberOptions member_options(const Options& options) {
-  cluster::MemberOptions member;
-  member.prefix = "/driftlock/" + options.cluster.name + "/";
-  member.ownership_ns = options.cluster.ownership_ms * kMillisecond;
-  member.renew_ns = options.cluster.renew_ms != 0 ? options.cluster.renew_ms * kMillisecond
-                                                  : member.ownership_ns / 3;
-  member.grace_ns = options.cluster.grace_ms * kMillisecond;
-  member.term_default_ns = options.lease.term_default_ms * kMillisecond;
-  member.rebalance = options.cluster.rebalance;
-  member.rebalance_after_ns = options.cluster.rebalance_after_ms * kMillisecond;
-  return member;
-}
-
-// Where the other nodes are heard: by IPv4 where the port has both families.
-SocketAddress peer_address(const Options& options) {
-  const std::string& own = options.cluster.peer_address;
-  SocketAddress address = parse_addresses(own.empty() ? options.port.address : own).front();
-  // Everywhere: in the family of the address that is told.
-  if (address.is_any()) {
-    const bool ipv6 = host_addresses(told_address(options)).ipv4 == 0;
-    address = *SocketAddress::parse(ipv6 ? "::" : "0.0.0.0");
-  }
-  return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
-}
-
-// What they are told of a socket: one that listens everywhere is found where clients find the node.
-Endpoint told_of(const SocketAddress& socket, const HostAddresses& node) {
-  if (!socket.is_any()) return socket.endpoint();
-  return (socket.is_ipv6() ? HostAddresses{0, node.ipv6} : node).at(0);
-}
-
-cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
-  const Options& options = parts.options;
-  cluster::NodeRecord record;
-  record.id = static_cast<cluster::NodeId>(options.cluster.node_id);
-  record.name = parts.name;
-  const HostAddresses node = host_addresses(told_address(options));
-  record.ipv4 = node.ipv4;
-  record.ipv6 = node.ipv6;
-  record.udp_port = static_cast<std::uint16_t>(options.port.udp_port);
-  record.shards = static_cast<std::uint16_t>(parts.lcores.size());
-  const Endpoint peer = told_of(peer_address(options), node);
-  record.peer_ipv4 = peer.ipv4;
-  record.peer_ipv6 = peer.ipv6;
-  record.peer_port = static_cast<std::uint16_t>(options.cluster.peer_port);
-  HostPort gossip;
-  if (parts.gossip != nullptr && parse_host_port(options.gossip.address, gossip)) {
-    const Endpoint heard = told_of(parse_addresses(gossip.host).front(), node);
-    record.gossip_ipv4 = heard.ipv4;
-    record.gossip_ipv6 = heard.ipv6;
-    record.gossip_port = parts.gossip->udp_port();
-  }
-  record.incarnation = parts.incarnation;
-  record.horizon_tai_ns = parts.leases_before_end_tai_ns;
-  return record;
-}
-
 }  // namespace
-
-Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path) {
-  Result<std::vector<SecretKey>> shared = load_shared_keys(path);
-  if (!shared.ok()) return Error{"cluster.key_file: " + shared.error().message};
-  std::vector<ClusterKeys> all;
-  for (const SecretKey& key : *shared) {
-    // One purpose, one key.
-    ClusterKeys& keys = all.emplace_back();
-    keys.between_nodes = derive_session_key(key, {}, {}, 1);
-    keys.ticket_key = derive_session_key(key, {}, {}, 2);
-    keys.gossip = derive_session_key(key, {}, {}, 4);
-    keys.hash_seed = derive_session_key(key, {}, {}, 3).words[0];
-  }
-  return all;
-}
-
-Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
-  Result<EtcdOptions> etcd = etcd_options(parts.options.cluster);
-  if (!etcd.ok()) return etcd.error();
-  Result<std::unique_ptr<PeerSocket>> peers = PeerSocket::open(peer_address(parts.options));
-  if (!peers.ok()) return Error{"cluster.peer_port: " + peers.error().message};
-  return std::unique_ptr<ClusterThread>(
-      new ClusterThread(parts, std::move(peers).value(), std::move(etcd).value()));
-}
-
-ClusterThread::ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> peers,
-                             EtcdOptions etcd)
-    : parts_(parts),
-      peers_(std::move(peers)),
-      etcd_(std::move(etcd)),
-      member_(member_options(parts.options),
-              {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version},
-              parts.now),
-      waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      swept_(parts.lcores.size()),
-      asked_(parts.lcores.size()) {
-  set_serve_until(kLongAgo);
-  for (const auto& lcore : parts_.lcores) lcore->engine->set_lease_horizon(kLongAgo);
-}
 
 ClusterThread::~ClusterThread() {
   stop();
@@ -213,7 +84,8 @@ void ClusterThread::turn() {
   if (asking()) ask_clients();
   if (sweeping()) sweep();
   publish(now);
-  const Nanoseconds wake_ns = std::min(member_.wake_at(), sender_.wake_at());
+  const Nanoseconds wake_ns =
+      std::min(member_.wake_at(), now.state == ClockState::kLost ? kNever : sender_.wake_at());
   const Nanoseconds until_ns = sweeping() || asking() ? 0 : wake_ns - parts_.now().tai.middle();
   const Nanoseconds left = std::clamp<Nanoseconds>(until_ns, 0, kLongestWaitNs);
   const std::array descriptors{peers_->descriptor(), waker_};
@@ -235,38 +107,52 @@ void ClusterThread::take_commands() {
 void ClusterThread::listen() {
   std::array<std::uint8_t, wire::kDatagramBytesMax> buffer;
   Endpoint from;
-  while (const std::size_t bytes = peers_->receive(buffer, from)) {
-    for (const ClusterKeys& keys : parts_.keys) {
-      if (take({buffer.data(), bytes}, from, keys.between_nodes)) break;
-    }
+  constexpr int kPerTurn = 1024;  // a flood must not keep the lease from being renewed
+  for (int i = 0; i < kPerTurn; ++i) {
+    const std::size_t bytes = peers_->receive(buffer, from);
+    if (bytes == 0) return;
+    take({buffer.data(), bytes}, from);
   }
 }
 
-bool ClusterThread::take(std::span<const std::uint8_t> datagram, const Endpoint& from,
-                         const SecretKey& key) {
-  const cluster::NodeId self = member_.self().id;
-  if (const auto message = cluster::decode_peer_message(datagram, self, key)) {
-    member_.received(*message);
-    if (const auto news = member_.news_for(*message)) {
-      peers_->send(from, cluster::encode(*news, parts_.now(), key));
-    }
-    return true;
-  }
-  const auto table = cluster::decode_table_message(datagram, self, key);
-  if (!table) return false;
+void ClusterThread::take(std::span<std::uint8_t> datagram, const Endpoint& from) {
   const ClockReading now = parts_.now();
-  member_.heard_of_map(table->map_version);
-  sender_.received(*table, now);
-  receiver_.received(*table, member_, now);
-  return true;
+  const cluster::Arrival arrival = channel_.admit(datagram, now);
+  ++arrivals_[static_cast<std::size_t>(arrival)];
+  if (arrival == cluster::Arrival::kForged) return suspect_key(from, now);
+  if (const auto message = cluster::message_for(member_, datagram, arrival)) {
+    member_.received(*message);
+    if (const auto news = member_.news_for(*message))
+      peers_->send(from, channel_.protect(cluster::write(*news, now)));
+    return;
+  }
+  if (arrival != cluster::Arrival::kFresh) return;
+  if (const auto table = cluster::read_table_message(datagram, member_.self().id)) {
+    member_.heard_of_map(table->map_version);
+    sender_.received(*table, now);
+    receiver_.received(*table, member_, now);
+    return;
+  }
+  const std::lock_guard held(mutex_);
+  peer_waits_.take(datagram, now.tai.middle());
 }
 
-void ClusterThread::send(const cluster::TableMessage& message, const ClockReading& now) const {
-  const auto peer = member_.peers().find(message.to);
+// Of a node whose record does not say which keys it has, this is the only sign.
+void ClusterThread::suspect_key(const Endpoint& from, const ClockReading& now) {
+  for (const auto& [id, peer] : member_.peers()) {
+    if (peer.record.peer_endpoint() != from || !is_due(suspected_at_ns_, 60 * kSecond, now) ||
+        now.state == ClockState::kLost)
+      continue;
+    suspected_at_ns_ = now.tai.earliest;
+    log_line(LogLevel::kWarning, "cluster: datagrams from node " + std::to_string(id) +
+                                     " are not signed with a key of cluster.key_file");
+  }
+}
+
+void ClusterThread::send(cluster::NodeId to, std::vector<std::uint8_t> datagram) {
+  const auto peer = member_.peers().find(to);
   if (peer == member_.peers().end()) return;
-  const cluster::NodeRecord& record = peer->second.record;
-  peers_->send(record.peer_endpoint(),
-               cluster::encode(message, now, parts_.keys.front().between_nodes));
+  peers_->send(peer->second.record.peer_endpoint(), channel_.protect(std::move(datagram)));
 }
 
 // The slots stand still at the lcore by now.
@@ -287,10 +173,11 @@ void ClusterThread::hand_over(const ClockReading& now) {
     if (receiver_.must_forget()) ask_all(forget);
     TakeInTask task(receiver_.to_take());
     if (!receiver_.to_take().empty()) lcore_of(receiver_.to_shard()).shard->ask(task);
-    if (const auto answer = receiver_.answer(task.taken(), member_)) send(*answer, now);
+    if (const auto answer = receiver_.answer(task.taken(), member_))
+      send(answer->to, cluster::write(*answer, now));
   }
   cluster::TableMessage message;
-  while (sender_.next(message, now)) send(message, now);
+  while (sender_.next(message, now)) send(message.to, cluster::write(message, now));
   if (const auto end = sender_.take_end(now)) member_.transferred(end->first, end->second);
 }
 
@@ -298,12 +185,10 @@ void ClusterThread::speak(const ClockReading& now) {
   cluster::CoordinatorRequest request;
   while (member_.next_request(request)) etcd_.begin(request);
   cluster::PeerMessage message;
-  while (member_.next_message(message)) {
-    const auto peer = member_.peers().find(message.to);
-    if (peer == member_.peers().end()) continue;
-    const cluster::NodeRecord& record = peer->second.record;
-    peers_->send(record.peer_endpoint(),
-                 cluster::encode(message, now, parts_.keys.front().between_nodes));
+  while (member_.next_message(message)) send(message.to, cluster::write(message, now));
+  if (const std::string warning = etcd_.warning();
+      warning != std::exchange(etcd_warning_, warning) && !warning.empty()) {
+    log_line(LogLevel::kWarning, "cluster: " + warning);
   }
   Member::Note note;
   while (member_.next_note(note)) {
@@ -320,15 +205,15 @@ void ClusterThread::apply(const ClockReading& now) {
   const bool moves = ready && member_.freeze(*ready);
   const bool ended = member_.phase() == MemberPhase::kOusted;
   const std::uint64_t move = member_.moving() != nullptr ? member_.moving()->id : 0;
-  if (member_.map().version != told_version_ || move != told_move_ ||
+  if (member_.map_changes() != told_map_ || move != told_move_ ||
       member_.peers().size() != told_nodes_ || ended != told_end_) {
     tell_lcores();
     told_end_ = ended;
-    told_version_ = member_.map().version;
+    told_map_ = member_.map_changes();
     told_move_ = move;
     told_nodes_ = member_.peers().size();
   }
-  parts_.epoch_seen(member_.highest_epoch(), member_.map().version);
+  parts_.epoch_seen(member_.highest_epoch(), member_.newest_version());
   // Every slot is another's once this node has ended its service: it sends its clients there, for
   // which they need sessions.
   const Nanoseconds sessions_until_ns =
@@ -379,33 +264,26 @@ void ClusterThread::sweep() {
 }
 
 void ClusterThread::watch_clients(const ClockReading& now) {
-  const Nanoseconds now_ns = now.tai.middle();
-  const Nanoseconds silence_ns = parts_.options.cluster.silence_ms * kMillisecond;
-  // Nobody is heard by a process that does not run, nor expected where there is nothing to ask for.
-  const bool was_away = now_ns - std::exchange(watched_at_ns_, now_ns) >= silence_ns / 2;
-  if (was_away || member_.map().count_of(member_.self().id) == 0) heard_at_ns_ = now_ns;
-  const std::uint64_t heard = sum_of(parts_.lcores, &FastPathCounters::datagrams_received);
-  if (heard != heard_) {
-    heard_at_ns_ = now_ns;
-    had_clients_ =
-        sum_of(parts_.lcores, &EngineGauges::sessions_active) != 0;  // short leases end in silence
-    static_cast<void>(member_.take_yield_hint());  // of before: some clients do reach this node
-  }
-  heard_ = heard;
-  // What clients say of others goes to those.
-  pass_reports_on(now_ns);
-  const bool deaf = now_ns - heard_at_ns_ >= silence_ns && had_clients_;
-  if (deaf && !gave_away_ && member_.take_yield_hint()) {
-    member_.yield();
-    set_serve_until(kLongAgo);
-    BarrierTask barrier;
-    ask_all(barrier);
-    member_.yielded();
-    gave_away_ = true;
-    heard_then_ = heard;
-  } else if (gave_away_ && heard != heard_then_) {
-    gave_away_ = false;
-    member_.drain(false);
+  pass_reports_on(now.tai.middle());
+  const bool reported = member_.take_yield_hint() && member_.map().count_of(member_.self().id) != 0;
+  switch (reach_.turn({.now_ns = now.tai.middle(),
+                       .received = sum_of(parts_.lcores, &FastPathCounters::datagrams_received),
+                       .pushed = sum_of(parts_.lcores, &FastPathCounters::pushes_sent),
+                       .reported = reported})) {
+    case cluster::ClientReach::Step::kNone:
+      break;
+    case cluster::ClientReach::Step::kAskClients:
+      std::ranges::fill(asked_, 0);
+      break;
+    case cluster::ClientReach::Step::kYield: {
+      member_.yield();
+      set_serve_until(kLongAgo);
+      BarrierTask barrier;
+      ask_all(barrier);
+      return member_.yielded();
+    }
+    case cluster::ClientReach::Step::kReturn:
+      return member_.drain(false);
   }
 }
 
@@ -442,17 +320,23 @@ void ClusterThread::publish(const ClockReading& now) {
   report_.horizon_ns = member_.horizon();
   report_.confirmed_at_ns = member_.confirmed_at();
   report_.etcd = etcd_.endpoint();
+  report_.etcd_space = etcd_.space();
+  report_.etcd_warning = etcd_warning_;
+  report_.arrivals = arrivals_;
+  if (report_.counters.put_backs != member_.counters().put_backs)
+    report_.put_back_at_ns = now.tai.middle();
   report_.trouble = member_.trouble();
   report_.has_ended = member_.phase() == MemberPhase::kOusted;
   report_.counters = member_.counters();
-  const bool changed = report_.map.version != member_.map().version;
-  if (changed) report_.map = member_.map();
+  if (std::exchange(published_map_, member_.map_changes()) != member_.map_changes())
+    report_.map = member_.map();
   report_.nodes.clear();
   report_.nodes.push_back(
       {member_.self(), report_.map.count_of(member_.self().id), report_.serving});
   for (const auto& [id, peer] : member_.peers()) {
     report_.nodes.push_back(
-        {peer.record, report_.map.count_of(id), member_.seems_alive(peer, now)});
+        {peer.record, report_.map.count_of(id), member_.seems_alive(peer, now),
+         peer.lapsed || now.estimate_ns < saturating_add(peer.got_end_ns, kSecond)});
   }
 }
 
@@ -470,6 +354,30 @@ void ClusterThread::drain(bool draining) {
   const std::lock_guard held(mutex_);
   commands_.emplace_back([this, draining] { member_.drain(draining); });
   wake();
+}
+
+void ClusterThread::remove(cluster::NodeId node) {
+  const std::lock_guard held(mutex_);
+  commands_.emplace_back([this, node] { member_.remove(node); });
+  wake();
+}
+
+void ClusterThread::share_waits(const cluster::WaitList& own) {
+  const std::lock_guard held(mutex_);
+  own_waits_ = own;
+  commands_.emplace_back([this, own] {
+    for (const auto& [id, peer] : member_.peers()) {
+      for (auto& datagram : cluster::write(own, member_.self().id, id, parts_.now()))
+        send(id, std::move(datagram));
+    }
+  });
+}
+
+cluster::WaitList ClusterThread::waits() const {
+  const std::lock_guard held(mutex_);
+  cluster::WaitList all = peer_waits_.all(parts_.now().tai.middle());
+  all.insert(all.end(), own_waits_.begin(), own_waits_.end());
+  return all;
 }
 
 bool ClusterThread::move(std::uint16_t first_slot, std::uint16_t last_slot, cluster::NodeId to) {

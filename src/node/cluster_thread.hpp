@@ -1,6 +1,6 @@
 // ClusterThread: runs this node's Member with etcd, the other nodes and the clock, and tells the
 // lcores what to serve. It is the only one that sets the engines' duties, their serve_until and, in
-// a cluster, their lease horizon. report(), drain() and move() by any control thread.
+// a cluster, their lease horizon. Its public methods are for any control thread.
 #pragma once
 
 #include <atomic>
@@ -12,10 +12,14 @@
 #include <vector>
 
 #include "hw/peer_socket.hpp"
+#include "src/cluster/client_reach.hpp"
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
+#include "src/cluster/peer_channel.hpp"
+#include "src/cluster/wait_list.hpp"
 #include "src/node/etcd_coordinator.hpp"
 #include "src/node/gossip_thread.hpp"
+#include "src/node/keys.hpp"
 #include "src/node/lcore.hpp"
 #include "src/node/options.hpp"
 
@@ -26,6 +30,7 @@ struct ClusterReport {
     cluster::NodeRecord record;
     std::uint32_t slots = 0;
     bool alive = false;
+    bool answers = true;  // this node's datagrams
   };
   cluster::NodeId self = 0;
   bool serving = false;
@@ -33,22 +38,16 @@ struct ClusterReport {
   Nanoseconds horizon_ns = kLongAgo;
   Nanoseconds confirmed_at_ns = kLongAgo;
   std::string etcd;
+  EtcdSpace etcd_space;
+  std::string etcd_warning;
+  Nanoseconds put_back_at_ns = kLongAgo;    // when etcd was last found to have forgotten
+  std::array<std::uint64_t, 4> arrivals{};  // datagrams from other nodes, by cluster::Arrival
   std::string trouble;
   bool has_ended = false;  // for good: another machine has this node's id
   std::vector<NodeLine> nodes;
   cluster::SlotMap map;
   cluster::Member::Counters counters;
 };
-
-// The cluster's secrets, all from one key.
-struct ClusterKeys {
-  SecretKey between_nodes;
-  SecretKey gossip;
-  SecretKey ticket_key;
-  std::uint64_t hash_seed = 0;
-};
-// The first is used; what the others have signed is taken, too (load_shared_keys()).
-[[nodiscard]] Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path);
 
 class ClusterThread {
  public:
@@ -59,6 +58,8 @@ class ClusterThread {
     cluster::Identity identity;
     std::uint64_t map_version = 0;  // the newest map of the cluster's that it has seen
     Nanoseconds leases_before_end_tai_ns = kLongAgo;
+    std::uint32_t unknown_epoch = 0;  // see cluster::Incarnation
+    Nanoseconds unknown_leases_ns = 0;
     std::vector<ClusterKeys> keys;  // not empty
     const Lcores& lcores;
     std::function<ClockReading()> now;
@@ -84,6 +85,9 @@ class ClusterThread {
   // Empty, or why this node has ended its service for good.
   [[nodiscard]] std::string why_ended() const;
   void drain(bool draining);
+  void remove(cluster::NodeId node);
+  void share_waits(const cluster::WaitList& own);
+  [[nodiscard]] cluster::WaitList waits() const;  // of all nodes
   // False where there is no such node.
   [[nodiscard]] bool move(std::uint16_t first_slot, std::uint16_t last_slot, cluster::NodeId to);
 
@@ -94,10 +98,10 @@ class ClusterThread {
   void turn();
   void take_commands();
   void listen();
-  // False where it was not signed with that key.
-  bool take(std::span<const std::uint8_t> datagram, const Endpoint& from, const SecretKey& key);
+  void take(std::span<std::uint8_t> datagram, const Endpoint& from);
+  void suspect_key(const Endpoint& from, const ClockReading& now);
   void speak(const ClockReading& now);
-  void send(const cluster::TableMessage& message, const ClockReading& now) const;
+  void send(cluster::NodeId to, std::vector<std::uint8_t> datagram);
   void give_holders(const ClockReading& now);
   void hand_over(const ClockReading& now);
   void apply(const ClockReading& now);
@@ -121,30 +125,31 @@ class ClusterThread {
   const std::unique_ptr<PeerSocket> peers_;
   EtcdCoordinator etcd_;
   cluster::Member member_;
+  cluster::PeerChannel channel_;
+  cluster::ClientReach reach_;
   cluster::HolderSender sender_;
   cluster::HolderReceiver receiver_;
   const int waker_;                   // eventfd
   std::vector<std::uint32_t> swept_;  // by lcore: locks looked at since it was told
   std::vector<std::uint32_t> asked_;  // by lcore: sessions told of the new map
-  std::uint64_t told_version_ = 0;
+  std::uint64_t told_map_ = 0;
+  std::uint64_t published_map_ = 0;
   std::uint64_t told_move_ = 0;
   std::size_t told_nodes_ = 0;
   bool told_end_ = false;
   PeerList told_gossip_;
-  // Own evidence that clients do not reach this node.
-  std::uint64_t heard_ = 0;
-  Nanoseconds heard_at_ns_ = 0;  // TAI
-  Nanoseconds watched_at_ns_ = 0;
-  bool had_clients_ = false;  // when it last heard anything
   std::uint64_t reports_ = 0;
   Nanoseconds reported_at_ns_ = 0;  // TAI
-  bool gave_away_ = false;
-  std::uint64_t heard_then_ = 0;
+  Nanoseconds suspected_at_ns_ = kLongAgo;
+  std::array<std::uint64_t, 4> arrivals_{};
+  std::string etcd_warning_;
 
   std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
   std::atomic<bool> stopping_{false};
   mutable std::mutex mutex_;  // guards what follows
   ClusterReport report_;
+  cluster::WaitList own_waits_;
+  cluster::PeerWaits peer_waits_;
   std::vector<std::function<void()>> commands_;
   std::thread thread_;
 };

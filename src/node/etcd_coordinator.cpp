@@ -1,236 +1,275 @@
 #include "src/node/etcd_coordinator.hpp"
 
-#include <curl/curl.h>
-
 #include <algorithm>
-#include <array>
-#include <map>
+#include <fstream>
+#include <initializer_list>
+#include <utility>
 
+#include "hw/key_file.hpp"
+#include "src/base/printable.hpp"
+#include "src/node/etcd_grpc.hpp"
 #include "src/node/etcd_json.hpp"
 
 namespace driftlock {
+
+struct EtcdCoordinator::Method {
+  const char* gateway;
+  const char* grpc;
+};
+
 namespace {
 
 using cluster::CoordinatorAnswer;
 using cluster::CoordinatorRequest;
 
-constexpr long kConnectTimeoutMs = 200;
 constexpr std::size_t kUnderWayMax = 32;
+constexpr Nanoseconds kSlowCallNs = 2 * kSecond;  // a password is hashed slowly on purpose
+constexpr auto kPause = std::chrono::milliseconds(500);
+constexpr auto kMeasuredEach = std::chrono::seconds(15);
 
-enum class Kind { kTransaction, kWatch, kAuthenticate };
+Result<std::string> first_line(const std::string& path) {
+  const Status secret = check_secret_file(path);
+  if (!secret.ok()) return secret.error();
+  std::ifstream file(path);
+  std::string line;
+  if (!std::getline(file, line)) return Error{path + " is empty"};
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
+}
 
-struct Transfer {
-  Kind kind = Kind::kTransaction;
-  CoordinatorRequest request;
-  std::string sent;
-  std::string received;
-  std::size_t endpoint = 0;
-  std::size_t refusals = 0;  // endpoints that took no connection
-  curl_slist* headers = nullptr;
-  std::deque<CoordinatorAnswer>* answers = nullptr;  // of a watch, as its lines arrive
-  ~Transfer() { curl_slist_free_all(headers); }
-};
+bool says(const std::string& trouble, std::initializer_list<const char*> any) {
+  return std::ranges::any_of(
+      any, [&](const char* words) { return trouble.find(words) != std::string::npos; });
+}
 
-std::size_t take_body(char* bytes, std::size_t size, std::size_t count, void* user) {
-  Transfer& transfer = *static_cast<Transfer*>(user);
-  transfer.received.append(bytes, size * count);
-  if (transfer.kind != Kind::kWatch) return size * count;
-  std::size_t end = 0;
-  while ((end = transfer.received.find('\n')) != std::string::npos) {
-    CoordinatorAnswer answer;
-    const bool good = etcd_watched(transfer.received.substr(0, end), answer);
-    transfer.received.erase(0, end + 1);
-    if (!good) return 0;  // ends the transfer; another watch follows
-    if (!answer.read.empty()) transfer.answers->push_back(std::move(answer));
-  }
-  return size * count;
+// The three after which etcd's own client fetches a new token; older versions word one otherwise.
+bool is_old_token(const std::string& trouble) {
+  return says(trouble, {"invalid auth token", "revision of auth store is old",
+                        "revision in header is old", "user name is empty"});
+}
+
+// It is switched off, refuses a certificate with a name, or is not let in by its own etcd, whose
+// certificate is for servers alone. What etcd itself says begins with "etcdserver".
+bool is_gateways(const HttpResponse& response, const std::string& trouble) {
+  return response.status == 404 || says(trouble, {"CommonName", "HTTP/0.9", "Empty reply"}) ||
+         (response.status >= 415 && !says(trouble, {"etcdserver"}));
+}
+
+bool was_not_applied(const HttpResponse& response, const std::string& trouble) {
+  return response.unconnected || response.status == 404 || is_old_token(trouble) ||
+         says(trouble, {"CommonName", "for learner"});
+}
+
+std::string trouble_of(const HttpResponse& response, bool grpc) {
+  if (response.grpc_status == "0" && response.failure.empty()) return "";
+  if (!response.grpc_message.empty()) return printable(response.grpc_message);
+  if (!response.failure.empty()) return response.failure;
+  return response.status == 200 && !grpc ? "" : etcd_refusal(response.status, response.body);
+}
+
+std::string with_advice(const std::string& trouble) {
+  if (says(trouble, {"space exceeded"})) return trouble + "; " + kEtcdFullAdvice;
+  if (says(trouble, {"permission denied"}))
+    return trouble + "; the node's user needs readwrite on the prefix /driftlock/";
+  if (says(trouble, {"authentication failed", "user name is empty"}))
+    return trouble + "; see cluster.etcd_user and cluster.etcd_password_file";
+  if (says(trouble, {"certificate"}))
+    return trouble + "; see cluster.etcd_ca_file and cluster.etcd_cert_file";
+  return trouble;
 }
 
 }  // namespace
 
-struct EtcdCoordinator::Wire {
-  explicit Wire(EtcdOptions given) : options(std::move(given)) {
-    curl_global_init(CURL_GLOBAL_DEFAULT);
-    multi = curl_multi_init();
+Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
+  EtcdOptions etcd;
+  for (std::size_t at = 0; at <= options.etcd_endpoints.size();) {
+    const std::size_t end =
+        std::min(options.etcd_endpoints.find(',', at), options.etcd_endpoints.size());
+    etcd.endpoints.push_back(options.etcd_endpoints.substr(at, end - at));
+    if (etcd.endpoints.back().ends_with('/')) etcd.endpoints.back().pop_back();
+    at = end + 1;
   }
-  ~Wire() {
-    for (auto& [easy, transfer] : transfers) {
-      curl_multi_remove_handle(multi, easy);
-      curl_easy_cleanup(easy);
-    }
-    curl_multi_cleanup(multi);
+  etcd.user = options.etcd_user;
+  if (!options.etcd_user.empty()) {
+    Result<std::string> password = first_line(options.etcd_password_file);
+    if (!password.ok()) return Error{"cluster.etcd_password_file: " + password.error().message};
+    etcd.password = *password;
   }
-  Wire(const Wire&) = delete;
-  Wire& operator=(const Wire&) = delete;
-
-  void start(std::unique_ptr<Transfer> transfer);
-  void ended(CURL* easy, CURLcode code);
-  void settle(std::unique_ptr<Transfer> transfer, CURLcode code, long http_status);
-  void keep_watching();
-  void keep_authenticated();
-  void fail(const Transfer& transfer, const std::string& trouble) {
-    CoordinatorAnswer answer;
-    answer.id = transfer.request.id;
-    answer.trouble = trouble;
-    answers.push_back(std::move(answer));
-  }
-
-  EtcdOptions options;
-  CURLM* multi = nullptr;
-  std::map<CURL*, std::unique_ptr<Transfer>> transfers;
-  std::deque<CoordinatorAnswer> answers;
-  std::size_t endpoint = 0;
-  std::string token;
-  bool authenticating = false;
-  bool watching = false;
-  int watch_pause = 0;  // turns until the next attempt
-};
-
-void EtcdCoordinator::Wire::start(std::unique_ptr<Transfer> transfer) {
-  static constexpr std::array kPaths = {"/v3/kv/txn", "/v3/watch", "/v3/auth/authenticate"};
-  CURL* easy = curl_easy_init();
-  const std::string url =
-      options.endpoints[transfer->endpoint] + kPaths[static_cast<std::size_t>(transfer->kind)];
-  if (!token.empty() && transfer->kind != Kind::kAuthenticate) {
-    transfer->headers = curl_slist_append(transfer->headers, ("Authorization: " + token).c_str());
-  }
-  transfer->headers = curl_slist_append(transfer->headers, "Content-Type: application/json");
-  transfer->headers = curl_slist_append(transfer->headers, "Expect:");
-  curl_easy_setopt(easy, CURLOPT_URL, url.c_str());
-  curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers);
-  curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                   static_cast<curl_off_t>(transfer->sent.size()));
-  curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer->sent.c_str());
-  curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
-  curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer.get());
-  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
-  curl_easy_setopt(easy, CURLOPT_PROXY, "");
-  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, kConnectTimeoutMs);
-  if (transfer->kind != Kind::kWatch) {
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS,
-                     static_cast<long>(options.timeout_ns / kMillisecond));
-  }
-  if (!options.ca_file.empty()) curl_easy_setopt(easy, CURLOPT_CAINFO, options.ca_file.c_str());
-  if (!options.cert_file.empty()) {
-    curl_easy_setopt(easy, CURLOPT_SSLCERT, options.cert_file.c_str());
-    curl_easy_setopt(easy, CURLOPT_SSLKEY, options.key_file.c_str());
-  }
-  curl_multi_add_handle(multi, easy);
-  transfers.emplace(easy, std::move(transfer));
-}
-
-void EtcdCoordinator::Wire::ended(CURL* easy, CURLcode code) {
-  const auto found = transfers.find(easy);
-  if (found == transfers.end()) return;
-  long http_status = 0;
-  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &http_status);
-  std::unique_ptr<Transfer> transfer = std::move(found->second);
-  transfers.erase(found);
-  curl_multi_remove_handle(multi, easy);
-  curl_easy_cleanup(easy);
-  settle(std::move(transfer), code, http_status);
-}
-
-void EtcdCoordinator::Wire::settle(std::unique_ptr<Transfer> transfer, CURLcode code,
-                                   long http_status) {
-  if (transfer->kind == Kind::kWatch) {
-    watching = false;
-    watch_pause = 20;
-    return;
-  }
-  const bool unconnected = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
-  if ((code != CURLE_OK || http_status >= 500) && transfer->endpoint == endpoint) {
-    endpoint = (endpoint + 1) % options.endpoints.size();
-  }
-  if (transfer->kind == Kind::kAuthenticate) {
-    authenticating = false;
-    token = code == CURLE_OK ? etcd_token(transfer->received) : "";
-    return;
-  }
-  if (unconnected && ++transfer->refusals < options.endpoints.size()) {
-    transfer->endpoint = (transfer->endpoint + 1) % options.endpoints.size();
-    transfer->received.clear();
-    curl_slist_free_all(std::exchange(transfer->headers, nullptr));
-    start(std::move(transfer));
-    return;
-  }
-  if (code != CURLE_OK) {
-    return fail(*transfer, options.endpoints[transfer->endpoint] + ": " + curl_easy_strerror(code));
-  }
-  if (http_status == 401) token.clear();
-  answers.push_back(etcd_answer(transfer->request, http_status, transfer->received));
-}
-
-void EtcdCoordinator::Wire::keep_authenticated() {
-  if (options.user.empty() || authenticating || !token.empty()) return;
-  authenticating = true;
-  auto transfer = std::make_unique<Transfer>();
-  transfer->kind = Kind::kAuthenticate;
-  transfer->sent = etcd_authenticate(options.user, options.password);
-  transfer->endpoint = endpoint;
-  start(std::move(transfer));
-}
-
-void EtcdCoordinator::Wire::keep_watching() {
-  if (watching || (watch_pause > 0 && --watch_pause > 0)) return;
-  if (!options.user.empty() && token.empty()) return;
-  watching = true;
-  auto transfer = std::make_unique<Transfer>();
-  transfer->kind = Kind::kWatch;
-  transfer->sent = etcd_watch(options.watch_prefix);
-  transfer->endpoint = endpoint;
-  transfer->answers = &answers;
-  start(std::move(transfer));
+  etcd.ca_file = options.etcd_ca_file;
+  etcd.cert_file = options.etcd_cert_file;
+  etcd.key_file = options.etcd_key_file;
+  etcd.timeout_ns = options.etcd_timeout_ms * kMillisecond;
+  etcd.watch_prefix = "/driftlock/" + options.name + "/";
+  etcd.compacts = options.etcd_compact;
+  return etcd;
 }
 
 EtcdCoordinator::EtcdCoordinator(EtcdOptions options)
-    : wire_(std::make_unique<Wire>(std::move(options))) {}
+    : options_(std::move(options)),
+      http_({options_.ca_file, options_.cert_file, options_.key_file}),
+      needs_token_(!options_.user.empty()) {}
 
-EtcdCoordinator::~EtcdCoordinator() = default;
+HttpCall EtcdCoordinator::make_call(const Method& method, std::string body) const {
+  HttpCall call{.url = endpoint() + (grpc_ ? method.grpc : method.gateway),
+                .body = std::move(body),
+                .grpc = grpc_,
+                .timeout_ns = options_.timeout_ns};
+  call.headers = {"Expect:",
+                  grpc_ ? "Content-Type: application/grpc" : "Content-Type: application/json"};
+  if (grpc_) call.headers.emplace_back("TE: trailers");
+  if (!token_.empty()) call.headers.push_back((grpc_ ? "token: " : "Authorization: ") + token_);
+  return call;
+}
+
+void EtcdCoordinator::send(HttpCall call, const Then& then) {
+  call.on_end = [this, then, grpc = grpc_, route = route_,
+                 asked = endpoint()](const HttpResponse& response) {
+    const std::string trouble = trouble_of(response, grpc);
+    if (!trouble.empty() && route == route_) react(response, trouble);
+    then(response, trouble.empty() ? "" : asked + ": " + with_advice(trouble));
+  };
+  http_.start(std::move(call));
+}
+
+void EtcdCoordinator::react(const HttpResponse& response, const std::string& trouble) {
+  ++route_;
+  http_.end_streams();
+  watch_at_ = {};
+  if (is_old_token(trouble)) {
+    token_.clear();
+    needs_token_ = !options_.user.empty();
+  } else if (!grpc_ && is_gateways(response, trouble)) {
+    grpc_ = true;
+  } else {
+    // Nothing there speaks gRPC: a proxy for the gateway may have been down for a moment.
+    if (response.grpc_status.empty() && !response.unconnected && !says(trouble, {"timed out"}))
+      grpc_ = false;
+    endpoint_ = (endpoint_ + 1) % options_.endpoints.size();
+  }
+}
 
 void EtcdCoordinator::begin(const CoordinatorRequest& request) {
-  auto transfer = std::make_unique<Transfer>();
-  transfer->request = request;
-  transfer->endpoint = wire_->endpoint;
-  wire_->keep_authenticated();
-  if (!wire_->options.user.empty() && wire_->token.empty()) {
-    return wire_->fail(*transfer, "etcd has not let this node in yet (cluster.etcd_user)");
+  if (http_.under_way() >= kUnderWayMax) return fail(request, "etcd is too slow");
+  transact(request, options_.endpoints.size());
+}
+
+void EtcdCoordinator::transact(const CoordinatorRequest& request, std::size_t tries_left) {
+  if (needs_token_) {
+    if (Steady::now() < authenticate_at_) return fail(request, why_no_token_);
+    held_back_.emplace_back(request, tries_left);
+    if (held_back_.size() == 1) authenticate(options_.endpoints.size());
+    return;
   }
-  if (wire_->transfers.size() >= kUnderWayMax) return wire_->fail(*transfer, "etcd is too slow");
-  transfer->sent = etcd_transaction(request);
-  wire_->start(std::move(transfer));
+  const auto then = [this, request, tries_left, grpc = grpc_](const HttpResponse& response,
+                                                              const std::string& trouble) {
+    answering_ = trouble.empty();
+    if (answering_) {
+      answers_.push_back(grpc ? etcd_grpc::answer(request, response.body)
+                              : etcd_answer(request, response.status, response.body));
+      revision_ = answers_.back().revision;
+      return;
+    }
+    const bool reads = request.puts.empty() && request.deletes.empty();
+    const bool again = was_not_applied(response, trouble) || (reads && grpc_ && !grpc);
+    return again && tries_left > 0 ? transact(request, tries_left - 1) : fail(request, trouble);
+  };
+  send(make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
+                 (grpc_ ? etcd_grpc::transaction : etcd_transaction)(request)),
+       then);
+}
+
+void EtcdCoordinator::fail(const CoordinatorRequest& request, const std::string& trouble) {
+  CoordinatorAnswer& answer = answers_.emplace_back();
+  answer.id = request.id;
+  answer.trouble = trouble;
+}
+
+void EtcdCoordinator::authenticate(std::size_t tries_left) {
+  HttpCall call = make_call(
+      {"/v3/auth/authenticate", "/etcdserverpb.Auth/Authenticate"},
+      (grpc_ ? etcd_grpc::authenticate : etcd_authenticate)(options_.user, options_.password));
+  call.timeout_ns = std::max(call.timeout_ns, kSlowCallNs);
+  send(std::move(call),
+       [this, tries_left, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
+         if (tries_left > 0 && (was_not_applied(response, trouble) || (grpc_ && !grpc)))
+           return authenticate(tries_left - 1);
+         if (trouble.empty()) token_ = (grpc ? etcd_grpc::token : etcd_token)(response.body);
+         needs_token_ = !trouble.empty() && !says(trouble, {"authentication is not enabled"});
+         why_no_token_ = trouble;
+         if (needs_token_)
+           authenticate_at_ =
+               Steady::now() + (says(trouble, {"authentication failed"}) ? 10 : 1) * kPause;
+         for (const auto& [request, tries] : std::exchange(held_back_, {}))
+           transact(request, tries);
+       });
+}
+
+void EtcdCoordinator::keep_watching() {
+  if (options_.watch_prefix.empty() || Steady::now() < watch_at_) return;
+  watch_at_ = Steady::time_point::max();
+  HttpCall call = make_call({"/v3/watch", "/etcdserverpb.Watch/Watch"},
+                            (grpc_ ? etcd_grpc::watch : etcd_watch)(options_.watch_prefix));
+  call.timeout_ns = 0;
+  call.on_data = [this, grpc = grpc_](std::string& stream) {
+    while (const auto message = (grpc ? etcd_grpc::take_frame : etcd_take_line)(stream)) {
+      CoordinatorAnswer answer;
+      if (!(grpc ? etcd_grpc::watched : etcd_watched)(*message, answer)) return false;
+      if (!answer.read.empty()) answers_.push_back(std::move(answer));
+    }
+    return true;
+  };
+  call.on_end = [this](const HttpResponse&) { watch_at_ = Steady::now() + kPause; };
+  http_.start(std::move(call));
+}
+
+void EtcdCoordinator::keep_space() {
+  if (Steady::now() >= measure_at_) {
+    measure_at_ = Steady::now() + kMeasuredEach;
+    if (!why_not_compacted_.empty()) compacted_ = 0;
+    http_.start({.url = endpoint() + "/metrics",
+                 .timeout_ns = kSlowCallNs,
+                 .on_end = [this](const HttpResponse& response) {
+                   if (trouble_of(response, false).empty())
+                     space_ = EtcdSpace::from_metrics(response.body);
+                   measured_ = true;
+                 }});
+  }
+  const std::optional<std::int64_t> up_to = space_.compaction(revision_, compacted_);
+  if (!options_.compacts || !measured_ || !up_to) return;
+  compacted_ = *up_to;
+  HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
+                            (grpc_ ? etcd_grpc::compact : etcd_compact)(*up_to));
+  call.timeout_ns = kSlowCallNs;
+  call.on_end = [this, grpc = grpc_](const HttpResponse& response) {
+    why_not_compacted_ = trouble_of(response, grpc);
+    if (says(why_not_compacted_, {"has been compacted"})) why_not_compacted_.clear();
+  };
+  http_.start(std::move(call));
+}
+
+std::string EtcdCoordinator::warning() const {
+  if (space_.nearly_full()) {
+    return "etcd has used " + std::to_string(space_.percent()) +
+           "% of its quota, at which it refuses all writes: " + kEtcdFullAdvice;
+  }
+  if (why_not_compacted_.empty()) return "";
+  return "etcd's history cannot be compacted (" + why_not_compacted_ +
+         "): start etcd with --auto-compaction-retention=1h, and set cluster.etcd_compact = false";
 }
 
 bool EtcdCoordinator::next(CoordinatorAnswer& answer) {
-  if (wire_->answers.empty()) return false;
-  answer = std::move(wire_->answers.front());
-  wire_->answers.pop_front();
+  if (answers_.empty()) return false;
+  answer = std::move(answers_.front());
+  answers_.pop_front();
   return true;
 }
 
 void EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
-  wire_->keep_authenticated();
-  wire_->keep_watching();
-  int running = 0;
-  curl_multi_perform(wire_->multi, &running);
-  std::vector<curl_waitfd> others;
-  for (const int descriptor : descriptors) others.push_back({descriptor, CURL_WAIT_POLLIN, 0});
-  if (wire_->answers.empty()) {
-    const auto timeout_ms =
-        static_cast<int>(std::clamp<Nanoseconds>(timeout_ns / kMillisecond, 0, 1000));
-    curl_multi_poll(wire_->multi, others.data(), static_cast<unsigned>(others.size()), timeout_ms,
-                    nullptr);
-    curl_multi_perform(wire_->multi, &running);
+  if (answering_) {
+    keep_watching();
+    keep_space();
   }
-  int left = 0;
-  while (const CURLMsg* message = curl_multi_info_read(wire_->multi, &left)) {
-    if (message->msg == CURLMSG_DONE) wire_->ended(message->easy_handle, message->data.result);
-  }
-}
-
-const std::string& EtcdCoordinator::endpoint() const {
-  return wire_->options.endpoints[wire_->endpoint];
+  http_.wait(descriptors, answers_.empty() ? timeout_ns : 0);
 }
 
 }  // namespace driftlock

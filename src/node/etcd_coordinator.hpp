@@ -1,14 +1,15 @@
-// EtcdCoordinator: the Coordinator over etcd v3, by its JSON gateway and libcurl: transactions, a
-// watch on all keys of the cluster, TLS, user and password, several endpoints. Owned by the cluster
-// thread, whose waiting it does. Nothing blocks but wait().
+// EtcdCoordinator: the Coordinator over etcd v3, by its JSON gateway, or by gRPC where that is off
+// or cannot serve this client: transactions, a watch on all keys of the cluster, TLS, user and
+// password, several endpoints, compaction. Owned by the cluster thread, whose waiting it does.
+// Nothing blocks but wait().
 //
 // A request goes to one endpoint. Where that refuses the connection the next is asked at once,
 // since nothing can have been applied; after silence the answer is "not reached", and the next
 // request goes elsewhere.
 #pragma once
 
+#include <chrono>
 #include <deque>
-#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -16,6 +17,9 @@
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/cluster/coordinator.hpp"
+#include "src/node/etcd_space.hpp"
+#include "src/node/http_client.hpp"
+#include "src/node/options.hpp"
 
 namespace driftlock {
 
@@ -27,13 +31,14 @@ struct EtcdOptions {
   std::string cert_file;  // this client's, where etcd asks for one
   std::string key_file;
   Nanoseconds timeout_ns = 500 * kMillisecond;
-  std::string watch_prefix;
+  std::string watch_prefix;  // empty: nothing is watched
+  bool compacts = false;
 };
+[[nodiscard]] Result<EtcdOptions> etcd_options(const Options::Cluster& options);
 
 class EtcdCoordinator final : public cluster::Coordinator {
  public:
   explicit EtcdCoordinator(EtcdOptions options);
-  ~EtcdCoordinator() override;
   EtcdCoordinator(const EtcdCoordinator&) = delete;
   EtcdCoordinator& operator=(const EtcdCoordinator&) = delete;
 
@@ -41,11 +46,51 @@ class EtcdCoordinator final : public cluster::Coordinator {
   [[nodiscard]] bool next(cluster::CoordinatorAnswer& answer) override;
   // Until something has come, on these descriptors or from etcd, or the timeout.
   void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
-  [[nodiscard]] const std::string& endpoint() const;
+  [[nodiscard]] const std::string& endpoint() const { return options_.endpoints[endpoint_]; }
+  [[nodiscard]] bool speaks_grpc() const { return grpc_; }
+  [[nodiscard]] const EtcdSpace& space() const { return space_; }
+  [[nodiscard]] bool has_measured() const { return measured_; }
+  // What will stop the cluster if nobody sees to it; empty: nothing.
+  [[nodiscard]] std::string warning() const;
 
  private:
-  struct Wire;  // libcurl's
-  std::unique_ptr<Wire> wire_;
+  using Steady = std::chrono::steady_clock;
+  struct Method;
+  // `trouble` is empty where etcd has done what was asked.
+  using Then = std::function<void(const HttpResponse& response, const std::string& trouble)>;
+
+  [[nodiscard]] HttpCall make_call(const Method& method, std::string body) const;
+  void send(HttpCall call, const Then& then);
+  // Another endpoint, interface or token, where that may help.
+  void react(const HttpResponse& response, const std::string& trouble);
+  void transact(const cluster::CoordinatorRequest& request, std::size_t tries_left);
+  void fail(const cluster::CoordinatorRequest& request, const std::string& trouble);
+  void authenticate(std::size_t tries_left);
+  void keep_watching();
+  void keep_space();
+
+  EtcdOptions options_;
+  HttpClient http_;
+  std::deque<cluster::CoordinatorAnswer> answers_;
+  std::size_t endpoint_ = 0;
+  bool grpc_ = false;
+  bool answering_ = false;   // the last transaction was answered
+  std::uint64_t route_ = 0;  // rises with every reaction
+
+  std::string token_;
+  bool needs_token_;
+  std::vector<std::pair<cluster::CoordinatorRequest, std::size_t>>
+      held_back_;  // until there is one
+  std::string why_no_token_;
+  Steady::time_point authenticate_at_;
+
+  Steady::time_point watch_at_;
+  Steady::time_point measure_at_;
+  EtcdSpace space_;
+  bool measured_ = false;  // or tried to
+  std::int64_t revision_ = 0;
+  std::int64_t compacted_ = 0;
+  std::string why_not_compacted_;
 };
 
 }  // namespace driftlock

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/base/printable.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -46,12 +48,6 @@ KeyValue pair_of(const json& kv) {
 std::string text(const json& object, const char* name) {
   const auto found = object.find(name);
   return found != object.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-std::string reason(long http_status, const json& answer) {
-  const std::string message = text(answer, "message");
-  const std::string said = message.empty() ? text(answer, "error") : message;
-  return "etcd answers " + std::to_string(http_status) + (said.empty() ? "" : ": " + said);
 }
 
 }  // namespace
@@ -105,6 +101,28 @@ std::string etcd_authenticate(const std::string& user, const std::string& passwo
   return json{{"name", user}, {"password", password}}.dump();
 }
 
+std::string etcd_compact(std::int64_t revision) {
+  return json{{"revision", std::to_string(revision)}}.dump();
+}
+
+std::string etcd_refusal(long http_status, const std::string& body) {
+  constexpr std::size_t kTextMax = 200;
+  const json answer = json::parse(body, nullptr, false);
+  std::string said = text(answer, "message");
+  if (said.empty()) said = text(answer, "error");
+  if (answer.is_discarded()) said = body.substr(0, std::min(body.find('\n'), kTextMax));
+  return "etcd answers " + std::to_string(http_status) +
+         (said.empty() ? "" : ": " + printable(said));
+}
+
+std::optional<std::string> etcd_take_line(std::string& stream) {
+  const std::size_t end = stream.find('\n');
+  if (end == std::string::npos) return std::nullopt;
+  std::string line = stream.substr(0, end);
+  stream.erase(0, end + 1);
+  return line;
+}
+
 std::string etcd_token(const std::string& body) {
   return text(json::parse(body, nullptr, false), "token");
 }
@@ -115,7 +133,7 @@ CoordinatorAnswer etcd_answer(const CoordinatorRequest& request, long http_statu
   answer.id = request.id;
   const json said = json::parse(body, nullptr, false);
   if (http_status != 200 || !said.is_object()) {
-    answer.trouble = reason(http_status, said);
+    answer.trouble = etcd_refusal(http_status, body);
     return answer;
   }
   try {

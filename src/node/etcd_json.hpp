@@ -1,6 +1,7 @@
 // etcd v3's JSON gateway: requests and answers as text. Pure; keys and values travel in base64.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,11 @@ namespace driftlock {
 [[nodiscard]] std::string etcd_transaction(const cluster::CoordinatorRequest& request);
 [[nodiscard]] std::string etcd_watch(const std::string& prefix);
 [[nodiscard]] std::string etcd_authenticate(const std::string& user, const std::string& password);
+[[nodiscard]] std::string etcd_compact(std::int64_t revision);
 
+// etcd's own explanation, for people.
+[[nodiscard]] std::string etcd_refusal(long http_status, const std::string& body);
+[[nodiscard]] std::optional<std::string> etcd_take_line(std::string& stream);
 // What etcd said to `request`; reached is false, with trouble, where it is no answer to it.
 [[nodiscard]] cluster::CoordinatorAnswer etcd_answer(const cluster::CoordinatorRequest& request,
                                                      long http_status, const std::string& body);

@@ -26,6 +26,8 @@ namespace {
 
 constexpr std::uint64_t kEpochEnd = 1U << 23;  // tokens have 23 bits for it
 constexpr std::size_t kRecordBytes = 4096;     // always as long: see replace_file()
+constexpr const char* kNewService = "/new";    // an operator's word, good once
+constexpr const char* kCopied = "the state directory was copied or restored";
 
 Error failed(const std::string& what) {
   return Error{what + ": " + std::strerror(errno)};
@@ -71,6 +73,19 @@ Nanoseconds up_ns() {
   return up.tv_sec * kSecond + up.tv_nsec;
 }
 
+Nanoseconds unix_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  return now.tv_sec * kSecond + now.tv_nsec;
+}
+
+// No copy keeps the time at which a file's inode was last changed. 0: not known.
+Nanoseconds changed_at(const std::string& path) {
+  struct stat found {};
+  return stat(path.c_str(), &found) == 0 ? found.st_ctim.tv_sec * kSecond + found.st_ctim.tv_nsec
+                                         : 0;
+}
+
 // "slot:end,slot:end", for locks that somebody has for longer than usual.
 std::string write_slot_ends(const LeaseHorizon& horizon) {
   std::string text;
@@ -103,7 +118,7 @@ Life::~Life() {
 }
 
 Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uint32_t lcores,
-                                          const std::string& standby) {
+                                          const std::string& standby, const PastOptions& past) {
   const std::string option = "node.state_directory: ";
   std::error_code error;
   if (std::filesystem::create_directories(directory, error)) {  // the node's secrets lie there
@@ -120,6 +135,8 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   for (const Status& status : {life->read(), life->read_secrets()}) {
     if (!status.ok()) return Error{option + status.error().message};
   }
+  life->past_ = past;
+  life->judge_past();
   if (life->last_epoch_ + lcores >= kEpochEnd) return Error{option + "the epochs are used up"};
   life->epoch_ = life->last_epoch_ + 1;
   life->last_epoch_ += lcores;
@@ -131,7 +148,51 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
     if (!recorded.ok()) return Error{option + recorded.error().message};
   }
   if (!life->standby_left_.empty()) remove_file(life->standby_left_);  // the disk has it now
+  unlink((directory + kNewService).c_str());
   return life;
+}
+
+void Life::judge_past() {
+  const bool is_new = past_.new_service || access((directory_ + kNewService).c_str(), F_OK) == 0;
+  if (last_epoch_ == 0 && !is_new) why_unknown_ = "the state directory is empty";
+  const std::optional<PastTrace> trace = read_trace(past_.trace_file, boot());
+  const bool outdated =
+      trace && std::tie(trace->epoch, trace->serial) > std::tie(last_epoch_, serial_);
+  if (outdated && last_epoch_ != 0) why_unknown_ = "the state directory is an old copy";
+  if (outdated && last_epoch_ == 0) why_unknown_ = "the state directory was emptied";
+  // Only its owner or its mode has changed, or the copy is of the newest.
+  if (trace && !outdated && trace->serial == serial_ && why_unknown_ == kCopied)
+    why_unknown_.clear();
+  if (past_.wait_ns == 0) return why_unknown_.clear();
+  unconfirmed_ = why_unknown_.empty() && !trace && last_epoch_ != 0 && !past_.in_cluster;
+  if (why_unknown_.empty()) return;
+  floor_ = token_floor(unix_ns());
+  if (outdated) last_epoch_ = std::max(last_epoch_, trace->epoch);
+  if (past_.in_cluster) return;
+  last_epoch_ = std::max(last_epoch_, floor_.epoch);
+  wait_for_unknown_leases(
+      std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
+}
+
+// The node's clock has not been read yet. Any time will do that is tied to the machine's uptime:
+// clock_set_ahead() makes up the difference.
+void Life::wait_for_unknown_leases(Nanoseconds wait_ns) {
+  constexpr Nanoseconds kTaiOffsetNs = 37 * kSecond;
+  const Written& then = written_before_;
+  const Nanoseconds now_ns = then.this_boot && then.tai_ns != kLongAgo
+                                 ? then.tai_ns + (up_ns() - then.up_ns)
+                                 : std::max(then.tai_ns, unix_ns() + kTaiOffsetNs);
+  written_before_ = {now_ns, up_ns(), true};
+  horizon_before_.raise_all(saturating_add(now_ns, wait_ns));
+}
+
+// No client's word uses up the epochs.
+void Life::doubt_past(std::uint64_t epoch) {
+  constexpr std::uint64_t kAheadMax = 1024;
+  doubted_ = true;
+  see_epoch(static_cast<std::uint32_t>(
+                std::min(epoch, std::max(epoch_, token_floor(unix_ns()).epoch) + kAheadMax)),
+            0);
 }
 
 Nanoseconds Life::clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const {
@@ -162,10 +223,19 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   if (!horizon.longer().empty()) text += " longer " + write_slot_ends(horizon);
   if (!place_.empty()) text += " home " + std::to_string(home_) + " place " + place_;
   if (!standby_.empty()) text += " standby " + standby_;
+  text += " serial " + std::to_string(++serial_);
+  if (locked_at_ns_ != 0) text += " locked " + std::to_string(locked_at_ns_);
+  if (doubted_ || (past_.in_cluster && !why_unknown_.empty() && map_version == 0))
+    text += " doubted 1";
   if (ended) text += " ended 1";
   text.resize(std::max(text.size(), kRecordBytes - 1), ' ');
   const Status replaced = replace_file(directory_, "life", text + "\n", 0600);
   if (!replaced.ok()) return replaced;
+  const bool runs =
+      written.this_boot && written.tai_ns != kLongAgo && horizon.last() > written.tai_ns;
+  write_trace(past_.trace_file,
+              {std::max(last_epoch_, seen), serial_,
+               runs ? saturating_add(horizon.last(), written.up_ns - written.tai_ns) : 0, boot()});
   if (std::exchange(stands_by_, false)) remove_file(standby_ + "/" + standby_name());
   recorded_epoch_ = seen;
   recorded_map_version_ = map_version;
@@ -207,6 +277,7 @@ Status Life::find_home(const std::string& place, std::uint64_t home) {
 
 Status Life::read() {
   const std::string path = directory_ + "/life";
+  locked_at_ns_ = changed_at(directory_ + "/lock");
   std::error_code error;
   if (!std::filesystem::exists(path, error) && !error) return find_home({}, 0);
   std::ifstream file(path);
@@ -227,14 +298,17 @@ Status Life::read() {
     if (word == "written") written_before_.tai_ns = std::strtoll(value.c_str(), nullptr, 10);
     if (word == "up") written_before_.up_ns = std::strtoll(value.c_str(), nullptr, 10);
     if (word == "standby") standby_ = value;
+    if (word == "serial") serial_ = std::strtoull(value.c_str(), nullptr, 10);
+    if (word == "locked" && value != std::to_string(locked_at_ns_)) why_unknown_ = kCopied;
+    if (word == "doubted") why_unknown_ = "the state directory is older than what others have seen";
     if (word == "ended") ended = true;
     if (word == "place") place = value;
     if (word == "home") home = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "map_version") map_version_before_ = std::strtoull(value.c_str(), nullptr, 10);
   }
-  const std::string boot = place.substr(0, place.find(':'));
+  const std::string then = place.substr(0, place.find(':'));
   written_before_.this_boot =
-      written_before_.up_ns != 0 && !boot.empty() && place_of(lock_).starts_with(boot + ":");
+      written_before_.up_ns != 0 && !then.empty() && place_of(lock_).starts_with(then + ":");
   map_version_ = recorded_map_version_ = map_version_before_;
   const Status found = find_home(place, home);
   if (!found.ok()) return found;

@@ -15,6 +15,7 @@
 #include "src/base/time.hpp"
 #include "src/lock/lease_horizon.hpp"
 #include "src/lock/mac.hpp"
+#include "src/node/past.hpp"
 
 namespace driftlock {
 
@@ -31,7 +32,8 @@ class Life {
   // epochs: each lcore has one of its own, epoch() and up.
   [[nodiscard]] static Result<std::unique_ptr<Life>> begin(const std::string& directory,
                                                            std::uint32_t lcores = 1,
-                                                           const std::string& standby = "");
+                                                           const std::string& standby = "",
+                                                           const PastOptions& past = {});
   ~Life();
   Life(const Life&) = delete;
   Life& operator=(const Life&) = delete;
@@ -40,6 +42,15 @@ class Life {
   [[nodiscard]] const Secrets& secrets() const { return secrets_; }
   // Leases of the lives before run until then at the latest; kLongAgo: there are none.
   [[nodiscard]] const LeaseHorizon& leases_before() const { return horizon_before_; }
+
+  // Why the directory was not believed; empty: it was. Alone, epoch() and leases_before() allow for
+  // it.
+  [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
+  [[nodiscard]] const TokenFloor& floor() const { return floor_; }
+  // It was believed, though nothing outside it says that it is the newest.
+  [[nodiscard]] bool past_unconfirmed() const { return unconfirmed_; }
+  // A client knows that epoch: the next start is not to believe the directory. As see_epoch().
+  void doubt_past(std::uint64_t epoch);
 
   // By how much the clock was set ahead since that was written; negative: back. Since the machine
   // was started it is judged by a clock that never steps. longest_ns: no lease was longer.
@@ -86,6 +97,9 @@ class Life {
   Life(std::string directory, int lock);
   [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended);
   [[nodiscard]] Status read();
+  void judge_past();
+  void wait_for_unknown_leases(Nanoseconds wait_ns);
+  [[nodiscard]] std::string boot() const { return place_.substr(0, place_.find(':')); }
   [[nodiscard]] Status find_home(const std::string& place, std::uint64_t home);
   [[nodiscard]] Status read_secrets();
   [[nodiscard]] std::string standby_name() const;
@@ -106,6 +120,13 @@ class Life {
   std::string standby_left_;        // what the incarnation before has recorded there
   bool stands_by_ = false;          // something is recorded there
   bool may_have_stood_by_ = false;  // the incarnation before, out of this one's sight
+  PastOptions past_;
+  std::uint64_t serial_ = 0;      // of the last record
+  Nanoseconds locked_at_ns_ = 0;  // when the lock file was made
+  std::string why_unknown_;
+  bool unconfirmed_ = false;
+  std::atomic<bool> doubted_{false};
+  TokenFloor floor_;
   Secrets secrets_;
   LeaseHorizon horizon_before_;
   Written written_before_;

@@ -58,7 +58,8 @@ int check_config(const CommandLine& line) {
     if (loaded.ok()) return;
     wrong.push_back(line.check + ": " + option + ": " + loaded.error().message);
   };
-  check_key("auth.keys_file", load_key_file(options.auth.keys_file));
+  if (const auto clients = load_clients(options); !clients.ok())
+    wrong.push_back(line.check + ": " + clients.error().message);
   if (options.cluster.coordinator == "etcd") {
     check_key("cluster.key_file", load_shared_keys(options.cluster.key_file));
   } else if (!options.gossip.address.empty()) {
@@ -105,9 +106,11 @@ End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
       if (info.ssi_signo != SIGHUP) return {static_cast<int>(info.ssi_signo), {}};
       static_cast<void>(node.reload_keys());  // the log has what was wrong
     }
+    node.record_peers();
     if (node.has_turned()) manager.tell("WATCHDOG=1");
-    if (const Status port = node.watch_port(); !port.ok()) {
-      return {0, port.error().message + "; start the node again, as systemd does"};
+    for (const Status& status : {node.watch_port(), node.check_past()}) {
+      if (!status.ok())
+        return {0, status.error().message + "; start the node again, as systemd does"};
     }
     if (!node.has_tokens()) {
       return {
@@ -138,6 +141,16 @@ std::vector<std::string> edited_options(const CommandLine& line, const std::stri
   return edited;
 }
 
+// A script that starts a node in a fresh directory takes the ready line for leave to lock. Longer
+// waits are for /readyz to tell.
+void await_first_grants(int signals, const Node& node) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(6500);
+  pollfd waiting{signals, POLLIN, 0};
+  while (node.waits_for_unknown_past() && std::chrono::steady_clock::now() < until) {
+    if (poll(&waiting, 1, 10) > 0) return;
+  }
+}
+
 int serve(const Options& options, Node::Edited edited) {
   start_log(options.log);
   const int signals = open_signals();
@@ -147,6 +160,7 @@ int serve(const Options& options, Node::Edited edited) {
     log_line(LogLevel::kError, "not started", {{"trouble", node.error().message}});
     return 1;
   }
+  await_first_grants(signals, **node);
   const std::string ready = (*node)->ready_line();
   log_line(LogLevel::kInfo, "serving " + ready);
   std::printf("driftlockd ready: %s\n", ready.c_str());

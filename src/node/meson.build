@@ -13,9 +13,15 @@ node_options_lib = static_library('driftlock_node_options',
 node_options_dep = declare_dependency(link_with: node_options_lib, dependencies: [base_dep, hw_address_dep])
 
 # Apart, for its fuzzer.
-etcd_json_lib = static_library('driftlock_etcd_json', 'etcd_json.cpp',
+etcd_json_lib = static_library('driftlock_etcd_json', 'etcd_grpc.cpp', 'etcd_json.cpp',
   include_directories: root_include, dependencies: [cluster_dep, json_dep, sodium_dep])
 etcd_json_dep = declare_dependency(link_with: etcd_json_lib, dependencies: [cluster_dep, json_dep, sodium_dep])
+
+# Apart, for `driftlock doctor`.
+cpp.has_header('protozero/pbf_reader.hpp', required: true)
+etcd_lib = static_library('driftlock_etcd', 'etcd_coordinator.cpp', 'http_client.cpp',
+  include_directories: root_include, dependencies: [etcd_json_dep, curl_dep, hw_client_dep])
+etcd_dep = declare_dependency(link_with: etcd_lib, dependencies: [etcd_json_dep, curl_dep, hw_client_dep])
 
 # The status page is part of the daemon: a file beside it could be of another version.
 page_files = custom_target('page_files',
@@ -36,21 +42,27 @@ node_lib = static_library('driftlock_node',
   'clock_thread.cpp',
   'cluster_answers.cpp',
   'cluster_metrics.cpp',
+  'cluster_problems.cpp',
+  'cluster_setup.cpp',
   'cluster_thread.cpp',
   'dpdk_shard.cpp',
   'dpdk_watch.cpp',
+  'engine_setup.cpp',
+  'former_peers.cpp',
   'gossip_metrics.cpp',
   'gossip_news.cpp',
   'gossip_thread.cpp',
-  'etcd_coordinator.cpp',
   'history.cpp',
   'horizon_thread.cpp',
+  'http_server.cpp',
+  'keys.cpp',
   'life.cpp',
   'lock_look.cpp',
   'log.cpp',
   'log_budget.cpp',
   'metrics.cpp',
   'node.cpp',
+  'past.cpp',
   'port_check.cpp',
   'predictor_thread.cpp',
   'process_metrics.cpp',
@@ -63,18 +75,19 @@ node_lib = static_library('driftlock_node',
   'socket_stamps.cpp',
   'state_file.cpp',
   'status_page.cpp',
+  'wait_watch.cpp',
   'web_server.cpp',
   include_directories: root_include,
   cpp_args: '-DDRIFTLOCK_VERSION="' + meson.project_version() + '"',
   dependencies: [
     node_options_dep, base_dep, clock_dep, cluster_dep, lock_dep, predict_dep, hw_dep, hw_dpdk_dep,
-    hw_client_dep, bpf_dep, spdlog_dep, systemd_dep, json_dep, prometheus_dep, httplib_dep, threads_dep,
-    etcd_json_dep, cluster_dep, curl_dep, sodium_dep,
+    hw_client_dep, bpf_dep, spdlog_dep, systemd_dep, json_dep, prometheus_dep, microhttpd_dep, threads_dep,
+    etcd_dep, sodium_dep,
   ])
 node_dep = declare_dependency(link_with: node_lib,
   dependencies: [
     node_options_dep, lock_dep, clock_dep, cluster_dep, predict_dep, hw_dep, hw_dpdk_dep, hw_client_dep, bpf_dep,
-    spdlog_dep, prometheus_dep, httplib_dep, threads_dep,
+    spdlog_dep, prometheus_dep, microhttpd_dep, threads_dep,
   ])
 
 driftlockd = executable('driftlockd', 'main.cpp',

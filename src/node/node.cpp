@@ -1,5 +1,6 @@
 #include "src/node/node.hpp"
 
+#include <sodium.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -14,10 +15,10 @@
 #include "hw/socket_address.hpp"
 #include "hw/tick_counter.hpp"
 #include "src/cluster/duties.hpp"
+#include "src/node/capabilities.hpp"
 #include "src/node/clock_sources.hpp"
 #include "src/node/keyring_change.hpp"
 #include "src/node/log.hpp"
-#include "src/node/namespace_rules.hpp"
 #include "src/node/port_check.hpp"
 #include "src/node/state_file.hpp"
 
@@ -35,26 +36,17 @@ std::uint32_t u32(T number) {
   return static_cast<std::uint32_t>(number);
 }
 
-PredictorThread::Settings predictor_settings(const Options::Predict& options) {
-  PredictorThread::Settings settings;
-  settings.interval_ns = options.interval_ms * kMillisecond;
-  settings.predictor.alarm_rate = 1.0 / static_cast<double>(options.alarm_one_in);
-  RenewalOptions& renewal = settings.renewal;
-  DRIFTLOCK_ASSERT(parse_mode(options.mode, renewal.mode));  // the table saw to it
-  renewal.silence_rate = 1.0 / static_cast<double>(options.silence_one_in);
-  renewal.floor_ns = options.silence_floor_ms * kMillisecond;
-  renewal.patience_ns = options.patience_ms * kMillisecond;
-  renewal.term_min_ns = options.term_min_ms * kMillisecond;
-  renewal.term_max_ns = options.term_max_ms * kMillisecond;
-  renewal.client_per_second = static_cast<double>(options.asks_per_minute_client) / 60.0;
-  renewal.total_per_second = static_cast<double>(options.asks_per_second);
-  renewal.self_share = static_cast<float>(options.self_suspect_percent) / 100.0F;
-  renewal.interval_ns = options.look_ms * kMillisecond;
-  return settings;
+PastOptions past_options(const Options& options) {
+  const Options::Lease& lease = options.lease;
+  const std::int64_t wait_ms =
+      lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms;
+  return {.wait_ns = wait_ms * kMillisecond,
+          .new_service = options.node.new_service,
+          .in_cluster = options.cluster.coordinator == "etcd",
+          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
 }
 
 constexpr std::size_t kClientsToCome = 4096;
-constexpr std::uint32_t kDescribedMax = 16'384;  // sessions; some 4 MiB
 
 }  // namespace
 
@@ -78,6 +70,7 @@ Node::Node(const Options& options, Edited edited)
           static_cast<std::size_t>(options.port.lcores))) {}
 
 Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited) {
+  if (sodium_init() < 0) return Error{"libsodium does not start"};  // chooses its fastest code
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
   const Status opened = node->open_parts();
   if (!opened.ok()) return opened.error();
@@ -85,16 +78,18 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
 }
 
 Status Node::open_parts() {
-  Result<std::vector<ClientKey>> keys = load_key_file(options_.auth.keys_file);
-  if (!keys.ok()) return Error{"auth.keys_file: " + keys.error().message};
+  Result<std::vector<ClientKey>> keys = load_clients(options_);
+  if (!keys.ok()) return keys.error();
   for (std::int64_t i = 0; i < options_.port.lcores; ++i) {
     lcores_.push_back(std::make_unique<Lcore>(Keyring(*keys, kClientsToCome)));
   }
   if (const Status port = check_port(options_.port); !port)
     return Error{"port: " + port.error().message};
+  if (const Status apart = former_peers_.check(); !apart.ok()) return apart;
   const std::string runtime = std::filesystem::path(options_.admin.socket).parent_path().string();
   Result<std::unique_ptr<Life>> life =
-      Life::begin(options_.node.state_directory, u32(lcores_.size()), memory_directory(runtime));
+      Life::begin(options_.node.state_directory, u32(lcores_.size()), memory_directory(runtime),
+                  past_options(options_));
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
   const Status clock = open_clock();
@@ -119,14 +114,44 @@ Status Node::open_parts() {
   }
   serving_ = true;
   audit_->start();
-  if (cluster_) cluster_->start();
+  if (cluster_) {
+    cluster_->start();
+    waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
+  }
   predictor_->start();
-  if (admin_) admin_->start();
+  for (const auto& admin : admins_) admin->start();
   tell_of_leases_before();
   return watch_port();
 }
 
+bool Node::waits_for_unknown_past() const {
+  return !cluster_ && !life_->why_past_unknown().empty() && !is_ready(lcores_);
+}
+
+void Node::record_peers() {
+  if (cluster_) former_peers_.record(cluster_->report());
+}
+
+Status Node::check_past() {
+  for (const auto& lcore : lcores_) {
+    const std::uint64_t epoch = lcore->engine->gauges().unknown_epoch.read();
+    if (epoch == 0) continue;
+    life_->doubt_past(epoch + lcores_.size());
+    return Error{"the state directory is an old copy: a client has seen epoch " +
+                 std::to_string(epoch) + " here"};
+  }
+  return done();
+}
+
 void Node::tell_of_leases_before() const {
+  if (!cluster_ && !life_->why_past_unknown().empty()) {
+    log_line(LogLevel::kWarning,
+             life_->why_past_unknown() +
+                 ": nothing is granted until leases that a node before may have given are over "
+                 "(node.new_service says that there was none)",
+             {{"tokens", "begin from the time of day"},
+              {"at_least_ms", std::to_string(past_options(options_).wait_ns / kMillisecond)}});
+  }
   const ClockReading now = clock_->now();
   const Nanoseconds now_ns = now.tai.earliest;
   if (now.state == ClockState::kLost || life_->leases_before().last() == kLongAgo) return;
@@ -137,8 +162,7 @@ void Node::tell_of_leases_before() const {
   const auto seconds_from_now = [now_ns](Nanoseconds end_ns) {
     return std::to_string(std::max<Nanoseconds>(0, saturating_add(end_ns, -now_ns)) / kSecond + 1);
   };
-  log_line(LogLevel::kInfo,
-           "leases from before this start may still run: their holders go on, others wait",
+  log_line(LogLevel::kInfo, "leases from before this start may still run: new locks wait for them",
            {{"any_lock_s", seconds_from_now(before.of_all())},
             {"longest_s", seconds_from_now(before.last())}});
 }
@@ -153,8 +177,8 @@ Status Node::reload_keys() {
     return Error{trouble};
   };
   const std::lock_guard one_at_a_time(keys_mutex_);
-  Result<std::vector<ClientKey>> keys = load_key_file(options_.auth.keys_file);
-  if (!keys.ok()) return refuse("auth.keys_file: " + keys.error().message);
+  Result<std::vector<ClientKey>> keys = load_clients(options_);
+  if (!keys.ok()) return refuse(keys.error().message);
   std::uint64_t ended = 0;
   for (const auto& lcore : lcores_) {  // all have the same clients, so that it fits all or none
     std::optional<Keyring> next = lcore->keyring.succeeded_by(*keys);
@@ -188,44 +212,6 @@ Status Node::open_clock() {
     }
   });
   return clock_->open_outputs(options_.clock);
-}
-
-EngineOptions Node::engine_options() const {
-  const Options::Limits& limits = options_.limits;
-  EngineOptions engine;
-  engine.sessions.sessions_max = u32(limits.sessions_max);
-  engine.sessions.slots_per_session = u32(limits.slots_per_session);
-  engine.locks.locks_max = u32(limits.locks_max);
-  engine.locks.claims_max = u32(limits.claims_max);
-  engine.locks.long_keys_max = u32(limits.long_keys_max);
-  engine.locks.hash_seed = life_->secrets().hash_seed;
-  engine.groups_max = u32(limits.groups_max);
-  engine.described_max = kDescribedMax;
-  engine.sessions_per_client_max = u32(limits.sessions_per_client_max);
-  Result<std::vector<NamespaceOptions>> spaces = parse_namespace_rules(options_.namespaces.rules);
-  DRIFTLOCK_ASSERT(spaces.ok());  // the table saw to it
-  engine.namespaces = std::move(spaces).value();
-  if (options_.predict.mode != "off" && options_.predict.contention) learn_contention(engine);
-  engine.time_source = time_source_of(options_.clock);
-  engine.ticket_key = life_->secrets().ticket_key;
-  engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
-  engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;
-  engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
-  const LeaseHorizon& before = life_->leases_before();
-  engine.horizon_only_rises = !cluster_keys_.empty();
-  engine.ready_after_tai_ns = engine.horizon_only_rises ? before.last() : before.of_all();
-  engine.slots_ready_after.assign(before.longer().begin(), before.longer().end());
-  engine.clock_in_doubt = !engine.horizon_only_rises && before.last() != kLongAgo;
-  engine.clustered = !cluster_keys_.empty() || lcores_.size() > 1;
-  for (const ClusterKeys& keys : cluster_keys_) {
-    if (&keys != &cluster_keys_.front()) {
-      engine.former_ticket_keys.push_back({keys.ticket_key, keys.hash_seed});
-      continue;
-    }
-    engine.ticket_key = keys.ticket_key;
-    engine.locks.hash_seed = keys.hash_seed;
-  }
-  return engine;
 }
 
 Status Node::make_lcores() {
@@ -300,6 +286,8 @@ Status Node::open_cluster() {
        .identity = {life_->home(), start},
        .map_version = life_->map_version_before(),
        .leases_before_end_tai_ns = life_->leases_before().last(),
+       .unknown_epoch = life_->floor().epoch,
+       .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .keys = cluster_keys_,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },
@@ -309,22 +297,6 @@ Status Node::open_cluster() {
   if (!opened.ok()) return opened.error();
   cluster_ = std::move(opened).value();
   return done();
-}
-
-void Node::learn_contention(EngineOptions& engine) const {
-  constexpr std::uint32_t kEvents = 4096;  // of a turn: 32 datagrams of 14 operations
-  engine.lock_events_max = kEvents;
-  std::vector<AdvanceNamespace> namespaces;
-  DRIFTLOCK_ASSERT(parse_advance_namespaces(options_.predict.advance_namespaces, namespaces));
-  for (const AdvanceNamespace& each : namespaces) {
-    const auto known = std::find_if(engine.namespaces.begin(), engine.namespaces.end(),
-                                    [&](const NamespaceOptions& one) { return one.id == each.id; });
-    if (known == engine.namespaces.end()) {
-      engine.namespaces.push_back({.id = each.id, .advance_hit_min = each.hit_min});
-    } else {
-      known->advance_hit_min = each.hit_min;
-    }
-  }
 }
 
 Status Node::open_shards() {
@@ -393,16 +365,30 @@ Status Node::open_probe() {
 }
 
 Status Node::open_doors() {
+  drop_unused_capabilities(options_);
   if (!options_.metrics.address.empty()) {
     Result<std::unique_ptr<WebServer>> web = WebServer::serve(options_.metrics.address, view());
     if (!web.ok()) return web.error();
     web_ = std::move(web).value();
   }
-  if (!options_.admin.socket.empty()) {
+  for (const AdminRole role : {AdminRole::kOperator, AdminRole::kWatcher}) {
+    if ((role == AdminRole::kOperator ? options_.admin.socket : options_.admin.watch_socket)
+            .empty())
+      continue;
     Result<std::unique_ptr<Admin>> admin =
-        Admin::open(options_.admin, view(), web_ ? web_->metrics_url() : "");
-    if (!admin.ok()) return admin.error();
-    admin_ = std::move(admin).value();
+        Admin::open(options_.admin, role, view(), web_ ? web_->metrics_url() : "");
+    if (admin.ok()) {
+      admins_.push_back(std::move(admin).value());
+    } else if (role == AdminRole::kWatcher) {
+      log_line(LogLevel::kError, "there is no socket for watching",
+               {{"trouble", admin.error().message}});
+    } else {
+      return admin.error();
+    }
+  }
+  if (shares_group(kLocalKeyFile, options_.admin.socket)) {
+    log_line(LogLevel::kWarning,
+             "whoever may lock on this machine may also operate the node: see `driftlock doctor`");
   }
   return done();
 }
@@ -420,6 +406,7 @@ NodeView Node::view() {
           .reload_keys = [this] { return reload_keys(); },
           .edited_options = [this] { return edited_options(); },
           .disk_trouble = [this] { return horizon_->trouble(); },
+          .why_past_unknown = life_->why_past_unknown(),
           .rehearsal = rehearsal_,
           .gossip = gossip_.get(),
           .cluster = cluster_.get()};
@@ -428,7 +415,9 @@ NodeView Node::view() {
 Node::~Node() {
   // Who asks goes first, who is asked last; the lcore before what it reads.
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
-  admin_.reset();
+  record_peers();
+  waits_.reset();
+  admins_.clear();
   web_.reset();
   predictor_.reset();
   for (const auto& lcore : lcores_) {
@@ -483,7 +472,7 @@ std::string Node::why_ended() const {
 std::string Node::ready_line() const {
   return "address=" + lcores_.front()->shard->address() +
          " metrics=" + (web_ ? web_->metrics_url() : "off") +
-         " admin=" + (admin_ ? options_.admin.socket : "off");
+         " admin=" + (options_.admin.socket.empty() ? "off" : options_.admin.socket);
 }
 
 }  // namespace driftlock

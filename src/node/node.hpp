@@ -12,12 +12,14 @@
 #include "src/node/admin.hpp"
 #include "src/node/clock_thread.hpp"
 #include "src/node/cluster_thread.hpp"
+#include "src/node/former_peers.hpp"
 #include "src/node/gossip_thread.hpp"
 #include "src/node/horizon_thread.hpp"
 #include "src/node/lcore.hpp"
 #include "src/node/life.hpp"
 #include "src/node/options.hpp"
 #include "src/node/predictor_thread.hpp"
+#include "src/node/wait_watch.hpp"
 #include "src/node/web_server.hpp"
 
 namespace driftlock {
@@ -45,6 +47,10 @@ class Node {
   [[nodiscard]] bool has_turned();
   // Once a second. An Error: the port has changed, and serves again only after a new start.
   [[nodiscard]] Status watch_port();
+  // The same, where a client has shown that the state directory is out of date.
+  [[nodiscard]] Status check_past();
+  void record_peers();  // once a second
+  [[nodiscard]] bool waits_for_unknown_past() const;
   // False when an lcore's epoch has few fencing tokens left: the next start begins another.
   [[nodiscard]] bool has_tokens() const;
   // Why this node serves nothing any more, and never will; empty: it does.
@@ -73,6 +79,7 @@ class Node {
   const std::string name_;
   const Nanoseconds started_unix_ns_;
   std::unique_ptr<Life> life_;
+  FormerPeers former_peers_{options_};
   RehearsalSource* rehearsal_ = nullptr;  // the clock thread's
   std::unique_ptr<ClockThread> clock_;
   TableMemory memory_;
@@ -86,7 +93,8 @@ class Node {
   std::unique_ptr<ClusterThread> cluster_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;
-  std::unique_ptr<Admin> admin_;
+  std::unique_ptr<WaitWatch> waits_;
+  std::vector<std::unique_ptr<Admin>> admins_;
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
   bool serving_ = false;
   std::mutex keys_mutex_;  // one reload at a time

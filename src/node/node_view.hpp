@@ -30,6 +30,7 @@ struct NodeView {
   std::function<Status()> reload_keys;
   std::function<std::vector<std::string>()> edited_options;  // that wait for the next start
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
+  std::string why_past_unknown;               // empty: the state directory was believed
   RehearsalSource* rehearsal = nullptr;       // null: the clock is a real one
   const GossipThread* gossip = nullptr;       // null: the node keeps to itself
   ClusterThread* cluster = nullptr;           // null: the node is alone

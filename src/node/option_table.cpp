@@ -70,6 +70,9 @@ std::vector<OptionRow> node_rows() {
   return {
       {"node.name", DRIFTLOCK_TEXT(node.name, "", "at most 64 bytes without blanks", is_node_name),
        "Name of the node in its answers to people. Empty: the host's name."},
+      {"node.new_service", Flag{DRIFTLOCK_FIELD(bool, node.new_service), false},
+       "An empty state directory means that no node came before, so that nothing is waited for. "
+       "For tests; an empty file `new` in the directory says the same once."},
       {"node.state_directory",
        DRIFTLOCK_TEXT(node.state_directory, "/var/lib/driftlock", "an absolute path",
                       is_absolute_path),
@@ -98,6 +101,10 @@ std::vector<OptionRow> table_rows() {
        "Sessions that one client may have at once; 0: no limit of its own."},
       {"lease.term_default_ms", DRIFTLOCK_NUMBER(lease.term_default_ms, 5000, 50, 3'600'000),
        "Term of a lease where the client does not ask for one."},
+      {"lease.unknown_past_ms", DRIFTLOCK_NUMBER(lease.unknown_past_ms, 0, 0, 3'660'000),
+       "How long nothing is granted after the state directory was lost or restored; 0: "
+       "`lease.term_default_ms`. Set it to the longest term, plus lock delay, that your clients "
+       "ask for."},
       {"lease.term_min_ms", DRIFTLOCK_NUMBER(lease.term_min_ms, 50, 10, 3'600'000),
        "Shortest term granted."},
       {"lease.term_max_ms", DRIFTLOCK_NUMBER(lease.term_max_ms, 60'000, 50, 3'600'000),
@@ -173,6 +180,12 @@ std::vector<OptionRow> cluster_rows() {
       {"cluster.etcd_timeout_ms", DRIFTLOCK_NUMBER(cluster.etcd_timeout_ms, 500, 10, 60'000),
        "A request that is not answered for so long is given up, and the next goes to another "
        "member."},
+      {"cluster.etcd_compact", Flag{DRIFTLOCK_FIELD(bool, cluster.etcd_compact), true},
+       "Whether nodes compact etcd's history, that of its other users too, to one revision for "
+       "each 4 KiB of its quota."},
+      {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), false},
+       "Whether what this node sends to `cluster.peer_port` of the others is encrypted. It takes "
+       "both kinds; the first release does not."},
       {"cluster.ownership_ms", DRIFTLOCK_NUMBER(cluster.ownership_ms, 200, 30, 60'000),
        "Term of a node's lease on its slots: a dead node's are taken over when it has ended."},
       {"cluster.renew_ms", DRIFTLOCK_NUMBER(cluster.renew_ms, 0, 0, 30'000),
@@ -190,9 +203,8 @@ std::vector<OptionRow> cluster_rows() {
       {"cluster.drain_ms", DRIFTLOCK_NUMBER(cluster.drain_ms, 5000, 0, 3'600'000),
        "A node that is told to end gives its slots away first, for so long at most."},
       {"cluster.silence_ms", DRIFTLOCK_NUMBER(cluster.silence_ms, 100, 10, 60'000),
-       "A node that clients say they cannot reach, and that has heard no client for so long "
-       "although "
-       "it has sessions, gives its slots away."},
+       "A node that clients say they cannot reach asks its own. If it hears none for so long, it "
+       "gives its slots away."},
   };
 }
 
@@ -202,6 +214,11 @@ std::vector<OptionRow> other_rows() {
        DRIFTLOCK_TEXT(auth.keys_file, "/etc/driftlock/keys.toml", "a path", not_empty),
        "Keys of the clients that may open sessions; `driftlock keygen` makes one. Nobody but its "
        "owner may read it."},
+      {"auth.service", DRIFTLOCK_TEXT(auth.service, "", "a name", any_text),
+       "Name of this service. A client whose key file has the same `service` talks to no other."},
+      {"auth.encrypt", Flag{DRIFTLOCK_FIELD(bool, auth.encrypt), false},
+       "Whether all sessions must be encrypted. A client asks for that by `encrypt = true` in its "
+       "key file."},
       {"probe.interface",
        DRIFTLOCK_TEXT(probe.interface, "", "the name of an interface", is_interface),
        "Interface to watch; empty: no probe. Needs root, or CAP_BPF, CAP_NET_ADMIN and "
@@ -265,12 +282,20 @@ std::vector<OptionRow> other_rows() {
                       is_host_port_or_empty),
        "Where Prometheus scrapes `/metrics`; empty: nowhere. Port 0: the kernel chooses, and the "
        "ready line names it."},
+      {"metrics.show_locks", Flag{DRIFTLOCK_FIELD(bool, metrics.show_locks), true},
+       "Whether the status page there names locks, tokens and clients."},
       {"admin.socket",
        DRIFTLOCK_TEXT(admin.socket, "/run/driftlock/admin.sock",
                       "an absolute path of less than 108 bytes, or nothing", is_socket_path),
-       "UNIX socket for questions (mode 0660); empty: none."},
+       "UNIX socket for questions and orders (mode 0660); empty: none."},
       {"admin.group", DRIFTLOCK_TEXT(admin.group, "", "the name of a group", any_text),
-       "Group that may ask; empty: the process's own."},
+       "Group that may operate the node; empty: the process's own."},
+      {"admin.watch_socket",
+       DRIFTLOCK_TEXT(admin.watch_socket, "", "an absolute path of less than 108 bytes, or nothing",
+                      is_socket_path),
+       "A second socket, which answers questions and takes no orders."},
+      {"admin.watch_group", DRIFTLOCK_TEXT(admin.watch_group, "", "the name of a group", any_text),
+       "Group that may use that one; empty: the process's own."},
       {"log.level",
        Choice{DRIFTLOCK_FIELD(std::string, log.level),
               "info",

@@ -18,6 +18,7 @@ struct Options {
   struct Node {
     std::string name;
     std::string state_directory;
+    bool new_service = false;
   } node;
   struct Port {
     std::string kind;
@@ -56,6 +57,7 @@ struct Options {
     std::int64_t term_default_ms = 0;
     std::int64_t term_min_ms = 0;
     std::int64_t term_max_ms = 0;
+    std::int64_t unknown_past_ms = 0;
   } lease;
   struct Namespaces {
     std::string rules;
@@ -103,6 +105,8 @@ struct Options {
   } gossip;
   struct Auth {
     std::string keys_file;
+    std::string service;
+    bool encrypt = false;
   } auth;
   struct Cluster {
     std::string coordinator;
@@ -126,6 +130,8 @@ struct Options {
     std::int64_t rebalance_after_ms = 0;
     std::int64_t drain_ms = 0;
     std::int64_t silence_ms = 0;
+    bool etcd_compact = false;
+    bool encrypt = false;
   } cluster;
   struct Probe {
     std::string interface;
@@ -151,10 +157,13 @@ struct Options {
   } predict;
   struct Metrics {
     std::string address;
+    bool show_locks = false;
   } metrics;
   struct Admin {
     std::string socket;
     std::string group;
+    std::string watch_socket;
+    std::string watch_group;
   } admin;
   struct Log {
     std::string level;

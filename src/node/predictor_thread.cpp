@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "src/node/client_clocks.hpp"
 #include "src/node/log.hpp"
 
 namespace driftlock {
@@ -73,13 +74,38 @@ bool PredictorThread::set_mode(PredictionMode mode) {
   return true;
 }
 
+namespace {
+
+// When it begins, and when it is over. `told`: of which clients the log has said so.
+void log_wrong_clocks(const Lcores& lcores, std::map<std::uint64_t, Nanoseconds>& told) {
+  auto found = WrongClocks::find(lcores);
+  for (const auto& [id, off_ns] : found) {
+    if (told.erase(id) != 0) continue;
+    log_line(LogLevel::kWarning, "a client's clock is off",
+             {{"client", std::to_string(id)}, {"ahead_ms", std::to_string(off_ns / kMillisecond)}});
+  }
+  for (const auto& [id, off_ns] : std::exchange(told, std::move(found))) {
+    log_line(LogLevel::kInfo, "a client's clock is right again, or the client has gone",
+             {{"client", std::to_string(id)}});
+  }
+}
+
+}  // namespace
+
 void PredictorThread::run(const std::stop_token& stopping) {
+  constexpr auto kClocksEach = std::chrono::seconds(5);
+  auto next_clocks = std::chrono::steady_clock::now() + kClocksEach;
+  std::map<std::uint64_t, Nanoseconds> wrong_clocks;
   auto next_score = std::chrono::steady_clock::now();
   while (!stopping.stop_requested()) {
     const auto now = std::chrono::steady_clock::now();
     if (now >= next_score) {
       score();
       next_score = now + std::chrono::nanoseconds(interval_ns_);
+    }
+    if (!policies_.empty() && now >= next_clocks) {
+      log_wrong_clocks(lcores_, wrong_clocks);
+      next_clocks = now + kClocksEach;
     }
     if (!policies_.empty()) look();
     const Nanoseconds pause_ns =
@@ -180,6 +206,24 @@ std::vector<PathLatency> PredictorThread::paths_of(const std::vector<ProbeClient
                      .p99_ns = client.recent.quantile_ns(0.99)});
   }
   return paths;
+}
+
+PredictorThread::Settings predictor_settings(const Options::Predict& options) {
+  PredictorThread::Settings settings;
+  settings.interval_ns = options.interval_ms * kMillisecond;
+  settings.predictor.alarm_rate = 1.0 / static_cast<double>(options.alarm_one_in);
+  RenewalOptions& renewal = settings.renewal;
+  DRIFTLOCK_ASSERT(parse_mode(options.mode, renewal.mode));  // the table saw to it
+  renewal.silence_rate = 1.0 / static_cast<double>(options.silence_one_in);
+  renewal.floor_ns = options.silence_floor_ms * kMillisecond;
+  renewal.patience_ns = options.patience_ms * kMillisecond;
+  renewal.term_min_ns = options.term_min_ms * kMillisecond;
+  renewal.term_max_ns = options.term_max_ms * kMillisecond;
+  renewal.client_per_second = static_cast<double>(options.asks_per_minute_client) / 60.0;
+  renewal.total_per_second = static_cast<double>(options.asks_per_second);
+  renewal.self_share = static_cast<float>(options.self_suspect_percent) / 100.0F;
+  renewal.interval_ns = options.look_ms * kMillisecond;
+  return settings;
 }
 
 }  // namespace driftlock

@@ -15,6 +15,7 @@
 
 #include "bpf/probe.hpp"
 #include "src/node/lcore.hpp"
+#include "src/node/options.hpp"
 #include "src/predict/predictor.hpp"
 #include "src/predict/renewal_policy.hpp"
 
@@ -74,5 +75,7 @@ class PredictorThread {
   PredictorReport report_;  // guarded by mutex_
   std::jthread thread_;
 };
+
+[[nodiscard]] PredictorThread::Settings predictor_settings(const Options::Predict& options);
 
 }  // namespace driftlock

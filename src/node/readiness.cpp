@@ -21,9 +21,14 @@ std::string why_not_ready(const NodeView& view) {
   std::string disk = view.disk_trouble ? view.disk_trouble() : "";
   if (!disk.empty()) return disk;
   if (is_ready(view.lcores)) return "";
-  if (view.cluster != nullptr) return "this node of the cluster serves no locks now";
-  return "leases that were granted before its start may still run, for " +
-         std::to_string(ready_in(view) / kSecond + 1) + " s at most; their holders go on";
+  if (view.cluster != nullptr) {
+    const std::string trouble = view.cluster->report().trouble;
+    return "this node of the cluster serves no locks now" + (trouble.empty() ? "" : ": " + trouble);
+  }
+  return (view.why_past_unknown.empty() ? "" : view.why_past_unknown + ", so ") +
+         "leases that were granted before its start may still run, for " +
+         std::to_string(ready_in(view) / kSecond + 1) + " s at most" +
+         (view.why_past_unknown.empty() ? "; their holders go on" : "");
 }
 
 }  // namespace driftlock

@@ -12,16 +12,17 @@ constexpr auto kStateAge = std::chrono::seconds(1);
 struct Section {
   const char* name;
   const char* question;  // to the admin socket's answerer
+  bool names = false;    // locks or clients
 };
 constexpr std::array kSections{
     Section{"status", R"({"command": "status"})"},
     Section{"clock", R"({"command": "clock"})"},
-    Section{"locks", R"({"command": "holders", "limit": 50})"},
-    Section{"waiting", R"({"command": "holders", "waiting": true, "limit": 50})"},
+    Section{"locks", R"({"command": "holders", "limit": 50})", true},
+    Section{"waiting", R"({"command": "holders", "waiting": true, "limit": 50})", true},
     // What a node has not got is answered with an error, and the page leaves it out.
     Section{"clocks", R"({"command": "clocks"})"},
     Section{"cluster", R"({"command": "cluster"})"},
-    Section{"clients", R"({"command": "clients", "limit": 20})"},
+    Section{"clients", R"({"command": "clients", "limit": 20})", true},
     Section{"predict", R"({"command": "predict"})"},
 };
 
@@ -32,10 +33,14 @@ void append(std::string& out, const char* name, const std::string& json) {
 }  // namespace
 
 std::string StatusPage::state_json() {
-  const std::scoped_lock lock(mutex_);
+  std::unique_lock lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
   if (state_.empty() || now - made_at_ >= kStateAge) {
-    state_ = make_state();
+    made_at_ = std::chrono::steady_clock::time_point::max();  // meanwhile others get the one before
+    lock.unlock();
+    std::string state = make_state();
+    lock.lock();
+    state_ = std::move(state);
     made_at_ = now;
   }
   return state_;
@@ -44,7 +49,13 @@ std::string StatusPage::state_json() {
 std::string StatusPage::make_state() const {
   std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
   for (const Section& section : kSections) {
-    std::string answer = answer_admin(section.question, view_, "/metrics", "status page");
+    if (section.names && !view_.options.metrics.show_locks) {
+      append(out, section.name,
+             R"({"error":"metrics.show_locks = false","locks":[],"deadlocks":[],"clients":[]})");
+      continue;
+    }
+    std::string answer =
+        answer_admin(section.question, view_, "/metrics", "status page", AdminRole::kWatcher);
     answer.pop_back();  // its newline
     append(out, section.name, answer);
   }

@@ -31,6 +31,7 @@ segment = "{SEGMENT}"
 [auth]
 keys_file = "/tmp/me.key"
 [node]
+new_service = true
 state_directory = "/tmp/state"
 [admin]
 socket = "/tmp/admin"

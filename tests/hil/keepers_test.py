@@ -25,6 +25,7 @@ PUSH_S = 0.15  # more than is assumed of a keeper that states nothing, less than
 CUT_OFF_S = 40
 NODE = f"""clock.segment = "{SEGMENT}"
 auth.keys_file = "/tmp/me.key"
+node.new_service = true
 node.state_directory = "/tmp/state"
 admin.socket = "/tmp/admin"
 predict.mode = "off"

@@ -43,6 +43,7 @@ class Cluster:
         config.write_text(f"""
 [node]
 name = "node-{node}"
+new_service = true
 state_directory = "{self.folder}/state{node}"
 [port]
 address = "10.97.0.{node}"

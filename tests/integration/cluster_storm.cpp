@@ -30,6 +30,7 @@
 #include <string>
 #include <vector>
 
+#include "hw/connect.hpp"
 #include "hw/key_file.hpp"
 #include "hw/udp_transport.hpp"
 #include "src/client/cluster_core.hpp"
@@ -83,9 +84,9 @@ void say(const std::string& line) {
 
 class Storm {
  public:
-  Storm(const std::string& servers, const ClientKey& key, std::size_t sessions, std::size_t locks,
-        Nanoseconds term_ns, std::size_t workers)
-      : key_(key), locks_each_(locks), term_ns_(term_ns) {
+  Storm(const std::string& servers, const ClientKey& key, std::string key_file,
+        std::size_t sessions, std::size_t locks, Nanoseconds term_ns, std::size_t workers)
+      : key_(key), key_file_(std::move(key_file)), locks_each_(locks), term_ns_(term_ns) {
     auto transport = UdpTransport::open(servers);
     if (!transport.ok()) fail(transport.error().message);
     servers_ = (*transport)->servers();
@@ -112,8 +113,7 @@ class Storm {
  private:
   void add() {
     client::SessionOptions options;
-    options.client_id = key_.id;
-    options.client_key = key_.key;
+    use_key(key_, key_file_, options);
     options.term_ns = term_ns_;
     options.slots = 16;
     Session session;
@@ -133,8 +133,9 @@ class Storm {
     const auto end = sessions_.begin() + static_cast<std::ptrdiff_t>(holders_);
     return std::all_of(sessions_.begin(), end,
                        [&](const Session& each) { return each.held.size() == locks_each_; }) &&
-           std::all_of(sessions_.begin(), end + 1,
-                       [](const Session& each) { return has_map(*each.core); });
+           (sessions_.front().core->primary().map_version_seen() == 0 ||  // a node that is alone
+            std::all_of(sessions_.begin(), end + 1,
+                        [](const Session& each) { return has_map(*each.core); }));
   }
 
   // All of it: a redirect tells the owner of one slot, and a version as well. Who is struck before
@@ -437,6 +438,7 @@ class Storm {
   }
 
   const ClientKey key_;
+  std::string key_file_;
   const std::size_t locks_each_;
   const Nanoseconds term_ns_;
   std::vector<Endpoint> servers_;
@@ -484,7 +486,7 @@ int main(int argc, char** argv) {
   const auto keys = driftlock::load_key_file(argv[2]);
   if (!keys.ok()) driftlock::fail(keys.error().message);
   driftlock::Storm storm(
-      argv[1], keys.value().front(), static_cast<std::size_t>(std::atoi(argv[3])),
+      argv[1], keys.value().front(), argv[2], static_cast<std::size_t>(std::atoi(argv[3])),
       static_cast<std::size_t>(std::atoi(argv[4])), std::atoi(argv[5]) * driftlock::kMillisecond,
       argc == 7 ? static_cast<std::size_t>(std::atoi(argv[6])) : 0);
   return storm.run();

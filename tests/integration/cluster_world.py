@@ -126,6 +126,8 @@ class Cluster:
             "gossip.address": f"{address(PEER_NET, number)}:4781",
             **self.settings,
         }
+        os.makedirs(f"{self.folder}/n{number}", exist_ok=True)
+        open(f"{self.folder}/n{number}/new", "wb").close()
         command = [self.arguments.driftlockd]
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]

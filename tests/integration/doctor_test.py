@@ -172,9 +172,10 @@ def check_polling(host):
 class Health(http.server.BaseHTTPRequestHandler):
     healthy = True
 
-    def do_GET(self):
-        body = json.dumps({"health": "true" if self.healthy else "false"}, separators=(",", ":"))
-        self.send_response(200)
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        body = json.dumps({"header": {"revision": "1"}} if self.healthy else {"message": "etcdserver: no leader"})
+        self.send_response(200 if self.healthy else 503)
         self.end_headers()
         self.wfile.write(body.encode())
 
@@ -189,14 +190,14 @@ def check_etcd(program, folder):
                                 "--node-config", folder / "none.toml"],
                                capture_output=True, text=True, check=False)
         found = json.loads(ended.stdout)["findings"]
-        assert found[0]["level"] == level and part in found[0]["what"], found
+        assert found[0]["level"] == level and part in found[0]["what"] + found[0]["why"], found
 
     with http.server.HTTPServer(("127.0.0.1", 0), Health) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         address = f"127.0.0.1:{server.server_port}"
         finds(address, "good", "is healthy")
         Health.healthy = False
-        finds(address, "error", "is not healthy")
+        finds(address, "error", "no leader")
         server.shutdown()
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

@@ -38,7 +38,7 @@ class Bench:
         settings = os.path.join(directory, "node.toml")
         with open(settings, "w", encoding="utf-8") as file:
             file.write(
-                f'[node]\nstate_directory = "{directory}"\n'
+                f'[node]\nnew_service = true\nstate_directory = "{directory}"\n'
                 f'[port]\nkind = "socket"\nudp_port = {self.port}\nidle_sleep_us = 200\n'
                 f'[auth]\nkeys_file = "{keys}"\n'
                 '[clock]\nsource = "system"\ntrust_unsynchronized = true\n'

@@ -117,6 +117,7 @@ def case_restart(site):
                 assert said == "checked 800 lost 0 double 0", (said, storm.output)
                 assert second.stop() == 0, second.output
         shutil.rmtree(site.folder / "state")  # or the next would wait for leases of this one
+        (site.folder / "admin.sock.past").unlink()
 
 
 def case_af_xdp(site):

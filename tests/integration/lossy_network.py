@@ -37,6 +37,7 @@ def write_configuration(directory, kind, interface):
     config = folder / "driftlockd.toml"
     config.write_text(f"""
 [node]
+new_service = true
 state_directory = "{folder}/state"
 [port]
 {port}

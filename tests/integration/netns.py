@@ -52,7 +52,7 @@ def run(command, namespace=None, timeout_s=60, check=True):
     ended = subprocess.run(command, capture_output=True, text=True, timeout=timeout_s)
     if check and ended.returncode != 0:
         raise AssertionError(
-            f"{' '.join(command)} exited {ended.returncode}\n{ended.stdout}{ended.stderr}"
+            f"{' '.join(map(str, command))} exited {ended.returncode}\n{ended.stdout}{ended.stderr}"
         )
     return ended.stdout + ended.stderr
 

@@ -41,6 +41,7 @@ class Site:
         self.config.write_text(f"""
 [node]
 name = "test-node"
+new_service = true
 state_directory = "{self.folder}/state"
 [auth]
 keys_file = "{self._keys}"

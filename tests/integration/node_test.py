@@ -443,7 +443,7 @@ def case_end(site):
         if before is not None:
             until("the probe's programs are gone", lambda: bpf_programs() <= before)
         left = {path.name for path in site.folder.iterdir()}
-        assert left == {"driftlockd.toml", "keys.toml", "state"}, left
+        assert left == {"driftlockd.toml", "keys.toml", "state", "admin.sock.past"}, left
         listening = run(["ss", "-Hlntu"], site.namespace)
         assert listening == "", listening
         # Leases of this life would hold up the next one's clients.

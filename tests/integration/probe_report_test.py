@@ -115,7 +115,7 @@ def main():
         (folder / "keys.toml").write_text(KEYS)
         (folder / "keys.toml").chmod(0o600)
         daemon = [driftlockd, "--set", f"auth.keys_file={folder}/keys.toml",
-                  "--set", f"node.state_directory={folder}/state",
+                  "--set", f"node.state_directory={folder}/state", "--set", "node.new_service=true",
                   "--set", f"admin.socket={folder}/admin.sock", "--set", "port.address=10.99.3.1",
                   "--set", "clock.source=simulated", "--set", "predict.interval_ms=100"]
         with Process(daemon, node) as served:

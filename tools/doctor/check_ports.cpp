@@ -72,7 +72,7 @@ void check_one(const char* key, int type, const std::string& addresses, std::int
 Findings check_ports(const Site& site) {
   const Options& options = site.options;
   if (answers(options.admin.socket)) {
-    return {{kName, Level::kGood, "a node answers at " + options.admin.socket, "", {}}};
+    return {{kName, Level::kGood, "a node listens at " + options.admin.socket, "", {}}};
   }
   Findings findings;
   if (!site.polls()) {

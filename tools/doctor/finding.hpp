@@ -53,6 +53,7 @@ Findings check_irq(const Site& site);
 Findings check_bpf(const Site& site);
 Findings check_ports(const Site& site);
 Findings check_keys(const Site& site);
+Findings check_node(const Site& site);
 Findings check_etcd(const Site& site);
 
 // All of them, in this order; or only those of one check.

@@ -9,6 +9,7 @@ doctor_lib = static_library('driftlock_doctor',
   'check_irq.cpp',
   'check_keys.cpp',
   'check_nic.cpp',
+  'check_node.cpp',
   'check_pci.cpp',
   'check_phc.cpp',
   'check_ports.cpp',
@@ -19,6 +20,6 @@ doctor_lib = static_library('driftlock_doctor',
   'machine.cpp',
   'selftest.cpp',
   include_directories: root_include,
-  dependencies: [node_options_dep, hw_dep, hw_client_dep, bpf_dep, json_dep])
+  dependencies: [node_options_dep, hw_dep, hw_client_dep, bpf_dep, etcd_dep, json_dep])
 doctor_dep = declare_dependency(link_with: doctor_lib,
   dependencies: [node_options_dep, hw_dep, hw_client_dep])

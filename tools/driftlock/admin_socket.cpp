@@ -42,7 +42,7 @@ class AdminSocket {
   }
 
   Result<json> ask(const json& question) {
-    const std::string line = question.dump() + "\n";
+    const std::string line = question.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
     if (write(descriptor_, line.data(), line.size()) != static_cast<ssize_t>(line.size())) {
       return Error{std::string("the node takes no question: ") + std::strerror(errno)};
     }
@@ -62,11 +62,19 @@ class AdminSocket {
   int descriptor_;
 };
 
+// Who may not operate the packaged node may be allowed to watch it.
+std::string socket_for_user(const std::string& admin) {
+  constexpr const char* kWatch = "/run/driftlock/watch.sock";
+  const bool watches =
+      admin == Settings().admin && access(admin.c_str(), W_OK) != 0 && access(kWatch, W_OK) == 0;
+  return watches ? kWatch : admin;
+}
+
 }  // namespace
 
 AdminAnswer ask_admin(const Settings& settings, const json& question) {
   AdminSocket admin;
-  const Status connected = admin.connect_to(settings.admin, settings.timeout_ns);
+  const Status connected = admin.connect_to(socket_for_user(settings.admin), settings.timeout_ns);
   if (!connected.ok()) return {connected.error(), kExitUnreachable, "no_answer"};
   const Result<json> answer = admin.ask(question);
   if (!answer.ok()) return {answer.error(), kExitUnreachable, "no_answer"};

@@ -1,10 +1,6 @@
 // Questions that take no lock: ping and clock by the protocol, status and holders at the node's
 // admin socket (one JSON object per line, either way).
 
-#include <array>
-#include <cstdio>
-#include <cstdlib>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -124,119 +120,6 @@ int status_command(const Settings& settings, const Report& report) {
           "\nport      " + text(port, "kind") + "  " + text(port, "device") + "  " +
           text(port, "address") + "  stamps " + text(port, "stamp_source") +
           describe_lcores(status) + "\nmetrics   " + text(status, "metrics"));
-  return kExitOk;
-}
-
-namespace {
-
-std::string describe_nodes(const json& cluster) {
-  std::string lines = "node  slots  state     address               name  (map " +
-                      text(cluster, "map_version") + ", asked at node " + text(cluster, "self") +
-                      ")";
-  for (const json& node : member(cluster, "nodes")) {
-    const bool alive = text(node, "alive") == "true";
-    std::array<char, 256> line{};
-    std::snprintf(line.data(), line.size(), "\n%4s  %5s  %-8s  %-20s  %s",
-                  text(node, "node").c_str(), text(node, "slots").c_str(),
-                  alive ? text(node, "state").c_str() : "silent", text(node, "address").c_str(),
-                  text(node, "name").c_str());
-    lines += line.data();
-  }
-  if (text(cluster, "serving") != "true") lines += "\nthis node serves nothing now";
-  if (cluster.contains("trouble")) lines += "\netcd: " + text(cluster, "trouble");
-  return lines;
-}
-
-std::string describe_slots(const json& cluster) {
-  std::string lines;
-  for (const json& range : member(cluster, "ranges")) {
-    lines += (lines.empty() ? "" : "\n") + text(range, "first") + "-" + text(range, "last") +
-             "  node " + text(range, "node") + "  shard " + text(range, "shard") + "  epoch " +
-             text(range, "epoch");
-  }
-  return lines;
-}
-
-// Which epochs there are: every change of owner makes new ones, and tokens begin with them.
-std::string describe_epochs(const json& cluster) {
-  std::map<long, std::pair<std::string, long>> epochs;  // epoch: owner, slots
-  for (const json& range : member(cluster, "ranges")) {
-    auto& [owner, slots] = epochs[std::strtol(text(range, "epoch").c_str(), nullptr, 10)];
-    owner = "node " + text(range, "node") + "  shard " + text(range, "shard");
-    slots += std::strtol(text(range, "last").c_str(), nullptr, 10) -
-             std::strtol(text(range, "first").c_str(), nullptr, 10) + 1;
-  }
-  std::string lines = "map " + text(cluster, "map_version");
-  for (const auto& [epoch, held] : epochs) {
-    lines += "\nepoch " + std::to_string(epoch) + "  " + held.first + "  slots " +
-             std::to_string(held.second);
-  }
-  return lines;
-}
-
-// Nothing where the words are not understood.
-std::optional<json> cluster_question(const std::vector<std::string>& words) {
-  json question{{"command", "cluster"}};
-  const bool shows = words.empty() || words[0] == "nodes" || words[0] == "slots";
-  if (shows || words[0] == "epochs") return question;
-  question["action"] = words[0];
-  if (words[0] == "drain" || words[0] == "undrain") return question;
-  if (words[0] != "move" || words.size() != 3) return std::nullopt;
-  long first = 0;
-  long last = 0;
-  const int read = std::sscanf(words[1].c_str(), "%ld-%ld", &first, &last);
-  if (read < 1) return std::nullopt;
-  question["first"] = first;
-  question["last"] = read == 2 ? last : first;
-  question["node"] = std::strtol(words[2].c_str(), nullptr, 10);
-  return question;
-}
-
-}  // namespace
-
-namespace {
-
-int clocks_by_admin(const Settings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "clocks"}});
-  if (!answer.ok()) return answer.fail(report);
-  const json& found = answer.value();
-  std::string lines = "this node  " + text(found, "stage") + "  guard " +
-                      format_duration(number(found, "guard_ns")) + "  offset from all " +
-                      format_duration(number(found, "offset_ns")) + "\nall        half width " +
-                      format_duration(number(found, "fused_half_width_ns")) + "  heard " +
-                      text(found, "voters") + "  rejected " + text(found, "rejected") +
-                      "  may be wrong " + text(found, "faulty_max");
-  for (const json& clock : member(found, "clocks")) {
-    lines += "\nnode " + text(clock, "node") + "  " + text(clock, "member") + "  " +
-             text(clock, "state") + "  " + text(clock, "stage") + "  " + text(clock, "verdict") +
-             "  offset " + format_duration(number(clock, "offset_ns")) + "  half width " +
-             format_duration(number(clock, "half_width_ns"));
-    if (clock.contains("round_trip_ns")) {
-      lines += "  round trip " + format_duration(number(clock, "round_trip_ns"));
-    }
-  }
-  report.result(found, lines);
-  return kExitOk;
-}
-
-}  // namespace
-
-int cluster_command(const Settings& settings, const Report& report) {
-  if (settings.clocks) return clocks_by_admin(settings, report);
-  const std::optional<json> question = cluster_question(settings.words);
-  if (!question) {
-    return report.fail(
-        kExitUsage, "usage",
-        "cluster [nodes | slots | epochs | drain | undrain | move FIRST[-LAST] NODE]");
-  }
-  const AdminAnswer answer = ask_admin(settings, *question);
-  if (!answer.ok()) return answer.fail(report);
-  const std::string action = settings.words.empty() ? "nodes" : settings.words[0];
-  std::string lines = answer.value().dump();
-  if (action == "nodes") lines = describe_nodes(answer.value());
-  if (action == "slots") lines = describe_slots(answer.value());
-  if (action == "epochs") lines = describe_epochs(answer.value());
-  report.result(answer.value(), lines);
   return kExitOk;
 }
 

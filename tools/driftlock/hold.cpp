@@ -6,6 +6,7 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
+#include "hw/connect.hpp"
 #include "hw/key_file.hpp"
 #include "hw/process_description.hpp"
 #include "hw/udp_transport.hpp"
@@ -83,8 +84,7 @@ Connection connect(const Settings& settings, Signals& signals) {
   Result<ClientKey> key = load_client_key(settings.key_file, settings.client_id);
   if (!key.ok()) return {nullptr, kExitUsage, key.error().message};
   ClientOptions options;
-  options.session.client_id = key->id;
-  options.session.client_key = key->key;
+  use_key(key.value(), settings.key_file, options.session);
   options.session.term_ns = settings.term_ns;
   options.session.fixed_term = settings.detach;  // nobody stays to renew
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);

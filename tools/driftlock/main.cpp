@@ -164,7 +164,9 @@ void add_commands(CLI::App& app, Settings& settings, Command& chosen) {
   CLI::App* cluster =
       add("cluster", "the cluster's nodes and slots; drain, undrain, move", cluster_command);
   cluster->add_option("action", settings.words,
-                      "nodes; slots; epochs; drain; undrain; move FIRST[-LAST] NODE [nodes]");
+                      "nodes; slots; epochs; where LOCK; busiest; settled; drain; undrain; move "
+                      "FIRST[-LAST] NODE; remove NODE [nodes]");
+  add_duration(*cluster, "--wait", settings.wait_ns, "settled: at most so long [forever]");
   cluster->add_flag("--clocks", settings.clocks, "everyone's clocks instead");
   CLI::App* clock = add("clock", "the node's clock; with a subcommand, any clock", clock_command);
   clock->add_flag("--remote", settings.by_protocol,

@@ -28,6 +28,9 @@ std::string describe_client(const json& client) {
   if (client.contains("silent_ms")) {
     line += "  heard " + format_duration(number(client, "silent_ms") * kMillisecond) + " ago";
   }
+  if (const Nanoseconds off_ns = number(client, "clock_off_ns"); off_ns != 0) {
+    line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
+  }
   if (client.contains("cause")) {
     line += "  score " + text(client, "score").substr(0, 4) + " for " + text(client, "cause");
   }
@@ -65,6 +68,11 @@ int reload_keys_command(const Settings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "reload_keys"}});
   if (!answer.ok()) return answer.fail(report);
   std::string lines = "the clients' keys are read again";
+  if (answer.value().contains("sessions_in_clear")) {
+    lines += "\nsessions ended by that: " + text(answer.value(), "sessions_ended") +
+             ", under a former key: " + text(answer.value(), "sessions_of_former_keys") +
+             ", not encrypted: " + text(answer.value(), "sessions_in_clear");
+  }
   for (const json& edited : member(answer.value(), "edited_options")) {
     if (!edited.is_string()) continue;
     lines += "\nnot read again, waits for the next start: " + printable(edited.get<std::string>());

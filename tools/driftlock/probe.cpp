@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "hw/connect.hpp"
 #include "hw/key_file.hpp"
 #include "hw/udp_transport.hpp"
 #include "tools/driftlock/hold.hpp"
@@ -98,8 +99,7 @@ class Reporters {
     if (node.client || monotonic_ns() < node.try_at_ns) return node.client.get();
     node.try_at_ns = monotonic_ns() + kTryAgainNs;
     ClientOptions options;
-    options.session.client_id = key_.id;
-    options.session.client_key = key_.key;
+    use_key(key_, settings_.key_file, options.session);
     options.session.slots = 16;
     options.patience_ns = std::min<Nanoseconds>(settings_.timeout_ns, kSecond);
     Result<std::unique_ptr<Client>> client = connect_udp(endpoint, std::move(options));

@@ -72,6 +72,7 @@ Status NodeProcess::launch(const std::string& program, const std::vector<std::st
     words.push_back(assignment);
   };
   set("auth.keys_file=" + directory_ + "/keys.toml");
+  set("node.new_service=true");
   set("node.state_directory=" + directory_);
   set("admin.socket=" + directory_ + "/admin.sock");
   set("metrics.address=");

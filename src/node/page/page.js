@@ -49,7 +49,8 @@ let samples = [];
 async function ask(path) {
   const answer = await fetch(new URL(`../${path}`, import.meta.url), { signal: AbortSignal.timeout(4000) });
   if (!answer.ok) throw new Error(`${path}: ${answer.status}`);
-  return answer.json();
+  // Tokens and ids have more digits than a number keeps.
+  return JSON.parse((await answer.text()).replace(/([{,]"(?:token|session_id|waits_for)":)(\d+)/g, '$1"$2"'));
 }
 
 async function refresh_history() {
@@ -227,6 +228,7 @@ function show_clients(answer) {
     ["holds", (row) => count(row.holding), "number"],
     ["operations", (row) => count(row.operations), "number"],
     ["silent for", (row) => (row.silent_ms === undefined ? "no clock" : duration(row.silent_ms * 1e6)), "number"],
+    ["clock off by", (row) => (row.clock_off_ns ? duration(Math.abs(row.clock_off_ns)) : ""), "number wide-only"],
     ["score", (row) => row.score.toFixed(2), "number"],
     ["cause", (row) => element("span", { text: row.cause ?? "", className: row.suspect ? "SUSPECT" : "" })],
   ], answer.clients, "No client has a session.");

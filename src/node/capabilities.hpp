@@ -1,0 +1,36 @@
+// The unit gives a node every capability that some port needs. It keeps those that its own does.
+#pragma once
+
+#include <linux/capability.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <vector>
+
+#include "src/node/options.hpp"
+
+namespace driftlock {
+
+// Of this thread, and of those that it starts from now on. To be called once the port is open.
+inline void drop_unused_capabilities(const Options& options) {
+  const bool dpdk = options.port.kind == "dpdk";
+  const bool bpf =
+      !options.probe.interface.empty() || (dpdk && options.port.device.starts_with("net_af_xdp"));
+  const bool nic_stamps = !options.port.stamps_phc.empty() || options.clock.source == "phc";
+  std::vector<unsigned> unused;
+  if (!bpf) unused.insert(unused.end(), {CAP_BPF, CAP_PERFMON});
+  if (!dpdk) unused.insert(unused.end(), {CAP_NET_RAW, CAP_IPC_LOCK, CAP_SYS_NICE});
+  if (!dpdk && !bpf && !nic_stamps) unused.push_back(CAP_NET_ADMIN);
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  if (syscall(SYS_capget, &header, sets.data()) != 0) return;
+  for (const unsigned each : unused) {
+    auto& set = sets[each / 32];
+    for (auto* bits : {&set.effective, &set.permitted, &set.inheritable})
+      *bits &= ~(1U << each % 32);
+  }
+  syscall(SYS_capset, &header, sets.data());
+}
+
+}  // namespace driftlock

@@ -1,0 +1,103 @@
+// ClusterThread: from the node's options to what it says of itself in the cluster.
+#include <sys/eventfd.h>
+
+#include "src/node/cluster_thread.hpp"
+
+namespace driftlock {
+namespace {
+
+cluster::MemberOptions member_options(const Options& options) {
+  cluster::MemberOptions member;
+  member.prefix = "/driftlock/" + options.cluster.name + "/";
+  member.ownership_ns = options.cluster.ownership_ms * kMillisecond;
+  member.renew_ns = options.cluster.renew_ms != 0 ? options.cluster.renew_ms * kMillisecond
+                                                  : member.ownership_ns / 3;
+  member.grace_ns = options.cluster.grace_ms * kMillisecond;
+  member.term_default_ns = options.lease.term_default_ms * kMillisecond;
+  member.rebalance = options.cluster.rebalance;
+  member.rebalance_after_ns = options.cluster.rebalance_after_ms * kMillisecond;
+  return member;
+}
+
+// Where the other nodes are heard: by IPv4 where the port has both families.
+SocketAddress peer_address(const Options& options) {
+  const std::string& own = options.cluster.peer_address;
+  SocketAddress address = parse_addresses(own.empty() ? options.port.address : own).front();
+  // Everywhere: in the family of the address that is told.
+  if (address.is_any()) {
+    const bool ipv6 = host_addresses(told_address(options)).ipv4 == 0;
+    address = *SocketAddress::parse(ipv6 ? "::" : "0.0.0.0");
+  }
+  return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
+}
+
+// What they are told of a socket: one that listens everywhere is found where clients find the node.
+Endpoint told_of(const SocketAddress& socket, const HostAddresses& node) {
+  if (!socket.is_any()) return socket.endpoint();
+  return (socket.is_ipv6() ? HostAddresses{0, node.ipv6} : node).at(0);
+}
+
+cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
+  const Options& options = parts.options;
+  cluster::NodeRecord record;
+  record.id = static_cast<cluster::NodeId>(options.cluster.node_id);
+  record.name = parts.name;
+  const HostAddresses node = host_addresses(told_address(options));
+  record.ipv4 = node.ipv4;
+  record.ipv6 = node.ipv6;
+  record.udp_port = static_cast<std::uint16_t>(options.port.udp_port);
+  record.shards = static_cast<std::uint16_t>(parts.lcores.size());
+  const Endpoint peer = told_of(peer_address(options), node);
+  record.peer_ipv4 = peer.ipv4;
+  record.peer_ipv6 = peer.ipv6;
+  record.peer_port = static_cast<std::uint16_t>(options.cluster.peer_port);
+  HostPort gossip;
+  if (parts.gossip != nullptr && parse_host_port(options.gossip.address, gossip)) {
+    const Endpoint heard = told_of(parse_addresses(gossip.host).front(), node);
+    record.gossip_ipv4 = heard.ipv4;
+    record.gossip_ipv6 = heard.ipv6;
+    record.gossip_port = parts.gossip->udp_port();
+  }
+  record.incarnation = parts.incarnation;
+  record.horizon_tai_ns = parts.leases_before_end_tai_ns;
+  for (const ClusterKeys& keys : parts.keys)
+    record.keys.push_back(static_cast<std::uint32_t>(fingerprint(keys.between_nodes)));
+  return record;
+}
+
+std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
+  std::vector<SecretKey> keys(all.size());
+  std::ranges::transform(all, keys.begin(), &ClusterKeys::between_nodes);
+  return keys;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
+  Result<EtcdOptions> etcd = etcd_options(parts.options.cluster);
+  if (!etcd.ok()) return etcd.error();
+  Result<std::unique_ptr<PeerSocket>> peers = PeerSocket::open(peer_address(parts.options));
+  if (!peers.ok()) return Error{"cluster.peer_port: " + peers.error().message};
+  return std::unique_ptr<ClusterThread>(
+      new ClusterThread(parts, std::move(peers).value(), std::move(etcd).value()));
+}
+
+ClusterThread::ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> peers,
+                             EtcdOptions etcd)
+    : parts_(parts),
+      peers_(std::move(peers)),
+      etcd_(std::move(etcd)),
+      member_(member_options(parts.options),
+              {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
+               parts.unknown_epoch, parts.unknown_leases_ns},
+              parts.now),
+      channel_(member_, keys_between_nodes(parts.keys), parts.options.cluster.encrypt),
+      reach_(parts.options.cluster.silence_ms * kMillisecond),
+      waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      swept_(parts.lcores.size()),
+      asked_(parts.lcores.size()) {
+  set_serve_until(kLongAgo);
+  for (const auto& lcore : parts_.lcores) lcore->engine->set_lease_horizon(kLongAgo);
+}
+
+}  // namespace driftlock

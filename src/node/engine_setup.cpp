@@ -1,0 +1,59 @@
+// Node: from its options and its past to what its engines are told.
+#include <algorithm>
+
+#include "src/node/clock_sources.hpp"
+#include "src/node/namespace_rules.hpp"
+#include "src/node/node.hpp"
+
+namespace driftlock {
+
+EngineOptions Node::engine_options() const {
+  constexpr std::uint32_t kDescribedMax = 16'384;  // sessions; some 4 MiB
+  const auto u32 = [](std::int64_t number) { return static_cast<std::uint32_t>(number); };
+  const Options::Limits& limits = options_.limits;
+  EngineOptions engine;
+  engine.sessions.sessions_max = u32(limits.sessions_max);
+  engine.sessions.slots_per_session = u32(limits.slots_per_session);
+  engine.locks.locks_max = u32(limits.locks_max);
+  engine.locks.claims_max = u32(limits.claims_max);
+  engine.locks.long_keys_max = u32(limits.long_keys_max);
+  engine.groups_max = u32(limits.groups_max);
+  engine.described_max = kDescribedMax;
+  engine.sessions_per_client_max = u32(limits.sessions_per_client_max);
+  Result<std::vector<NamespaceOptions>> spaces = parse_namespace_rules(options_.namespaces.rules);
+  DRIFTLOCK_ASSERT(spaces.ok());  // the table saw to it
+  engine.namespaces = std::move(spaces).value();
+  if (options_.predict.mode != "off" && options_.predict.contention) learn_contention(engine);
+  engine.time_source = time_source_of(options_.clock);
+  engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
+  engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;
+  engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
+  const LeaseHorizon& before = life_->leases_before();
+  engine.horizon_only_rises = !cluster_keys_.empty();
+  engine.ready_after_tai_ns = engine.horizon_only_rises ? before.last() : before.of_all();
+  engine.slots_ready_after.assign(before.longer().begin(), before.longer().end());
+  engine.clock_in_doubt = !engine.horizon_only_rises && before.last() != kLongAgo;
+  engine.clustered = !cluster_keys_.empty() || lcores_.size() > 1;
+  engine.past_unconfirmed = life_->past_unconfirmed();
+  engine.first_token = life_->floor().first_token;
+  choose_ticket_keys(*life_, cluster_keys_, engine);
+  return engine;
+}
+
+void Node::learn_contention(EngineOptions& engine) const {
+  constexpr std::uint32_t kEvents = 4096;  // of a turn: 32 datagrams of 14 operations
+  engine.lock_events_max = kEvents;
+  std::vector<AdvanceNamespace> namespaces;
+  DRIFTLOCK_ASSERT(parse_advance_namespaces(options_.predict.advance_namespaces, namespaces));
+  for (const AdvanceNamespace& each : namespaces) {
+    const auto known = std::find_if(engine.namespaces.begin(), engine.namespaces.end(),
+                                    [&](const NamespaceOptions& one) { return one.id == each.id; });
+    if (known == engine.namespaces.end()) {
+      engine.namespaces.push_back({.id = each.id, .advance_hit_min = each.hit_min});
+    } else {
+      known->advance_hit_min = each.hit_min;
+    }
+  }
+}
+
+}  // namespace driftlock

@@ -1,0 +1,51 @@
+// How full etcd is, and how much of its history is kept. Pure.
+//
+// etcd keeps every revision until somebody compacts it, and refuses all writes at its quota.
+// Compaction is for all of its users, so much is left: an operator's own retention comes first.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <string>
+
+namespace driftlock {
+
+inline constexpr const char* kEtcdFullAdvice =
+    "run `etcdctl compact REVISION`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`";
+
+struct EtcdSpace {
+  std::int64_t size_bytes = 0;  // of its file, which is what the quota counts; 0: not known
+  std::int64_t quota_bytes = std::int64_t{2} << 30;
+
+  // From its /metrics: its status call needs the root role since 3.6, and has no quota before.
+  [[nodiscard]] static EtcdSpace from_metrics(const std::string& text) {
+    const auto read = [&text](const std::string& name, std::int64_t& bytes) {
+      const std::size_t at = text.find("\n" + name + " ");
+      const double value =
+          at == std::string::npos ? 0.0 : std::strtod(&text[at + name.size() + 1], nullptr);
+      if (value >= 1.0 && value < 1e15) bytes = static_cast<std::int64_t>(value);
+    };
+    EtcdSpace space;
+    read("etcd_mvcc_db_total_size_in_bytes", space.size_bytes);
+    read("etcd_server_quota_backend_bytes", space.quota_bytes);
+    return space;
+  }
+
+  [[nodiscard]] std::int64_t percent() const { return 100 * size_bytes / quota_bytes; }
+  [[nodiscard]] bool nearly_full() const { return percent() >= 80; }
+  // A node's record takes some 200 bytes, so these fill a twentieth of the quota.
+  [[nodiscard]] std::int64_t revisions_kept() const {
+    return std::max<std::int64_t>(quota_bytes / 4096, 16);
+  }
+  // Up to where to compact now, if at all. In whole steps, so that all nodes ask for the same.
+  [[nodiscard]] std::optional<std::int64_t> compaction(std::int64_t revision,
+                                                       std::int64_t last) const {
+    const std::int64_t step = revisions_kept() / 16;
+    const std::int64_t up_to = (revision - revisions_kept()) / step * step;
+    return up_to > 0 && up_to != last ? std::optional(up_to) : std::nullopt;
+  }
+};
+
+}  // namespace driftlock

@@ -1,0 +1,26 @@
+// The other owners of slots, as a node's state directory remembers them. A node that starts alone,
+// or in another cluster, while one of them serves would grant the same locks a second time: a lost
+// [cluster] section is enough. Owned by the main thread.
+#pragma once
+
+#include <string>
+
+#include "src/node/cluster_thread.hpp"
+
+namespace driftlock {
+
+class FormerPeers {
+ public:
+  explicit FormerPeers(const Options& options);
+
+  // An Error where this start leaves a cluster of which a node answers.
+  [[nodiscard]] Status check() const;
+  void record(const ClusterReport& report);
+
+ private:
+  std::string directory_;
+  std::string cluster_;  // empty: alone
+  std::string recorded_;
+};
+
+}  // namespace driftlock

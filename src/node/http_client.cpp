@@ -1,0 +1,156 @@
+#include "src/node/http_client.hpp"
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kBodyBytesMax = std::size_t{16} << 20;
+constexpr long kKeepAliveS = 5;
+
+void read_header(std::string_view line, std::string_view name, std::string& value) {
+  if (line.starts_with(name))
+    value = line.substr(name.size(), line.find_first_of("\r\n") - name.size());
+}
+
+}  // namespace
+
+class HttpClient::Transfer {
+ public:
+  Transfer(CURLM* multi, HttpCall call, const TlsFiles& tls)
+      : multi_(multi), call_(std::move(call)) {
+    for (const std::string& each : call_.headers)
+      headers_ = curl_slist_append(headers_, each.c_str());
+    set(CURLOPT_URL, call_.url.c_str());
+    set(CURLOPT_HTTPHEADER, headers_);
+    if (!call_.body.empty()) {
+      set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(call_.body.size()));
+      set(CURLOPT_POSTFIELDS, call_.body.data());
+    }
+    set(CURLOPT_WRITEFUNCTION, take_body);
+    set(CURLOPT_WRITEDATA, this);
+    set(CURLOPT_HEADERFUNCTION, take_header);
+    set(CURLOPT_HEADERDATA, this);
+    set(CURLOPT_ERRORBUFFER, error_.data());
+    set(CURLOPT_TIMEOUT_MS, static_cast<long>(call_.timeout_ns / kMillisecond));
+    choose_connection(tls);
+    curl_multi_add_handle(multi_, easy_);
+  }
+  ~Transfer() {
+    curl_multi_remove_handle(multi_, easy_);
+    curl_easy_cleanup(easy_);
+    curl_slist_free_all(headers_);
+  }
+  Transfer(const Transfer&) = delete;
+  Transfer& operator=(const Transfer&) = delete;
+
+  [[nodiscard]] CURL* handle() const { return easy_; }
+  [[nodiscard]] bool is_stream() const { return call_.on_data != nullptr; }
+  void end(CURLcode code) {
+    curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &response_.status);
+    if (code != CURLE_OK)
+      response_.failure = error_[0] != 0 ? error_.data() : curl_easy_strerror(code);
+    response_.unconnected = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
+    call_.on_end(response_);
+  }
+
+ private:
+  template <typename Value>
+  void set(CURLoption option, Value value) {
+    curl_easy_setopt(easy_, option, value);
+  }
+
+  void choose_connection(const TlsFiles& tls) {
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_PROXY, "");
+    // Half of the time is left for the request, or for the next server.
+    set(CURLOPT_CONNECTTIMEOUT_MS,
+        static_cast<long>((is_stream() ? kSecond : call_.timeout_ns / 2) / kMillisecond));
+    set(CURLOPT_TCP_KEEPALIVE, 1L);
+    set(CURLOPT_TCP_KEEPIDLE, kKeepAliveS);
+    set(CURLOPT_TCP_KEEPINTVL, kKeepAliveS);
+    if (!tls.authorities.empty()) set(CURLOPT_CAINFO, tls.authorities.c_str());
+    if (!tls.certificate.empty()) {
+      set(CURLOPT_SSLCERT, tls.certificate.c_str());
+      set(CURLOPT_SSLKEY, tls.key.c_str());
+    }
+    if (!call_.grpc || call_.url.starts_with("https:")) return;
+    // libcurl 7.88 breaks a connection of this kind when it uses it a second time.
+    set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE));
+    set(CURLOPT_FRESH_CONNECT, 1L);
+    set(CURLOPT_FORBID_REUSE, 1L);
+  }
+
+  static std::size_t take_body(const char* bytes, std::size_t /*one*/, std::size_t count,
+                               void* user) {
+    Transfer& self = *static_cast<Transfer*>(user);
+    std::string& body = self.response_.body.append(bytes, count);
+    return body.size() <= kBodyBytesMax && (!self.is_stream() || self.call_.on_data(body)) ? count
+                                                                                           : 0;
+  }
+  // Trailers, too.
+  static std::size_t take_header(const char* bytes, std::size_t /*one*/, std::size_t count,
+                                 void* user) {
+    HttpResponse& response = static_cast<Transfer*>(user)->response_;
+    read_header({bytes, count}, "grpc-status: ", response.grpc_status);
+    read_header({bytes, count}, "grpc-message: ", response.grpc_message);
+    return count;
+  }
+
+  CURLM* multi_;
+  CURL* easy_ = curl_easy_init();
+  curl_slist* headers_ = nullptr;
+  HttpCall call_;
+  HttpResponse response_;
+  std::array<char, CURL_ERROR_SIZE> error_{};
+};
+
+HttpClient::HttpClient(TlsFiles tls) : tls_(std::move(tls)) {
+  curl_global_init(CURL_GLOBAL_DEFAULT);
+  multi_ = curl_multi_init();
+  // A stream must not hold up, nor keep alive, the connection of other calls.
+  curl_multi_setopt(multi_, CURLMOPT_PIPELINING, CURLPIPE_NOTHING);
+}
+
+HttpClient::~HttpClient() {
+  transfers_.clear();
+  curl_multi_cleanup(multi_);
+}
+
+void HttpClient::start(HttpCall call) {
+  auto transfer = std::make_unique<Transfer>(multi_, std::move(call), tls_);
+  CURL* const handle = transfer->handle();
+  transfers_.emplace(handle, std::move(transfer));
+}
+
+void HttpClient::end_streams() {
+  std::erase_if(transfers_, [](const auto& each) { return each.second->is_stream(); });
+}
+
+void HttpClient::end_finished() {
+  int left = 0;
+  while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
+    if (message->msg != CURLMSG_DONE) continue;
+    transfers_.extract(message->easy_handle).mapped()->end(message->data.result);
+  }
+}
+
+void HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
+  std::vector<curl_waitfd> others;
+  for (const int descriptor : descriptors) others.push_back({descriptor, CURL_WAIT_POLLIN, 0});
+  // Rounded up: less than a millisecond must not become a busy loop. A new call ends it at once.
+  const Nanoseconds timeout_ms =
+      (std::clamp<Nanoseconds>(timeout_ns, 0, kSecond) + kMillisecond - 1) / kMillisecond;
+  curl_multi_poll(multi_, others.data(), static_cast<unsigned>(others.size()),
+                  static_cast<int>(timeout_ms), nullptr);
+  int running = 0;
+  curl_multi_perform(multi_, &running);
+  end_finished();
+}
+
+}  // namespace driftlock

@@ -1,0 +1,64 @@
+// HttpClient: HTTP and gRPC calls under way, by libcurl. Owned by one thread, whose waiting it
+// does; callbacks run in wait().
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "src/base/time.hpp"
+
+namespace driftlock {
+
+struct TlsFiles {
+  std::string authorities;  // empty: the system's
+  std::string certificate;  // this client's, where the server asks for one
+  std::string key;
+};
+
+struct HttpResponse {
+  std::string failure;       // why there is no response; empty: there is one
+  bool unconnected = false;  // so the request has certainly not arrived
+  long status = 0;
+  std::string body;
+  std::string grpc_status;  // empty: no gRPC server has answered
+  std::string grpc_message;
+};
+
+struct HttpCall {
+  std::string url;
+  std::string body{};  // empty: a GET
+  std::vector<std::string> headers{};
+  bool grpc = false;
+  Nanoseconds timeout_ns = 0;  // 0: none
+  // Of a stream: takes what it can from what has come. False ends the call.
+  std::function<bool(std::string&)> on_data{};
+  std::function<void(const HttpResponse&)> on_end{};
+};
+
+class HttpClient {
+ public:
+  explicit HttpClient(TlsFiles tls);
+  ~HttpClient();
+  HttpClient(const HttpClient&) = delete;
+  HttpClient& operator=(const HttpClient&) = delete;
+
+  void start(HttpCall call);
+  void end_streams();  // without on_end()
+  [[nodiscard]] std::size_t under_way() const { return transfers_.size(); }
+  // Until something has come, on these descriptors or for a call, or the timeout.
+  void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
+
+ private:
+  class Transfer;
+  void end_finished();
+
+  TlsFiles tls_;
+  void* multi_;
+  std::map<void*, std::unique_ptr<Transfer>> transfers_;  // by libcurl's handle
+};
+
+}  // namespace driftlock

@@ -1,0 +1,116 @@
+#include "src/node/http_server.hpp"
+
+#include <microhttpd.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace driftlock {
+namespace {
+
+constexpr unsigned kThreads = 2;
+constexpr unsigned kIdleS = 5;
+
+unsigned connections_allowed() {
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  return static_cast<unsigned>(std::clamp<rlim_t>(files.rlim_cur / 8, kThreads, 128));
+}
+
+int descriptor_of(MHD_Connection* connection) {
+  return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+std::string value_of(MHD_Connection* connection, MHD_ValueKind kind, const char* name) {
+  const char* value = MHD_lookup_connection_value(connection, kind, name);
+  return value != nullptr ? value : "";
+}
+
+MHD_Result respond(MHD_Connection* connection, HttpServer::Answer answer) {
+  MHD_Response* response = MHD_create_response_from_buffer(answer.body.size(), answer.body.data(),
+                                                           MHD_RESPMEM_MUST_COPY);
+  if (response == nullptr) return MHD_NO;
+  MHD_add_response_header(response, "Content-Type", answer.content_type.c_str());
+  // A page loads nothing from elsewhere, and nobody frames it.
+  MHD_add_response_header(response, "Content-Security-Policy",
+                          "default-src 'self'; frame-ancestors 'none'");
+  MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+  MHD_add_response_header(response, "Referrer-Policy", "no-referrer");
+  MHD_add_response_header(response, "Cache-Control", "no-store");
+  const MHD_Result queued = MHD_queue_response(connection, answer.status, response);
+  MHD_destroy_response(response);
+  return queued;
+}
+
+}  // namespace
+
+struct HttpServer::Callbacks {
+  static void connection(void* user, MHD_Connection* connection, void** /*context*/,
+                         MHD_ConnectionNotificationCode what) {
+    HttpServer& server = *static_cast<HttpServer*>(user);
+    const std::lock_guard held(server.mutex_);
+    if (what == MHD_CONNECTION_NOTIFY_CLOSED) {  // the descriptor is closed after this
+      server.connections_.remove(descriptor_of(connection));
+      return;
+    }
+    server.connections_.push_back(descriptor_of(connection));
+    if (server.connections_.size() <= server.connections_max_) return;
+    shutdown(server.connections_.front(), SHUT_RDWR);
+    server.connections_.pop_front();
+  }
+
+  // Called for the head of a request, for any body, and at its end.
+  static MHD_Result request(void* user, MHD_Connection* connection, const char* path,
+                            const char* method, const char* /*version*/, const char* body,
+                            std::size_t* /*body_bytes*/, void** context) {
+    HttpServer& server = *static_cast<HttpServer*>(user);
+    if (method != std::string_view("GET") && method != std::string_view("HEAD")) {
+      return respond(connection,
+                     {.body = "nothing can be changed here\n", .status = MHD_HTTP_NOT_FOUND});
+    }
+    if (body != nullptr) return MHD_NO;
+    if (std::exchange(*context, user) != nullptr)
+      return respond(connection, server.handler_({path, connection}));
+    const std::lock_guard held(server.mutex_);
+    if (server.connections_.remove(descriptor_of(connection)) != 0)
+      server.connections_.push_back(descriptor_of(connection));
+    return MHD_YES;
+  }
+};
+
+std::string HttpServer::Request::header(const char* name) const {
+  return value_of(connection, MHD_HEADER_KIND, name);
+}
+
+std::string HttpServer::Request::parameter(const char* name) const {
+  return value_of(connection, MHD_GET_ARGUMENT_KIND, name);
+}
+
+HttpServer::HttpServer(Handler handler)
+    : handler_(std::move(handler)), connections_max_(connections_allowed()) {}
+
+HttpServer::~HttpServer() {
+  if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
+}
+
+std::unique_ptr<HttpServer> HttpServer::listen(const SocketAddress& address, Handler handler) {
+  std::unique_ptr<HttpServer> server(new HttpServer(std::move(handler)));
+  const unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
+                         (address.is_ipv6() ? MHD_USE_DUAL_STACK : MHD_NO_FLAG);
+  // Its own limit leaves room for those that are being closed.
+  server->daemon_ = MHD_start_daemon(
+      flags, 0, nullptr, nullptr, Callbacks::request, server.get(), MHD_OPTION_SOCK_ADDR,
+      address.data(), MHD_OPTION_THREAD_POOL_SIZE, kThreads, MHD_OPTION_CONNECTION_LIMIT,
+      2 * server->connections_max_, MHD_OPTION_CONNECTION_TIMEOUT, kIdleS,
+      MHD_OPTION_NOTIFY_CONNECTION, Callbacks::connection, server.get(), MHD_OPTION_END);
+  return server->daemon_ != nullptr ? std::move(server) : nullptr;
+}
+
+std::uint16_t HttpServer::port() const {
+  return MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,109 @@
+#include "src/node/keys.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <fstream>
+
+#include "hw/key_file.hpp"
+#include "src/node/log.hpp"
+#include "src/node/state_file.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr const char* kClusterTickets = "cluster-tickets";
+
+Status check_apart(const Options& options, const ClientKey& client,
+                   const std::vector<SecretKey>& shared) {
+  const auto is_theirs = [&client](const SecretKey& key) {
+    const SecretKey bound = bind_key(key, client.service);
+    return client.key == bound || std::ranges::count(client.former_keys, bound) != 0;
+  };
+  // Behind the first it is on its way out.
+  if (shared.empty() || !is_theirs(shared.front())) return done();
+  return Error{
+      "cluster.key_file: " + options.cluster.key_file + " has the key of client " + client.name +
+      ", who could then speak as a node: make the cluster one of its own (docs/security.md)"};
+}
+
+// Programs whose key file does not name the service yet go on, as with a former key.
+Status bind_to_service(const std::string& service, ClientKey& client) {
+  if (service.empty() || client.service == service) return done();
+  if (!client.service.empty()) {
+    return Error{"auth.keys_file: the key of client " + client.name + " is for the service \"" +
+                 client.service + "\", and auth.service is \"" + service + "\""};
+  }
+  for (const SecretKey& former : std::vector(client.former_keys))
+    client.former_keys.push_back(bind_key(former, service));
+  client.former_keys.push_back(client.key);
+  client.key = bind_key(client.key, service);
+  return done();
+}
+
+void keep_cluster_tickets(const std::string& directory, const std::vector<ClusterKeys>& cluster) {
+  std::string text;
+  for (const ClusterKeys& keys : cluster)
+    text += format_key(keys.ticket_key) + " " + std::to_string(keys.hash_seed) + "\n";
+  const Status kept = replace_file(directory, kClusterTickets, text, 0600);
+  std::remove((directory + "/" + kClusterTickets + ".new").c_str());
+  if (kept.ok()) return;
+  log_line(LogLevel::kWarning, "held locks would be lost if this node left its cluster",
+           {{"trouble", kept.error().message}});
+}
+
+}  // namespace
+
+Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path) {
+  Result<std::vector<SecretKey>> shared = load_shared_keys(path);
+  if (!shared.ok()) return Error{"cluster.key_file: " + shared.error().message};
+  std::vector<ClusterKeys> all;
+  for (const SecretKey& key : *shared) {
+    // One purpose, one key.
+    ClusterKeys& keys = all.emplace_back();
+    keys.between_nodes = derive_session_key(key, {}, {}, 1);
+    keys.ticket_key = derive_session_key(key, {}, {}, 2);
+    keys.gossip = derive_session_key(key, {}, {}, 4);
+    keys.hash_seed = derive_session_key(key, {}, {}, 3).words[0];
+  }
+  return all;
+}
+
+Result<std::vector<ClientKey>> load_clients(const Options& options) {
+  Result<std::vector<ClientKey>> clients = load_key_file(options.auth.keys_file);
+  if (!clients.ok()) return Error{"auth.keys_file: " + clients.error().message};
+  std::vector<SecretKey> shared;
+  if (options.cluster.coordinator == "etcd") {
+    if (auto loaded = load_shared_keys(options.cluster.key_file); loaded.ok()) shared = *loaded;
+  }
+  for (ClientKey& client : *clients) {
+    if (const Status apart = check_apart(options, client, shared); !apart.ok())
+      return apart.error();
+    if (const Status bound = bind_to_service(options.auth.service, client); !bound.ok())
+      return bound.error();
+    client.encrypt = client.encrypt || options.auth.encrypt;
+  }
+  return clients;
+}
+
+void choose_ticket_keys(const Life& life, const std::vector<ClusterKeys>& cluster,
+                        EngineOptions& engine) {
+  std::vector<FormerTicketKey> all;
+  all.reserve(cluster.size() + 1);
+  for (const ClusterKeys& keys : cluster) all.push_back({keys.ticket_key, keys.hash_seed});
+  all.push_back({life.secrets().ticket_key, life.secrets().hash_seed});
+  if (cluster.empty()) {
+    std::ifstream file(life.directory() + "/" + kClusterTickets);
+    std::uint64_t hash_seed = 0;
+    for (std::string digits; file >> digits >> hash_seed;) {
+      if (const Result<SecretKey> key = parse_key(digits); key.ok())
+        all.push_back({key.value(), hash_seed});
+    }
+  } else {
+    keep_cluster_tickets(life.directory(), cluster);
+  }
+  engine.ticket_key = all.front().key;
+  engine.locks.hash_seed = all.front().hash_seed;
+  engine.former_ticket_keys.assign(all.begin() + 1, all.end());
+}
+
+}  // namespace driftlock

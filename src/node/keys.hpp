@@ -1,0 +1,33 @@
+// The keys that a node works with, from its files and options.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "src/base/result.hpp"
+#include "src/lock/engine_options.hpp"
+#include "src/lock/keyring.hpp"
+#include "src/node/life.hpp"
+#include "src/node/options.hpp"
+
+namespace driftlock {
+
+// The cluster's secrets, all from one key.
+struct ClusterKeys {
+  SecretKey between_nodes;
+  SecretKey gossip;
+  SecretKey ticket_key;
+  std::uint64_t hash_seed = 0;
+};
+// The first is used; what the others have signed is taken, too (load_shared_keys()).
+[[nodiscard]] Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path);
+
+// With auth.service and auth.encrypt applied. Refused where a client has the key of the nodes.
+[[nodiscard]] Result<std::vector<ClientKey>> load_clients(const Options& options);
+
+// Tickets are signed with the cluster's key, or else the node's own. Those from before it joined a
+// cluster, or left one, are taken too: for the latter the state directory keeps the cluster's.
+void choose_ticket_keys(const Life& life, const std::vector<ClusterKeys>& cluster,
+                        EngineOptions& engine);
+
+}  // namespace driftlock

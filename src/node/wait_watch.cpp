@@ -1,0 +1,101 @@
+#include "src/node/wait_watch.hpp"
+
+#include <pthread.h>
+
+#include <algorithm>
+
+#include "src/base/printable.hpp"
+#include "src/node/lock_look.hpp"
+#include "src/node/log.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kLocksRead = 2000;
+constexpr std::size_t kBusiestListed = 20;
+
+// Some turns of a task: in between, the cluster thread can ask the lcore, too.
+class SomeTurns final : public EngineTask {
+ public:
+  explicit SomeTurns(EngineTask& task) : task_(task) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    done_ = task_.run(engine, now);
+    return done_ || ++turns_ % kAtOnce == 0;
+  }
+  [[nodiscard]] bool done() const { return done_; }
+
+ private:
+  static constexpr unsigned kAtOnce = 256;
+  EngineTask& task_;
+  unsigned turns_ = 0;
+  bool done_ = false;
+};
+
+}  // namespace
+
+WaitWatch::WaitWatch(const Lcores& lcores, ClusterThread& cluster, cluster::NodeId self)
+    : lcores_(lcores),
+      cluster_(cluster),
+      self_(self),
+      thread_([this](const std::stop_token& stopping) { run(stopping); }) {}
+
+void WaitWatch::run(const std::stop_token& stopping) {
+  pthread_setname_np(pthread_self(), "waits");
+  std::unique_lock lock(mutex_);
+  while (!stopping.stop_requested()) {
+    const auto next = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+    cluster_.share_waits(sum_of(lcores_, &EngineGauges::waiters) == 0 ? cluster::WaitList()
+                                                                      : own_waits());
+    log_deadlocks();
+    wake_.wait_until(lock, stopping, next, [] { return false; });
+  }
+}
+
+// The busiest locks, then the longest waits.
+cluster::WaitList WaitWatch::own_waits() const {
+  LockLook look(kLocksRead, true);
+  for (const auto& lcore : lcores_) {
+    for (SomeTurns task(look); !task.done();
+         std::this_thread::sleep_for(std::chrono::microseconds(200)))
+      lcore->shard->ask(task);
+  }
+  const auto listed = [&](const WaitEdge& edge) -> cluster::ListedWait {
+    const LockLook::Entry& lock = look.entries()[edge.lock];
+    return {self_,          lock.namespace_id, lock.key_text(), lock.waiters,
+            edge.waited_ms, edge.waiter,       edge.blocker};
+  };
+  cluster::WaitList waits;
+  for (std::uint32_t i = 0; i < look.entries().size(); ++i) {
+    const LockLook::Entry& lock = look.entries()[i];
+    waits.push_back(listed(
+        {.lock = i,
+         .waited_ms =
+             lock.waiter_count == 0 ? 0 : look.waiters()[lock.waiter_first].waited_us / 1000}));
+  }
+  waits = cluster::busiest(std::move(waits));
+  waits.resize(std::min(waits.size(), kBusiestListed));
+  std::vector<WaitEdge> edges = look.wait_edges_of_clients();
+  std::ranges::sort(edges, std::greater(), &WaitEdge::waited_ms);
+  edges.resize(std::min(edges.size(), cluster::kListedWaitsMax - waits.size()));
+  std::ranges::transform(edges, std::back_inserter(waits), listed);
+  return waits;
+}
+
+void WaitWatch::log_deadlocks() {
+  std::set<std::string> found;
+  for (cluster::WaitList cycle : cluster::lasting_deadlocks(cluster_.waits())) {
+    std::ranges::sort(cycle, {}, &cluster::ListedWait::key);
+    std::string locks;
+    for (const cluster::ListedWait& wait : cycle) {
+      locks += (locks.empty() ? "" : ", ") + printable(wait.key) + " at node " +
+               std::to_string(wait.node);
+    }
+    if (!logged_.contains(locks))
+      log_line(LogLevel::kWarning, "deadlock: clients wait for each other's locks",
+               {{"locks", locks}});
+    found.insert(locks);
+  }
+  logged_ = std::move(found);
+}
+
+}  // namespace driftlock
