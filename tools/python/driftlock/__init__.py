@@ -2,8 +2,9 @@
 
 from .client import Client, Lock, Locks, Residuals
 from .errors import Busy, DriftlockError, LockLost, NodeSilent, Refused, WaitTimeout, WrongArgument
+from .names import name_beside
 from .state import Claimant, LockState
 from .wire import Mode, Status
 
 __all__ = ["Busy", "Claimant", "Client", "DriftlockError", "Lock", "LockLost", "LockState", "Locks", "Mode",
-           "NodeSilent", "Refused", "Residuals", "Status", "WaitTimeout", "WrongArgument"]
+           "NodeSilent", "Refused", "Residuals", "Status", "WaitTimeout", "WrongArgument", "name_beside"]

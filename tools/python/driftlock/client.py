@@ -18,10 +18,11 @@ from .asynchronous import AsyncRequest
 from .description import describe_program
 from .errors import Busy, DriftlockError, LockLost, NodeSilent, Refused, WaitTimeout
 from .held import Hold
-from .keys import read_key_file
+from .keys import ClientKey, load_key
 from .locked import Locked
 from .names import key_of_name
 from .nodes import Nodes
+from .opening import Wishes
 from .pending import Pending
 from .slots import slot_of
 from .state import LockState, lock_state
@@ -156,7 +157,7 @@ class Client:
     key file, or as `client_id` and 32 bytes of `key`. `term`: seconds of lease wanted, 0 for the node's
     default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds, 60 at most, for
     which locks stay taken after the lease of a program that has died. `description`: for people who ask who has a
-    lock, beside this host, process and program; see description.py for how to tell less.
+    lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as in a key file.
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
     belongs to the process that made it."""
@@ -164,7 +165,7 @@ class Client:
     def __init__(self, servers: str | None = None, *, key_file: str | os.PathLike[str] | None = None,
                  name: str | None = None, client_id: int | None = None, key: bytes | None = None,
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
-                 description: str = "") -> None:
+                 description: str = "", encrypt: bool = False) -> None:
         if servers is None:
             servers = os.environ.get("DRIFTLOCK_SERVER") or "127.0.0.1:4780"
             if key_file is None and key is None:
@@ -174,9 +175,11 @@ class Client:
         elif key_file is None and key is None:
             key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or None
         if key_file is not None:
-            client_id, key = read_key_file(key_file, name)
-        if client_id is None or key is None or len(key) != 32:
+            own = load_key(key_file, name)
+        elif client_id is None or key is None or len(key) != 32:
             raise DriftlockError("a client needs a key_file, or a client_id and a key of 32 bytes")
+        else:
+            own = ClientKey(client_id, key)
         self._namespace = number(namespace or 0, 0xFFFF, "a namespace")
         self._patience_s = duration_ns(patience, "patience") / 1e9
         delay_ms = duration_ns(lock_delay, "lock_delay") // 1_000_000
@@ -188,8 +191,9 @@ class Client:
         self._turns = Turns()
         # Its threads know nothing of this object, so that it can be forgotten.
         self._changes = changes = queue.SimpleQueue()
-        self._nodes = Nodes(servers, client_id=client_id, key=key, term_ns=duration_ns(term, "term"),
-                            patience_s=self._patience_s, lock_delay_ms=delay_ms,
+        wishes = Wishes(own._replace(encrypt=own.encrypt or encrypt), os.urandom(8), duration_ns(term, "term"),
+                        delay_ms)
+        self._nodes = Nodes(servers, wishes=wishes, patience_s=self._patience_s,
                             description=describe_program(description),
                             on_change=lambda _: changes.put(True))
         self._keeper = keeper.Keeper(self._nodes, changes)
@@ -255,7 +259,7 @@ class Client:
 
     def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode.
-        In a cluster one node must serve them all."""
+        In a cluster one node must serve them all: see name_beside()."""
         self._check_usable()
         modes = {key: lock_mode(each) for key, each in
                  (dict(keys) if isinstance(keys, dict) else dict.fromkeys(keys, mode)).items()}
@@ -418,6 +422,8 @@ class Client:
                 return session, call
             if reply.op == Op.ACQUIRE_GROUP and reply.holders:
                 yield Work(lambda asked=session, gone=call: asked.cancel(gone))  # granted before some of it moved
+            if reply.op == Op.ACQUIRE_GROUP:
+                yield Work(lambda group=wire.parse_group(call.records): self._nodes.check_one_owner(group))
             now_ns = clocks.local_ns()
             if give_up_ns is None or now_ns - asked_ns > _WAITED_NS:
                 give_up_ns = max(now_ns + int(self._patience_s * 1e9), until_ns)

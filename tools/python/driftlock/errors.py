@@ -31,8 +31,8 @@ class NodeSilent(DriftlockError):
 class Refused(DriftlockError):
     """The node's answer was no; `status` says why."""
 
-    def __init__(self, what: str, status: Status) -> None:
-        meaning = _MEANINGS.get(status)
+    def __init__(self, what: str, status: Status, meaning: str | None = None) -> None:
+        meaning = meaning or _MEANINGS.get(status)
         said = status.name.lower().replace("_", " ")
         super().__init__(f"{what}: {said}" + (f" ({meaning})" if meaning else ""))
         self.status = status

@@ -1,12 +1,16 @@
 """Key files: TOML with a [[client]] of id, name and key (64 hexadecimal digits)."""
 
+import hashlib
 import os
 import stat
 import tomllib
+from typing import Any, NamedTuple
 
 from .errors import DriftlockError, WrongArgument
 
 _UNKNOWN_USER = 65534  # whom a container does not know
+_SETTINGS = {"id", "name", "key", "former_key", "service", "encrypt", "read", "write", "watch", "sessions_max",
+             "locks_max", "acquires_per_second_max"}
 
 
 def check_secret_file(path: str | os.PathLike[str]) -> None:
@@ -20,23 +24,65 @@ def check_secret_file(path: str | os.PathLike[str]) -> None:
         raise DriftlockError(f"{path} holds secret keys and others than its owner may use it: chmod 600 {path}")
 
 
-def read_key_file(path: str | os.PathLike[str], name: str | None = None) -> tuple[int, bytes]:
-    """(client id, 32 bytes) of the client of that name, or of the first one."""
+class ClientKey(NamedTuple):
+    client_id: int
+    key: bytes  # bound to its service, where the file names one
+    encrypt: bool = False
+    name: str | None = None
+    path: str | None = None
+
+    def current(self) -> "ClientKey":
+        """With the key that its file has by now, so that a running program follows a change of it."""
+        try:
+            clients = _read_clients(self.path) if self.path and os.path.isfile(self.path) else []
+        except (OSError, DriftlockError):
+            return self
+        return next((self._replace(key=each.key, encrypt=self.encrypt or each.encrypt)
+                     for each in clients if each.client_id == self.client_id), self)
+
+
+def _read_client(entry: dict[str, Any], path: str) -> ClientKey:
+    who = f"{path}: client {entry.get('name')!r}"
+    try:
+        identity, key = int(entry["id"]), bytes.fromhex(entry["key"])
+    except (KeyError, ValueError, TypeError) as error:
+        raise DriftlockError(f"{who}: {error!r}") from None
+    if len(key) != 32:
+        raise WrongArgument(f"{who}: key has {2 * len(key)} hexadecimal digits, not 64")
+    if not 0 < identity < 1 << 63:
+        raise DriftlockError(f"{who}: id is a whole number above 0")
+    if unknown := sorted(entry.keys() - _SETTINGS):  # misspelt, `encrypt` would leave all in clear
+        raise DriftlockError(f"{who}: {unknown[0]}: no such setting")
+    service, encrypt = entry.get("service", ""), entry.get("encrypt", False)
+    if not isinstance(service, str) or not isinstance(encrypt, bool):
+        raise DriftlockError(f"{who}: service is a name in quotes, encrypt is true or false")
+    if service:
+        key = hashlib.blake2b(f"driftlock v1 service {service}".encode(), digest_size=32, key=key).digest()
+    return ClientKey(identity, key, encrypt, entry.get("name"), os.path.abspath(path))
+
+
+def _read_clients(path: str) -> list[ClientKey]:
     try:
         with open(path, "rb") as file:
-            clients = tomllib.load(file).get("client", [])
+            entries = tomllib.loads(file.read().decode("utf-8-sig")).get("client", [])
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise DriftlockError(f"{path}: not TOML: {error}") from None
-    for client in clients:
-        if name is not None and client.get("name") != name:
-            continue
-        try:
-            identity, key = int(client["id"]), bytes.fromhex(client["key"])
-        except (KeyError, ValueError, TypeError) as error:
-            raise DriftlockError(f"{path}: client {client.get('name')!r}: {error!r}") from None
-        if len(key) != 32:
-            raise WrongArgument(f"{path}: client {client.get('name')!r}: key has "
-                                f"{2 * len(key)} hexadecimal digits, not 64")
+    if not isinstance(entries, list) or not all(isinstance(each, dict) for each in entries):
+        raise DriftlockError(f"{path}: each [[client]] must be a table")
+    clients = [_read_client(each, path) for each in entries]
+    if clients:
         check_secret_file(path)
-        return identity, key
+    return clients
+
+
+def load_key(path: str | os.PathLike[str], name: str | None = None) -> ClientKey:
+    """The client of that name, or the first one."""
+    for client in _read_clients(os.fspath(path)):
+        if name in (None, client.name):
+            return client
     raise DriftlockError(f"{path}: no [[client]]" + (f" named {name!r}" if name else ""))
+
+
+def read_key_file(path: str | os.PathLike[str], name: str | None = None) -> tuple[int, bytes]:
+    """(client id, 32 bytes) of the same."""
+    return load_key(path, name)[:2]

@@ -1,6 +1,9 @@
 """Names longer than a key of the protocol: what every client sends in their place (docs/protocol.md, "Long names")."""
 
 import hashlib
+import itertools
+
+from .slots import slot_of
 
 NAME_BYTES_MAX = 1024
 KEY_BYTES_MAX = 64
@@ -16,3 +19,12 @@ def key_of_name(name: bytes) -> bytes:
     while beginning > _BEGINNING_MAX - 3 and name[beginning] & 0xC0 == 0x80:  # no character is cut in two
         beginning -= 1
     return name[:beginning] + b"~" + hashlib.blake2b(name, digest_size=_DIGEST_BYTES).hexdigest().encode()
+
+
+def name_beside(name: str, tag: str, namespace: int = 0) -> str:
+    """`name`, "#" and the first number that puts it into the slot of the lock `tag`. Such locks stay on one node,
+    whatever moves, so that a group can have them."""
+    def slot(text: str) -> int:
+        return int(slot_of(namespace, key_of_name(text.encode())))
+    wanted = slot(tag)
+    return next(each for number in itertools.count() if slot(each := f"{name}#{number}") == wanted)

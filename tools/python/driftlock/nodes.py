@@ -4,9 +4,9 @@ import threading
 
 from . import clocks, wire
 from .addresses import OwnerAddresses, ServerNames
-from .errors import DriftlockError, NodeSilent
+from .errors import DriftlockError, NodeSilent, Refused
 from .session import Session
-from .slots import SlotMap
+from .slots import SlotMap, slot_of
 from .wire import Op, Status
 
 _AVOID_NS = 2_000_000_000  # a node that did not open a session
@@ -85,6 +85,13 @@ class Nodes:
         return [self._session_with(each, self._session["patience_s"])
                 for each in self._map.serving()] if self._map else [first]
 
+    def check_one_owner(self, members):
+        self.refresh_map()
+        slot_map = self._map
+        if slot_map and len({slot_map.owner_of(slot_of(each["namespace_id"], each["key"])) for each in members}) > 1:
+            raise Refused(repr([each["key"] for each in members]), Status.WRONG_OWNER,
+                          "they are on several nodes; driftlock.name_beside() gives names that stay together")
+
     def owner_answers(self, slot):
         with self._guard:
             endpoint = self._owner_of(slot)
@@ -120,7 +127,8 @@ class Nodes:
         """Fetches the map where a session has heard of another version, or its node may be gone. Who is asked
         is told who does not answer: that is how a cluster learns that clients cannot reach a node."""
         silent = next((session for session in self._usable() if session.is_silent()), None)
-        if silent is None and self.is_up_to_date() and not self._lacks_owner:
+        may_be_alone = self._map is not None and any(session.map_version == 0 for session in self._usable())
+        if silent is None and self.is_up_to_date() and not self._lacks_owner and not may_be_alone:
             return
         try:
             fetched = self._fetch_map(self.session_for(None), silent)
@@ -131,13 +139,15 @@ class Nodes:
                 self._map, self._lacks_owner = fetched, False
                 self._told.clear()
         # The map may have been here before the silence was noticed.
-        if self._map is not None:
-            self._leave_the_dead()
+        self._leave_the_dead()
 
     # What was asked of a node that is silent and serves nothing any more is asked again elsewhere.
     def _leave_the_dead(self):
-        for session in self._usable():
-            if session.is_silent() and session.address not in self._map.serving():
+        with self._guard:
+            slot_map, sessions = self._map, [each for each in self._sessions.values() if each.held()]
+        for session in sessions:
+            gone = session.is_silent() or not session.is_usable()  # another machine may answer at its address
+            if gone and slot_map and session.address not in slot_map.serving():
                 with self._guard:
                     self._avoided[session.address] = clocks.local_ns() + _AVOID_NS
                 session.forget()
@@ -145,6 +155,7 @@ class Nodes:
     def replace_doubted(self):
         """A session that its node says it does not know is over as soon as a new one is open there: what was
         asked in it is asked again. Whether none is left."""
+        self._leave_the_dead()
         with self._guard:
             doubted = [endpoint for endpoint, session in self._sessions.items()
                        if session.held() and not session.is_usable()]
@@ -186,6 +197,10 @@ class Nodes:
             call = session.call(Op.SLOT_MAP, timeout_s=_ASK_S, start=len(text),
                                 silent_owner=self._addresses.word(silent.address) if silent else 0)
             reply = call.reply
+            if reply.status == Status.OK and reply.map_version == 0 and reply.holders == 1:  # it has left its cluster
+                with self._guard:
+                    self._map = None
+                    self._told.clear()
             version = version or reply.map_version
             if (reply.status != Status.OK or version == 0 or reply.map_version != version or
                     (version == self._version() and not self._lacks_owner)):

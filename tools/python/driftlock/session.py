@@ -12,13 +12,13 @@ import threading
 
 from . import clocks, wire
 from .addresses import text_of
-from .calls import FIRST_RETRY_NS, LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
+from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
 from .errors import NodeSilent
 from .held import Lease
+from .opening import open_session
 from .path import Path
 from .wire import Kind, Op, Status
 
-_SLOTS = 16
 _RENEWALS_A_TERM = 3
 _SILENT_NS = 600_000_000  # without an answer to what was sent: the node may be gone
 
@@ -28,11 +28,9 @@ class Session:
     of slots has changed, the node is silent or says that it does not know the session, or it is over.
     `next_address(session)` says where it is to go on after silence."""
 
-    def __init__(self, address, client_id, key, *, term_ns, patience_s, open_within_s, on_change, next_address,
-                 lock_delay_ms=0, description=b""):
+    def __init__(self, address, wishes, *, patience_s, open_within_s, on_change, next_address, description=b""):
         self.address, self._on_change, self._next_address = address, on_change, next_address
-        self._client_id, self._key, self._patience_s = client_id, key, patience_s
-        self._lock_delay_ms = lock_delay_ms
+        self._patience_s = patience_s
         self._path = Path(address)
         self._lock = threading.Lock()
         self._free = threading.Condition(self._lock)
@@ -51,7 +49,7 @@ class Session:
         self.epoch = 0
         self.map_version = 0
         try:
-            self._open(term_ns, open_within_s)
+            self._open(wishes, open_within_s)
         except BaseException:
             self._path.close()
             raise
@@ -65,60 +63,16 @@ class Session:
 
     # -- opening
 
-    def _open(self, term_ns, within_s):
-        nonce = secrets.token_bytes(16)
-        cookie = bytes(16)
-        deadline = clocks.local_ns() + int(within_s * 1e9)
-        retry_ns, pause_s = FIRST_RETRY_NS, 0.025
-        refusal = None
-        while clocks.local_ns() < deadline:
-            number = secrets.randbits(64)
-            sent_ns = clocks.local_ns()
-            record = wire.open_request(_SLOTS, nonce, cookie, term_ns, self._lock_delay_ms)
-            found = self._exchange(wire.datagram(self._key, record, session_id=self._client_id,
-                                                 nonce=number, time_ns=clocks.tai_ns()),
-                                   number, retry_ns)
-            if found is None:
-                retry_ns = min(2 * retry_ns, LAST_RETRY_NS)
-                continue
-            header, reply = found
-            # Without a bound on the node's clock no lease of its can be kept.
-            if reply.status == Status.OK and header.error_ns == wire.UNKNOWN_ERROR:
-                reply = reply._replace(status=Status.CLOCK_LOST)
-            if reply.status == Status.COOKIE:
-                cookie = reply.cookie
-            elif reply.status == Status.OK:
-                self._bound.learn(sent_ns, clocks.local_ns(), header.time_ns, header.error_ns,
-                                  header.residence_ns)
-                self.session_id, self.term_ns = reply.session_id, reply.term_ns
-                self.separates_holds = reply.features & wire.SEPARATE_HOLDS != 0
-                self.names_clients = reply.features & wire.NAMES_CLIENTS != 0
-                self._packs_groups = reply.features & wire.PACKS_GROUPS != 0
-                self.lease = Lease(self._bound, reply.lease_end_ns)
-                self._slots = reply.slots
-                self._session_key = wire.session_key(self._key, nonce, reply.node_nonce,
-                                                     reply.session_id)
-                self.epoch = header.epoch
-                return
-            else:
-                refusal = reply.status
-                nonce, cookie = secrets.token_bytes(16), bytes(16)  # a late answer to this one is none to the next
-                threading.Event().wait(pause_s)  # not ready, or full: a little later, and later each time
-                pause_s = min(pause_s * 1.2, 0.5)
-        why = (f"it says {refusal.name.lower().replace('_', ' ')}" if refusal is not None else
-               self._path.trouble or "is the node up, and is the key one it knows?")
-        raise NodeSilent(f"{text_of(self.address)} opened no session within {within_s:g} s: {why}")
-
-    def _exchange(self, datagram, nonce, wait_ns):
-        deadline = clocks.local_ns() + wait_ns
-        self._path.send(datagram)
-        while (left_ns := deadline - clocks.local_ns()) > 0:
-            self._path.wait(left_ns)
-            for data in self._path.received():
-                parsed = wire.parse(data, self._key)
-                if parsed and parsed[0].nonce == nonce and parsed[0].kind == Kind.REPLY:
-                    return parsed[0], wire.parse_open_reply(parsed[1])
-        return None
+    def _open(self, wishes, within_s):
+        header, reply, self._session_key, sent_ns = open_session(self._path, text_of(self.address), wishes, within_s)
+        self._bound.learn(sent_ns, clocks.local_ns(), header.time_ns, header.error_ns, header.residence_ns)
+        self.session_id, self.term_ns = reply.session_id, reply.term_ns
+        self.separates_holds = reply.features & wire.SEPARATE_HOLDS != 0
+        self.names_clients = reply.features & wire.NAMES_CLIENTS != 0
+        self._packs_groups = reply.features & wire.PACKS_GROUPS != 0
+        self.lease = Lease(self._bound, reply.lease_end_ns)
+        self._slots = reply.slots
+        self.epoch = header.epoch
 
     # -- the lease
 

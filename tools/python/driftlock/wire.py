@@ -2,6 +2,7 @@
 
 import enum
 import hashlib
+import hmac
 import struct
 from struct import error as StructError  # noqa: F401
 from typing import NamedTuple
@@ -32,7 +33,9 @@ WITH_IPV6 = 1      # flag of a request for the slot map
 SEPARATE_HOLDS = 1  # features of a node
 NAMES_CLIENTS = 2   # it takes descriptions, and tells them to who asks about a lock
 PACKS_GROUPS = 4    # it takes NAMES_IN_KEY
-HEARS_LOSSES = 4    # flag of an open
+ENCRYPTS = 8        # this session
+HEARS_LOSSES = 4    # flags of an open
+ENCRYPTED = 8
 
 
 class Kind(enum.IntEnum):
@@ -298,11 +301,11 @@ def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0):
 
 
 def datagram(key, records, *, session_id, nonce, time_ns, epoch=0):
-    """A whole request datagram around one request, signed with `key`."""
+    """A whole request datagram around one request, signed with `key`, or encrypted by a Seal."""
     length = HEADER.size + len(records) + MAC_BYTES
     signed = HEADER.pack(b"DLK1", 1, Kind.REQUEST, length, session_id, nonce, time_ns, 0,
                          UNKNOWN_ERROR, 0, 0, len(records) // RECORD_BYTES, 0, epoch) + records
-    return signed + mac(key, signed)
+    return key.close(signed) if hasattr(key, "close") else signed + mac(key, signed)
 
 
 def parse(data, key):
@@ -320,7 +323,10 @@ def parse(data, key):
         return (header, b"") if length == HEADER.size else None
     if length != HEADER.size + RECORD_BYTES * count + MAC_BYTES or count == 0:
         return None
-    if mac(key, data[:-MAC_BYTES]) != data[-MAC_BYTES:]:
+    if hasattr(key, "open"):
+        plain = key.open(data)
+        return plain and (header, plain[HEADER.size:])
+    if not hmac.compare_digest(mac(key, data[:-MAC_BYTES]), data[-MAC_BYTES:]):
         return None
     return header, data[HEADER.size:-MAC_BYTES]
 
@@ -328,6 +334,14 @@ def parse(data, key):
 def parse_reply(records):
     op, status, *rest = _REPLY.unpack_from(records)
     return Reply(op, Status(status), *rest)
+
+
+def with_public_key(open_record: bytes, key: bytes) -> bytes:
+    return bytes([open_record[0], open_record[1] | ENCRYPTED]) + open_record[2:48] + key + open_record[80:]
+
+
+def public_key_of(open_reply: bytes) -> bytes:
+    return open_reply[32:48] + open_reply[68:84]
 
 
 def parse_open_reply(record):
