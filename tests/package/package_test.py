@@ -134,7 +134,7 @@ def check_contents(root):
     owner = root.call("stat", "-c", "%U:%G %a", "/etc/driftlock/keys.toml", "/var/lib/driftlock")
     assert owner.split("\n")[:2] == ["driftlock:driftlock 600", "driftlock:driftlock 700"], owner
     owner = root.call("stat", "-c", "%U:%G %a", "/etc/driftlock/client.key")
-    assert owner.strip() == "root:driftlock 640", owner
+    assert owner.strip() == "root:driftlock-lock 640", owner
     return keys.read_text()
 
 
@@ -174,7 +174,7 @@ class Service:
         self.process = subprocess.Popen(
             root.inside("env", "NOTIFY_SOCKET=/run/notify.sock", "WATCHDOG_USEC=600000",
                         *unit_setting(root, "Environment"), "setpriv", "--reuid", user,
-                        "--regid", group, "--clear-groups", "--inh-caps", "-all," + capabilities,
+                        "--regid", group, "--init-groups", "--inh-caps", "-all," + capabilities,
                         "--ambient-caps", capabilities, "--bounding-set", "-all," + capabilities,
                         "--no-new-privs", *command, "--set", "clock.trust_unsynchronized=true", *options),
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -213,12 +213,13 @@ def check_service(root):
                     ["driftlock", "run", "packaged", "--", "true"]):
         print("".join(run(*root.inside(*command)).splitlines(keepends=True)[:1]), end="")
     # Whoever is in the group needs no root.
-    print(run(*root.inside("setpriv", "--reuid", "nobody", "--regid", "driftlock", "--clear-groups", "driftlock",
+    print(run(*root.inside("setpriv", "--reuid", "nobody", "--regid", "driftlock-lock", "--clear-groups",
+                           "driftlock",
                            "run", "packaged", "--", "true")), end="")
     doctor = subprocess.run(root.inside("driftlock", "doctor"), capture_output=True, text=True,
                             check=False)
     print(doctor.stdout)
-    assert "a node answers at /run/driftlock/admin.sock" in doctor.stdout, doctor
+    assert "a node listens at /run/driftlock/admin.sock" in doctor.stdout, doctor
     assert re.search(r"good +keys", doctor.stdout), doctor
     service.stop()
 
