@@ -62,6 +62,8 @@ def main():
     rules = (folder / "driftlock-rules.yml").read_text()
     recorded = set(re.findall(r"- record: (\S+)", rules))
     expressions = dashboard_expressions(folder / "grafana-dashboard.json")
+    for line in (*rules.splitlines(), *expressions):  # Prometheus scrapes once a minute unless told otherwise
+        assert not re.search(r"\[(\d+s|[12]m)\](?!\) or irate)", line), f"too short a range: {line}"
     runbook = (pathlib.Path(top) / "docs/operations.md").read_text()
     for alert in re.findall(r"- alert: (\S+)", rules):
         assert f"### {alert}\n" in runbook, f"docs/operations.md has no runbook for {alert}"

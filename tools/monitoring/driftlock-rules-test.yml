@@ -201,3 +201,50 @@ tests:
             exp_annotations:
               summary: The clock bound of a is 50us
               description: Four times what it was on average in the last day. Leases end later for those who wait.
+
+  - name: etcd hurts, scraped once a minute
+    interval: 1m
+    input_series:
+      - series: 'driftlock_cluster_etcd_size_bytes{job="driftlock",instance="a"}'
+        values: '10x5 90x10'
+      - series: 'driftlock_cluster_etcd_quota_bytes{job="driftlock",instance="a"}'
+        values: '100x16'
+      - series: 'driftlock_cluster_etcd_resets_total{job="driftlock",instance="a"}'
+        values: '0x5 1x10'
+      - series: 'driftlock_cluster_lapses_total{job="driftlock",instance="a"}'
+        values: '0x5 1x10'
+      - series: 'driftlock_cluster_deadlocks{job="driftlock",instance="a"}'
+        values: '0x5 1x10'
+    alert_rule_test:
+      - {eval_time: 4m, alertname: DriftlockEtcdNearlyFull, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockEtcdNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: driftlock, instance: a}
+            exp_annotations:
+              summary: The etcd of a is nearly full
+              description: At its quota it refuses all writes, and the cluster stops granting.
+      - {eval_time: 4m, alertname: DriftlockEtcdReset, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockEtcdReset
+        exp_alerts:
+          - exp_labels: {severity: warning, job: driftlock, instance: a}
+            exp_annotations:
+              summary: The etcd of a was emptied or restored
+              description: The nodes write their keys again by themselves.
+      - {eval_time: 4m, alertname: DriftlockOwnershipLapsed, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockOwnershipLapsed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: driftlock, instance: a}
+            exp_annotations:
+              summary: The ownership lease of a ran out
+              description: It served nothing for a while, perhaps between two scrapes.
+      - {eval_time: 4m, alertname: DriftlockDeadlock, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockDeadlock
+        exp_alerts:
+          - exp_labels: {severity: warning, job: driftlock, instance: a}
+            exp_annotations:
+              summary: Clients in the cluster of a wait for each other
+              description: Any node shows the locks with `driftlock holders --waiting`.

@@ -5,13 +5,13 @@ groups:
     rules:
       - record: driftlock:grants:rate1m
         expr: >
-          sum without (operation, result) (rate(driftlock_operations_total{operation=~"acquire|acquire_group",result="ok"}[1m]))
-          + rate(driftlock_grants_pushed_total[1m])
+          sum without (operation, result) (rate(driftlock_operations_total{operation=~"acquire|acquire_group",result="ok"}[1m]) or irate(driftlock_operations_total{operation=~"acquire|acquire_group",result="ok"}[5m]))
+          + (rate(driftlock_grants_pushed_total[1m]) or irate(driftlock_grants_pushed_total[5m]))
       - record: driftlock:releases:rate1m
-        expr: sum without (operation, result) (rate(driftlock_operations_total{operation="release",result="ok"}[1m]))
+        expr: sum without (operation, result) (rate(driftlock_operations_total{operation="release",result="ok"}[1m]) or irate(driftlock_operations_total{operation="release",result="ok"}[5m]))
       - record: driftlock:refusals:rate1m
         expr: >
-          sum without (operation, result) (rate(driftlock_operations_total{operation=~"acquire|acquire_group",result!~"ok|queued"}[1m]))
+          sum without (operation, result) (rate(driftlock_operations_total{operation=~"acquire|acquire_group",result!~"ok|queued"}[1m]) or irate(driftlock_operations_total{operation=~"acquire|acquire_group",result!~"ok|queued"}[5m]))
       - record: driftlock:waited_grants:ratio5m
         expr: >
           rate(driftlock_grants_pushed_total[5m])
@@ -66,7 +66,7 @@ groups:
           summary: "{{ $labels.instance }} loses {{ $value | humanize }} datagrams a second"
           description: More comes than it serves, or its processor is shared.
       - alert: DriftlockOverloaded
-        expr: sum without (work) (rate(driftlock_shed_total[1m])) > 10
+        expr: sum without (work) (rate(driftlock_shed_total[1m]) or irate(driftlock_shed_total[5m])) > 10
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -95,6 +95,30 @@ groups:
         annotations:
           summary: "etcd does not answer {{ $labels.instance }}"
           description: Nodes that reach each other carry on for `cluster.grace_ms`, then stop granting.
+      - alert: DriftlockEtcdNearlyFull
+        expr: driftlock_cluster_etcd_size_bytes / driftlock_cluster_etcd_quota_bytes > 0.8
+        labels: {severity: critical}
+        annotations:
+          summary: "The etcd of {{ $labels.instance }} is nearly full"
+          description: At its quota it refuses all writes, and the cluster stops granting.
+      - alert: DriftlockEtcdReset
+        expr: increase(driftlock_cluster_etcd_resets_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The etcd of {{ $labels.instance }} was emptied or restored"
+          description: The nodes write their keys again by themselves.
+      - alert: DriftlockOwnershipLapsed
+        expr: increase(driftlock_cluster_lapses_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The ownership lease of {{ $labels.instance }} ran out"
+          description: It served nothing for a while, perhaps between two scrapes.
+      - alert: DriftlockDeadlock
+        expr: min_over_time(driftlock_cluster_deadlocks[3m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients in the cluster of {{ $labels.instance }} wait for each other"
+          description: Any node shows the locks with `driftlock holders --waiting`.
       - alert: DriftlockClockAccused
         expr: driftlock_adjustment_stage{stage="normal"} == 0
         for: 10s
