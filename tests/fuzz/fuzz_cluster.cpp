@@ -11,6 +11,7 @@
 #include "src/cluster/peer_message.hpp"
 #include "src/cluster/slot_map.hpp"
 #include "src/cluster/table_message.hpp"
+#include "src/cluster/wait_list.hpp"
 
 using namespace driftlock;
 
@@ -72,6 +73,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         DRIFTLOCK_ASSERT(cluster::decode_node_record(cluster::encode(record.value())).ok());
       }
       break;
+  }
+  if (cluster::is_between_nodes({data, size})) {
+    cluster::PeerWaits waits;
+    waits.take({data, size}, 0);
+    DRIFTLOCK_ASSERT(cluster::lasting_deadlocks(waits.all(0)).size() < wire::kOpsMax);
   }
   return 0;
 }

@@ -4,7 +4,9 @@
 #include <string>
 
 #include "src/base/assert.hpp"
+#include "src/node/etcd_grpc.hpp"
 #include "src/node/etcd_json.hpp"
+#include "src/node/etcd_space.hpp"
 
 using namespace driftlock;
 
@@ -21,5 +23,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   cluster::CoordinatorAnswer seen;
   static_cast<void>(etcd_watched(body, seen));
   static_cast<void>(etcd_token(body));
+  const cluster::CoordinatorAnswer by_grpc = etcd_grpc::answer(request, body);
+  DRIFTLOCK_ASSERT(by_grpc.reached == by_grpc.trouble.empty());
+  std::string stream = body;
+  while (const auto frame = etcd_grpc::take_frame(stream))
+    static_cast<void>(etcd_grpc::watched(*frame, seen));
+  static_cast<void>(etcd_grpc::token(body));
+  DRIFTLOCK_ASSERT(EtcdSpace::from_metrics(body).percent() >= 0);
   return 0;
 }

@@ -189,6 +189,12 @@ test('python_cluster_ipv6', python,
   args: [files('python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
   env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', is_parallel: false, timeout: 300)
 
+# A whole service on a loopback of its own. Debian's Python has the package for encryption.
+foreach name : ['client_clock', 'cluster_locks', 'etcd', 'second_day', 'trust']
+  test(name, find_program('/usr/bin/python3'), args: [files(name + '_test.py'), driftlockd, driftlock_exe],
+    env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: mostly_waits, timeout: 600)
+endforeach
+
 test('upgrade', python,
   args: [files('upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm,
          '--source', meson.project_source_root(), '--first', meson.project_build_root() + '-first'],

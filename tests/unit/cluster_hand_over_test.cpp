@@ -124,6 +124,18 @@ TEST_F(HandOverTest, WhoDoesNotKnowTheMapYetTakesNothing) {
   EXPECT_TRUE(receiver_.has_work());
 }
 
+TEST_F(HandOverTest, AnEarlierOneThatComesAgainChangesNothing) {
+  EXPECT_EQ(run(10, 0), HandOver::kWithLocks);
+  TableMessage earlier;
+  earlier.from = 1;
+  earlier.to = 2;
+  earlier.incarnation = giver().self().incarnation;
+  earlier.map_version = giver().map().version;
+  earlier.hand_over = order_.id - 1;
+  receiver_.received(earlier, taker(), now());
+  EXPECT_FALSE(receiver_.has_work());
+}
+
 // While another node's hand-over is under way.
 TEST_F(HandOverTest, OneAtATime) {
   EXPECT_EQ(run(10, 0), HandOver::kWithLocks);

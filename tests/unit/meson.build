@@ -3,7 +3,7 @@ foreach room, spec : {
     'base': [['base_test.cpp'], [base_dep]],
     'frame': [['frame_test.cpp'], [lock_dep]],
     'lock': [['deadlock_test.cpp', 'engine_held_test.cpp', 'engine_parts_test.cpp', 'lock_table_test.cpp', 'engine_access_test.cpp', 'engine_advance_test.cpp',
-              'engine_cluster_test.cpp',
+              'engine_cluster_test.cpp', 'engine_roles_test.cpp',
               'engine_found_test.cpp', 'engine_modes_test.cpp',
               'engine_orders_test.cpp', 'engine_reports_test.cpp', 'engine_restart_test.cpp', 'engine_test.cpp',
               'backlog_test.cpp', 'fast_path_test.cpp', 'keyring_test.cpp',
@@ -12,7 +12,7 @@ foreach room, spec : {
                  'predict_profile_test.cpp', 'predict_renewal_test.cpp', 'predict_speculator_test.cpp'], [predict_dep, threads_dep]],
     'probe_layout': [['probe_layout_test.cpp'], [lock_dep]],
     'clock': [
-      ['clock_chrony_test.cpp', 'clock_cloud_test.cpp', 'clock_kalman_test.cpp', 'clock_keeper_test.cpp', 'clock_ntpd_test.cpp', 'clock_model_test.cpp',
+      ['clock_chrony_test.cpp', 'clock_cloud_test.cpp', 'clock_foreign_steps_test.cpp', 'clock_kalman_test.cpp', 'clock_keeper_test.cpp', 'clock_ntpd_test.cpp', 'clock_model_test.cpp',
        'clock_ptp4l_test.cpp', 'clock_ptp4l_events_test.cpp', 'clock_segment_test.cpp', 'clock_source_test.cpp', 'clock_told_error_test.cpp',
        'clock_stability_test.cpp'],
       [clock_dep, hw_dep, driftlock_clock_dep, eigen_dep],
@@ -36,7 +36,7 @@ foreach room, spec : {
        'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
     'check': [['check_history_test.cpp'], [check_dep]],
     'cluster': [['cluster_hand_over_test.cpp', 'cluster_member_test.cpp', 'cluster_owner_test.cpp',
-       'cluster_requests_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
+       'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
     'gossip': [['clock_ensemble_test.cpp', 'fusion_test.cpp', 'gossip_test.cpp'], [cluster_dep]],
   }
   # What is tested is optimized; the tests themselves are compiled once and run once. Those of clocks have
@@ -71,5 +71,16 @@ test('lease_vectors',
   suite: 'unit')
 test('lease_vectors_python', find_program('python3'),
   args: [files('../protocol/check_leases.py'), lease_vectors],
+  env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
+  suite: 'unit')
+
+encryption_vectors = meson.project_source_root() / 'docs/encryption-vectors.json'
+test('encryption_vectors',
+  executable('test_seal', 'seal_test.cpp', include_directories: root_include, override_options: ['optimization=0'],
+    dependencies: [lock_dep, hw_client_dep, json_dep, gtest_dep, gtest_main_dep]),
+  env: {'DRIFTLOCK_VECTORS': encryption_vectors},
+  suite: 'unit')
+test('encryption_vectors_python', find_program('/usr/bin/python3'),
+  args: [files('../protocol/check_encryption.py'), encryption_vectors],
   env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
   suite: 'unit')

@@ -6,6 +6,7 @@
 
 #include "src/base/assert.hpp"
 #include "src/base/time.hpp"
+#include "src/lock/session_table.hpp"
 
 namespace driftlock::bench {
 namespace {
@@ -57,6 +58,7 @@ std::size_t LockLoad::write_open(std::size_t index, std::uint8_t* payload) {
   request.client_nonce = sessions_[index].nonce;
   request.cookie = sessions_[index].cookie;
   request.term_ns = 3600 * kSecond;
+  if (options_.encrypt) set_public_key(request, share_.public_key());
   wire::store(wire::record(payload, 0), request);
   wire::Header header;
   header.session_id = options_.client_id;
@@ -80,6 +82,17 @@ void LockLoad::take_open_reply(std::size_t index, const std::uint8_t* payload, s
   session.id = reply.session_id;
   session.key =
       derive_session_key(options_.client_key, session.nonce, reply.node_nonce, reply.session_id);
+  if (options_.encrypt) session.key = share_.agree(session.key, public_key_of(reply)).value();
+}
+
+std::size_t LockLoad::protect(const SessionState& session, wire::Header header,
+                              std::size_t operations, std::uint8_t* payload) const {
+  if (!options_.encrypt) return sign(session.key, header, operations, payload);
+  header.op_count = static_cast<std::uint8_t>(operations);
+  header.length = static_cast<std::uint16_t>(wire::datagram_bytes(operations));
+  wire::store(payload, header);
+  seal_datagram(session.key, ++sealed_, {payload, header.length});
+  return header.length;
 }
 
 std::size_t LockLoad::write_close(std::size_t index, std::uint8_t* payload) const {
@@ -91,7 +104,7 @@ std::size_t LockLoad::write_close(std::size_t index, std::uint8_t* payload) cons
   wire::store(wire::record(payload, 0), request);
   wire::Header header;
   header.session_id = sessions_[index].id;
-  return sign(sessions_[index].key, header, 1, payload);
+  return protect(sessions_[index], header, 1, payload);
 }
 
 wire::Request LockLoad::request_of(std::size_t lane, std::size_t place) const {
@@ -115,7 +128,7 @@ std::size_t LockLoad::write_request(std::size_t lane, std::uint8_t* payload) {
   wire::Header header;
   header.session_id = session.id;
   header.nonce = std::uint64_t{++attempts_[lane].sent} << 32 | lane;
-  return sign(session.key, header, options_.batch, payload);
+  return protect(session, header, options_.batch, payload);
 }
 
 std::size_t LockLoad::take(const std::uint8_t* payload, std::size_t length) {
@@ -124,9 +137,17 @@ std::size_t LockLoad::take(const std::uint8_t* payload, std::size_t length) {
   if (static_cast<wire::Op>(*wire::record(payload, 0)) == wire::Op::kOpen) return lanes();
   const auto header = wire::load<wire::Header>(payload);
   const auto lane = static_cast<std::uint32_t>(header.nonce);
+  if (SessionTable::is_encrypted(header.session_id) != options_.encrypt) return lanes();
   if (lane >= lanes() || header.nonce >> 32 <= attempts_[lane].settled) return lanes();
   attempts_[lane].settled = attempts_[lane].sent;
   if (header.kind == wire::Kind::kReply) {
+    std::array<std::uint8_t, wire::kDatagramBytesMax> plain;
+    if (options_.encrypt) {
+      std::memcpy(plain.data(), payload, length);
+      const bool genuine = unseal_datagram(sessions_[session_of(lane)].key, {plain.data(), length});
+      DRIFTLOCK_ASSERT(genuine);
+      payload = plain.data();
+    }
     for (std::size_t place = 0; place < options_.batch; ++place) {
       take_reply(lane * options_.batch + place,
                  wire::load<wire::Reply>(wire::record(payload, place)));

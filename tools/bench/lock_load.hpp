@@ -11,6 +11,7 @@
 
 #include "src/lock/mac.hpp"
 #include "src/lock/requests.hpp"
+#include "src/lock/seal.hpp"
 
 namespace driftlock::bench {
 
@@ -22,6 +23,7 @@ struct LoadOptions {
   SecretKey client_key;
   std::uint64_t client_id = 1;
   std::size_t lanes_per_session = 0;  // 0: as many as fill its slots
+  bool encrypt = false;
 };
 
 class LockLoad {
@@ -76,7 +78,12 @@ class LockLoad {
   void take_reply(std::size_t index, const wire::Reply& reply);
   void choose_next(std::size_t index);
 
+  std::size_t protect(const SessionState& session, wire::Header header, std::size_t operations,
+                      std::uint8_t* payload) const;
+
   LoadOptions options_;
+  KeyShare share_{options_.client_key};
+  mutable std::uint64_t sealed_ = 0;
   std::size_t lanes_per_session_;
   std::mt19937_64 random_;
   std::vector<SessionState> sessions_;

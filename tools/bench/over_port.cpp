@@ -5,6 +5,8 @@
 // the lock path with the profiles of the clients off.
 //
 //   bench_over_port [--outstanding N ...] [--batch N] [--json FILE] PORTS
+#include <sodium.h>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -24,6 +26,7 @@ struct Options {
   std::vector<std::size_t> outstanding = {1, 32};  // datagrams
   std::size_t batch = 1;                           // operations in each
   int slices = 150;                                // of each kind
+  bool encrypted = false;
   std::string json;
 };
 
@@ -133,7 +136,8 @@ void print(const nlohmann::json& line) {
 }
 
 template <Port P>
-nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t outstanding) {
+nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t outstanding,
+                       bool encrypt) {
   EngineOptions engine;
   engine.sessions = {1024, wire::kOpsMax};
   BenchServer<P> server(*ports.server, engine);
@@ -143,7 +147,8 @@ nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t o
                         .keys = std::max(kKeys, outstanding * options.batch),
                         .seed = outstanding,
                         .client_key = kClientKey,
-                        .client_id = kClientId});
+                        .client_id = kClientId,
+                        .encrypt = encrypt});
   client.open_sessions();
   for (int slices = 0; !client.filled(); ++slices) {
     if (slices == kFillSlicesMax) give_up("the load does not get under way");
@@ -163,8 +168,14 @@ int run(const Options& options) {
   with_ports(options.ports, [&]<typename P>(PortPair<P>& ports) {
     const PollingThread<P> thread(kClientCpu);
     for (const std::size_t outstanding : options.outstanding) {
-      lines.push_back(compare(ports, options, outstanding));
+      lines.push_back(compare(ports, options, outstanding, false));
       print(lines.back());
+      if (!options.encrypted) continue;
+      const double plain = lines.back()["lock_per_second"]["p50"];
+      nlohmann::json& line = lines.emplace_back(compare(ports, options, outstanding, true));
+      line["encrypted_over_plain"] = line["lock_per_second"]["p50"].get<double>() / plain;
+      std::printf("encrypted, %.3f of plain: ", line["encrypted_over_plain"].get<double>());
+      print(line);
     }
   });
   write_results(options.json, lines);
@@ -187,6 +198,9 @@ int main(int argc, char** argv) {
   app.add_option("--slices", options.slices, "of 10 ms, of each kind")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
+  app.add_flag("--encrypted", options.encrypted,
+               "each comparison once more, with encrypted sessions");
+  if (sodium_init() < 0) return 1;
   CLI11_PARSE(app, argc, argv);
   return driftlock::bench::run(options);
 }

@@ -147,6 +147,7 @@ class Node:
             settings, client = self._port((veth.left, veth.right), folder)
             port = "\n".join(settings)
             config.write_text(f"""[node]
+new_service = true
 state_directory = "{folder}/state"
 [port]
 {port}

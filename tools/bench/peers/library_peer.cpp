@@ -4,6 +4,7 @@
 #include <atomic>
 #include <thread>
 
+#include "hw/connect.hpp"
 #include "hw/key_file.hpp"
 #include "hw/udp_transport.hpp"
 #include "tools/bench/rig.hpp"
@@ -14,8 +15,7 @@ namespace {
 std::unique_ptr<Client> open_client(const std::string& server, const ClientKey& key,
                                     std::size_t locks) {
   ClientOptions options;
-  options.session.client_id = key.id;
-  options.session.client_key = key.key;
+  use_key(key, "", options.session);
   options.session.slots =
       static_cast<std::uint8_t>(std::clamp<std::size_t>(locks, 2, wire::kSlotsMax));
   return or_give_up(connect_udp(server, std::move(options)));

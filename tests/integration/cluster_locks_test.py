@@ -1,0 +1,62 @@
+"""Locks on several nodes: where they are, which are busiest, deadlocks over two nodes, groups."""
+
+import concurrent.futures
+import itertools
+import urllib.request
+
+from node_site import until
+from service import driftlock, run_cases
+
+
+def names_at_two_nodes(service):
+    service.start_etcd()
+    service.three_nodes()
+    return [next(name for i in itertools.count() if service.ask(3, "cluster", "where", name := f"k{i}")["node"] == node)
+            for node in (1, 2)]
+
+
+def case_deadlock(service):
+    names = names_at_two_nodes(service)
+    clients = service.client(), service.client()
+    held = [client.lock(name, wait=10) for client, name in zip(clients, names, strict=True)]
+    assert [each["key"] for each in service.ask(2, "holders")["locks"]] == names[1:]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for client, name in zip(clients, reversed(names), strict=True):
+            pool.submit(lambda asker=client, wanted=name: asker.lock(wanted, wait=40).release())
+        cycle, = until("the third node knows", lambda: service.ask(3, "holders", "--waiting")["deadlocks"])
+        assert sorted((each["node"], each["key"]) for each in cycle) == [(1, names[0]), (2, names[1])]
+        assert {each["key"] for each in service.ask(3, "cluster", "busiest")["locks"]} == set(names)
+        metrics = "http://127.0.0.3:9478/metrics"
+        until("a metric", lambda: b"cluster_deadlocks 1" in urllib.request.urlopen(metrics).read())
+        service.nodes[1].wait_for("deadlock")
+        for lock in held:
+            lock.release()
+    until("it is over", lambda: not service.ask(3, "cluster", "busiest")["locks"])
+
+
+def case_group(service):
+    first, second = names_at_two_nodes(service)
+    client = service.client()
+    try:
+        client.lock_all([first, second], wait=3600)
+        raise AssertionError("granted by two nodes")
+    except driftlock.Refused as refusal:
+        assert "name_beside" in str(refusal)
+    client.lock_all([first, driftlock.name_beside(second, first)], wait=10).release()
+
+
+def case_dead_holder_moves_with_its_own_lease(service):
+    name, _ = names_at_two_nodes(service)
+    service.client(term=60).lock(driftlock.name_beside("long", name), wait=10).release()
+    end_ns = service.ask(1, "lock", name, "--detach", "--term", "10s")["lease_end_ns"]
+    slot = service.ask(1, "cluster", "where", name)["slot"]
+    service.ask(1, "cluster", "drain")
+    service.settled()
+    owner = service.ask(1, "cluster", "where", name)
+    assert owner["slot"] == slot and owner["node"] != 1
+    lock, = service.ask(owner["node"], "holders")["locks"]
+    assert end_ns <= lock["holders"][0]["lease_end_ns"] <= end_ns + 5_000_000_000, lock
+
+
+if __name__ == "__main__":
+    run_cases(globals())

@@ -1,0 +1,139 @@
+"""etcd as operators run it: users, tokens, certificates, learners, a quota. The etcd is the first on the PATH."""
+
+import signal
+import time
+
+from netns import run
+from node_site import until
+from service import NEXT_CLUSTER_KEY, run_cases
+
+
+def certificate(service, name, purposes):
+    base, authority = f"{service.folder}/{name}", f"{service.folder}/ca"
+    make = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2"]
+    if not (service.folder / "ca.pem").exists():
+        run([*make, "-subj", "/CN=ca", "-keyout", f"{authority}.key", "-out", f"{authority}.pem"])
+    run([*make, "-subj", f"/CN={name}", "-keyout", f"{base}.key", "-out", f"{base}.pem", "-CA", f"{authority}.pem",
+         "-CAkey", f"{authority}.key", "-addext", "subjectAltName=IP:127.0.0.1", "-addext",
+         f"extendedKeyUsage={purposes}"])
+    return f"{base}.pem", f"{base}.key"
+
+
+def start_with_tls(service, purposes):
+    server, client = certificate(service, "etcd", purposes), certificate(service, "locks", "clientAuth")
+    authority = f"{service.folder}/ca.pem"
+    service.etcd_url = "https://127.0.0.1:2379"
+    service.credentials = ["--cacert", authority, "--cert", client[0], "--key", client[1]]
+    service.start_etcd("--cert-file", server[0], "--key-file", server[1], "--trusted-ca-file", authority,
+                       "--client-cert-auth")
+    return {"cluster__etcd_ca_file": authority, "cluster__etcd_cert_file": client[0],
+            "cluster__etcd_key_file": client[1]}
+
+
+def enable_users(service):
+    for words in ("user add root:r", "user grant-role root root", "user add locks:p", "role add locks",
+                  "role grant-permission locks --prefix=true readwrite /driftlock/", "user grant-role locks locks",
+                  "auth enable"):
+        service.etcdctl(*words.split())
+    service.credentials += ["--user", "root:r"]
+
+
+def renews(service):
+    before = service.ask(1, "cluster")["renewals"]
+    until("two more renewals", lambda: service.ask(1, "cluster")["renewals"] >= before + 2)
+
+
+def doctor_finds(service, number, check, code, words):
+    found = service.doctor(number, check)
+    assert found[0] == code and words in found[1], found
+
+
+def case_user_by_certificate(service):
+    files = start_with_tls(service, "serverAuth,clientAuth")
+    enable_users(service)
+    service.three_nodes(**files)
+    until("a lock", service.grants)
+    doctor_finds(service, 1, "etcd", 0, "gRPC")
+
+
+def case_certificate_for_servers_alone(service):
+    service.start(**start_with_tls(service, "serverAuth"))
+    until("a lock", service.grants)
+
+
+def case_no_gateway(service):
+    service.start_etcd("--enable-grpc-gateway=false")
+    service.three_nodes()
+    renews(service)
+
+
+def case_tokens(service):
+    secret = service.write("jwt", "secret")
+    service.start_etcd("--auth-token", f"jwt,priv-key={secret},sign-method=HS256,ttl=2s")
+    service.start(cluster__etcd_user="locks", cluster__etcd_password_file=service.write("password", "p\r\n"))
+    renews(service)
+    enable_users(service)
+    renews(service)
+    service.etcdctl("user", "add", "somebody:else")
+    renews(service)
+    assert service.ask(1, "cluster")["lapses"] == 0
+    service.etcdctl("role", "grant-permission", "locks", "--prefix=true", "read", "/driftlock/")
+    doctor_finds(service, 1, "etcd", 2, "readwrite")
+    service.nodes[1].wait_for("permission denied")
+    service.write("password", "wrong")
+    service.restart().wait_for("invalid user ID or password")
+
+
+def case_learner_first(service):
+    service.start_etcd()
+    peer, url = "http://127.0.0.2:2380", "http://127.0.0.2:2379"
+    service.etcdctl("member", "add", "new", "--learner", "--peer-urls", peer)
+    service.spawn(["etcd", "--name", "new", "--data-dir", service.folder / "learner", "--listen-peer-urls", peer,
+                   "--initial-advertise-peer-urls", peer, "--listen-client-urls", url, "--advertise-client-urls", url,
+                   "--initial-cluster", f"default=http://localhost:2380,new={peer}", "--initial-cluster-state",
+                   "existing"]).wait_for("ready to serve client requests")
+    service.start(cluster__etcd_endpoints=f"{url},{service.etcd_url}")
+    renews(service)
+    doctor_finds(service, 1, "etcd", 1, "learner")
+
+
+def case_history_stays_flat(service):
+    """Without grace a node writes at every renewal: here more than twice what the quota would hold."""
+    service.start_etcd("--quota-backend-bytes", "200000")
+    service.start(cluster__grace_ms=0, cluster__renew_ms=5)
+    until("3,000 revisions", lambda: time.sleep(1) or service.etcd_status()[0] > 3000, timeout_s=120)
+    assert "NOSPACE" not in service.etcdctl("alarm", "list")
+
+
+def case_filled_by_others(service):
+    service.start_etcd("--quota-backend-bytes", "1000000")
+    put = ["etcdctl", "--endpoints", service.etcd_url, "put", "other", "x" * 20_000]
+    until("nearly full", lambda: run(put) and not time.sleep(0.1) and service.etcd_status()[1] > 800_000, 90)
+    node = service.start()
+    node.wait_for("% of its quota")
+    doctor_finds(service, 1, "etcd", 1, "defrag")
+    until("full", lambda: "exceeded" in run(put, check=False))
+    node.wait_for("space exceeded.*disarm")
+    doctor_finds(service, 1, "node", 2, "space exceeded")
+    for words in (f"compact --physical {service.etcd_status()[0]}", "defrag --cluster", "alarm disarm"):
+        service.etcdctl(*words.split())
+    renews(service)
+    until("a lock", service.grants)
+
+
+def case_doctor_asks_the_node(service):
+    service.start_etcd()
+    service.three_nodes()
+    doctor_finds(service, 1, "node", 0, "grants locks")
+    service.start(4, cluster__key_file=service.write("wrong", NEXT_CLUSTER_KEY)).wait_for("cluster.key_file")
+    doctor_finds(service, 4, "node", 2, "cluster.key_file")
+    assert len(service.ask(1, "cluster")["nodes"]) == 3
+    service.nodes[3].send_signal(signal.SIGSTOP)
+    doctor_finds(service, 3, "node", 2, "hangs")
+    assert "node 3 (n3) is silent" in service.doctor(1, "node")[1]
+    service.etcdctl("del", "--prefix", "/driftlock/")
+    until("the cause is named", lambda: "deleted" in service.doctor(1, "node")[1])
+
+
+if __name__ == "__main__":
+    run_cases(globals())

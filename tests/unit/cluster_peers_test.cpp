@@ -1,0 +1,128 @@
+// What nodes take from each other, and how seldom they write to the coordinator.
+#include <gtest/gtest.h>
+
+#include "src/cluster/bytes.hpp"
+#include "src/cluster/client_reach.hpp"
+#include "src/cluster/peer_channel.hpp"
+#include "src/node/etcd_space.hpp"
+#include "tests/unit/cluster_world.hpp"
+
+namespace driftlock::test {
+namespace {
+
+using cluster::Arrival;
+using cluster::ClientReach;
+using cluster::PeerChannel;
+
+constexpr SecretKey kKey{{1, 2, 3, 4}};
+const cluster::PeerMessage kReport{.op = cluster::PeerOp::kYield, .from = 1, .to = 2};
+
+class Peers : public ::testing::Test {
+ protected:
+  Peers() { world_.run(kSecond); }
+  ClockReading now() { return world_.reading(world_.node(0)); }
+  Arrival admit(PeerChannel& channel, std::vector<std::uint8_t> datagram) {
+    return channel.admit(datagram, now());
+  }
+
+  ClusterWorld world_{3};
+};
+
+TEST_F(Peers, ADatagramIsGoodOnceAndInAnyOrder) {
+  for (const bool encrypts : {false, true}) {
+    PeerChannel sender(world_.member(0), {kKey}, encrypts);
+    PeerChannel receiver(world_.member(1), {SecretKey{}, kKey}, false);
+    const auto first = sender.protect(cluster::write(kReport, now()));
+    const auto second = sender.protect(cluster::write(kReport, now()));
+    for (std::size_t i = 0; i < first.size(); ++i) {
+      auto changed = first;
+      changed[i] ^= 1;
+      EXPECT_EQ(admit(receiver, changed), Arrival::kForged) << i;
+    }
+    for (const Arrival expected : {Arrival::kFresh, Arrival::kRepeated}) {
+      EXPECT_EQ(admit(receiver, second), expected);
+      EXPECT_EQ(admit(receiver, first), expected);
+    }
+    EXPECT_NE(cluster::decode_peer_message(first, 2, kKey).has_value(), encrypts)
+        << "by the first release";
+  }
+}
+
+TEST_F(Peers, ADatagramEndsWithEitherIncarnation) {
+  for (const std::size_t restarted : {0, 1}) {
+    const auto recorded =
+        PeerChannel(world_.member(0), {kKey}, false).protect(cluster::write(kReport, now()));
+    world_.start(restarted);
+    world_.run(kSecond);
+    PeerChannel receiver(world_.member(1), {kKey}, false);
+    EXPECT_EQ(admit(receiver, recorded), Arrival::kUnbound);
+    EXPECT_EQ(cluster::message_for(world_.member(1), recorded, Arrival::kUnbound)->op,
+              cluster::PeerOp::kNews);
+  }
+}
+
+TEST_F(Peers, WhatWasRecordedBeforeAnUpgradeIsNoGoodAfterIt) {
+  auto recorded = cluster::encode(kReport, now(), kKey);
+  EXPECT_EQ(PeerChannel(world_.member(1), {kKey}, false).admit(recorded, now()), Arrival::kUnbound);
+}
+
+TEST_F(Peers, TheRecordIsWrittenOftenOnlyWhilePromisesFail) {
+  const auto renewals_in = [this](Nanoseconds duration_ns) {
+    const std::uint64_t before = world_.member(0).counters().renewals;
+    world_.run(duration_ns);
+    return world_.member(0).counters().renewals - before;
+  };
+  const Nanoseconds quiet_ns = world_.member(0).self().standing_ns;
+  world_.run(3 * kSecond);
+  EXPECT_LE(renewals_in(5 * quiet_ns), 5U);
+  world_.peer_loss = 1.0;
+  EXPECT_GE(renewals_in(20 * world_.options.renew_ns), 17U);
+  EXPECT_EQ(world_.member(0).counters().lapses, 0U);
+}
+
+TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
+  const cluster::NodeRecord record{
+      .id = 3, .name = "n", .lease_end_tai_ns = 100, .standing_ns = 20, .start = 9, .keys = {7, 8}};
+  const std::string bytes = cluster::encode(record);
+  EXPECT_EQ(cluster::decode_node_record(bytes).value(), record);
+  EXPECT_EQ(cluster::Reader(std::string_view(bytes).substr(bytes.size() - 32)).get<Nanoseconds>(),
+            120);
+}
+
+// A report, and then a second in which questions to clients go out or not, and are answered or not.
+bool yields(bool has_clients, bool answered) {
+  ClientReach reach(100 * kMillisecond);
+  ClientReach::Facts facts{.reported = true};
+  for (; facts.now_ns < kSecond; facts.now_ns += 10 * kMillisecond) {
+    const ClientReach::Step step = reach.turn(facts);
+    if (step == ClientReach::Step::kYield) return true;
+    facts.pushed += step == ClientReach::Step::kAskClients && has_clients ? 1 : 0;
+    if (answered) facts.received = facts.pushed;
+  }
+  return false;
+}
+
+TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
+  EXPECT_FALSE(yields(true, true));
+  EXPECT_FALSE(yields(false, false));
+  EXPECT_TRUE(yields(true, false));
+}
+
+TEST(EtcdSpace, HistoryStaysFlatForAYear) {
+  constexpr std::int64_t kMinutes = std::int64_t{365} * 24 * 60;
+  constexpr std::int64_t kRecordBytes = 400;
+  const EtcdSpace space =
+      EtcdSpace::from_metrics("#\netcd_server_quota_backend_bytes 1.073741824e+09\n");
+  ASSERT_EQ(space.quota_bytes, 1 << 30);
+  for (const std::int64_t per_minute : {3 * 60, 20 * 15 * 60}) {
+    std::int64_t compacted = 0;
+    for (std::int64_t revision = 0; revision < kMinutes * per_minute; revision += per_minute) {
+      compacted = space.compaction(revision, compacted).value_or(compacted);
+      ASSERT_LT((revision - compacted) * kRecordBytes, space.quota_bytes / 8);
+      ASSERT_GE(revision - compacted, std::min(revision, space.revisions_kept()));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace driftlock::test
