@@ -17,6 +17,8 @@ nav:
   - Start: README.md
   - Run it:
       - Operations: operations.md
+      - Running a cluster: cluster.md
+      - Security in short: SECURITY.md
       - Security: security.md
       - Configuration: configuration.md
       - Networks and ports: network.md

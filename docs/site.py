@@ -6,7 +6,7 @@ import re
 from mkdocs.structure.files import File
 
 TOP = pathlib.Path(__file__).resolve().parent.parent
-OUTSIDE = ["README.md", "CONTRIBUTING.md", "LICENSE", "tools/python/README.md"]
+OUTSIDE = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "tools/python/README.md"]
 
 
 def on_files(files, config):

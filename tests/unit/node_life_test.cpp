@@ -160,6 +160,17 @@ TEST_F(LifeTest, AStateDirectoryOfTheFirstFormatOpens) {
   EXPECT_EQ((*life)->clock_set_ahead(now, 20), 0);
 }
 
+TEST_F(LifeTest, AStateDirectoryOfTheSecondFormatIsBelieved) {
+  std::filesystem::create_directories(directory_);
+  std::ofstream(directory_ + "/life") << "epoch 12 horizon_tai_ns 345 map_version 4 written 300 "
+                                         "longer 7:900 home 5 place b:1:2 ended 1\n";
+  auto life = Life::begin(directory_, 1, "", {.wait_ns = kSecond});
+  ASSERT_TRUE(life.ok()) << life.error().message;
+  EXPECT_EQ((*life)->why_past_unknown(), "");
+  EXPECT_EQ((*life)->epoch(), 13U);
+  EXPECT_EQ((*life)->leases_before().of(7), 900);
+}
+
 TEST_F(LifeTest, ADamagedFileIsNotTakenForANewLife) {
   { ASSERT_TRUE(Life::begin(directory_).ok()); }
   std::ofstream(directory_ + "/life", std::ios::trunc) << "epo";
