@@ -8,6 +8,16 @@ namespace driftlock {
 
 using wire::Status;
 
+namespace {
+
+bool went_with_its_slot(const RequestSlot& slot) {
+  return slot.state == SlotState::kAnswered && slot.op == wire::Op::kAcquire &&
+         slot.status == Status::kWrongOwner && slot.elsewhere.endpoint == 0 &&
+         slot.elsewhere.epoch_or_token != 0;
+}
+
+}  // namespace
+
 void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& request,
                             RequestSlot& slot, const ClockReading& now) {
   const auto sequence = static_cast<std::uint32_t>(request.other_sequence);
@@ -41,6 +51,8 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
     slot.granted.token = other.granted.token;  // no lower one may be taken early after this
     other.status = Status::kCancelled;
     other.granted = {};
+  } else if (went_with_its_slot(other)) {
+    slot.status = Status::kNotHeld;  // the grant stands, at its new owner
   }
 }
 
