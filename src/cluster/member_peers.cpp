@@ -19,7 +19,8 @@ Nanoseconds Member::promised_by_all(Nanoseconds Peer::*what) const {
   return least;
 }
 
-// Who serves nothing asks for nothing, but tells what map and what epochs it knows.
+// Who serves nothing asks for nothing, but tells what map and what epochs it knows, and how far its
+// leases reach: its record may have been put back.
 void Member::ask_peers(const ClockReading& now) {
   ask_due_ns_ = now.tai.middle() + options_.renew_ns;
   Asked asked{.sequence = ++sequence_};
@@ -39,7 +40,7 @@ void Member::ask_peers(const ClockReading& now) {
     message.map_version = map_.version;
     message.highest_epoch = highest_epoch_;
     message.lease_end_tai_ns = asked.lease_end_ns;
-    message.horizon_tai_ns = asked.horizon_ns;
+    message.horizon_tai_ns = std::max(asked.horizon_ns, horizon_ns_);
     messages_.push_back(message);
   }
 }
@@ -76,7 +77,10 @@ void Member::received(const PeerMessage& message) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   peer.heard = true;
-  if (message.op == PeerOp::kNews) return;
+  if (message.op == PeerOp::kNews) {
+    peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
+    return;
+  }
   if (message.op == PeerOp::kAsk) return promise(message, now);
   if (message.op == PeerOp::kYield) {
     yield_hint_ = true;
