@@ -17,7 +17,7 @@ namespace driftlock {
 
 class OpenGate {
  public:
-  static constexpr std::uint32_t kRemembered = 4096;
+  static constexpr std::uint32_t kRemembered = 2048;
   struct Open {
     std::uint64_t client_id;
     const wire::OpenRequest& request;
