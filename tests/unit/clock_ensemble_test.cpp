@@ -135,7 +135,9 @@ TEST_F(ClockEnsembleTest, AGuardEndsThoughNobodyIsHeardAnyMore) {
   run(kSecond);
   node(2).off_ns = 2 * kSecond;
   run(kSecond);
-  EXPECT_EQ(published(2).state, ClockState::kLost);
+  EXPECT_EQ(published(2).state, ClockState::kSuspect);  // it goes by the others' time
+  EXPECT_TRUE(published(2).tai.contains(now_ns_));
+  EXPECT_FALSE(node(2).ensemble->may_take_ownership());
   node(2).off_ns = 0;
   node(2).ensemble->set_peers({});
   run(5 * kSecond);

@@ -279,7 +279,7 @@ TEST_F(ClusterEngine, WhoHasNotHeardOfAGrantIsToldHowItIsHeldElsewhere) {
   EXPECT_EQ(cancel(client, 0, request.sequence, 1).status, Status::kMoving);
   duty("a").state = DutyState::kForeign;
   drop();
-  EXPECT_EQ(cancel(client, 0, request.sequence, 1).status, Status::kOk);
+  EXPECT_EQ(cancel(client, 0, request.sequence, 1).status, Status::kNotHeld);
   const Reply again = send(client, request);
   EXPECT_EQ(again.status, Status::kWrongOwner);
   EXPECT_EQ(again.token, 0U);
