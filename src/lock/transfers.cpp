@@ -81,7 +81,8 @@ void Transfers::follow_duties() {
       served = served && duty.state == DutyState::kServed;
       last_ns = std::max(last_ns, duty.leases_until_tai_ns);
     }
-    if (served) sessions_.set_end(each.session, std::min(last_ns, each.end_ns));
+    // Not by the end that was told: a client may count on a later one.
+    if (served) sessions_.set_end(each.session, last_ns);
     return served;
   });
 }
