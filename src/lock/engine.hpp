@@ -161,7 +161,7 @@ class Engine {
       }
     });
   }
-  // Takes a claim from the owner before: held by no client's session until its lease is over,
+  // Takes a claim from the owner before: held by no client's session until the slot's leases_until,
   // or until its client reclaims or releases it. False where a table is full.
   [[nodiscard]] bool take_in(const HandedClaim& claim) { return transfers_.take_in(claim); }
   void forget_taken_in(const ClockReading& now);  // the hand-over came to nothing

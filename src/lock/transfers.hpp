@@ -1,6 +1,6 @@
 // Transfers: holds that come from the former owner of their slot, or go to the next one. What has
 // come is held by a session without a client, one for each client and lease end, until that client
-// reclaims it or its lease is over. Owned by one lcore.
+// reclaims it or the leases of the former owner are over. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ class Transfers {
   [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim);
   // False where a table is full, or the time has not been known yet.
   [[nodiscard]] bool take_in(const HandedClaim& claim);
-  // What has come for slots that are served now ends with its lease.
+  // What has come for slots that are served now ends with the leases of their former owners.
   void follow_duties();
   // The hand-over came to nothing.
   void forget();
