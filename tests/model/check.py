@@ -7,6 +7,8 @@ Spin must then find how two nodes come to serve one slot, or whatever else it ke
 Python 3, standard library only.
 """
 import argparse
+import concurrent.futures
+import os
 import pathlib
 import re
 import shutil
@@ -19,6 +21,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 MEMORY_MIB = 2500
 DEPTH = 8_000_000
 HASH_BITS = 25
+JOBS_MAX = 2  # each may take MEMORY_MIB
 
 
 class Run(NamedTuple):
@@ -41,6 +44,15 @@ RUNS = [
     Run("leases", "NO_WRITTEN"),
     Run("moves"),
     *(Run("moves", guard, False) for guard in ("NO_MEMORY", "NO_CALLING_OFF", "NO_CAP")),
+    Run("holders"),
+    *(Run("holders", guard, False) for guard in (
+        "NO_STOPPING", "NO_ARRIVAL", "NO_RENEWAL_CAP", "NO_HOLDING_BACK", "NO_DETACHING")),
+    Run("standby"),
+    *(Run("standby", guard, False) for guard in (
+        "NO_CONFIRMATION", "NO_WRITTEN_RECORD", "NO_RECORD_CHECK", "NO_FRESH_RECORD", "NO_LOCKS_LISTED",
+        "NO_TERM_LISTED", "NO_ABANDONING")),
+    Run("leaving"),
+    *(Run("leaving", guard, False) for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING")),
     Run("one_id"),
     *(Run("one_id", guard, False) for guard in ("NO_WAIT", "NO_IDENTITY")),
     Run("one_id", "NO_NEWS"),
@@ -51,6 +63,7 @@ LONG_RUNS = [
     Run("leases", "DEATHS"),
     Run("leases", "DEATHS LOST_CLOCKS"),
     Run("leases", "DEATHS GRACE_A=4 GRACE_B=3"),
+    Run("standby", "VERSIONS=4 RENEWALS=2"),
 ]
 
 
@@ -77,6 +90,11 @@ def check(run: Run, folder: pathlib.Path) -> tuple[str, str]:
     return "holds" if whole else "not finished", states.group(1)
 
 
+def check_apart(run: Run) -> tuple[str, str]:
+    with tempfile.TemporaryDirectory() as folder:
+        return check(run, pathlib.Path(folder))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("models", nargs="*")
@@ -88,9 +106,8 @@ def main() -> int:
     wrong = 0
     runs = [run for run in RUNS + (LONG_RUNS if arguments.all else [])
             if not arguments.models or run.model in arguments.models]
-    for run in runs:
-        with tempfile.TemporaryDirectory() as folder:
-            verdict, states = check(run, pathlib.Path(folder))
+    pool = concurrent.futures.ThreadPoolExecutor(min(os.cpu_count() or 1, JOBS_MAX))
+    for run, (verdict, states) in zip(runs, pool.map(check_apart, runs), strict=True):
         expected = "holds" if run.holds else "fails"
         wrong += verdict != expected
         remark = "" if verdict == expected else f"   EXPECTED: {expected}"
