@@ -25,8 +25,13 @@ PermitsWanted permits_of(wire::Mode mode, std::uint16_t permits, std::uint16_t p
 }
 
 // Quotas, and the policy of the lock's namespace.
-Status LockOperations::admit(std::uint32_t session, const wire::AcquireRequest& request,
-                             const ClockReading& now) {
+Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
+  const std::uint32_t session = asked.session;
+  const wire::AcquireRequest& request = asked.request;
+  // A take-over cannot wait in the queue until it is covered: others would go first.
+  if (!asked.covered && options_.has_standby && (request.flags & wire::kTakeOver) != 0) {
+    return Status::kMoving;
+  }
   const std::uint64_t client_id = ledger_.sessions.at(session).client_id;
   const bool within = ledger_.clients.may_ask(session, client_id, now.tai.middle()) &&
                       ledger_.namespaces.admit_acquire(request.namespace_id, now.tai.middle()) &&
@@ -53,7 +58,7 @@ Status LockOperations::admit(std::uint32_t session, const wire::AcquireRequest& 
                     request,
                     key_hash,
                     permits.wanted,
-                    ownership_.may_grant(now, ownership_.duty_of(name)),
+                    ownership_.may_grant(now, name),
                     leases_.covers(ledger_.sessions.at(session), name, now)};
   if (asked.granting == Status::kNotReady) {
     slot.granted = {0,
@@ -66,7 +71,7 @@ Status LockOperations::admit(std::uint32_t session, const wire::AcquireRequest& 
     slot.status = asked.granting;
     return;
   }
-  slot.status = admit(session, request, now);
+  slot.status = admit(asked, now);
   if (slot.status != Status::kOk) return;
   std::uint32_t lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
   if (lock == kNil) return;

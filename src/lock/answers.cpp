@@ -32,6 +32,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
       reply.term_ns = ledger_.sessions.at(session).term_ns();
       if (slot.state == SlotState::kWaiting) {
         reply.status = Status::kQueued;
+        reply.holders = slot.status == Status::kDeadlock ? 1 : 0;
         if (slot.op != Op::kAcquireGroup) {
           reply.waiters = ledger_.locks.waiters_before(slot.waiter);
         }

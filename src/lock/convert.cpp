@@ -25,7 +25,12 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
   // Giving some of it up needs no leave, and is never refused: its holder may have acted on it.
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   const bool lowers = permits.wanted <= ledger_.locks.claim(claim).permits && !was_early;
-  if (!lowers) slot.status = ownership_.may_grant(now, ownership_.duty_of_lock(lock));
+  if (!lowers) {
+    slot.status = ownership_.may_grant(now, lock);
+  } else if (ledger_.namespaces.fence(request.namespace_id) &&
+             ownership_.may_be_reclaimed(now, ledger_.print_of_lock(lock))) {
+    slot.status = Status::kMoving;  // who took it over at the former owner may yet show its ticket
+  }
   if (slot.status != Status::kOk) return;
   if (was_early) early_.use(claim, 0, now);
   change_mode(claim, permits.wanted, request, slot, now);

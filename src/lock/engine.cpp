@@ -53,11 +53,14 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       pushes_(std::size_t{2} * options.locks.claims_max, memory),
       losses_(options.sessions.sessions_max, options.locks.claims_max, memory),
       suspect_set_(options.sessions.sessions_max, memory),
+      vacancies_(options.locks, memory),
       group_table_(options.groups_max, memory),
       events_(options.lock_events_max, ledger_, gauges_, memory),
       path_reports_(ledger_.sessions),
-      leases_(options_, ledger_, memory),
-      ownership_(options_, ledger_, leases_),
+      roster_(options_, ledger_, memory),
+      windows_(options_, memory),
+      leases_(options_, ledger_, roster_, memory),
+      ownership_(options_, ledger_, leases_, windows_),
       holds_(options_, ledger_, ownership_, group_table_, pushes_, losses_, events_, vacancies_,
              gauges_),
       early_(options_, ledger_, leases_, holds_, pushes_, events_, gauges_, memory),
@@ -68,8 +71,8 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
               vacancies_, gauges_),
       suspects_(options_, ledger_, leases_, ownership_, holds_, early_, suspect_set_, pushes_,
                 gauges_),
-      sessions_(options_, keyring, ledger_, leases_, ownership_, holds_, early_, group_table_,
-                queues_, suspect_set_, losses_, gauges_, memory),
+      sessions_(options_, keyring, ledger_, roster_, leases_, ownership_, holds_, early_,
+                group_table_, queues_, suspect_set_, losses_, gauges_, memory),
       transfers_(keyring, ledger_, leases_, ownership_, group_table_, early_, queues_, sessions_,
                  memory),
       rights_(options_, keyring, ledger_, group_table_, groups_, queues_, sessions_, gauges_),
@@ -101,6 +104,7 @@ void Engine::advance(const ClockReading& now, bool saturated) {
   queues_.serve(now);
   sessions_.give_back_claims(now);
   queues_.resume(now);
+  roster_.turn(now, [&](std::uint16_t slot) { return ownership_.is_settled(now, slot); });
   update_gauges(now);
 }
 
@@ -157,6 +161,12 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
     case Op::kQuery:
       query(session, request, key_hash, context.now, reply);
       break;
+    case Op::kReclaimComplete: {
+      const Session& from = ledger_.sessions.at(session);
+      windows_.take(session, {from.client_id, ledger_.sessions.origin(from).client_life,
+                              wire::as<wire::ReclaimCompleteRequest>(request).map_version});
+      break;
+    }
     default:
       write_page(session, wire::as<wire::PageRequest>(request), {}, reply);
       break;
@@ -386,7 +396,7 @@ bool Engine::grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::
   if (options_.clustered || !early_.takes(session) || early_.full() ||
       !rights_.may(session, name.namespace_id, Access::kWrite) ||
       ledger_.sessions.at(session).state != SessionState::kActive ||
-      ownership_.may_grant(now, ownership_.duty_of(name)) != Status::kOk) {
+      ownership_.may_grant(now, name) != Status::kOk) {
     return false;
   }
   Status why_not = Status::kOk;
@@ -409,6 +419,7 @@ Nanoseconds Engine::held_before(std::uint32_t session, std::uint8_t slot_index,
 }
 
 void Engine::set_duties(const Duties* duties) {
+  roster_.follow(ownership_.duties(), *duties);
   ownership_.set_duties(duties);
   vacancies_.put_off();  // what could not be granted before may be granted under them
   transfers_.follow_duties();

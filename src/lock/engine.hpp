@@ -15,10 +15,10 @@
 //  next
 //    incarnation knows when the last of them is over.
 //
-// The parts, each on those before it: Ledger (who holds, who waits), Leases, SlotOwnership, Holds,
-// EarlyGrants, Waits, Groups, Queues (who is served next), Suspects, Sessions, Transfers, Rights,
-// LockOperations. Whoever frees a lock notes it in Vacancies; Queues::serve() sees to all of these
-// before the engine answers or does anything else.
+// The parts, each on those before it: Ledger (who holds, who waits), Roster, ReclaimWindows,
+// Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served next), Suspects,
+// Sessions, Transfers, Rights, LockOperations. Whoever frees a lock notes it in Vacancies;
+// Queues::serve() sees to all of these before the engine answers or does anything else.
 #pragma once
 
 #include <cstdint>
@@ -169,6 +169,15 @@ class Engine {
   std::uint32_t drop_foreign(std::uint32_t cursor, std::uint32_t records, const ClockReading& now);
   // A slice of the sessions: each is asked to renew, and so hears of a new map at once.
   std::uint32_t ask_sessions(std::uint32_t cursor, std::uint32_t records);
+  // Whom to wait for in slots of a failed owner; see ReclaimWindows::open().
+  void open_window(std::unique_ptr<ReclaimWindow>& window) {
+    windows_.open(window, ledger_.sessions.used());
+  }
+  // The waits of that client for the lock are part of a deadlock: it is told when it asks again.
+  void note_deadlock(const LockKey& name, std::uint64_t running_client) {
+    waits_.note_deadlock(name, running_client);
+  }
+  [[nodiscard]] Roster& roster() { return roster_; }
   [[nodiscard]] const Unreachable& unreachable() const { return ownership_.unreachable(); }
 
   using Gauges = EngineGauges;  // occupancy, for any thread
@@ -176,7 +185,7 @@ class Engine {
   [[nodiscard]] const EngineOptions& options() const { return options_; }
 
  private:
-  // What needs no request slot, since it changes nothing.
+  // What needs no request slot, since a repeat of it changes nothing.
   void tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
             const RequestContext& context, wire::Reply& reply);
   void query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
@@ -208,6 +217,8 @@ class Engine {
   GroupTable group_table_;
   EventLog events_;
   PathReports path_reports_;
+  Roster roster_;
+  ReclaimWindows windows_;
   Leases leases_;
   SlotOwnership ownership_;
   Holds holds_;

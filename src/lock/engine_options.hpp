@@ -55,6 +55,8 @@ struct EngineOptions {
   bool horizon_only_rises = false;
   // One of a cluster: serves the slots that set_duties() names, none at first, under their epochs.
   bool clustered = false;
+  // It keeps a roster for the other nodes, and goes by theirs. Needs horizon_only_rises.
+  bool has_standby = false;
   AuditRing* audit = nullptr;  // null: nobody asks
   bool audit_grants = false;   // of every lock, and not only of those that are lost
 };

@@ -50,7 +50,7 @@ Status Groups::may_grant_all(std::span<const GroupLock> members, const ClockRead
   Status granting = ownership_.may_grant(now);
   for (const GroupLock& member : members) {
     if (granting != Status::kOk) break;
-    granting = ownership_.may_grant(now, ownership_.duty_of(member.name));
+    granting = ownership_.may_grant(now, member.name);
   }
   return granting;
 }
@@ -118,8 +118,7 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const std::uint32_t predicted = waited ? 0 : predicted_us(request.predicted_release_ns);
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
-  const bool granted = free &&
-                       ownership_.may_grant(now, ownership_.duty_of(member.name)) == Status::kOk &&
+  const bool granted = free && ownership_.may_grant(now, member.name) == Status::kOk &&
                        leases_.covers(ledger_.sessions.at(group.session), member.name, now);
   const std::uint32_t claim =
       granted

@@ -20,6 +20,7 @@
 #include "src/lock/lease_horizon.hpp"
 #include "src/lock/ledger.hpp"
 #include "src/lock/requests.hpp"
+#include "src/lock/roster.hpp"
 #include "src/lock/slots.hpp"
 
 namespace driftlock {
@@ -34,8 +35,12 @@ inline constexpr Nanoseconds kCoverNs = 500 * kMillisecond;
 
 class Leases {
  public:
-  Leases(const EngineOptions& options, const Ledger& ledger, std::pmr::memory_resource* memory)
-      : options_(options), ledger_(ledger), terms_(options.sessions.sessions_max, memory) {
+  Leases(const EngineOptions& options, const Ledger& ledger, Roster& roster,
+         std::pmr::memory_resource* memory)
+      : options_(options),
+        ledger_(ledger),
+        roster_(roster),
+        terms_(options.sessions.sessions_max, memory) {
     for (auto& end_ns : slot_horizons_ns_) end_ns.store(kLongAgo, std::memory_order_relaxed);
   }
 
@@ -97,15 +102,30 @@ class Leases {
   [[nodiscard]] Nanoseconds end_to_hand_over(std::uint32_t index);
   void end_hand_over() { hand_over_until_ns_ = kNever; }
 
-  // Whether the horizon covers all that the session was ever told, and the lease that comes with
-  // this lock: only then may it be granted. A horizon may have been lowered while it held nothing.
+  // Whether a successor of this node would know of the lease that comes with this lock: only then
+  // may it be granted. If not, it will in a moment. Alone, the horizon on disk must cover all that
+  // the session was ever told, since it may have been lowered while that held nothing; in a cluster
+  // the session must be on the roster.
   [[nodiscard]] bool covers(const Session& session, const LockKey& name,
                             const ClockReading& now) const {
-    return covers(session, now, [&] { return slot_of(name); });
+    if (options_.horizon_only_rises) return roster_.admit(SessionTable::index_of(session));
+    return is_on_disk(session, now, [&] { return slot_of(name); });
   }
   [[nodiscard]] bool covers(const Session& session, std::uint32_t lock,
                             const ClockReading& now) const {
-    return covers(session, now, [&] { return ledger_.slot_of_lock(lock); });
+    if (options_.horizon_only_rises) return roster_.admit(SessionTable::index_of(session));
+    return is_on_disk(session, now, [&] { return ledger_.slot_of_lock(lock); });
+  }
+  // The same for a reclaim. Nobody goes by the roster in a slot whose holders are still coming.
+  [[nodiscard]] bool covers_reclaim(const Session& session, const LockKey& name,
+                                    const ClockReading& now) const {
+    return covers(session, name, now) || (roster_.is_kept() && !roster_.vouches_for(slot_of(name)));
+  }
+  // The same for a lock that it waits for, and so is on the roster with.
+  [[nodiscard]] bool covers_waiter(std::uint32_t index, std::uint32_t lock,
+                                   const ClockReading& now) const {
+    if (options_.horizon_only_rises) return roster_.is_confirmed(index);
+    return covers(ledger_.sessions.at(index), lock, now);
   }
   // Some sessions each turn: when the leases are over of those that hold something, wait for it, or
   // have just come and may hold something from before.
@@ -153,9 +173,8 @@ class Leases {
   }
 
   template <typename Slot>
-  [[nodiscard]] bool covers(const Session& session, const ClockReading& now,
-                            const Slot& slot) const {
-    if (options_.horizon_only_rises) return true;
+  [[nodiscard]] bool is_on_disk(const Session& session, const ClockReading& now,
+                                const Slot& slot) const {
     const Nanoseconds told_ns = saturating_add(session.lease_end_ns, delay_of(session));
     const Nanoseconds end_ns = std::max(told_ns, next_end(session, now));
     return horizon() >= end_ns || slot_horizon(slot()) >= end_ns;
@@ -174,6 +193,7 @@ class Leases {
 
   const EngineOptions& options_;
   const Ledger& ledger_;
+  Roster& roster_;
   LeaseClock clock_;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};

@@ -92,10 +92,13 @@ class Ledger {
     return locks.holder_of(lock, session, sessions.at(session).claims, token);
   }
 
-  [[nodiscard]] std::uint16_t slot_of_lock(std::uint32_t lock) const {
+  [[nodiscard]] LockPrint print_of_lock(std::uint32_t lock) const {
     std::array<std::uint8_t, wire::kKeyBytesMax> key;
     const std::size_t length = locks.copy_key(lock, key);
-    return slot_of({locks.namespace_of(lock), {key.data(), length}});
+    return print_of({locks.namespace_of(lock), {key.data(), length}});
+  }
+  [[nodiscard]] std::uint16_t slot_of_lock(std::uint32_t lock) const {
+    return slot_of(print_of_lock(lock));
   }
 
   [[nodiscard]] std::uint32_t holders() const { return holders_; }

@@ -74,8 +74,7 @@ class LockOperations {
     bool covered;           // or only once the horizon is on disk
   };
   // acquire.cpp
-  [[nodiscard]] wire::Status admit(std::uint32_t session, const wire::AcquireRequest& request,
-                                   const ClockReading& now);
+  [[nodiscard]] wire::Status admit(const Asked& asked, const ClockReading& now);
   void take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                   const ClockReading& now);
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,

@@ -29,12 +29,13 @@ enum class Op : std::uint8_t {
   kAdvance = 14,
   // Push: a lock granted early is wanted back. Request: it is given back unused.
   kRecall = 15,
-  kProbeReport = 16,  // what a client host's probe has seen of one session (ProbeReport)
-  kSlotMap = 17,      // in a cluster: a part of the map of slots; needs no slot
-  kHeld = 18,         // the locks that the client's key holds (HeldRecord); needs no slot
-  kDescribe = 19,     // who the client is, or a lock's full name, for people; needs no slot
+  kProbeReport = 16,      // what a client host's probe has seen of one session (ProbeReport)
+  kSlotMap = 17,          // in a cluster: a part of the map of slots; needs no slot
+  kHeld = 18,             // the locks that the client's key holds (HeldRecord); needs no slot
+  kDescribe = 19,         // who the client is, or a lock's full name, for people; needs no slot
+  kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no slot
 };
-inline constexpr std::size_t kOpCount = 20;
+inline constexpr std::size_t kOpCount = 21;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
@@ -138,6 +139,10 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
     {.op = Op::kSlotMap, .name = "slot_map", .takes_more = true, .right = Right::kNone},
     {.op = Op::kHeld, .name = "held", .takes_more = true, .right = Right::kNone},
     {.op = Op::kDescribe, .name = "describe", .takes_more = true, .right = Right::kNone},
+    {.op = Op::kReclaimComplete,
+     .name = "reclaim_complete",
+     .is_upkeep = true,
+     .right = Right::kNone},
 }};
 
 static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::right) == 0,

@@ -21,8 +21,8 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
     const std::uint32_t head = locks.first_waiter(lock);
     if (end_hopeless(head) || lets_others_go_first(head)) continue;
     if (!fits(lock, head)) return;
-    if (ownership_.may_grant(now, ownership_.duty_of_lock(lock)) != Status::kOk ||
-        !leases_.covers(ledger_.sessions.at(locks.claim(head).session), lock, now)) {
+    if (ownership_.may_grant(now, lock) != Status::kOk ||
+        !leases_.covers_waiter(locks.claim(head).session, lock, now)) {
       return vacancies_.put_off(lock);
     }
     grant(vacancy, head, now);
@@ -165,7 +165,7 @@ void Queues::resume(const ClockReading& now) {
   if (vacancies_.any_put_off() && ownership_.may_grant(now) == Status::kOk &&
       is_due(resumed_ns_, kResumeNs, now)) {
     resumed_ns_ = now.tai.latest;
-    vacancies_.take_put_off([&](std::uint32_t lock) {
+    vacancies_.take_put_off(kSweepPerTurn, [&](std::uint32_t lock) {
       settle({.lock = lock}, now);
       serve(now);
     });

@@ -48,7 +48,8 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
   const SlotDuty& duty = ownership_.duty_of(name);
   if (std::uint64_t{request.token} >> kTokenCounterBits >= duty.epoch) return Status::kDenied;
   if (now.state == ClockState::kLost) return Status::kClockLost;
-  const bool released = duty.handed_over && !is_held(key_hash, name, held_as);
+  const bool released =
+      !ownership_.may_be_reclaimed(now, print_of(name)) && !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
   const bool over = leases_.earliest_for_others(now) > ownership_.leases_until(duty);
   return over || released ? Status::kNotHeld : Status::kOk;
@@ -103,8 +104,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
   slot.status = proven == 0 ? Status::kDenied : may_reclaim(request, key_hash, held_as, now);
   if (slot.status != Status::kOk) return;
-  if (!leases_.covers(ledger_.sessions.at(session_index), name, now)) {
-    slot.status = Status::kMoving;  // once more in a moment, when it is on disk
+  if (!leases_.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
+    slot.status = Status::kMoving;  // once more in a moment, when it is on disk or on the roster
     // Surveys check a session for such answers until then.
     std::uint32_t& until_s = ledger_.sessions.at(session_index).first_end_s;
     until_s = std::max(until_s, static_cast<std::uint32_t>(now.tai.latest / kSecond + 2));

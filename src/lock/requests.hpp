@@ -103,6 +103,11 @@ struct [[gnu::packed, gnu::may_alias]] PageFields {
   std::uint64_t from = 0;         // where the page begins; 0 = the first. Describe: bytes of text
   std::uint64_t unreachable = 0;  // slot map: an owner that does not answer (endpoint_word()), or 0
 };
+struct [[gnu::packed, gnu::may_alias]] ReclaimCompleteFields {
+  std::array<std::uint8_t, 5> reserved{};
+  std::uint32_t map_version = 0;  // by which the client has moved its locks
+  std::array<std::uint8_t, 12> reserved_end{};
+};
 
 using Request = RequestFor<Op::kNone, AnyFields>;  // any of them
 using AcquireRequest = RequestFor<Op::kAcquire, AcquireFields>;
@@ -110,6 +115,7 @@ using AcquireGroupRequest = RequestFor<Op::kAcquireGroup, AcquireGroupFields>;
 using ReleaseRequest = RequestFor<Op::kRelease, HoldFields>;
 using ConvertRequest = RequestFor<Op::kConvert, ConvertFields>;
 using ReclaimRequest = RequestFor<Op::kReclaim, ReclaimFields>;
+using ReclaimCompleteRequest = RequestFor<Op::kReclaimComplete, ReclaimCompleteFields>;
 using RenewRequest = RequestFor<Op::kRenew, RenewFields>;
 using CancelRequest = RequestFor<Op::kCancel, CancelFields>;
 using KeepRequest = RequestFor<Op::kAdvance, HoldFields>;

@@ -23,7 +23,8 @@ namespace driftlock {
 enum class SlotState : std::uint8_t {
   kEmpty,           // nothing came yet
   kAnswered,        // `status` is the answer
-  kWaiting,         // the answer is kQueued until the claim is granted or given up
+  kWaiting,         // the answer is kQueued until the claim is granted or given up; `status` is
+                    // kDeadlock once it has been seen in a cycle of waits
   kCancelledAhead,  // cancelled before it arrived: whatever comes with this number is kCancelled
 };
 
@@ -156,6 +157,9 @@ class SessionTable {
   // Ended and without claims: keeps answering until its record is wanted.
   void linger(std::uint32_t session);
 
+  [[nodiscard]] static std::uint32_t index_of(const Session& session) {
+    return index_of(session.id);
+  }
   [[nodiscard]] Session& at(std::uint32_t session) { return sessions_[session]; }
   [[nodiscard]] const Session& at(std::uint32_t session) const { return sessions_[session]; }
   [[nodiscard]] RequestSlot& slot(std::uint32_t session, std::uint8_t slot) {

@@ -16,12 +16,13 @@ constexpr std::uint32_t kClaimsScanned = 64;   // of one session, for one renewa
 }  // namespace
 
 Sessions::Sessions(const EngineOptions& options, const Keyring& keyring, Ledger& ledger,
-                   Leases& leases, const SlotOwnership& ownership, Holds& holds, EarlyGrants& early,
-                   GroupTable& groups, Queues& queues, SuspectSet& suspects, Losses& losses,
-                   EngineGauges& gauges, std::pmr::memory_resource* memory)
+                   Roster& roster, Leases& leases, const SlotOwnership& ownership, Holds& holds,
+                   EarlyGrants& early, GroupTable& groups, Queues& queues, SuspectSet& suspects,
+                   Losses& losses, EngineGauges& gauges, std::pmr::memory_resource* memory)
     : options_(options),
       keyring_(keyring),
       ledger_(ledger),
+      roster_(roster),
       leases_(leases),
       ownership_(ownership),
       holds_(holds),
@@ -97,6 +98,7 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
     session.key = share_.agree(session.key, public_key_of(request)).value_or(nobodys_key(session));
   }
   leases_.begin(index, session, request, context.now);
+  roster_.session_began(index);
   timers_.schedule(index, leases_.steady(session.lease_end_ns));
   gate_.note_begun({client_id, request, context}, session.id);
   ledger_.clients.session_began(index, client_id);
@@ -112,6 +114,7 @@ std::uint32_t Sessions::stand_in_for(std::uint64_t client_id) {
   session.lease_end_ns = kNever;
   session.key = nobodys_key(session);
   ledger_.clients.session_stands_in(index, client_id);
+  roster_.session_began(index);
   return index;
 }
 
@@ -146,6 +149,8 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   slot.granted.token = losses_.next(index, request.heard_loss);
   leases_.want_term(ledger_.sessions.at(index), request.term_ns);
   leases_.choose_term(index, session, leases_.follows_order(index) && is_wanted_by_others(index));
+  session.term_us = roster_.allow_term(index, session.term_us);
+  session.quick_term_us = std::min(session.quick_term_us, session.term_us);
   leases_.extend(session, now, session.term_us);
 }
 
@@ -205,6 +210,7 @@ void Sessions::end(std::uint32_t index) {
     if (session.has_client()) ledger_.clients.session_ended(index);
   }
   session.state = SessionState::kEnding;
+  roster_.session_ended(index);
   suspects_.remove(index);
   losses_.end(index);
   timers_.cancel(index);

@@ -18,10 +18,10 @@ namespace driftlock {
 
 class Sessions {
  public:
-  Sessions(const EngineOptions& options, const Keyring& keyring, Ledger& ledger, Leases& leases,
-           const SlotOwnership& ownership, Holds& holds, EarlyGrants& early, GroupTable& groups,
-           Queues& queues, SuspectSet& suspects, Losses& losses, EngineGauges& gauges,
-           std::pmr::memory_resource* memory);
+  Sessions(const EngineOptions& options, const Keyring& keyring, Ledger& ledger, Roster& roster,
+           Leases& leases, const SlotOwnership& ownership, Holds& holds, EarlyGrants& early,
+           GroupTable& groups, Queues& queues, SuspectSet& suspects, Losses& losses,
+           EngineGauges& gauges, std::pmr::memory_resource* memory);
 
   // An open whose datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
@@ -67,6 +67,7 @@ class Sessions {
   const EngineOptions& options_;
   const Keyring& keyring_;
   Ledger& ledger_;
+  Roster& roster_;
   Leases& leases_;
   const SlotOwnership& ownership_;
   Holds& holds_;

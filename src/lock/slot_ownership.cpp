@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/lock/map_runs.hpp"
 #include "src/lock/slots.hpp"
 
 namespace driftlock {
@@ -24,6 +25,29 @@ const SlotDuty& SlotOwnership::lone_duty_of_slot(std::uint16_t slot) const {
 
 const SlotDuty& SlotOwnership::clustered_duty_of_lock(std::uint32_t lock) const {
   return duty_of_slot(ledger_.slot_of_lock(lock));
+}
+
+const ReclaimWindow* SlotOwnership::window_of(std::uint16_t slot) const {
+  return stopped_ ? nullptr : windows_.of(slot, duty_of_slot(slot).epoch);
+}
+
+bool SlotOwnership::is_awaited(const ClockReading& now, LockPrint lock) const {
+  const ReclaimWindow* window = window_of(slot_of(lock));
+  return window == nullptr || window->keeps(lock, leases_.earliest_for_others(now));
+}
+
+bool SlotOwnership::may_be_reclaimed(const ClockReading& now, LockPrint lock) const {
+  const std::uint16_t slot = slot_of(lock);
+  const SlotDuty& duty = options_.clustered ? duty_of_slot(slot) : lone_duty_of_slot(slot);
+  return has_unknown_holders(now, duty) && is_awaited(now, lock);
+}
+
+bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) const {
+  const SlotDuty& duty = duty_of_slot(slot);
+  if (is_stale(duty)) return false;
+  if (!has_unknown_holders(now, duty)) return true;
+  const ReclaimWindow* window = window_of(slot);
+  return window != nullptr && !window->keeps_slot(slot, leases_.earliest_for_others(now));
 }
 
 bool SlotOwnership::serves_in_cluster(const LockKey& name, const ClockReading& now,
@@ -81,6 +105,11 @@ void SlotOwnership::write_map(const wire::PageRequest& request, std::span<wire::
   std::span<const std::uint8_t> bytes = duties_->map_bytes;
   if ((request.flags & wire::kWithIpv6) == 0)
     bytes = bytes.first(bytes.size() - duties_->ipv6_bytes);
+  std::array<std::uint8_t, wire::kOpsMax * sizeof(wire::More::body)> runs;
+  if ((request.flags & wire::kInRuns) != 0 && request.from == 0) {
+    const std::span room = std::span(runs).first(more.size() * sizeof(wire::More::body));
+    if (const std::size_t size = wire::pack_map(bytes, room)) bytes = room.first(size);
+  }
   reply.map_version = duties_->version;
   reply.token = bytes.size();
   std::size_t at = std::min<std::uint64_t>(request.from, bytes.size());

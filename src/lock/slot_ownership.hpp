@@ -16,16 +16,19 @@
 #include "src/lock/leases.hpp"
 #include "src/lock/ledger.hpp"
 #include "src/lock/ownership.hpp"
+#include "src/lock/reclaim_window.hpp"
 #include "src/lock/requests.hpp"
 
 namespace driftlock {
 
 class SlotOwnership {
  public:
-  SlotOwnership(const EngineOptions& options, const Ledger& ledger, const Leases& leases)
+  SlotOwnership(const EngineOptions& options, const Ledger& ledger, const Leases& leases,
+                const ReclaimWindows& windows)
       : options_(options),
         ledger_(ledger),
         leases_(leases),
+        windows_(windows),
         set_ahead_before_ns_(options.clock_in_doubt ? kNever : 0),
         alone_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns, 0},
         next_token_(options.first_token) {
@@ -93,11 +96,24 @@ class SlotOwnership {
     if (now.state == ClockState::kLost) return wire::Status::kClockLost;
     if (!owns_anything(now)) return wire::Status::kWrongOwner;
     if (duty.state != DutyState::kServed) return wire::Status::kMoving;
-    const bool old_leases_over =
-        duty.handed_over || leases_.earliest_for_others(now) > leases_until(duty);
-    if (!old_leases_over) return wire::Status::kNotReady;
+    if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;
     return wire::Status::kOk;
   }
+  // The same for one lock, which may be known to have no earlier holder that is still to come.
+  [[nodiscard]] wire::Status may_grant(const ClockReading& now, const LockKey& name) const {
+    const wire::Status status = may_grant(now, duty_of(name));
+    if (status != wire::Status::kNotReady) return status;
+    return is_awaited(now, print_of(name)) ? status : wire::Status::kOk;
+  }
+  [[nodiscard]] wire::Status may_grant(const ClockReading& now, std::uint32_t lock) const {
+    const wire::Status status = may_grant(now, duty_of_lock(lock));
+    if (status != wire::Status::kNotReady) return status;
+    return is_awaited(now, ledger_.print_of_lock(lock)) ? status : wire::Status::kOk;
+  }
+  // Whether somebody may hold it by an earlier lease of which the table knows nothing.
+  [[nodiscard]] bool may_be_reclaimed(const ClockReading& now, LockPrint lock) const;
+  // Whether that is so of no lock in the slot.
+  [[nodiscard]] bool is_settled(const ClockReading& now, std::uint16_t slot) const;
   // In some slot.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now) const {
     if (!options_.clustered) return may_grant(now, alone_);
@@ -144,6 +160,12 @@ class SlotOwnership {
     return ahead_ns == kNever && end_ns != kLongAgo ? kNever
                                                     : after_setting(end_ns, ahead_ns + set_ns_);
   }
+  [[nodiscard]] bool has_unknown_holders(const ClockReading& now, const SlotDuty& duty) const {
+    return !duty.handed_over && leases_.earliest_for_others(now) <= leases_until(duty);
+  }
+  // Of a slot that has them.
+  [[nodiscard]] bool is_awaited(const ClockReading& now, LockPrint lock) const;
+  [[nodiscard]] const ReclaimWindow* window_of(std::uint16_t slot) const;
   [[nodiscard]] const SlotDuty& clustered_duty_of(const LockKey& name) const;
   [[nodiscard]] const SlotDuty& clustered_duty_of_lock(std::uint32_t lock) const;
   [[nodiscard]] const SlotDuty& duty_of_slot(std::uint16_t slot) const;
@@ -154,6 +176,7 @@ class SlotOwnership {
   const EngineOptions& options_;
   const Ledger& ledger_;
   const Leases& leases_;
+  const ReclaimWindows& windows_;
   std::atomic<Nanoseconds> set_ahead_before_ns_;
   const SlotDuty alone_;  // the duty of every slot where there is no cluster
   struct LongLease {

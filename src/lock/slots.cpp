@@ -5,9 +5,13 @@
 
 namespace driftlock {
 
-std::uint16_t slot_of(const LockKey& name) {
+LockPrint print_of(const LockKey& name) {
   const SlotInput input(name);
-  return static_cast<std::uint16_t>(XXH3_64bits(input.bytes.data(), input.size) & (kSlotCount - 1));
+  return static_cast<LockPrint>(XXH3_64bits(input.bytes.data(), input.size));
+}
+
+std::uint16_t slot_of(const LockKey& name) {
+  return slot_of(print_of(name));
 }
 
 }  // namespace driftlock

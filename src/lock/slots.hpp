@@ -26,4 +26,11 @@ struct SlotInput {
 
 [[nodiscard]] std::uint16_t slot_of(const LockKey& name);
 
+// The low 32 bits of the same hash: by these, nodes tell each other which locks a session has.
+using LockPrint = std::uint32_t;
+[[nodiscard]] LockPrint print_of(const LockKey& name);
+[[nodiscard]] constexpr std::uint16_t slot_of(LockPrint lock) {
+  return static_cast<std::uint16_t>(lock & (kSlotCount - 1));
+}
+
 }  // namespace driftlock

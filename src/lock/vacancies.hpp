@@ -8,9 +8,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <utility>
+#include <memory_resource>
+#include <vector>
 
 #include "src/base/time.hpp"
+#include "src/lock/lock_table.hpp"
 
 namespace driftlock {
 
@@ -23,6 +25,9 @@ struct Vacancy {
 
 class Vacancies {
  public:
+  Vacancies(const LockTable::Limits& limits, std::pmr::memory_resource* memory)
+      : later_(limits.claims_max + 1, memory), is_later_(limits.locks_max, false, memory) {}
+
   void add(const Vacancy& vacancy) {
     if (count_ == list_.size()) {
       put_off();
@@ -41,29 +46,34 @@ class Vacancies {
   }
 
   // Something could have been granted and was not, since nothing may be granted just now, or not
-  // this: it is checked again soon. Where that is more than a few locks, all are.
+  // this: it is checked again soon. There is room for a lock with each waiter; beyond that, all
+  // locks are checked.
   void put_off(std::uint32_t lock) {
-    const auto end = later_.begin() + later_count_;
-    if (std::find(later_.begin(), end, lock) != end) return;
+    if (is_later_[lock]) return;
     if (later_count_ == later_.size()) return put_off();
-    later_[later_count_++] = lock;
+    is_later_[lock] = true;
+    later_[(later_first_ + later_count_++) % later_.size()] = lock;
   }
   void put_off() { put_off_ = true; }
-  // Calls visit(lock) for each that was put off by itself.
+  // Calls visit(lock) for those that were put off by themselves, the oldest so many.
   template <typename Visit>
-  void take_put_off(const Visit& visit) {
-    const std::array<std::uint32_t, kLaterMax> later = later_;
-    const std::size_t count = std::exchange(later_count_, 0);
-    for (std::size_t i = 0; i < count; ++i) visit(later[i]);
+  void take_put_off(std::size_t budget, const Visit& visit) {
+    for (std::size_t left = std::min(budget, later_count_); left > 0; --left) {
+      const std::uint32_t lock = later_[later_first_];
+      later_first_ = (later_first_ + 1) % later_.size();
+      --later_count_;
+      is_later_[lock] = false;
+      visit(lock);
+    }
   }
   [[nodiscard]] bool is_put_off() const { return put_off_; }
   [[nodiscard]] bool any_put_off() const { return put_off_ || later_count_ != 0; }
   void resume() { put_off_ = false; }
 
  private:
-  static constexpr std::size_t kLaterMax = 64;
-
-  std::array<std::uint32_t, kLaterMax> later_{};
+  std::pmr::vector<std::uint32_t> later_;  // a ring
+  std::pmr::vector<bool> is_later_;        // by lock
+  std::size_t later_first_ = 0;
   std::size_t later_count_ = 0;
   std::array<Vacancy, 1024> list_;
   std::size_t first_ = 0;

@@ -41,6 +41,21 @@ void Waits::put_before_later(std::uint32_t claim) {
   }
 }
 
+void Waits::note_deadlock(const LockKey& name, std::uint64_t running_client) {
+  const LockTable& locks = ledger_.locks;
+  const std::uint32_t lock = locks.find(locks.hash(name), name);
+  if (lock == kNil) return;
+  std::uint32_t budget = kPassedMax;
+  for (std::uint32_t i = locks.first_waiter(lock); i != kNil && budget-- > 0;
+       i = locks.next_waiter(i)) {
+    const Claim& waiter = locks.claim(i);
+    const Session& session = ledger_.sessions.at(waiter.session);
+    if (ledger_.sessions.origin(session).client_life + session.client_id != running_client)
+      continue;
+    ledger_.sessions.slot(waiter.session, waiter.request_slot).status = wire::Status::kDeadlock;
+  }
+}
+
 void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
   const Claim waiter = ledger_.locks.claim(claim);
   DRIFTLOCK_ASSERT(waiter.wait_kind != WaitKind::kGroup);

@@ -43,6 +43,8 @@ class Waits {
   // Ends a wait that is no group's with `status`, pushed to the waiter unless it asked for the end
   // itself. Those behind it are not served by this.
   void end(std::uint32_t claim, wire::Status status, bool push);
+  // Marks the waits for the lock of one running client: its id plus the life of its sessions.
+  void note_deadlock(const LockKey& name, std::uint64_t running_client);
 
   // Calls passed(claim) for each wait whose deadline is over.
   template <typename Passed>

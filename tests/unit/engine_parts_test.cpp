@@ -72,11 +72,13 @@ struct Parts {
   Ledger ledger{options, keyring, memory};
   PushQueue pushes{64, memory};
   SuspectSet suspects{8, memory};
-  Vacancies vacancies;
+  Vacancies vacancies{options.locks, memory};
   GroupTable group_table{4, memory};
   EventLog events{0, ledger, gauges, memory};
-  Leases leases{options, ledger, memory};
-  SlotOwnership ownership{options, ledger, leases};
+  Roster roster{options, ledger, memory};
+  ReclaimWindows windows{options, memory};
+  Leases leases{options, ledger, roster, memory};
+  SlotOwnership ownership{options, ledger, leases, windows};
   Losses losses{8, 16, memory};
   Holds holds{options, ledger, ownership, group_table, pushes, losses, events, vacancies, gauges};
   EarlyGrants early{options, ledger, leases, holds, pushes, events, gauges, memory};

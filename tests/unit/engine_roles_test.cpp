@@ -15,10 +15,10 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
     {Op::kConvert, {Access::kWrite, Access::kNone}},
     {Op::kQuery, {Access::kWatch, Access::kWatch}}};
-const std::set<Op> kNeedNothing{Op::kNone,       Op::kOpen,    Op::kRenew,   Op::kRelease,
-                                Op::kTime,       Op::kClose,   Op::kCancel,  Op::kMore,
-                                Op::kAskRenewal, Op::kAdvance, Op::kRecall,  Op::kProbeReport,
-                                Op::kSlotMap,    Op::kHeld,    Op::kDescribe};
+const std::set<Op> kNeedNothing{Op::kNone,       Op::kOpen,    Op::kRenew,    Op::kRelease,
+                                Op::kTime,       Op::kClose,   Op::kCancel,   Op::kMore,
+                                Op::kAskRenewal, Op::kAdvance, Op::kRecall,   Op::kProbeReport,
+                                Op::kSlotMap,    Op::kHeld,    Op::kDescribe, Op::kReclaimComplete};
 
 class EngineRoles : public EngineFixture {
  protected:

@@ -1,0 +1,88 @@
+#include "src/lock/reclaim_window.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+namespace driftlock {
+namespace {
+
+constexpr int kSlotBits = std::countr_zero(kSlotCount);
+
+std::uint32_t place_of(LockPrint lock) {
+  return std::rotr(lock, kSlotBits);
+}
+
+constexpr auto kByClient = [](const auto& each) {
+  return std::pair(each.client_id, each.client_life);
+};
+
+}  // namespace
+
+ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
+                             std::span<const RosterEntry> sessions)
+    : map_version_(map_version), epochs_(epochs) {
+  std::vector<const RosterEntry*> sorted;
+  for (const RosterEntry& entry : sessions) sorted.push_back(&entry);
+  std::ranges::sort(sorted, {}, [](const RosterEntry* entry) { return kByClient(entry->lease); });
+  for (const RosterEntry* entry : sorted) {
+    const auto session = static_cast<std::uint32_t>(sessions_.size());
+    sessions_.push_back({entry->lease.client_id, entry->lease.client_life, entry->lease.until_ns});
+    if (entry->lease.any_lock) busy_.push_back(session);
+    for (const LockPrint lock : entry->locks) {
+      if (epochs[slot_of(lock)] != 0) holds_.push_back({place_of(lock), session});
+    }
+  }
+  std::ranges::sort(holds_, {}, &Hold::place);
+  std::ranges::sort(busy_, {}, [this](std::uint32_t each) { return sessions_[each].until_ns; });
+}
+
+void ReclaimWindow::take(const ReclaimsComplete& word) {
+  if (word.map_version < map_version_ || word.client_life == 0) return;
+  for (Awaited& session : std::ranges::equal_range(sessions_, kByClient(word), {}, kByClient)) {
+    session.until_ns = kLongAgo;
+  }
+  while (!busy_.empty() && sessions_[busy_.back()].until_ns == kLongAgo) busy_.pop_back();
+}
+
+bool ReclaimWindow::keeps(LockPrint lock, Nanoseconds earliest_ns) const {
+  return keeps(place_of(lock), place_of(lock), earliest_ns);
+}
+
+bool ReclaimWindow::keeps_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
+  return keeps(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
+}
+
+bool ReclaimWindow::keeps(std::uint32_t first, std::uint32_t last, Nanoseconds earliest_ns) const {
+  const auto is_awaited = [&](std::uint32_t each) {
+    return sessions_[each].until_ns >= earliest_ns;
+  };
+  if (!busy_.empty() && is_awaited(busy_.back())) return true;
+  const auto from = std::ranges::lower_bound(holds_, first, {}, &Hold::place);
+  const auto to = std::ranges::upper_bound(holds_, last, {}, &Hold::place);
+  return std::any_of(from, to, [&](const Hold& hold) { return is_awaited(hold.session); });
+}
+
+void ReclaimWindows::open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t sessions_used) {
+  for (std::size_t i = 0; i < std::min<std::size_t>(sessions_used, words_.size()); ++i) {
+    window->take(words_[i]);
+  }
+  windows_[opened_++ % windows_.size()].swap(window);
+}
+
+void ReclaimWindows::take(std::uint32_t session, const ReclaimsComplete& word) {
+  if (words_.empty()) return;
+  words_[session] = word;
+  for (const auto& window : windows_) {
+    if (window != nullptr) window->take(word);
+  }
+}
+
+const ReclaimWindow* ReclaimWindows::of(std::uint16_t slot, std::uint32_t epoch) const {
+  for (const auto& window : windows_) {
+    if (window != nullptr && window->is_of(slot, epoch)) return window.get();
+  }
+  return nullptr;
+}
+
+}  // namespace driftlock

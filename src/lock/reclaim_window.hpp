@@ -1,0 +1,81 @@
+// ReclaimWindow: whom the new owner of some slots waits for, by the roster of their former owner. A
+// session is awaited until its client says that it has reclaimed all, or until its lease must be
+// over; a lock that no awaited session may hold is granted at once. NFSv4.1 ends its grace period
+// so (RFC 8881, section 8.4.2.1).
+//
+// Made by the cluster thread; owned by one lcore from then on, where it allocates nothing.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <memory_resource>
+#include <span>
+#include <vector>
+
+#include "src/lock/engine_options.hpp"
+#include "src/lock/roster_news.hpp"
+
+namespace driftlock {
+
+// A client's word that under this map it has reclaimed all that it holds in the slots of an owner.
+struct ReclaimsComplete {
+  std::uint64_t client_id = 0;
+  std::uint64_t client_life = 0;
+  std::uint32_t map_version = 0;
+};
+
+class ReclaimWindow {
+ public:
+  using Epochs = std::array<std::uint32_t, kSlotCount>;  // of the new owner; 0: another slot
+
+  // The `until_ns` of each session is the last instant at which its locks may be taken.
+  ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
+                std::span<const RosterEntry> sessions);
+
+  [[nodiscard]] bool is_of(std::uint16_t slot, std::uint32_t epoch) const {
+    return epochs_[slot] == epoch && epoch != 0;
+  }
+  void take(const ReclaimsComplete& word);
+  // Whether a session that is awaited may hold the lock, or any in the slot.
+  [[nodiscard]] bool keeps(LockPrint lock, Nanoseconds earliest_ns) const;
+  [[nodiscard]] bool keeps_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
+
+ private:
+  struct Awaited {
+    std::uint64_t client_id = 0;
+    std::uint64_t client_life = 0;
+    Nanoseconds until_ns = kLongAgo;
+  };
+  struct Hold {
+    std::uint32_t place = 0;  // the lock's print, with its slot in the highest bits
+    std::uint32_t session = 0;
+  };
+  [[nodiscard]] bool keeps(std::uint32_t first, std::uint32_t last, Nanoseconds earliest_ns) const;
+
+  std::uint32_t map_version_;
+  Epochs epochs_;
+  std::vector<Awaited> sessions_;    // by client
+  std::vector<Hold> holds_;          // by place
+  std::vector<std::uint32_t> busy_;  // sessions that may hold any lock; the longest lease last
+};
+
+// The windows of one lcore: those of the latest failures.
+class ReclaimWindows {
+ public:
+  ReclaimWindows(const EngineOptions& options, std::pmr::memory_resource* memory)
+      : words_(options.has_standby ? options.sessions.sessions_max : 0, memory) {}
+
+  // Swaps it for the oldest one, or for none: that is the caller's to destroy.
+  void open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t sessions_used);
+  void take(std::uint32_t session, const ReclaimsComplete& word);
+  // Null where nobody is known to be awaited or not: then all earlier leases are.
+  [[nodiscard]] const ReclaimWindow* of(std::uint16_t slot, std::uint32_t epoch) const;
+
+ private:
+  std::array<std::unique_ptr<ReclaimWindow>, 8> windows_;
+  std::size_t opened_ = 0;
+  std::pmr::vector<ReclaimsComplete> words_;  // by session: they may come before their window
+};
+
+}  // namespace driftlock
