@@ -142,6 +142,14 @@ class Member {
   [[nodiscard]] const MoveOrder* moving() const { return stands_still(stage_) ? &move_ : nullptr; }
   // No token has been given under a higher one, as far as is known here: to be kept on disk.
   [[nodiscard]] std::uint32_t highest_epoch() const { return highest_epoch_; }
+  // The lease end in this node's record, as far as the coordinator has confirmed it.
+  [[nodiscard]] Nanoseconds written_end() const { return written_end_ns_; }
+  // Whether the peers' records were read no earlier than map() was written; and to have them read.
+  [[nodiscard]] bool knows_records() const { return nodes_revision_ >= map_revision_; }
+  void read_records();
+  // Once `earliest` is past it, that node serves nothing until it has read the map, and this one
+  // may take over from it. kNever while this one has no standing.
+  [[nodiscard]] Nanoseconds stops_at(NodeId node, const ClockReading& now) const;
 
   // What an operator asks for, or the node itself where no client reaches it.
   void drain(bool draining) {

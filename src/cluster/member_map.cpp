@@ -17,28 +17,32 @@ std::vector<OwnerEndpoint> endpoints_of(const NodeRecord& record) {
 
 }  // namespace
 
+// By its record as it was read, and by what this node has promised it.
+Nanoseconds Member::stops_at(NodeId node, const ClockReading& now) const {
+  const bool has_standing = phase_ == MemberPhase::kMember && !lapsed_ && !yielding_ &&
+                            may_take_over_ &&
+                            now.tai.latest < saturating_add(written_end_ns_, self_.standing_ns);
+  if (!has_standing) return kNever;
+  const auto found = peers_.find(node);
+  const bool known = found != peers_.end();
+  const Nanoseconds grace =
+      std::max(options_.grace_ns, known ? found->second.record.grace_ns : Nanoseconds{0});
+  // Back for long enough that nobody relies on promises without asking this node.
+  Nanoseconds from = saturating_add(continuous_since_ns_, grace);
+  if (!known) return from;
+  const PeerState& peer = found->second;
+  from = std::max({from, peer.record.lease_end_tai_ns, peer.promised_end_ns});
+  return peer.mod_revision == 0 ? saturating_add(from, grace) : from;
+}
+
 void Member::consider_take_over(const ClockReading& now) {
-  const bool may = phase_ == MemberPhase::kMember && !lapsed_ && !yielding_ && may_take_over_ &&
-                   now.tai.latest < saturating_add(written_end_ns_, self_.standing_ns) &&
-                   !open_.waits_for_a_map();
-  if (!may) return;
+  if (open_.waits_for_a_map()) return;
   const auto rank = std::ranges::count_if(peers_, [&](const auto& each) {
     return each.first < self_.id && seems_alive(each.second, now);
   });
   for (const NodeId id : placement_.owners(map_)) {
     if (id == self_.id) continue;
-    const auto found = peers_.find(id);
-    const bool known = found != peers_.end();
-    const Nanoseconds grace =
-        std::max(options_.grace_ns, known ? found->second.record.grace_ns : Nanoseconds{0});
-    // Back for long enough that nobody relies on promises without asking this node.
-    Nanoseconds from = saturating_add(continuous_since_ns_, grace);
-    if (known) {
-      const PeerState& peer = found->second;
-      from = std::max({from, peer.record.lease_end_tai_ns, peer.promised_end_ns});
-      if (peer.mod_revision == 0) from = saturating_add(from, grace);
-    }
-    from = saturating_add(from, rank * options_.stagger_ns);
+    const Nanoseconds from = saturating_add(stops_at(id, now), rank * options_.stagger_ns);
     if (now.tai.earliest > from) return begin_take_over(id, now);
     wake(saturating_add(from, now.tai.half_width() + kMicrosecond));
   }

@@ -37,8 +37,11 @@ void Member::ask_peers(const ClockReading& now) {
 }
 
 void Member::heard_of_map(std::uint64_t version) {
-  const bool news = version > map_.version && phase_ == MemberPhase::kMember;
-  if (!news || open_.waits_for(Purpose::kRead)) return;
+  if (version > map_.version) read_records();
+}
+
+void Member::read_records() {
+  if (phase_ != MemberPhase::kMember || open_.waits_for(Purpose::kRead)) return;
   const ClockReading now = clock_();
   begin_read(now);
   due_ns_ = std::min(due_ns_, now.tai.middle() + options_.renew_ns);

@@ -70,6 +70,11 @@ std::vector<SlotMove> fail_over(const SlotMap& map, NodeId gone,
     ++to->second;
     moves.push_back({slot, map.slots[slot].owner, to->first});
   }
+  // Each gets its share in a row: such a map fits one datagram.
+  std::vector<OwnerEndpoint> takers(moves.size());
+  std::ranges::transform(moves, takers.begin(), &SlotMove::to);
+  std::sort(takers.begin(), takers.end());
+  for (std::size_t i = 0; i < moves.size(); ++i) moves[i].to = takers[i];
   return moves;
 }
 

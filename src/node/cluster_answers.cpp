@@ -54,6 +54,8 @@ json show(const NodeView& view) {
               {"ranges", range_answers(report.map)},
               {"renewals", report.counters.renewals},
               {"renewals_failed", report.counters.renewals_failed},
+              {"standbys", report.standbys},
+              {"sessions_busy", report.busy_sessions},
               {"lapses", report.counters.lapses},
               {"slots_taken_over", report.counters.take_overs},
               {"slots_moved", report.counters.moves}};

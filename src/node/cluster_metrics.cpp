@@ -25,6 +25,14 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
             report.map.count_of(report.self));
   out.gauge("driftlock_cluster_serving", "1 while this node's ownership lease runs.",
             report.serving ? 1 : 0);
+  out.gauge("driftlock_cluster_standbys", "Nodes that know all sessions of this one.",
+            report.standbys);
+  out.gauge("driftlock_cluster_busy_sessions",
+            "Sessions that, as far as the standbys know, may hold any lock of this node.",
+            report.busy_sessions);
+  out.counter("driftlock_cluster_reclaim_windows_total",
+              "Times that an lcore has waited only for the listed sessions of a failed node.",
+              report.windows);
   out.gauge("driftlock_cluster_map_version", "Rises whenever slots change their owners.",
             report.map.version);
   out.gauge("driftlock_cluster_coordinator_up", "0 where etcd did not answer the last request.",

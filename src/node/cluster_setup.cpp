@@ -71,6 +71,12 @@ std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
   return keys;
 }
 
+std::vector<Roster*> rosters_of(const Lcores& lcores) {
+  std::vector<Roster*> rosters;
+  for (const auto& lcore : lcores) rosters.push_back(&lcore->engine->roster());
+  return rosters;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
@@ -93,6 +99,8 @@ ClusterThread::ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> pee
               parts.now),
       channel_(member_, keys_between_nodes(parts.keys), parts.options.cluster.encrypt),
       reach_(parts.options.cluster.silence_ms * kMillisecond),
+      roster_(member_, rosters_of(parts.lcores)),
+      standby_(member_),
       waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       swept_(parts.lcores.size()),
       asked_(parts.lcores.size()) {

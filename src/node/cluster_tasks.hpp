@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,19 @@ class DutyTask final : public EngineTask {
 
  private:
   const Duties* duties_;
+};
+
+// Hands it a reclaim window, and takes an old one back.
+class WindowTask final : public EngineTask {
+ public:
+  explicit WindowTask(std::unique_ptr<ReclaimWindow>& window) : window_(window) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    engine.open_window(window_);
+    return true;
+  }
+
+ private:
+  std::unique_ptr<ReclaimWindow>& window_;
 };
 
 // Tells the clients that there is a new map, from session `cursor` on. In part: the notices to very

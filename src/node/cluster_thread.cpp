@@ -31,6 +31,10 @@ void ClusterThread::start() {
     pthread_setname_np(pthread_self(), "cluster");
     run();
   });
+  if (!parts_.options.cluster.standby) return;
+  const auto news_told = [](const Lcore& each) { return each.engine->roster().news_told(); };
+  doorbell_.emplace([this, news_told] { return sum_of(parts_.lcores, news_told); },
+                    [this] { wake(); });
 }
 
 void ClusterThread::stop() {
@@ -38,6 +42,7 @@ void ClusterThread::stop() {
   stopping_.store(true, std::memory_order_relaxed);
   wake();
   thread_.join();
+  doorbell_.reset();
   set_serve_until(kLongAgo);
 }
 
@@ -80,12 +85,14 @@ void ClusterThread::turn() {
   watch_clocks();
   member_.step(lease_end_wanted(parts_.lcores));
   apply(now);
+  if (parts_.options.cluster.standby) stand_by(now);
   speak(now);
   if (asking()) ask_clients();
   if (sweeping()) sweep();
   publish(now);
   const Nanoseconds wake_ns =
-      std::min(member_.wake_at(), now.state == ClockState::kLost ? kNever : sender_.wake_at());
+      std::min({member_.wake_at(), roster_.wake_at(),
+                now.state == ClockState::kLost ? kNever : sender_.wake_at()});
   const Nanoseconds until_ns = sweeping() || asking() ? 0 : wake_ns - parts_.now().tai.middle();
   const Nanoseconds left = std::clamp<Nanoseconds>(until_ns, 0, kLongestWaitNs);
   const std::array descriptors{peers_->descriptor(), waker_};
@@ -131,6 +138,15 @@ void ClusterThread::take(std::span<std::uint8_t> datagram, const Endpoint& from)
     member_.heard_of_map(table->map_version);
     sender_.received(*table, now);
     receiver_.received(*table, member_, now);
+    return;
+  }
+  if (const auto receipt = cluster::read_roster_receipt(datagram, member_.self().id)) {
+    return roster_.received(*receipt);
+  }
+  if (auto update = cluster::read_roster_update(datagram, member_.self().id)) {
+    if (!parts_.options.cluster.standby) return;
+    const auto receipt = standby_.received(*std::move(update));
+    if (receipt) send(receipt->to, cluster::write(*receipt, now));
     return;
   }
   const std::lock_guard held(mutex_);
@@ -179,6 +195,21 @@ void ClusterThread::hand_over(const ClockReading& now) {
   cluster::TableMessage message;
   while (sender_.next(message, now)) send(message.to, cluster::write(message, now));
   if (const auto end = sender_.take_end(now)) member_.transferred(end->first, end->second);
+}
+
+// Before a renewal leaves for etcd: a standby's copy is good only for a record that it was told of.
+void ClusterThread::stand_by(const ClockReading& now) {
+  for (const cluster::RosterUpdate& update : roster_.step(now)) {
+    send(update.to, cluster::write(update, now));
+  }
+  for (cluster::Standby::Window& each : standby_.step(parts_.now())) {
+    WindowTask task(each.window);
+    lcore_of(each.lcore).shard->ask(task);
+    ++windows_;
+    log_line(LogLevel::kInfo, "cluster: slots of node " + std::to_string(each.former_owner) +
+                                  " wait only for its " + std::to_string(each.sessions) +
+                                  " sessions to reclaim");
+  }
 }
 
 void ClusterThread::speak(const ClockReading& now) {
@@ -328,6 +359,9 @@ void ClusterThread::publish(const ClockReading& now) {
   report_.trouble = member_.trouble();
   report_.has_ended = member_.phase() == MemberPhase::kOusted;
   report_.counters = member_.counters();
+  report_.standbys = roster_.standbys();
+  report_.busy_sessions = roster_.busy_sessions();
+  report_.windows = windows_;
   if (std::exchange(published_map_, member_.map_changes()) != member_.map_changes())
     report_.map = member_.map();
   report_.nodes.clear();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -16,7 +17,10 @@
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
 #include "src/cluster/peer_channel.hpp"
+#include "src/cluster/roster_sender.hpp"
+#include "src/cluster/standby.hpp"
 #include "src/cluster/wait_list.hpp"
+#include "src/node/doorbell.hpp"
 #include "src/node/etcd_coordinator.hpp"
 #include "src/node/gossip_thread.hpp"
 #include "src/node/keys.hpp"
@@ -47,6 +51,9 @@ struct ClusterReport {
   std::vector<NodeLine> nodes;
   cluster::SlotMap map;
   cluster::Member::Counters counters;
+  std::size_t standbys = 0;  // nodes with a good copy of this one's roster
+  std::size_t busy_sessions = 0;
+  std::uint64_t windows = 0;  // times that an lcore has gone by another's
 };
 
 class ClusterThread {
@@ -105,6 +112,7 @@ class ClusterThread {
   void give_holders(const ClockReading& now);
   void hand_over(const ClockReading& now);
   void apply(const ClockReading& now);
+  void stand_by(const ClockReading& now);
   void tell_lcores();
   void set_serve_until(Nanoseconds until_tai_ns) const;
   [[nodiscard]] Lcore& lcore_of(std::uint16_t shard) const {
@@ -129,6 +137,9 @@ class ClusterThread {
   cluster::ClientReach reach_;
   cluster::HolderSender sender_;
   cluster::HolderReceiver receiver_;
+  cluster::RosterSender roster_;
+  cluster::Standby standby_;
+  std::uint64_t windows_ = 0;
   const int waker_;                   // eventfd
   std::vector<std::uint32_t> swept_;  // by lcore: locks looked at since it was told
   std::vector<std::uint32_t> asked_;  // by lcore: sessions told of the new map
@@ -151,6 +162,7 @@ class ClusterThread {
   cluster::WaitList own_waits_;
   cluster::PeerWaits peer_waits_;
   std::vector<std::function<void()>> commands_;
+  std::optional<Doorbell> doorbell_;  // for the lcores' rosters
   std::thread thread_;
 };
 

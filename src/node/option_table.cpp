@@ -199,6 +199,9 @@ std::vector<OptionRow> ownership_rows() {
        "How long promises of all the other nodes may carry a node's lease while etcd does not "
        "answer. "
        "A node that comes (back) takes over nothing for so long."},
+      {"cluster.standby", DRIFTLOCK_FLAG(cluster.standby, true),
+       "Nodes tell each other of their sessions, so that after a failure only silent clients are "
+       "waited for. Off: a failed node's slots wait for all its leases."},
       {"cluster.rebalance", DRIFTLOCK_FLAG(cluster.rebalance, true),
        "Slots are moved to nodes that have fewer. Off: only by `driftlock cluster move` and "
        "drains."},

@@ -126,6 +126,7 @@ struct Options {
     std::int64_t ownership_ms = 0;
     std::int64_t renew_ms = 0;
     std::int64_t grace_ms = 0;
+    bool standby = false;
     bool rebalance = false;
     std::int64_t rebalance_after_ms = 0;
     std::int64_t drain_ms = 0;

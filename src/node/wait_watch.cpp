@@ -31,6 +31,19 @@ class SomeTurns final : public EngineTask {
   bool done_ = false;
 };
 
+class DeadlockTask final : public EngineTask {
+ public:
+  explicit DeadlockTask(const cluster::ListedWait& wait) : wait_(wait) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    const auto* key = reinterpret_cast<const std::uint8_t*>(wait_.key.data());
+    engine.note_deadlock({wait_.namespace_id, {key, wait_.key.size()}}, wait_.waiter);
+    return true;
+  }
+
+ private:
+  const cluster::ListedWait& wait_;
+};
+
 }  // namespace
 
 WaitWatch::WaitWatch(const Lcores& lcores, ClusterThread& cluster, cluster::NodeId self)
@@ -46,7 +59,7 @@ void WaitWatch::run(const std::stop_token& stopping) {
     const auto next = std::chrono::steady_clock::now() + std::chrono::seconds(1);
     cluster_.share_waits(sum_of(lcores_, &EngineGauges::waiters) == 0 ? cluster::WaitList()
                                                                       : own_waits());
-    log_deadlocks();
+    tell_of_deadlocks();
     wake_.wait_until(lock, stopping, next, [] { return false; });
   }
 }
@@ -81,7 +94,7 @@ cluster::WaitList WaitWatch::own_waits() const {
   return waits;
 }
 
-void WaitWatch::log_deadlocks() {
+void WaitWatch::tell_of_deadlocks() {
   std::set<std::string> found;
   for (cluster::WaitList cycle : cluster::lasting_deadlocks(cluster_.waits())) {
     std::ranges::sort(cycle, {}, &cluster::ListedWait::key);
@@ -89,6 +102,9 @@ void WaitWatch::log_deadlocks() {
     for (const cluster::ListedWait& wait : cycle) {
       locks += (locks.empty() ? "" : ", ") + printable(wait.key) + " at node " +
                std::to_string(wait.node);
+      if (wait.node != self_) continue;
+      DeadlockTask task(wait);
+      for (const auto& lcore : lcores_) lcore->shard->ask(task);
     }
     if (!logged_.contains(locks))
       log_line(LogLevel::kWarning, "deadlock: clients wait for each other's locks",

@@ -20,7 +20,7 @@ class WaitWatch {
  private:
   void run(const std::stop_token& stopping);
   [[nodiscard]] cluster::WaitList own_waits() const;
-  void log_deadlocks();
+  void tell_of_deadlocks();
 
   const Lcores& lcores_;
   ClusterThread& cluster_;

@@ -9,6 +9,7 @@
 #include "src/cluster/identity.hpp"
 #include "src/cluster/node_record.hpp"
 #include "src/cluster/peer_message.hpp"
+#include "src/cluster/roster_message.hpp"
 #include "src/cluster/slot_map.hpp"
 #include "src/cluster/table_message.hpp"
 #include "src/cluster/wait_list.hpp"
@@ -35,6 +36,12 @@ std::vector<std::uint8_t> authentic(std::span<const std::uint8_t> records) {
 
 void read_datagram(std::span<const std::uint8_t> bytes) {
   static_cast<void>(cluster::decode_peer_message(bytes, 1, kKey));
+  static_cast<void>(cluster::read_roster_receipt(bytes, 1));
+  if (const auto update = cluster::read_roster_update(bytes, 1)) {
+    const auto again = cluster::read_roster_update(cluster::write(*update, {}), 1);
+    DRIFTLOCK_ASSERT(again && again->slots == update->slots &&
+                     again->entries.size() == update->entries.size());
+  }
   const auto table = cluster::decode_table_message(bytes, 1, kKey);
   if (!table) return;
   for (const HandedClaim& holder : table->holders) {

@@ -4,11 +4,11 @@ foreach room, spec : {
     'mac': [['mac_portable_test.cpp'], [lock_dep]],
     'frame': [['frame_test.cpp'], [lock_dep]],
     'lock': [['deadlock_test.cpp', 'engine_held_test.cpp', 'engine_parts_test.cpp', 'lock_table_test.cpp', 'engine_access_test.cpp', 'engine_advance_test.cpp',
-              'engine_cluster_test.cpp', 'engine_roles_test.cpp',
+              'engine_cluster_test.cpp', 'engine_roles_test.cpp', 'engine_roster_test.cpp',
               'engine_ended_requests_test.cpp', 'engine_modes_test.cpp',
               'engine_orders_test.cpp', 'engine_reports_test.cpp', 'engine_restart_test.cpp', 'engine_test.cpp',
               'backlog_test.cpp', 'fast_path_test.cpp', 'keyring_test.cpp',
-              'lease_horizon_test.cpp', 'timer_wheel_test.cpp', 'wire_test.cpp'], [lock_dep]],
+              'lease_horizon_test.cpp', 'map_runs_test.cpp', 'timer_wheel_test.cpp', 'wire_test.cpp'], [lock_dep]],
     'predict': [['predict_contention_test.cpp', 'predict_detector_test.cpp', 'predict_liveness_test.cpp',
                  'predict_profile_test.cpp', 'predict_renewal_test.cpp', 'predict_speculator_test.cpp'], [methods_dep, threads_dep]],
     'probe_layout': [['probe_layout_test.cpp'], [lock_dep]],
@@ -37,7 +37,7 @@ foreach room, spec : {
        'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
     'check': [['check_history_test.cpp'], [check_dep]],
     'cluster': [['cluster_hand_over_test.cpp', 'cluster_member_test.cpp', 'cluster_owner_test.cpp',
-       'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
+       'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_standby_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
     'gossip': [['clock_ensemble_test.cpp', 'fusion_test.cpp', 'gossip_test.cpp'], [cluster_dep]],
   }
   # What is tested is optimized; the tests themselves are compiled once and run once. Those of clocks have

@@ -1,0 +1,54 @@
+// What an owner tells a standby of its roster, and the answer: datagrams of kind 6 for
+// PeerChannel::protect(). docs/protocol.md, "Rosters".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "src/cluster/slot_map.hpp"
+#include "src/lock/roster_news.hpp"
+
+namespace driftlock::cluster {
+
+// A session's place at its node: the lcore in the high half, the index in the low one.
+using RosterPlace = std::uint64_t;
+
+// The entries that have changed in the versions (after, through], each as it is now.
+struct RosterUpdate {
+  NodeId from = 0;
+  NodeId to = 0;
+  std::uint64_t after = 0;
+  std::uint64_t through = 0;
+  std::uint64_t newest =
+      0;  // the owner's version now. The next two fields count in the last update
+  // The owner waits for this standby until a later lease end than this is in its record.
+  Nanoseconds record_end_ns = kLongAgo;
+  ListedSlots slots;
+  std::vector<std::pair<RosterPlace, RosterEntry>> entries;
+
+  [[nodiscard]] bool is_last() const { return through == newest; }
+  // Whether one more still fits the datagram.
+  [[nodiscard]] bool has_room_for(const RosterEntry& entry) const;
+};
+
+struct RosterReceipt {
+  NodeId from = 0;
+  NodeId to = 0;
+  std::uint64_t received = 0;  // all updates up to this version
+  std::uint64_t kept = 0;      // the version of the copy: that of a last update
+  Nanoseconds record_end_ns = kLongAgo;
+};
+
+[[nodiscard]] std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& now);
+[[nodiscard]] std::vector<std::uint8_t> write(const RosterReceipt& receipt,
+                                              const ClockReading& now);
+// Of any datagram between nodes. Nothing where it is of another kind, or for another node.
+[[nodiscard]] std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> datagram,
+                                                             NodeId self);
+[[nodiscard]] std::optional<RosterReceipt> read_roster_receipt(
+    std::span<const std::uint8_t> datagram, NodeId self);
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,171 @@
+#include "src/cluster/roster_sender.hpp"
+
+#include <algorithm>
+
+namespace driftlock::cluster {
+namespace {
+
+constexpr std::size_t kUpdatesAtOnce = 16;
+constexpr Nanoseconds kRepeatNs = 10 * kMillisecond;  // doubles, up to 640 ms
+constexpr std::uint32_t kDoublingsMax = 6;
+
+// A clock that was set back puts nothing off.
+bool has_passed(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
+  return now_ns < since_ns || now_ns >= saturating_add(since_ns, span_ns);
+}
+
+}  // namespace
+
+RosterSender::RosterSender(const Member& member, std::vector<Roster*> rosters) : member_(member) {
+  for (Roster* roster : rosters) sources_.emplace_back().roster = roster;
+}
+
+void RosterSender::received(const RosterReceipt& receipt) {
+  const auto peer = member_.peers().find(receipt.from);
+  if (peer == member_.peers().end()) return;
+  const auto found = receivers_.find(peer->second.record.start);
+  if (found == receivers_.end() || receipt.received > version_) return;
+  Receiver& receiver = found->second;
+  RosterReceipt& has = receiver.has;
+  // One that answers and gets no further counts as silent.
+  const bool gets_on = !std::exchange(receiver.has_answered, true) ||
+                       receipt.received > has.received || receipt.kept > has.kept ||
+                       receipt.record_end_ns > has.record_end_ns;
+  if (!gets_on) return;
+  has.received = std::max(has.received, receipt.received);
+  has.kept = std::max(has.kept, receipt.kept);
+  has.record_end_ns = std::max(has.record_end_ns, receipt.record_end_ns);
+  receiver.unanswered_since_ns = kNever;
+  receiver.repeats = 0;
+}
+
+std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
+  take_news();
+  std::vector<RosterUpdate> updates;
+  wake_at_ns_ = kNever;
+  for (const auto& [id, peer] : member_.peers()) {
+    if (peer.record.start == 0 || peer.mod_revision == 0) continue;
+    Receiver& receiver = receivers_[peer.record.start];
+    receiver.node = id;
+    if (now.state != ClockState::kLost) serve(receiver, now.tai.middle(), updates);
+  }
+  if (receivers_.size() > member_.peers().size()) {
+    std::erase_if(receivers_, [this](const auto& each) {
+      const auto peer = member_.peers().find(each.second.node);
+      const bool gone = peer == member_.peers().end() || peer->second.record.start != each.first;
+      return gone && !is_waited_for(each.second);
+    });
+  }
+  confirm();
+  return updates;
+}
+
+// A node that has lost all its slots leaves its roster as it was: their next owners go by that.
+void RosterSender::take_news() {
+  if (std::exchange(map_changes_, member_.map_changes()) != member_.map_changes()) {
+    owns_slots_ = member_.map().count_of(member_.self().id) != 0;
+  }
+  for (std::size_t lcore = 0; owns_slots_ && lcore < sources_.size(); ++lcore) {
+    Source& source = sources_[lcore];
+    const std::uint64_t told = source.roster->news_told();
+    if (source.taken == told) continue;
+    for (RosterNews news; source.taken < told && source.roster->next_news(news); ++source.taken) {
+      ++version_;
+      const auto* session = std::get_if<SessionNews>(&news);
+      if (session == nullptr) {
+        source.slots = *std::get_if<ListedSlots>(&news);
+        continue;
+      }
+      const RosterPlace place = RosterPlace{lcore} << 32 | session->session;
+      Versioned& kept = entries_[place];
+      changes_.erase(kept.version);
+      if (kept.entry.lease.any_lock) --busy_sessions_;
+      if (session->lease.any_lock) ++busy_sessions_;
+      const auto locks = std::span(session->locks).first(session->lock_count);
+      kept = {{session->lease, {locks.begin(), locks.end()}}, version_};
+      changes_.emplace(version_, place);
+    }
+    source.unconfirmed.emplace_back(version_, source.taken);
+  }
+}
+
+bool RosterSender::is_waited_for(const Receiver& receiver) const {
+  return receiver.told_end_ns != kLongAgo && receiver.told_end_ns >= member_.written_end();
+}
+
+void RosterSender::confirm() {
+  std::uint64_t kept = version_;
+  for (const auto& [start, receiver] : receivers_) {
+    if (is_waited_for(receiver)) kept = std::min(kept, receiver.has.kept);
+  }
+  for (Source& source : sources_) {
+    while (!source.unconfirmed.empty() && source.unconfirmed.front().first <= kept) {
+      source.roster->confirm(source.unconfirmed.front().second);
+      source.unconfirmed.pop_front();
+    }
+  }
+}
+
+void RosterSender::serve(Receiver& receiver, Nanoseconds now_ns,
+                         std::vector<RosterUpdate>& updates) {
+  const Nanoseconds record_end_ns = member_.self().lease_end_tai_ns;
+  const RosterReceipt& has = receiver.has;
+  if (has.kept == version_ && has.record_end_ns >= record_end_ns) return;
+  const bool is_late =
+      receiver.unanswered_since_ns != kNever &&
+      has_passed(receiver.unanswered_since_ns, member_.options().renew_ns / 2, now_ns);
+  const bool answers = receiver.has_answered && !is_late;
+  const bool has_news =
+      answers && (receiver.sent < version_ || receiver.told_end_ns < record_end_ns);
+  const auto repeat_ns = [&] { return kRepeatNs << std::min(receiver.repeats, kDoublingsMax); };
+  const bool repeats = has_passed(receiver.sent_ns, repeat_ns(), now_ns);
+  const std::uint64_t sent = repeats ? has.received : std::max(receiver.sent, has.received);
+  // Of a long backlog the next part follows the receipt for the one before.
+  const bool is_held_up = !repeats && receiver.is_in_backlog && has.received < receiver.sent;
+  if (repeats || (has_news && !is_held_up)) {
+    // Only who has nearly all is worth waiting for.
+    const Nanoseconds end_ns = answers ? record_end_ns : kLongAgo;
+    receiver.sent = sent;
+    std::size_t count = 0;
+    do {
+      updates.push_back(update_after(receiver.sent, receiver));
+      receiver.sent = updates.back().through;
+    } while (!updates.back().is_last() && answers && ++count < kUpdatesAtOnce);
+    receiver.is_in_backlog = !updates.back().is_last();
+    if (!receiver.is_in_backlog) receiver.told_end_ns = std::max(receiver.told_end_ns, end_ns);
+    updates.back().record_end_ns = receiver.told_end_ns;
+    if (repeats && receiver.unanswered_since_ns != kNever) ++receiver.repeats;
+    receiver.sent_ns = now_ns;
+    receiver.unanswered_since_ns = std::min(receiver.unanswered_since_ns, now_ns);
+  }
+  wake_at_ns_ = std::min(wake_at_ns_, receiver.sent_ns + repeat_ns());
+}
+
+RosterUpdate RosterSender::update_after(std::uint64_t version, const Receiver& receiver) const {
+  RosterUpdate update;
+  update.from = member_.self().id;
+  update.to = receiver.node;
+  update.after = update.through = version;
+  update.newest = version_;
+  for (auto change = changes_.upper_bound(version); change != changes_.end(); ++change) {
+    const RosterEntry& entry = entries_.find(change->second)->second.entry;
+    if (!update.has_room_for(entry)) return update;
+    update.entries.emplace_back(change->second, entry);
+    update.through = change->first;
+  }
+  update.through = version_;
+  update.slots.highest_epoch = kEpochEnd;
+  for (const Source& source : sources_) {
+    update.slots.slots |= source.slots.slots;
+    update.slots.highest_epoch = std::min(update.slots.highest_epoch, source.slots.highest_epoch);
+  }
+  return update;
+}
+
+std::size_t RosterSender::standbys() const {
+  return static_cast<std::size_t>(std::ranges::count_if(receivers_, [this](const auto& each) {
+    return each.second.has.record_end_ns >= member_.written_end() && is_waited_for(each.second);
+  }));
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,69 @@
+// Standby: this node's copies of the others' rosters. When slots come to it without their holders,
+// it makes the windows by which its lcores know whom to wait for. Where a copy is not known to be
+// whole there is no window, and all earlier leases are waited for. Owned by the cluster thread, or
+// by the simulator.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "src/cluster/member.hpp"
+#include "src/cluster/roster_message.hpp"
+#include "src/lock/reclaim_window.hpp"
+
+namespace driftlock::cluster {
+
+class Standby {
+ public:
+  struct Window {
+    NodeId former_owner = 0;
+    std::uint16_t lcore = 0;
+    std::size_t sessions = 0;  // that are awaited
+    std::unique_ptr<ReclaimWindow> window;
+  };
+
+  explicit Standby(Member& member) : member_(member) {}
+
+  [[nodiscard]] std::optional<RosterReceipt> received(RosterUpdate update);
+  // After whatever the member was told. `now` is read after that.
+  [[nodiscard]] std::vector<Window> step(const ClockReading& now);
+
+ private:
+  struct Copy {
+    std::uint64_t start = 0;  // of its node's incarnation
+    std::uint64_t version = 0;
+    Nanoseconds record_end_ns = kLongAgo;
+    ListedSlots slots;
+    std::map<RosterPlace, RosterEntry> entries;
+    // A part of the changes is the roster of no instant: they wait here for the last update.
+    std::uint64_t received = 0;
+    std::uint64_t newest = 0;  // an update leaves out what has changed again by then
+    std::map<RosterPlace, RosterEntry> staged;
+  };
+  struct GainedSlot {
+    std::uint16_t slot = 0;
+    std::uint32_t former_epoch = 0;
+    SlotEntry entry;
+  };
+  struct Gain {
+    std::uint32_t map_version = 0;
+    Nanoseconds until_ns = kLongAgo;  // a copy may still become good for it
+    std::vector<GainedSlot> slots;
+  };
+
+  void follow_map(const ClockReading& now);
+  [[nodiscard]] const Copy* whole_copy(NodeId node, const ClockReading& now) const;
+  void open(NodeId node, const Gain& gain, const Copy& copy, const ClockReading& now,
+            std::vector<Window>& windows) const;
+
+  Member& member_;
+  std::map<NodeId, Copy> copies_;
+  std::map<NodeId, Gain> gains_;  // by former owner
+  SlotMap map_;                   // the last one, while this node has served throughout
+  std::uint64_t interruptions_ = 0;
+};
+
+}  // namespace driftlock::cluster

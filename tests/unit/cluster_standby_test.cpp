@@ -1,0 +1,137 @@
+// Rosters between nodes: when an owner waits for a standby, and when a standby goes by its copy.
+#include <gtest/gtest.h>
+
+#include "src/cluster/roster_sender.hpp"
+#include "src/cluster/standby.hpp"
+#include "tests/unit/cluster_world.hpp"
+
+namespace driftlock::test {
+namespace {
+
+EngineOptions with_standby() {
+  EngineOptions options;
+  options.sessions = {.sessions_max = 2048, .slots_per_session = 2};
+  options.locks = {.locks_max = 16, .claims_max = 16, .long_keys_max = 4};
+  options.clustered = options.horizon_only_rises = options.has_standby = true;
+  return options;
+}
+
+// Node 0 has the roster, node 1 the copy.
+class Rosters : public ::testing::Test {
+ protected:
+  Rosters() {
+    EXPECT_TRUE(world_.run(10 * kSecond, [this] { return world_.served(1) == kSlotCount / 2; }));
+    world_.run(world_.options.grace_ns);
+    for (std::size_t i = 0; i < kSlotCount; ++i) {
+      const SlotEntry& slot = world_.member(0).map().slots[i];
+      duties_.slots[i].state = slot.owner.node == 1 ? DutyState::kServed : DutyState::kForeign;
+      duties_.slots[i].epoch = slot.epoch;
+    }
+    roster_.follow(nullptr, duties_);
+    run(200 * kMillisecond);
+  }
+
+  void run(Nanoseconds ns) {
+    world_.run(ns, [this] {
+      const ClockReading now = world_.reading(world_.node(0));
+      if (world_.node(0).running) {
+        roster_.turn(now, [](std::uint16_t) { return true; });
+        for (const RosterUpdate& update : sender_.step(now)) deliver(write(update, now));
+      }
+      for (Standby::Window& window : standby_.step(now)) windows_.push_back(std::move(window));
+      return false;
+    });
+  }
+  void deliver(const std::vector<std::uint8_t>& datagram) {
+    EXPECT_LE(datagram.size(), wire::datagram_bytes(wire::kOpsSentMax));
+    if (is_lost_()) return;
+    const auto receipt = standby_.received(read_roster_update(datagram, 2).value());
+    sender_.received(read_roster_receipt(write(receipt.value(), {}), 1).value());
+  }
+  std::uint32_t busy_session() {
+    const std::uint32_t session = ledger_.sessions.allocate();
+    ledger_.sessions.at(session).slot_count = 2;
+    ledger_.sessions.at(session).term_us = 1'000'000;
+    roster_.session_began(session);
+    EXPECT_FALSE(roster_.admit(session));
+    return session;
+  }
+  void fail_owner() {
+    world_.node(0).running = false;
+    run(500 * kMillisecond);
+    ASSERT_EQ(world_.served(1), kSlotCount);
+  }
+
+  const EngineOptions options_ = with_standby();
+  const Keyring keyring_{{}};
+  Ledger ledger_{options_, keyring_, std::pmr::new_delete_resource()};
+  Roster roster_{options_, ledger_, std::pmr::new_delete_resource()};
+  Duties duties_;
+  ClusterWorld world_{2};
+  RosterSender sender_{world_.member(0), {&roster_}};
+  Standby standby_{world_.member(1)};
+  std::function<bool()> is_lost_ = [] { return false; };
+  std::vector<Standby::Window> windows_;
+};
+
+TEST_F(Rosters, TheNextOwnerWaitsForTheListedSessionsAndTheirTerms) {
+  EXPECT_EQ(sender_.standbys(), 1U);
+  const std::uint32_t session = busy_session();
+  run(5 * kMillisecond);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+  const Nanoseconds failed_ns = world_.now_ns;
+  fail_owner();
+  ASSERT_EQ(windows_.size(), 1U);
+  EXPECT_EQ(windows_[0].sessions, 1U);
+  EXPECT_TRUE(windows_[0].window->keeps(0, failed_ns + kSecond));
+  EXPECT_FALSE(windows_[0].window->keeps(0, world_.now_ns + kSecond));
+}
+
+TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
+  is_lost_ = [] { return true; };
+  const std::uint32_t session = busy_session();
+  run(5 * kMillisecond);
+  EXPECT_FALSE(roster_.is_confirmed(session));
+  run(kSecond);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+  EXPECT_EQ(sender_.standbys(), 0U);
+  fail_owner();
+  EXPECT_TRUE(windows_.empty());
+}
+
+TEST_F(Rosters, ALongBacklogGetsThroughLosses) {
+  is_lost_ = [] { return true; };
+  constexpr std::size_t kSessions = 2000;
+  for (std::size_t i = 0; i < kSessions; ++i) busy_session();
+  const auto keep_busy = [this] {
+    for (std::uint32_t i = 0; i < kSessions; ++i) static_cast<void>(roster_.admit(i));
+  };
+  for (int i = 0; i < 40; ++i) {
+    if (i == 10) is_lost_ = [count = 0]() mutable { return ++count % 7 == 0; };
+    keep_busy();
+    run(100 * kMillisecond);
+  }
+  is_lost_ = [] { return false; };
+  run(50 * kMillisecond);
+  EXPECT_EQ(sender_.standbys(), 1U);
+  fail_owner();
+  ASSERT_EQ(windows_.size(), 1U);
+  EXPECT_EQ(windows_[0].sessions, kSessions);
+}
+
+// The first part of one round is lost; that of the next leaves out an entry that has changed again.
+TEST_F(Rosters, PartsOfTwoRoundsMakeNoCopy) {
+  Standby standby(world_.member(1));
+  RosterUpdate first_part;
+  first_part.from = 1;
+  first_part.through = 12;
+  first_part.newest = 30;
+  RosterUpdate late_last_part = first_part;
+  late_last_part.after = 10;
+  late_last_part.through = late_last_part.newest = 20;
+  EXPECT_EQ(standby.received(first_part).value().received, 12U);
+  EXPECT_EQ(standby.received(late_last_part).value().kept, 0U);
+}
+
+}  // namespace
+}  // namespace driftlock::test
