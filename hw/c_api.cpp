@@ -45,6 +45,8 @@ int event_number(client::EventKind kind) {
       return DRIFTLOCK_EVENT_RECLAIMED;
     case client::EventKind::kRevoked:
       return DRIFTLOCK_EVENT_REVOKED;
+    case client::EventKind::kDeadlock:
+      return DRIFTLOCK_EVENT_DEADLOCK;
     default:
       return -1;  // of no use to a C program
   }

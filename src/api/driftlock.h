@@ -58,7 +58,8 @@ enum {
   DRIFTLOCK_EVENT_LOST = 3,
   DRIFTLOCK_EVENT_PAUSED = 4, /* this program did not run for a while */
   DRIFTLOCK_EVENT_RECLAIMED = 5,
-  DRIFTLOCK_EVENT_REVOKED = 6
+  DRIFTLOCK_EVENT_REVOKED = 6,
+  DRIFTLOCK_EVENT_DEADLOCK = 7 /* a wait is in a cycle of clients that wait for each other */
 };
 
 typedef struct driftlock_client driftlock_client;

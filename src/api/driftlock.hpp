@@ -61,7 +61,7 @@ inline std::error_code make_error_code(errc code) noexcept {
 }
 
 enum class lock_mode { exclusive = DRIFTLOCK_EXCLUSIVE, shared = DRIFTLOCK_SHARED };
-enum class session_event { opened, safe, jeopardy, lost, paused, reclaimed, revoked };
+enum class session_event { opened, safe, jeopardy, lost, paused, reclaimed, revoked, deadlock };
 
 // How long to wait: any duration, or a time point of any clock, which is read at once.
 struct wait_time {

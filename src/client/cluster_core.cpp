@@ -6,7 +6,6 @@
 namespace driftlock::client {
 namespace {
 
-constexpr Nanoseconds kMovingNs = 5 * kMillisecond;
 constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
 constexpr std::uint32_t kRedirectsAtOnce = 3;
 
@@ -61,6 +60,7 @@ ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTim
   auto link =
       std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed), memory_);
   link->touch().know_map(map_version_, now);
+  link->was_owner = map_version_ != 0 && is_owner(endpoint);
   links_.push_back(std::move(link));
   return *links_.back();
 }
@@ -79,6 +79,7 @@ void ClusterCore::close(const LocalTime& now) {
   // What was on its way to another owner is given up like the rest.
   for (const MovingLock& lock : homeless_) lock.view->lose();
   homeless_.clear();
+  successors_.clear();
   moved_ = false;
   next_server_at_ns_ = map_due_ns_ = homeless_at_ns_ = kNever;
   for (const auto& link : links_) link->touch().close(now);
@@ -159,18 +160,21 @@ bool ClusterCore::has_completion() const {
 void ClusterCore::cancel(OperationId id, const LocalTime& now) {
   const auto found = routed_.find(id);
   if (found == routed_.end()) return;
-  if (found->second.link != nullptr) {
-    found->second.operation.passes_release = false;  // nor is it asked again
-    found->second.link->touch().cancel(found->second.there, now);
-    return;
-  }
+  Routed& routed = found->second;
+  if (routed.link == nullptr) return finish_cancelled(id, routed, now);
+  routed.operation.passes_release = false;  // nor is it asked again
+  routed.is_cancelled = changes_nothing_held(routed.operation.op);
+  routed.link->touch().cancel(routed.there, now);
+}
+
+void ClusterCore::finish_cancelled(OperationId id, const Routed& routed, const LocalTime& now) {
   Completion completion;
-  completion.op = found->second.operation.op;
+  completion.op = routed.operation.op;
   completion.reply.op = completion.op;
   completion.reply.status = wire::Status::kCancelled;
-  completion.took_ns = now.local_ns - found->second.submitted_ns;
-  completion.asked_anew = found->second.asked_anew;
-  completion.tries = found->second.tries;
+  completion.took_ns = now.local_ns - routed.submitted_ns;
+  completion.asked_anew = routed.asked_anew;
+  completion.tries = routed.tries;
   finish(id, completion);
 }
 
@@ -204,6 +208,7 @@ ClusterCore::Link* ClusterCore::owner_of(const Operation& operation, const Local
 
 void ClusterCore::dispatch(OperationId id, Routed& routed, const LocalTime& now) {
   routed.retry_at_ns = kNever;
+  if (routed.is_cancelled) return finish_cancelled(id, routed, now);
   if (routed.operation.op == wire::Op::kRelease && release_homeless(id, routed)) return;
   const bool homeless_lock = routed.operation.op == wire::Op::kConvert &&
                              homeless(routed.operation.token) != homeless_.end();
@@ -229,6 +234,7 @@ void ClusterCore::dispatch(OperationId id, Routed& routed, const LocalTime& now)
   routed.there = routed.link->touch().submit(operation, now);
   operation.wait_ns = wait_ns;  // the session has what is left of it
   routed.link->ours[routed.there] = id;
+  if (wire::may_wait(operation.op)) routed.link->was_asked_for_locks = true;
 }
 
 // As a session has it: an acquire does not go before a conversion of its lock that is to be asked
@@ -360,61 +366,6 @@ bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& co
   return true;
 }
 
-void ClusterCore::collect(const LocalTime& now) {
-  for (std::size_t i = 0; i < links_.size(); ++i) {
-    if (!links_[i]->settled()) collect(*links_[i], now);
-  }
-}
-
-void ClusterCore::collect(Link& link, const LocalTime& now) {
-  Completion completion;
-  while (link.drain().next_completion(completion)) settle(link, completion, now);
-  MovingLock back;
-  while (link.drain().next_returned(back)) {
-    if (closing_) {
-      back.view->lose();
-      continue;
-    }
-    homeless_.push_back(std::move(back));
-    homeless_at_ns_ = std::min(homeless_at_ns_, now.local_ns + kMovingNs);
-    map_due_ns_ = std::min(map_due_ns_, now.local_ns);
-  }
-  MovingLock released;
-  while (link.drain().next_forsaken(released)) forsake(released, now);
-  Event event;
-  while (link.drain().next_event(event)) {
-    if (event.kind == EventKind::kReclaimed && (moved_ || locks_moving() != 0)) {
-      moved_ = true;  // told once, when the reclaims that were put off are over, too
-      continue;
-    }
-    const bool alone = links_.size() == 1;
-    if (event.kind == EventKind::kOpened && std::exchange(told_open_, true) && !alone) continue;
-    // A session that held nothing any more is no loss to the client.
-    if (event.kind == EventKind::kLost && !alone && event.locks == 0) continue;
-    const bool bare = link.core().locks_held() == 0 && !alone;
-    if (bare && (event.kind == EventKind::kSafe || event.kind == EventKind::kJeopardy)) continue;
-    if (event.kind == EventKind::kClosed &&
-        (!closing_ || !is_closed() || std::exchange(told_closed_, true))) {
-      continue;
-    }
-    events_.push_back(event);
-  }
-}
-
-bool ClusterCore::next_completion(Completion& completion) {
-  if (completions_.empty()) return false;
-  completion = std::move(completions_.front());
-  completions_.pop_front();
-  return true;
-}
-
-bool ClusterCore::next_event(Event& event) {
-  if (events_.empty()) return false;
-  event = events_.front();
-  events_.pop_front();
-  return true;
-}
-
 std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out,
                                        Endpoint& to) {
   turn(now);
@@ -470,6 +421,7 @@ void ClusterCore::turn(const LocalTime& now) {
     homeless.swap(homeless_);
     for (const MovingLock& lock : homeless) rehome(lock, now);
   }
+  if (!successors_.empty()) tell_successors(now);
   const auto reclaims = [](const auto& link) { return link->core().is_reclaiming(); };
   if (moved_ && locks_moving() == 0 && std::ranges::none_of(links_, reclaims)) {
     moved_ = false;

@@ -78,6 +78,8 @@ class ClusterCore {
   [[nodiscard]] SessionCounters counters() const;
 
  private:
+  static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // before it is tried again
+
   // A session. What changes it goes through touch(), and only that can; until then, and before the
   // core's own wake_at(), it need not be checked: a program may have many clients, each with many
   // links.
@@ -88,6 +90,8 @@ class ClusterCore {
 
     Endpoint endpoint;
     std::pmr::unordered_map<OperationId, OperationId> ours;  // by its id
+    bool was_owner = false;                                  // in the last map
+    bool was_asked_for_locks = false;                        // so its roster may list this client
 
     [[nodiscard]] const SessionCore& core() const { return *core_; }
     SessionCore& touch() {
@@ -105,6 +109,9 @@ class ClusterCore {
     [[nodiscard]] Nanoseconds wake_at() const { return settled_ ? wake_at_ns_ : core_->wake_at(); }
     [[nodiscard]] Nanoseconds silent_since() const {
       return settled_ ? silent_since_ns_ : core_->silent_since();
+    }
+    [[nodiscard]] bool is_mute(const LocalTime& now) const {
+      return saturating_add(silent_since(), kSilenceNs) <= now.local_ns;
     }
 
    private:
@@ -124,6 +131,7 @@ class ClusterCore {
     std::uint32_t redirects = 0;
     std::uint32_t asked_anew = 0;
     std::uint32_t tries = 1;
+    bool is_cancelled = false;
   };
 
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
@@ -145,6 +153,7 @@ class ClusterCore {
   [[nodiscard]] static Nanoseconds patience_of(const Routed& routed);
   void give_up(OperationId id, const Routed& routed, const LocalTime& now);
   void finish(OperationId id, Completion completion);
+  void finish_cancelled(OperationId id, const Routed& routed, const LocalTime& now);
   [[nodiscard]] std::deque<MovingLock>::iterator homeless(std::uint64_t token);
   [[nodiscard]] bool is_behind_a_conversion(const Routed& routed) const;
   void forsake(const MovingLock& lock, const LocalTime& now);
@@ -165,6 +174,10 @@ class ClusterCore {
                        const wire::Reply& reply, const LocalTime& now);
   void rehome(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] std::uint64_t silent_owner(const LocalTime& now) const;
+  [[nodiscard]] bool is_owner(const Endpoint& endpoint) const;
+  void find_successors(const LocalTime& now);
+  void leave_former_owners(const LocalTime& now);
+  void tell_successors(const LocalTime& now);
 
   const SessionOptions options_;
   NonceSource seeds_;
@@ -202,6 +215,8 @@ class ClusterCore {
   Nanoseconds turned_at_ns_ = kLongAgo;
   std::deque<MovingLock> homeless_;  // no owner is known for them
   Nanoseconds homeless_at_ns_ = kNever;
+  std::vector<Endpoint> successors_;  // of a failed owner: to be told when all is reclaimed
+  bool has_lost_locks_ = false;
 };
 
 }  // namespace driftlock::client

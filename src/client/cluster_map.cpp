@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "src/client/cluster_core.hpp"
+#include "src/lock/map_runs.hpp"
 
 namespace driftlock::client {
 namespace {
@@ -30,9 +31,9 @@ std::vector<Endpoint> ClusterCore::owners() const {
 // An owner that has not answered for a while, 0 = none.
 std::uint64_t ClusterCore::silent_owner(const LocalTime& now) const {
   for (const auto& link : links_) {
-    if (saturating_add(link->silent_since(), kSilenceNs) <= now.local_ns) {
-      return addresses_.word(link->endpoint);
-    }
+    // One that the map has given up is left alone, unless an operation still waits for it.
+    const bool matters = link->was_owner || !link->ours.empty() || link->core().locks_held() != 0;
+    if (matters && link->is_mute(now)) return addresses_.word(link->endpoint);
   }
   return 0;
 }
@@ -56,8 +57,7 @@ void ClusterCore::keep_map(const LocalTime& now) {
   Link* from = nullptr;
   for (std::size_t i = 0; i < links_.size(); ++i) {
     Link& link = *links_[(map_turn_ + i) % links_.size()];
-    const bool mute = saturating_add(link.silent_since(), kSilenceNs) <= now.local_ns;
-    if (!link.core().is_open() || mute) continue;
+    if (!link.core().is_open() || link.is_mute(now)) continue;
     if (from == nullptr || (newer && link.core().map_version_seen() > map_version_ &&
                             from->core().map_version_seen() <= map_version_)) {
       from = &link;
@@ -129,7 +129,7 @@ void ClusterCore::take_lone_node(const Link& link, const LocalTime& now) {
 // docs/protocol.md, "Slots".
 bool ClusterCore::parse_map() {
   constexpr std::size_t kHead = 4;
-  if (map_bytes_.size() < kHead) return false;
+  if (!wire::unpack_map(map_bytes_)) return false;
   const std::size_t words = wire::load<std::uint16_t>(map_bytes_.data());
   const auto slots = wire::load<std::uint16_t>(map_bytes_.data() + 2);
   const std::size_t ipv6_at = kHead + 8 * words + std::size_t{6} * kSlotCount;
@@ -162,24 +162,9 @@ void ClusterCore::learn_owner(std::size_t slot, const Endpoint& owner, std::uint
 }
 
 void ClusterCore::apply_map(const LocalTime& now) {
+  find_successors(now);
   move_held(now);
-  for (const auto& link : links_) {
-    // Who waits at an owner that is none any more asks the new one, if the old one says nothing.
-    const bool mute = saturating_add(link->silent_since(), kSilenceNs) <= now.local_ns;
-    for (auto& [id, routed] : routed_) {
-      if (!mute || routed.link != link.get() || routed.operation.op != wire::Op::kAcquire ||
-          owner_endpoint(routed.operation.name.namespace_id,
-                         {routed.operation.name.bytes.data(), routed.operation.name.length}) ==
-              link->endpoint) {
-        continue;
-      }
-      link->touch().abandon(routed.there, now);
-      ++routed.asked_anew;  // the old one may have granted it
-      link->ours.erase(routed.there);
-      routed.link = nullptr;
-      retry_at(routed, now.local_ns);
-    }
-  }
+  leave_former_owners(now);
   for (std::size_t i = 0; i < owners_.size() && links_.size() < kSpareSessions; ++i) {
     if (owners_[i].udp_port == 0) continue;
     Link& link = link_to(owners_[i], now);

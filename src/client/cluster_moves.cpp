@@ -85,6 +85,7 @@ void ClusterCore::move_late_grant(Link& link, const LockName& name, std::uint64_
 void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
   moved_ = true;
   if (lock.view->state(now.local_ns) == HolderState::kLost) {
+    has_lost_locks_ = true;
     events_.push_back({EventKind::kRevoked, wire::Status::kRevoked, 0, 0, lock.token, 0});
     return;
   }
@@ -100,6 +101,7 @@ void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
   }
   Link& link = link_to(owner, now);
   if (link.core().is_closed()) link.touch().open(now);
+  link.was_asked_for_locks = true;
   link.touch().hurry(now);
   link.touch().adopt(lock, now);
 }

@@ -60,6 +60,7 @@ struct Flight {
   FlightState state = FlightState::kAsked;
   Asker asker = Asker::kProgram;
   bool passed_release = false;
+  bool deadlocked = false;  // the node has seen it in a cycle of waits
   wire::Request record;
   std::vector<wire::More> more;    // the records that follow
   std::vector<GroupMember> group;  // acquire group

@@ -88,6 +88,7 @@ struct Operation {
   // With own_hold: it need not wait for the answer to a release of the same lock. Where it gets to
   // the node first it queues behind the old hold; if it is refused for that, it is asked again.
   bool passes_release = false;
+  std::uint32_t map_version = 0;  // reclaim complete: by which the locks have moved
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
@@ -140,6 +141,9 @@ enum class EventKind : std::uint8_t {
   kClockStepped,  // the node's clock contradicts what it said before
   kClosed,        // the session was closed, acknowledged by the node or not
   kNodeHint,      // an unauthenticated error: worth a message if nothing else arrives
+  // One of this client's waits is in a cycle of clients that wait for each other. It goes on; if it
+  // ends as kTimeout, the reply's `holders` is 1.
+  kDeadlock,
 };
 
 struct Event {

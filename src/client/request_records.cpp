@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "src/lock/map_runs.hpp"
+
 namespace driftlock::client {
 namespace {
 
@@ -65,13 +67,16 @@ bool fill_record(const PendingOperation& pending, const HeldLocks& held, Flights
     case wire::Op::kRelease:
       fill_release(operation.token, held, wire::as<wire::ReleaseRequest>(record));
       break;
+    case wire::Op::kReclaimComplete:
+      wire::as<wire::ReclaimCompleteRequest>(record).map_version = operation.map_version;
+      break;
     case wire::Op::kCancel:
       return fill_cancel(pending.cancels, flights, wire::as<wire::CancelRequest>(record));
     default:
       if (!wire::uses_slot(operation.op) && wire::takes_more(operation.op)) {
         if (operation.op == wire::Op::kQuery && !operation.asks_who) break;
         auto& page = wire::as<wire::PageRequest>(record);
-        if (operation.op == wire::Op::kSlotMap) page.flags = wire::kWithIpv6;
+        if (operation.op == wire::Op::kSlotMap) page.flags = wire::kWithIpv6 | wire::kInRuns;
         page.from = operation.page_from;
         page.unreachable = operation.unreachable;
         page.more_count = static_cast<std::uint8_t>(wire::kOpsSentMax - 1);

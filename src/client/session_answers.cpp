@@ -188,6 +188,9 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   switch (reply.status) {
     case wire::Status::kQueued:
       flight.state = after(before, news);
+      if (reply.holders != 0 && !std::exchange(flight.deadlocked, true)) {
+        outcomes_.tell({.kind = EventKind::kDeadlock});
+      }
       return repeat_while_queued(flight, now);
     case wire::Status::kNoSession:
     case wire::Status::kSessionEnded:
@@ -308,6 +311,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   completion.verdict = verdict;
   completion.reply = reply;
   if (wire::may_wait(op)) completion.reply.token = held_.newest(reply.token);
+  if (done.deadlocked && reply.status == wire::Status::kTimeout) completion.reply.holders = 1;
   if (!done.page.empty()) completion.page = done.page;
   completion.passed_release = done.passed_release;
   completion.repeated = done.times_sent > 1;

@@ -15,6 +15,48 @@ TEST_F(ClientInCluster, LocksFollowTheirSlots) {
   EXPECT_EQ(revoked_, 0);
 }
 
+TEST_F(ClientInCluster, TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed) {
+  const auto told = [this](std::size_t node) {
+    return nodes_[node].counters.operations[static_cast<int>(wire::Op::kReclaimComplete)][0].read();
+  };
+  begin(12);
+  nodes_[0].up = false;
+  nodes_[2].unheard = [](wire::Op op) { return op == wire::Op::kReclaim; };
+  for (std::uint32_t slot = 0; slot < kSlotCount; slot += 2) give(slot, 2, 3);
+  tell_all();
+  nodes_[1].engine->ask_sessions(0, 16);
+  run(100 * kMillisecond);
+  ASSERT_GT(client_->locks_moving(), 0U);
+  EXPECT_EQ(told(2), 0U);
+  nodes_[2].unheard = [](wire::Op) { return false; };
+  run(300 * kMillisecond);
+  EXPECT_EQ(told(2), 1U);
+  EXPECT_EQ(told(1), 0U) << "it has gained no slot";
+  EXPECT_EQ(revoked_, 0);
+}
+
+// Its cancel is never answered, and it must not be asked for again at the next owner.
+TEST_F(ClientInCluster, AnAcquireThatIsCancelledAtADeadOwnerEnds) {
+  begin(12);
+  done_.clear();
+  const std::size_t dead = slot(100) % 2;
+  nodes_[dead].up = false;
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(100);
+  operation.wait_ns = kNever;
+  const client::OperationId id = client_->submit(operation, now());
+  run(kMillisecond);
+  client_->cancel(id, now());
+  for (std::size_t slot = dead; slot < kSlotCount; slot += 2) {
+    give(static_cast<std::uint32_t>(slot), 2, 3);
+  }
+  tell_all();
+  run(500 * kMillisecond);
+  ASSERT_EQ(done_.size(), 1U);
+  EXPECT_EQ(done_[0].reply.status, wire::Status::kCancelled);
+}
+
 // The client misses the map by which they were another's.
 TEST_F(ClientInCluster, LocksAreTakenUpAgainWhereTheirSlotsCameBack) {
   begin(12);

@@ -1,0 +1,71 @@
+// ClusterCore: when an owner has failed, those who have its slots wait for every client that it had
+// listed. This one tells them as soon as it has reclaimed all that it holds.
+//
+// Invariant: after that word the program is given no lock that a former owner has granted.
+#include <algorithm>
+
+#include "src/client/cluster_core.hpp"
+
+namespace driftlock::client {
+
+bool ClusterCore::is_owner(const Endpoint& endpoint) const {
+  return std::ranges::find(owners_, endpoint) != owners_.end();
+}
+
+// Before the locks follow the new map.
+void ClusterCore::find_successors(const LocalTime& now) {
+  bool has_failed = false;
+  for (const auto& link : links_) {
+    const bool owns = is_owner(link->endpoint);
+    const bool was_owner = std::exchange(link->was_owner, owns) || link->is_mute(now);
+    if (!owns && was_owner && std::exchange(link->was_asked_for_locks, false)) has_failed = true;
+  }
+  for (std::size_t slot = 0; has_failed && slot < kSlotCount; ++slot) {
+    const Endpoint& owner = owners_[slot];
+    if (!reowned_[slot] || owner.udp_port == 0) continue;
+    if (std::ranges::find(successors_, owner) != successors_.end()) continue;
+    successors_.push_back(owner);
+    Link& link = link_to(owner, now);
+    if (link.core().is_closed()) link.touch().open(now);
+  }
+}
+
+// Who asks an owner that is none any more asks the new one, if the old one says nothing or its
+// grant must not be believed any more.
+void ClusterCore::leave_former_owners(const LocalTime& now) {
+  for (auto& [id, routed] : routed_) {
+    Link* link = routed.link;
+    if (link == nullptr || (successors_.empty() && !link->is_mute(now))) continue;
+    const Operation& operation = routed.operation;
+    const auto has_left = [&](const LockName& name) { return owner_of(name) != link->endpoint; };
+    const bool is_misplaced = (operation.op == wire::Op::kAcquire && has_left(operation.name)) ||
+                              (operation.op == wire::Op::kAcquireGroup &&
+                               std::ranges::any_of(operation.group, has_left, &GroupMember::name));
+    if (!is_misplaced) continue;
+    link->touch().abandon(routed.there, now);
+    ++routed.asked_anew;  // the old one may have granted it
+    link->ours.erase(routed.there);
+    routed.link = nullptr;
+    retry_at(routed, now.local_ns);
+  }
+}
+
+void ClusterCore::tell_successors(const LocalTime& now) {
+  const auto reclaims = [](const auto& link) { return link->core().is_reclaiming(); };
+  if (locks_moving() != 0 || std::ranges::any_of(links_, reclaims)) return;
+  // What lies in a slot without a known owner has not moved yet.
+  if (std::ranges::find(owners_, 0, &Endpoint::udp_port) != owners_.end()) return;
+  // A lock that was lost stays taken for its delay: nobody would keep it so after this word.
+  if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
+  for (const Endpoint& successor : std::exchange(successors_, {})) {
+    if (!is_owner(successor)) continue;
+    Link& link = link_to(successor, now);
+    if (link.core().is_closed()) link.touch().open(now);
+    Operation word;
+    word.op = wire::Op::kReclaimComplete;
+    word.map_version = map_version_;
+    link.touch().submit(word, now);  // repeated until it is answered; nobody waits for that
+  }
+}
+
+}  // namespace driftlock::client
