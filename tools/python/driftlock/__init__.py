@@ -1,10 +1,10 @@
 """Client of the driftlock lock manager: see README.md, and docs/protocol.md for what it speaks."""
 
 from .client import Client, Lock, Locks, Residuals
-from .errors import Busy, DriftlockError, LockLost, NodeSilent, Refused, WaitTimeout, WrongArgument
+from .errors import Busy, Deadlock, DriftlockError, LockLost, NodeSilent, Refused, WaitTimeout, WrongArgument
 from .names import name_beside
 from .state import Claimant, LockState
 from .wire import Mode, Status
 
-__all__ = ["Busy", "Claimant", "Client", "DriftlockError", "Lock", "LockLost", "LockState", "Locks", "Mode",
-           "NodeSilent", "Refused", "Residuals", "Status", "WaitTimeout", "WrongArgument", "name_beside"]
+__all__ = ["Busy", "Claimant", "Client", "Deadlock", "DriftlockError", "Lock", "LockLost", "LockState", "Locks",
+           "Mode", "NodeSilent", "Refused", "Residuals", "Status", "WaitTimeout", "WrongArgument", "name_beside"]

@@ -11,7 +11,8 @@ from .wire import Op
 FIRST_RETRY_NS = 100_000_000
 LAST_RETRY_NS = 500_000_000
 RENEWAL_SLOT = 0
-UNNUMBERED = Op.TIME, Op.QUERY, Op.DESCRIBE, *wire.PAGED  # without a slot: answers are told apart by nonce
+# Without a slot: answers are told apart by nonce.
+UNNUMBERED = Op.TIME, Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED
 MAY_GRANT = Op.ACQUIRE, Op.ACQUIRE_GROUP, Op.CONVERT
 
 
@@ -55,6 +56,7 @@ class Call:
         self.retry_ns = FIRST_RETRY_NS
         self.due_ns = 0
         self.queued = False
+        self.deadlocked = False  # the node has seen it in a cycle of waits
         self.abandoned = False
         self.returned = False  # what it was granted is given back
 

@@ -14,7 +14,7 @@ from .arguments import FOREVER_NS, duration_ns, key_bytes, lock_mode, name_bytes
 from .asker import current_asker
 from .asynchronous import AsyncRequest
 from .description import describe_program
-from .errors import REFUSALS, DriftlockError, LockLost, NodeSilent, Refused
+from .errors import REFUSALS, DriftlockError, LockLost, NodeSilent, Refused, refusal
 from .held import Hold
 from .keys import ClientKey, load_key
 from .locked import Locked
@@ -101,7 +101,7 @@ class Client:
         self._changes = changes = queue.SimpleQueue()
         self._nodes = Nodes(servers, wishes=wishes, patience_s=self._patience_s, description=description,
                             on_change=lambda _: changes.put(True))
-        self._keeper = keeper.Keeper(self._nodes, changes)
+        self._keeper = keeper.Keeper(self._nodes, changes, delays_locks=wishes.lock_delay_ms != 0)
         self._end = weakref.finalize(self, unless_forked(keeper.close_later), changes)
         self._end.atexit = False
         try:
@@ -281,6 +281,9 @@ class Client:
             while True:
                 try:
                     session, call = yield from self._routed(names[0], deadline_ns, ask)
+                    if call.reply.status == Status.OK and self._is_too_late(session, call, fields):
+                        pending.give_back()
+                        continue
                     if call.reply.status != Status.NOT_READY or clocks.local_ns() >= deadline_ns:
                         break
                 except NodeSilent:  # who waits does so while its node is away
@@ -289,12 +292,24 @@ class Client:
                 yield Pause(pause_s)  # old leases may still live
                 pause_s = min(pause_s * _LONGER, _LATEST_S)
             if call.reply.status != Status.OK:
-                raise REFUSALS.get(call.reply.status, Refused)(what, call.reply.status)
+                raise refusal(what, call.reply.status, call.deadlocked)
         except BaseException:
             if turn is not None:
                 turn()
             raise
         return session, call, turn
+
+    def _is_too_late(self, session: Any, call: Any, fields: dict[str, Any]) -> bool:
+        """Whether the grant is that of an owner whose successor has been told that this client holds nothing more."""
+        if not self._keeper.has_told_successors():
+            return False
+        if call.op == Op.ACQUIRE:
+            grants = [(call.records, call.reply.token)]
+        else:
+            grants = [(wire.request(Op.ACQUIRE, **member), token) for member, (token, _) in
+                      zip(fields["members"], wire.parse_grants(call.more), strict=False)]
+        return any(self._keeper.is_too_late(Hold(wire.parse_request(records), token, 0, session, call.lease))
+                   for records, token in grants)
 
     def _take_turn(self, what, names, shares, deadline_ns, waits):
         turns, taken = self._turns, []  # a hold must not keep its client

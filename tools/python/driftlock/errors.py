@@ -46,8 +46,19 @@ class WaitTimeout(Refused):
     """The wait's deadline has passed."""
 
 
+class Deadlock(WaitTimeout):
+    """The wait's deadline has passed, and the cluster has seen it in a cycle of clients that wait for each other."""
+
+
 class LockLost(DriftlockError):
     """The lock's lease is over, or it was revoked: others may hold it."""
 
 
 REFUSALS: dict[Status, type[Refused]] = {Status.BUSY: Busy, Status.TIMEOUT: WaitTimeout}
+
+
+def refusal(what: str, status: Status, deadlocked: bool = False) -> Refused:
+    if deadlocked and status == Status.TIMEOUT:
+        return Deadlock(what, status, "a deadlock: its holder waits for a lock of this client; "
+                                      "`driftlock holders --waiting` shows the cycle")
+    return REFUSALS.get(status, Refused)(what, status)

@@ -1,12 +1,14 @@
 """Keeper: what a client holds, and by whom of its program; holds locks on when their node restarts, dies or gives
 their slot to another."""
 
+import contextlib
 import queue
 import threading
 import time
 
-from .errors import DriftlockError, Refused
+from .errors import DriftlockError, LockLost, Refused
 from .held import Hold
+from .successors import Successors
 from .wire import Mode, Op, Status
 
 _PAUSE_S = 0.025
@@ -19,8 +21,11 @@ class Keeper:
     """A thread that acts only when something has changed: a lock whose slot has another owner, or has been
     away, is shown to the owner with its ticket, until one takes it up or its lease is over."""
 
-    def __init__(self, nodes, changes):
+    def __init__(self, nodes, changes, delays_locks=False):
         self._nodes = nodes
+        # Under the guard. A lock that was lost is to stay taken for its delay: such a client tells nobody.
+        self._successors = None if delays_locks else Successors()
+        self._has_told = False
         self._holds = {}  # by token
         self._by_asker = {}  # by lock and who asked for it
         self._guard = threading.Lock()
@@ -48,6 +53,8 @@ class Keeper:
     def add(self, hold, name, asker):
         """The hold to go by: a node without separate holds gives a session the one that it has."""
         with self._guard:
+            if self._has_told and self._successors.is_too_late(hold):
+                raise LockLost("it was granted by a node that has failed since")
             known = self._holds.get(hold.token)
             if known is None or known.lost:
                 known = self._holds[hold.token] = hold
@@ -58,6 +65,13 @@ class Keeper:
         if not known.is_settled():
             self.note_change()
         return known
+
+    def has_told_successors(self) -> bool:
+        return self._has_told
+
+    def is_too_late(self, hold: Hold) -> bool:
+        with self._guard:
+            return self._has_told and self._successors.is_too_late(hold)
 
     def rename(self, hold, token, ticket):
         with self._guard:
@@ -210,7 +224,19 @@ class Keeper:
                 to_show.setdefault(session, []).append(hold)
         for session, mine in to_show.items():
             settled = self._show_all(session, mine) and settled
+        if self._successors is not None:
+            self._tell_successors()
         return settled
+
+    def _tell_successors(self) -> None:
+        slot_map, asked = self._nodes.slot_map(), self._nodes.asked()
+        with self._guard:
+            self._successors.follow(slot_map, asked)
+            due, version = self._successors.take_due(self._holds.values())
+            self._has_told |= bool(due)
+        for endpoint in due:
+            with contextlib.suppress(DriftlockError):  # then it waits for this client's lease
+                self._nodes.session_at(endpoint).call(Op.RECLAIM_COMPLETE, timeout_s=_PATIENCE_S, argument=version)
 
     def _show_all(self, session, holds):
         settled = True

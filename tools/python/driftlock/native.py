@@ -13,7 +13,7 @@ from .asker import current_asker
 from .asynchronous import AsyncRequest
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
 from .client import Client
-from .errors import REFUSALS, DriftlockError, LockLost, NodeSilent, Refused
+from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
 from .locks import Lock, Locks, Residuals
 from .opening import Wishes
 from .state import LockState, lock_state
@@ -25,7 +25,8 @@ _HELD = struct.Struct("=QQqQQQQ")
 def _error(call: Call, outcome: int, what: str) -> DriftlockError:
     if outcome == NO_ANSWER:
         return NodeSilent(call.text().decode(errors="replace"))
-    return REFUSALS.get(Status(outcome), Refused)(what, Status(outcome))
+    deadlocked = outcome == Status.TIMEOUT and wire.parse_reply(call.text()[:wire.RECORD_BYTES]).holders != 0
+    return refusal(what, Status(outcome), deadlocked)
 
 
 class _Hold:

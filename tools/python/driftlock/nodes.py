@@ -26,6 +26,7 @@ class Nodes:
         self._told = {}      # endpoint by slot: newer than the map
         self._avoided = {}   # endpoint: until, local ns
         self._lacks_owner = False  # one was named whose address only the map tells
+        self._closed = False
         self._guard = threading.Lock()
 
     def ready_session(self, slot):
@@ -84,6 +85,17 @@ class Nodes:
         self.refresh_map()
         return [self._session_with(each, self._session["patience_s"])
                 for each in self._map.serving()] if self._map else [first]
+
+    def slot_map(self) -> SlotMap | None:
+        return self._map
+
+    def asked(self) -> list[tuple[str, int]]:
+        """The nodes with which there is a session, or was."""
+        with self._guard:
+            return list(self._sessions)
+
+    def session_at(self, endpoint: tuple[str, int]) -> Session:
+        return self._session_with(endpoint, _ASK_S)
 
     def check_one_owner(self, members):
         self.refresh_map()
@@ -180,7 +192,7 @@ class Nodes:
 
     def close(self, timeout_s=2.0):
         with self._guard:
-            sessions, self._sessions = list(self._sessions.values()), {}
+            sessions, self._sessions, self._closed = list(self._sessions.values()), {}, True
         for session in sessions:
             session.close(timeout_s)
 
@@ -214,6 +226,8 @@ class Nodes:
             found = self._sessions.get(endpoint)
         if found is not None and found.is_usable():
             return found
+        if self._closed:  # under a call that waits
+            raise DriftlockError("this client is closed")
         try:
             fresh = Session(endpoint, open_within_s=open_within_s, next_address=self._next_address, **self._session)
         except NodeSilent:
@@ -224,13 +238,15 @@ class Nodes:
         with self._guard:
             if self._map is None:
                 self._addresses.prefer_family_of(endpoint)
-            other = self._sessions.setdefault(endpoint, fresh)
-            if other is found:
+            other = None if self._closed else self._sessions.setdefault(endpoint, fresh)
+            if other is found and other is not None:
                 other = self._sessions[endpoint] = fresh
         if other is not fresh:  # somebody else was quicker
             fresh.close()
         elif found is not None:
             found.forget()
+        if other is None:
+            raise DriftlockError("this client is closed")
         return other
 
     def _owner_of(self, slot):

@@ -5,6 +5,7 @@ Invariant: a slot has one unanswered request at most, which is repeated as the s
 answer has arrived."""
 
 import collections
+import logging
 import random
 import secrets
 import socket
@@ -19,6 +20,7 @@ from .opening import open_session
 from .path import Path
 from .wire import Kind, Op, Status
 
+_LOG = logging.getLogger("driftlock")
 _RENEWALS_A_TERM = 3
 _SILENT_NS = 600_000_000  # without an answer to what was sent: the node may be gone
 
@@ -371,6 +373,9 @@ class Session:
         self._take_lease(reply)
         if reply.status == Status.QUEUED:
             call.queued = True
+            if reply.holders and not call.deadlocked:
+                call.deadlocked = True
+                _LOG.warning("a wait at %s is part of a deadlock", text_of(self.address))
             return
         self._finish(call, reply, more)
 

@@ -63,6 +63,7 @@ class Op(enum.IntEnum):
     SLOT_MAP = 17
     HELD = 18
     DESCRIBE = 19
+    RECLAIM_COMPLETE = 20
 
 
 PAGED = Op.SLOT_MAP, Op.HELD
