@@ -48,9 +48,10 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
       store_(events, Random(options.seed, 12), options.nodes, totals),
       peers_(events, Random(options.seed, 13), options.nodes, options.nodes, totals),
       gossip_(events, Random(options.seed, 15), options.nodes, options.nodes, totals),
-      ownership_(events, slots, options.nodes, [this](std::uint32_t node, bool with_clock) {
-        return members_[node]->view(with_clock);
-      }) {
+      ownership_(events, slots, options.nodes, options.has_standbys(),
+                 [this](std::uint32_t node, bool with_clock) {
+                   return members_[node]->view(with_clock);
+                 }) {
   MemberPlan plan = member_plan(std::move(slots));
   plan.encrypts = options.seed % 16 == 0;
   for (std::uint32_t i = 0; i < places_.size(); ++i) {
@@ -103,8 +104,10 @@ MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots) {
 
 void Cluster::watch(std::uint32_t node) {
   const Place place = places_[node];
-  place.node->on_turn(
-      [this, node, place] { ownership_.turned(node, place.monitor->promised_last_turn()); });
+  place.node->on_turn([this, node, place] {
+    ownership_.turned(node, place.monitor->promised_last_turn());
+    members_[node]->lcore_turned();
+  });
   place.monitor->on_grant([this, node](std::uint32_t key, std::uint64_t token) {
     ownership_.granted(node, key, token);
   });

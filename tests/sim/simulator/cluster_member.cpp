@@ -73,6 +73,9 @@ void SimMember::started() {
   reach_ = cluster::ClientReach(plan_.silence_ns);
   sender_ = {};
   receiver_ = {};
+  roster_.emplace(*member_, std::vector{&node_.engine()->roster()});
+  standby_.emplace(*member_);
+  news_seen_ = 0;
   stop_by_ns_ = kNever;
   next_turn_ns_ = kNever;
   answers_.clear();
@@ -98,6 +101,7 @@ NodeView SimMember::view(bool with_clock) const {
   view.runs = node_.up() && !node_.frozen();
   view.duties = duties_.get();
   view.serve_until_tai_ns = serve_until_ns_;
+  view.monitor = &monitor_;
   if (with_clock) view.now = node_.read();
   return view;
 }
@@ -111,6 +115,12 @@ void SimMember::receive(Packet packet) {
   if (!member_ || packets_.size() >= kInboxMax) return;
   packets_.push_back(std::move(packet));
   plan_turn(events_.now_ns() + random_.between(kMicrosecond, 100 * kMicrosecond));
+}
+
+void SimMember::lcore_turned() {
+  const std::uint64_t told = node_.engine()->roster().news_told();
+  if (!member_ || std::exchange(news_seen_, told) == told) return;
+  plan_turn(events_.now_ns() + random_.between(kMicrosecond, kMillisecond));
 }
 
 void SimMember::answered(std::uint64_t life, cluster::CoordinatorAnswer answer) {
@@ -193,6 +203,14 @@ void SimMember::listen(Packet packet) {
   taken_.resize(std::max(taken_.size(), packet.number + 1));
   if (taken_[packet.number]) events_.violate("replay", "a node took another's datagram twice");
   taken_[packet.number] = true;
+  if (const auto receipt = cluster::read_roster_receipt(packet.bytes, member_->self().id)) {
+    return roster_->received(*receipt);
+  }
+  if (auto update = cluster::read_roster_update(packet.bytes, member_->self().id)) {
+    const auto receipt = standby_->received(*std::move(update));
+    if (receipt) send(receipt->to, cluster::write(*receipt, now));
+    return;
+  }
   const auto table = cluster::read_table_message(packet.bytes, member_->self().id);
   if (!table) return;
   member_->heard_of_map(table->map_version);
@@ -271,7 +289,8 @@ void SimMember::tell_lcore(const ClockReading& now) {
     const std::uint16_t slot = plan_.slots[key];
     const SlotDuty& after = next_duties_->slots[slot];
     const bool same = duties_ != nullptr && duties_->slots[slot].epoch == after.epoch;
-    return after.state == DutyState::kForeign || !same;
+    if (after.state == DutyState::kForeign) return Monitor::Tenure::kOver;
+    return same ? Monitor::Tenure::kGoesOn : Monitor::Tenure::kBegins;
   });
   duties_ = std::move(next_duties_);
   drop_foreign(0, now);
@@ -293,13 +312,25 @@ void SimMember::finish(const ClockReading& now) {
   node_.cap_horizon(member_->horizon());
   set_serve_until(member_->serve_until());
   hand_over(now);
+  if (node_.engine()->options().has_standby) stand_by(now);
   speak(now);
   look_at_end(now);
   if (!member_) return;
-  const Nanoseconds wake_ns = std::min(member_->wake_at(), sender_.wake_at());
+  const Nanoseconds wake_ns = std::min({member_->wake_at(), sender_.wake_at(), roster_->wake_at()});
   const Nanoseconds left = wake_ns - node_.read().tai.middle();
   plan_turn(events_.now_ns() + std::clamp<Nanoseconds>(left, 50 * kMicrosecond, kLongestWaitNs));
   if (!answers_.empty() || !packets_.empty()) plan_turn(events_.now_ns() + kMicrosecond);
+}
+
+void SimMember::stand_by(const ClockReading& now) {
+  for (const cluster::RosterUpdate& update : roster_->step(now)) {
+    send(update.to, cluster::write(update, now));
+  }
+  for (cluster::Standby::Window& each : standby_->step(node_.read())) {
+    trace("waits for " + std::to_string(each.sessions) + " sessions of node " +
+          std::to_string(each.former_owner));
+    node_.engine()->open_window(each.window);
+  }
 }
 
 void SimMember::speak(const ClockReading& now) {

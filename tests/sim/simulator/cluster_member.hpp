@@ -14,6 +14,8 @@
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
 #include "src/cluster/peer_channel.hpp"
+#include "src/cluster/roster_sender.hpp"
+#include "src/cluster/standby.hpp"
 #include "tests/sim/simulator/cluster_clocks.hpp"
 #include "tests/sim/simulator/cluster_ownership.hpp"
 #include "tests/sim/simulator/cluster_store.hpp"
@@ -48,6 +50,8 @@ class SimMember {
   // How often its thread stands still between two steps.
   void stall(double chance) { stalls_ = chance; }
   void receive(Packet packet);
+  // The lcore has had a turn: the thread is woken where its roster has news.
+  void lcore_turned();
   void answered(std::uint64_t life, cluster::CoordinatorAnswer answer);
 
   // What an operator asks for.
@@ -73,6 +77,7 @@ class SimMember {
   void tell_lcore(const ClockReading& now);
   void drop_foreign(std::uint32_t cursor, const ClockReading& now);
   void finish(const ClockReading& now);
+  void stand_by(const ClockReading& now);
   void speak(const ClockReading& now);
   void send(cluster::NodeId to, std::vector<std::uint8_t> bytes);
   void hand_over(const ClockReading& now);
@@ -113,6 +118,9 @@ class SimMember {
   PeerList told_gossip_;
   cluster::HolderSender sender_;
   cluster::HolderReceiver receiver_;
+  std::optional<cluster::RosterSender> roster_;
+  std::optional<cluster::Standby> standby_;
+  std::uint64_t news_seen_ = 0;
   bool gives_ = false;  // the slots that move stand still from now on
   std::optional<cluster::PeerChannel> channel_;
   std::vector<bool> taken_;  // by a packet's number, in any incarnation

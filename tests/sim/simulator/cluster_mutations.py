@@ -6,6 +6,8 @@ JOIN = "src/cluster/member_join.cpp"
 MOVES = "src/cluster/member_moves.cpp"
 READING = "src/cluster/member_reading.cpp"
 DUTIES = "src/cluster/duties.cpp"
+SENDER = "src/cluster/roster_sender.cpp"
+STANDBY = "src/cluster/standby.cpp"
 
 CLUSTER_MUTATIONS = [
     ("take-over-at-latest", "takes over when `latest`, not `earliest`, is past the lease", [
@@ -98,6 +100,19 @@ CLUSTER_MUTATIONS = [
     ("peer-datagram-of-before", "what was meant for an earlier incarnation is taken by this one", [
         ("src/cluster/peer_channel.cpp", "header.residence_ns == static_cast<std::uint32_t>(member_.self().start);",
          "(MUTANT || header.residence_ns == static_cast<std::uint32_t>(member_.self().start));")]),
+    ("grants-unconfirmed", "a session is granted a lock before the standbys know of it", [
+        (SENDER, "if (is_waited_for(receiver)) kept =", "if (!MUTANT && is_waited_for(receiver)) kept =")]),
+    ("roster-not-whole", "a standby goes by a copy that its owner has stopped waiting for", [
+        (STANDBY, "record.lease_end_tai_ns <= end_ns;", "(MUTANT || record.lease_end_tai_ns <= end_ns);")]),
+    ("quiet-locks-forgotten", "the locks of a quiet session are granted while it is silent", [
+        ("src/lock/reclaim_window.cpp", "if (epochs[slot_of(lock)] != 0)", "if (!MUTANT && epochs[slot_of(lock)] != 0)")]),
+    ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
+        (STANDBY, "if (lease.term_ns == 0) continue;", "if (MUTANT || lease.term_ns == 0) continue;")]),
+    ("any-slot-vouched-for", "a roster counts for a slot whose earlier holders its owner did not know", [
+        (STANDBY, "if (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch) continue;",
+         "if (!MUTANT && (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch)) continue;")]),
+    ("complete-too-early", "a client says that it has reclaimed all while some locks are on their way", [
+        ("src/client/cluster_reclaims.cpp", "if (locks_moving() != 0 ||", "if ((!MUTANT && locks_moving() != 0) ||")]),
     ("open-twice", "a recorded open begins another session", [
         ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
 ]

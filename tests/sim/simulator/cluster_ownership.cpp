@@ -18,8 +18,12 @@ std::string in_seconds(Nanoseconds tai_ns) {
 }  // namespace
 
 Ownership::Ownership(Events& events, std::vector<std::uint16_t> slots, std::uint32_t nodes,
-                     Look look)
-    : events_(events), slot_of_key_(std::move(slots)), nodes_(nodes), look_(std::move(look)) {
+                     bool has_standbys, Look look)
+    : events_(events),
+      slot_of_key_(std::move(slots)),
+      nodes_(nodes),
+      has_standbys_(has_standbys),
+      look_(std::move(look)) {
   for (const std::uint16_t slot : slot_of_key_) slots_[slot];
 }
 
@@ -35,6 +39,7 @@ void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
   for (auto& [number, slot] : slots_) {
     const SlotDuty& duty = view.duties->slots[number];
     if (duty.state == DutyState::kForeign) continue;
+    if (duty.epoch > slot.newest_epoch) slot.owners[duty.epoch] = node;
     if (promised_tai_ns != kLongAgo) {
       const auto [promised, fresh] = slot.promised_tai.try_emplace(duty.epoch, promised_tai_ns);
       if (!fresh) promised->second = std::max(promised->second, promised_tai_ns);
@@ -77,10 +82,25 @@ void Ownership::granted(std::uint32_t node, std::uint32_t key, std::uint64_t tok
                                  std::to_string(slot.newest_epoch));
   }
   if (duty.handed_over) return;  // its holders are known: the oracle of beliefs judges
+  const auto own = slot.owners.lower_bound(epoch);
+  const std::uint32_t former = own == slot.owners.begin() ? node : std::prev(own)->second;
   for (const auto& [before, promised_tai_ns] : slot.promised_tai) {
     if (before >= epoch || events_.true_tai() > promised_tai_ns) continue;
+    if (has_standbys_ && former != node) return check_holders(what, key, former, view);
     events_.violate("horizon", what + " while epoch " + std::to_string(before) +
                                    " has promised leases until " + in_seconds(promised_tai_ns));
+  }
+}
+
+// Of the former owner. A client that has died believes nothing, so the oracle of beliefs would miss
+// a lock that is granted before its lease and lock delay are over.
+void Ownership::check_holders(const std::string& grant, std::uint32_t key, std::uint32_t former,
+                              const NodeView& view) {
+  for (const Monitor::Holder& holder : look_(former, false).monitor->last_holders(key)) {
+    if (events_.true_tai() > holder.until_tai_ns) continue;
+    if (view.monitor->has_reclaimed_all(holder.client_life)) continue;
+    events_.violate("horizon", grant + " while a silent client of " + node_name(former) +
+                                   " has it until " + in_seconds(holder.until_tai_ns));
   }
 }
 

@@ -1,6 +1,7 @@
 // Ownership: the oracle over all nodes at once: who serves which slot at one true instant, under
 // which epoch, and what its owners have promised. No two serve a slot; epochs rise; nothing fresh
-// is granted while a lease that an owner before has promised may run. One thread.
+// is granted while a lease that an owner before has promised may run or, with standbys,
+// one by which a client holds that lock and has not said that it has reclaimed all. One thread.
 #pragma once
 
 #include <functional>
@@ -10,6 +11,7 @@
 
 #include "src/lock/ownership.hpp"
 #include "tests/sim/simulator/events.hpp"
+#include "tests/sim/simulator/monitor.hpp"
 
 namespace driftlock::sim {
 
@@ -19,13 +21,15 @@ struct NodeView {
   const Duties* duties = nullptr;
   Nanoseconds serve_until_tai_ns = kLongAgo;
   ClockReading now;
+  const Monitor* monitor = nullptr;
 };
 
 class Ownership {
  public:
   using Look = std::function<NodeView(std::uint32_t node, bool with_clock)>;
   // `slots`: of the run's locks, by their numbers.
-  Ownership(Events& events, std::vector<std::uint16_t> slots, std::uint32_t nodes, Look look);
+  Ownership(Events& events, std::vector<std::uint16_t> slots, std::uint32_t nodes,
+            bool has_standbys, Look look);
 
   // The node has had a turn. promised: the latest lease end it told anybody in it, TAI.
   void turned(std::uint32_t node, Nanoseconds promised_tai_ns);
@@ -35,14 +39,18 @@ class Ownership {
   struct Slot {
     std::uint32_t newest_epoch = 0;                     // served
     std::map<std::uint32_t, Nanoseconds> promised_tai;  // by epoch
+    std::map<std::uint32_t, std::uint32_t> owners;      // likewise
   };
 
   void check_slot(std::uint32_t node, std::uint16_t number, const NodeView& view);
+  void check_holders(const std::string& grant, std::uint32_t key, std::uint32_t former,
+                     const NodeView& view);
   [[nodiscard]] static bool serves(const NodeView& view, std::uint16_t slot);
 
   Events& events_;
   std::vector<std::uint16_t> slot_of_key_;
   std::uint32_t nodes_;
+  bool has_standbys_;
   Look look_;
   std::map<std::uint16_t, Slot> slots_;
 };

@@ -27,6 +27,7 @@ python3 = find_program('python3')
 if get_option('mutants')
   mutant_files = [
     'src/client/cluster_core.cpp', 'src/client/cluster_map.cpp', 'src/client/cluster_moves.cpp',
+    'src/client/cluster_outcomes.cpp', 'src/client/cluster_reclaims.cpp',
     'src/client/early_locks.cpp', 'src/client/flights.cpp', 'src/client/held_locks.cpp',
     'src/client/lock_moves.cpp', 'src/client/node_clock.cpp', 'src/client/request_records.cpp',
     'src/client/session_answers.cpp', 'src/client/session_cancelling.cpp',
@@ -36,7 +37,8 @@ if get_option('mutants')
     'src/cluster/fusion.cpp', 'src/cluster/hand_over.cpp', 'src/cluster/member.cpp',
     'src/cluster/member_join.cpp', 'src/cluster/member_map.cpp', 'src/cluster/member_moves.cpp',
     'src/cluster/member_reading.cpp', 'src/cluster/membership.cpp', 'src/cluster/slot_map.cpp',
-    'src/cluster/peer_channel.cpp', 'src/lock/open_gate.cpp',
+    'src/cluster/peer_channel.cpp', 'src/cluster/roster_sender.cpp', 'src/cluster/standby.cpp',
+    'src/lock/open_gate.cpp', 'src/lock/reclaim_window.cpp', 'src/lock/roster.cpp',
     # All that include a changed header of the engine.
     'src/lock/acquire.cpp', 'src/lock/answers.cpp', 'src/lock/cancel.cpp', 'src/lock/convert.cpp',
     'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/groups.cpp', 'src/lock/holds.cpp',

@@ -39,15 +39,13 @@ Monitor::Key& Monitor::key_of(std::span<const std::uint8_t> name, std::uint16_t 
 }
 
 void Monitor::restarted() {
+  forget([](std::uint32_t) { return Tenure::kOver; });
   asked_.clear();
   lives_.clear();
+  reclaimed_all_.clear();
   gives_way_.clear();
   newest_earliest_ns_ = kLongAgo;
   clock_set_ = false;
-  for (auto& [name, key] : keys_) {
-    key.waiting.clear();
-    key.stakes.clear();
-  }
 }
 
 void Monitor::clock_set_ahead(Nanoseconds by_ns) {
@@ -61,12 +59,34 @@ void Monitor::clock_set_ahead(Nanoseconds by_ns) {
   }
 }
 
-void Monitor::forget(const std::function<bool(std::uint32_t)>& gone) {
+void Monitor::forget(const std::function<Tenure(std::uint32_t)>& tenure_of) {
   for (auto& [name, key] : keys_) {
-    if (key.name.empty() || !gone(key_number(key.name))) continue;
+    const Tenure tenure = key.name.empty() ? Tenure::kOver : tenure_of(key_number(key.name));
+    if (tenure == Tenure::kGoesOn) continue;
+    if (!key.stakes.empty()) key.former_holders = holders_of(key);
+    if (tenure == Tenure::kBegins) key.former_holders.clear();
     key.waiting.clear();
     key.stakes.clear();
   }
+}
+
+std::vector<Monitor::Holder> Monitor::holders_of(const Key& key) const {
+  std::vector<Holder> holders;
+  for (const auto& [token, stake] : key.stakes) {
+    const auto life = lives_.find(stake.session);
+    if (life == lives_.end() || life->second.closed) continue;
+    holders.push_back(
+        {life->second.client_life, life->second.lease_end_ns + life->second.delay_ns});
+  }
+  return holders;
+}
+
+std::vector<Monitor::Holder> Monitor::last_holders(std::uint32_t number) const {
+  for (const auto& [name, key] : keys_) {
+    if (key.name != key_name(number)) continue;
+    return key.stakes.empty() ? key.former_holders : holders_of(key);
+  }
+  return {};
 }
 
 // The locks that a request names: one, or those that the records after a group's name.
@@ -109,6 +129,7 @@ void Monitor::see_open(std::span<const std::uint8_t> request, std::span<const st
   if (open.status != Status::kOk) return;
   Life& life = lives_[open.session_id];
   life.lease_end_ns = std::max(life.lease_end_ns, Nanoseconds{open.lease_end_ns});
+  life.client_life = wire::load<std::uint64_t>(asks.client_nonce.data());
   life.delay_ns = Nanoseconds{asks.lock_delay_ms} * kMillisecond;
   promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{open.lease_end_ns});
 }
@@ -127,6 +148,8 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
     const auto records = reply.subspan(wire::record(reply.data(), i) - reply.data());
     if (asks.op == Op::kMore) continue;
     ++totals_.operations;
+    if (asks.op == Op::kReclaimComplete)
+      reclaimed_all_.insert(lives_[header.session_id].client_life);
     if (asks.slot == wire::kNoSlot) continue;
     Asked& asked = asked_[{header.session_id, asks.sequence, asks.slot}];
     if (asked.arrival == 0) {

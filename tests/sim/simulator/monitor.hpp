@@ -56,8 +56,19 @@ class Monitor {
   // Called with the lock's number and the token of each fresh grant.
   using Grants = std::function<void(std::uint32_t, std::uint64_t)>;
   void on_grant(Grants grants) { grants_ = std::move(grants); }
-  // The node has given these locks away, with all that it granted of them.
-  void forget(const std::function<bool(std::uint32_t)>& gone);
+  // The node has new duties. All that it granted of a lock is forgotten, unless its tenure goes on.
+  enum class Tenure : std::uint8_t { kGoesOn, kOver, kBegins };
+  void forget(const std::function<Tenure(std::uint32_t)>& tenure_of);
+  // Who has a lock by this node's word, or had it when the node's tenure ended.
+  struct Holder {
+    std::uint64_t client_life = 0;
+    Nanoseconds until_tai_ns = kLongAgo;  // lease and lock delay
+  };
+  [[nodiscard]] std::vector<Holder> last_holders(std::uint32_t key) const;
+  // Whether the client has told this node that it has reclaimed all.
+  [[nodiscard]] bool has_reclaimed_all(std::uint64_t client_life) const {
+    return reclaimed_all_.contains(client_life);
+  }
   // All that one turn of the node sent has been told.
   void turn_over(const NodeMoment& moment);
 
@@ -111,6 +122,7 @@ class Monitor {
     std::map<std::uint64_t, std::uint64_t> session_of_token;
     std::map<std::uint64_t, Asked*> waiting;  // by arrival
     std::map<std::uint64_t, Stake> stakes;    // by token
+    std::vector<Holder> former_holders;
     // Token of a hold to the one before its conversion, by which its holder may know it yet.
     std::map<std::uint64_t, std::uint64_t> renamed;
     // Session and token of an early grant of which that session has said nothing yet.
@@ -127,6 +139,7 @@ class Monitor {
     Nanoseconds lease_end_ns = kLongAgo;
     Nanoseconds delay_ns = 0;
     bool closed = false;
+    std::uint64_t client_life = 0;
   };
 
   // `records`: of the answer, from its own on.
@@ -138,6 +151,7 @@ class Monitor {
   void see_converted(std::uint64_t session, Asked& asked);
   void see_reclaimed(std::uint64_t session, Asked& asked);
   void note_members(Asked& asked, std::span<const std::uint8_t> records);
+  [[nodiscard]] std::vector<Holder> holders_of(const Key& key) const;
   void give_back(Key& key, std::uint64_t token);
   void take_over(const Asked& asked, std::uint64_t session);
   void see_advance(std::uint64_t session, const wire::Reply& reply, const wire::More& name);
@@ -161,10 +175,11 @@ class Monitor {
   Grants grants_ = [](std::uint32_t, std::uint64_t) {};
   TakenOver taken_over_ = [](const std::string&, std::uint64_t) {};
   TakenOver revoked_ = [](const std::string&, std::uint64_t) {};
-  std::vector<Granted> granted_;         // in this turn
-  std::set<std::uint64_t> advances_;     // tokens of grants in advance
-  std::set<std::uint64_t> revoked_now_;  // tokens taken away in this turn, before or after
-  std::set<std::uint64_t> gives_way_;    // sessions
+  std::vector<Granted> granted_;           // in this turn
+  std::set<std::uint64_t> advances_;       // tokens of grants in advance
+  std::set<std::uint64_t> revoked_now_;    // tokens taken away in this turn, before or after
+  std::set<std::uint64_t> gives_way_;      // sessions
+  std::set<std::uint64_t> reclaimed_all_;  // clients' lives
   std::uint64_t arrivals_ = 0;
   Nanoseconds excused_until_ns_ = kLongAgo;
   Nanoseconds promised_tai_ns_ = kLongAgo;

@@ -51,8 +51,8 @@ MUTATIONS = [
     ("epoch-not-raised", "a restarted node goes on with its old epoch", [
         ("tests/sim/simulator/node.cpp", "  ++epoch_;", "  if (!MUTANT || epoch_ == 0) ++epoch_;")]),
     ("ready-after-ignored", "a restarted node grants at once", [
-        (OWNERSHIP, "if (!old_leases_over) return wire::Status::kNotReady;",
-         "if (!old_leases_over && !MUTANT) return wire::Status::kNotReady;")]),
+        (OWNERSHIP, "if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;",
+         "if (has_unknown_holders(now, duty) && !MUTANT) return wire::Status::kNotReady;")]),
     ("lease-from-receipt", "an unsynchronized client counts from the receipt of the answer", [
         ("src/client/node_clock.cpp", "    upper_local_ns_ = exchange.sent_local_ns;",
          """    upper_local_ns_ = MUTANT ? exchange.received_local_ns : exchange.sent_local_ns;""")]),
@@ -88,8 +88,8 @@ MUTATIONS = [
     ("long-lease-in-any-slot", "a long lease is taken for recorded in whatever slot its session has locks", [
         ("src/lock/leases.cpp", "  return least_ns == kNever ? all_ns : std::max(all_ns, least_ns);",
          "  return least_ns == kNever ? all_ns : MUTANT ? kNever : std::max(all_ns, least_ns);"),
-        ("src/lock/leases.hpp", "    if (options_.horizon_only_rises) return true;",
-         "    if (options_.horizon_only_rises || MUTANT) return true;")]),
+        ("src/lock/leases.hpp", "    return horizon() >= end_ns || slot_horizon(",
+         "    return MUTANT || horizon() >= end_ns || slot_horizon(")]),
     ("waiters-forgotten", "a release does not hand the lock on", [
         ("src/lock/holds.cpp", "    vacancies_.add({.lock = lock, .released = true, .after_early = after_early});",
          "    if (!MUTANT) vacancies_.add({.lock = lock, .released = true, .after_early = after_early});")]),

@@ -91,6 +91,9 @@ struct SimOptions {
   // Of the seed's faults, only those at these places are injected.
   std::optional<std::vector<std::uint32_t>> kept;
   std::string history;  // file for the recorded operations; empty: none
+
+  // One cluster in four waits for all earlier leases after a failure.
+  [[nodiscard]] bool has_standbys() const { return nodes > 1 && seed % 4 != 0; }
 };
 
 struct SimTotals {

@@ -103,6 +103,7 @@ void World::crash(Place& place) {
 NodePlan World::node_plan() {
   NodePlan plan;
   plan.clustered = plan.engine.clustered = options_.nodes > 1;
+  plan.engine.has_standby = options_.has_standbys();
   plan.engine.sessions = {256, 8};
   plan.engine.locks.locks_max = 64;
   plan.engine.locks.claims_max = 128;
