@@ -97,7 +97,7 @@ endforeach
 foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 'tap']
   test('lcores_' + case, python,
     args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, restart_storm, lock_storm],
-    suite: 'integration', is_parallel: false, timeout: 400)
+    kwargs: case == 'restart' ? mostly_waits : {'suite': 'integration', 'is_parallel': false}, timeout: 400)
 endforeach
 
 test('cluster_moves_lcores', python,
@@ -162,6 +162,8 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     kwargs: over, priority: 1)
   test('python_programs' + suffix, python,
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over, is_parallel: false)
+  test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
+    kwargs: over, priority: 1)
   test('python_cluster' + suffix, python,
     args: [files('failover/python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
     kwargs: over, is_parallel: false)

@@ -36,6 +36,20 @@ struct BenchNode {
         backlog(port, {.patience_ticks = ticks_of_ms(30)}),
         path(backlog, clock, engine, observer, counters) {
     published.store(fixed_snapshot());
+    if (!options.clustered) return;
+    duties.slots.fill({.state = DutyState::kServed, .epoch = 1});
+    engine.set_duties(&duties);
+    engine.set_serve_until(kNever);
+  }
+  // In the place of the other nodes. Sessions are listed as they open: the load takes no "queued".
+  void confirm_roster() {
+    Roster& roster = engine.roster();
+    for (; listed < engine.sessions().used(); ++listed) {
+      static_cast<void>(roster.admit(listed));
+      engine.advance(clock.view().at(clock.ticks()));
+    }
+    if (confirmed == roster.news_told()) return;
+    for (RosterNews news; roster.next_news(news);) roster.confirm(++confirmed);
   }
   static EngineOptions with_secret(EngineOptions options) {
     options.node_secret = {{5, 6, 7, 8}};
@@ -52,6 +66,9 @@ struct BenchNode {
   FastPathCounters counters;
   Backlog<P> backlog;
   FastPath<Backlog<P>, NodeClock, ShardObserver> path;
+  Duties duties;
+  std::uint32_t listed = 0;
+  std::uint64_t confirmed = 0;
 };
 
 template <Port P>
@@ -90,6 +107,7 @@ class BenchServer {
       const Mode now = mode_.load(std::memory_order_relaxed);
       const std::uint64_t begin = read_ticks();
       const std::size_t count = now == Mode::kEcho ? echo() : node_.path.poll();
+      if (node_.engine.options().has_standby) node_.confirm_roster();
       idling.found(port_, count);
       if (count == 0) continue;
       busy.ticks.add(read_ticks() - begin);

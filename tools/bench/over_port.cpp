@@ -27,6 +27,7 @@ struct Options {
   std::size_t batch = 1;                           // operations in each
   int slices = 150;                                // of each kind
   bool encrypted = false;
+  bool standby = false;
   std::string json;
 };
 
@@ -137,8 +138,7 @@ void print(const nlohmann::json& line) {
 
 template <Port P>
 nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t outstanding,
-                       bool encrypt) {
-  EngineOptions engine;
+                       bool encrypt, EngineOptions engine = {}) {
   engine.sessions = {1024, wire::kOpsMax};
   BenchServer<P> server(*ports.server, engine);
   LoadClient<P> client(*ports.client, ports.server_address,
@@ -163,6 +163,21 @@ nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t o
   return summary(options, outstanding, found, client.lost());
 }
 
+// A node of a cluster without standbys, then with them. Each is measured against the echo.
+template <Port P>
+void compare_standby(PortPair<P>& ports, const Options& options, std::size_t outstanding,
+                     nlohmann::json& lines) {
+  EngineOptions engine;
+  engine.clustered = engine.horizon_only_rises = true;
+  for (const bool has_standby : {false, true}) {
+    engine.has_standby = has_standby;
+    lines.push_back(compare(ports, options, outstanding, false, engine));
+    lines.back()["standby"] = has_standby;
+    std::printf("in a cluster, %s standby: ", has_standby ? "with" : "without");
+    print(lines.back());
+  }
+}
+
 int run(const Options& options) {
   nlohmann::json lines = nlohmann::json::array();
   with_ports(options.ports, [&]<typename P>(PortPair<P>& ports) {
@@ -170,8 +185,9 @@ int run(const Options& options) {
     for (const std::size_t outstanding : options.outstanding) {
       lines.push_back(compare(ports, options, outstanding, false));
       print(lines.back());
-      if (!options.encrypted) continue;
       const double plain = lines.back()["lock_per_second"]["p50"];
+      if (options.standby) compare_standby(ports, options, outstanding, lines);
+      if (!options.encrypted) continue;
       nlohmann::json& line = lines.emplace_back(compare(ports, options, outstanding, true));
       line["encrypted_over_plain"] = line["lock_per_second"]["p50"].get<double>() / plain;
       std::printf("encrypted, %.3f of plain: ", line["encrypted_over_plain"].get<double>());
@@ -200,6 +216,8 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_flag("--encrypted", options.encrypted,
                "each comparison once more, with encrypted sessions");
+  app.add_flag("--standby", options.standby,
+               "each comparison twice more, in a cluster without and with standbys");
   if (sodium_init() < 0) return 1;
   CLI11_PARSE(app, argc, argv);
   return driftlock::bench::run(options);

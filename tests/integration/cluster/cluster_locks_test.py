@@ -34,6 +34,28 @@ def case_deadlock(service):
     until("it is over", lambda: not service.ask(3, "cluster", "busiest")["locks"])
 
 
+def case_waiters_hear_of_their_deadlock(service):
+    names = names_at_two_nodes(service)
+    clients = service.client(), service.client()
+    held = [client.lock(name, wait=10) for client, name in zip(clients, names, strict=True)]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waits = [pool.submit(client.lock, name, wait=8) for client, name in zip(clients, reversed(names), strict=True)]
+        assert all(isinstance(wait.exception(), driftlock.Deadlock) for wait in waits), waits
+    assert all(lock.still_held() for lock in held)
+
+
+def case_closing_ends_a_wait_for_a_node_that_is_away(service):
+    service.start()
+    client = service.client()
+    service.kill()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        wait = pool.submit(client.lock, "job", wait=60)
+        until("it waits", wait.running)
+        client.close()
+        service.start()
+        assert isinstance(wait.exception(), driftlock.DriftlockError), wait
+
+
 def case_group(service):
     first, second = names_at_two_nodes(service)
     client = service.client()

@@ -4,13 +4,11 @@
 //
 //   cluster_storm SERVERS KEY_FILE SESSIONS LOCKS_EACH TERM_MS [WORKERS]
 //   > holding N
-//   < strike IP:PORT NS      that owner has failed, at CLOCK_MONOTONIC NS
-//   > fresh MS               a lock of its slots, which nobody held, was granted so long after
-//   > reclaimed MS of N      the last of N sessions had all its locks back
-//   < check
-//   > checked N lost L double D moving M
-//   < rest
-//   > worked N failed F retried R most T slowest MS
+//   < stir IP:PORT           every session takes one of its locks there again: it is busy for a
+//   while < strike IP:PORT NS      that owner has failed, at CLOCK_MONOTONIC NS > fresh MS a lock
+//   of its slots, which nobody held, was granted so long after > reclaimed MS of N      the last of
+//   N sessions had all its locks back < check > checked N lost L double D moving M < rest > worked
+//   N failed F retried R most T slowest MS
 // From the beginning, and from one `rest` to the next, every worker takes a lock of its own and
 // releases it, and takes the next: N times in all, of which R had to be tried again, T times at
 // most.
@@ -25,7 +23,6 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,6 +31,7 @@
 #include "hw/key_file.hpp"
 #include "hw/udp_transport.hpp"
 #include "src/client/cluster_core.hpp"
+#include "tests/integration/programs/storm_io.hpp"
 
 namespace driftlock {
 namespace {
@@ -66,30 +64,12 @@ struct Session {
   Nanoseconds wake_ns = 0;
 };
 
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return now.tv_sec * kSecond + now.tv_nsec;
-}
-
-[[noreturn]] void fail(const std::string& what) {
-  std::fprintf(stderr, "cluster_storm: %s\n", what.c_str());
-  std::_Exit(1);
-}
-
-void say(const std::string& line) {
-  std::puts(line.c_str());
-  std::fflush(stdout);
-}
-
 class Storm {
  public:
   Storm(const std::string& servers, const ClientKey& key, std::string key_file,
         std::size_t sessions, std::size_t locks, Nanoseconds term_ns, std::size_t workers)
       : key_(key), key_file_(std::move(key_file)), locks_each_(locks), term_ns_(term_ns) {
-    auto transport = UdpTransport::open(servers);
-    if (!transport.ok()) fail(transport.error().message);
-    servers_ = (*transport)->servers();
+    servers_ = endpoints_of(servers);
     epoll_ = epoll_create1(0);
     holders_ = sessions;  // then the stranger, then the workers
     for (std::size_t i = 0; i < sessions + 1 + workers; ++i) add();
@@ -260,7 +240,7 @@ class Storm {
     } else if (index == holders_) {
       const bool warm = completion.id <= kWarmKeys;
       if (granted && !warm && fresh_ns_ == kLongAgo) fresh_ns_ = monotonic_ns();
-    } else if (completion.op == wire::Op::kAcquire) {
+    } else if (completion.op == wire::Op::kAcquire && !holding_) {
       if (!granted) {
         fail("not granted: " + std::string(wire::to_string(completion.reply.status)) + " verdict " +
              std::to_string(static_cast<int>(completion.verdict)));
@@ -358,7 +338,9 @@ class Storm {
     std::array<char, 64> server{};
     long long at_ns = 0;
     if (std::sscanf(line.c_str(), "strike %63s %lld", server.data(), &at_ns) == 2) {
-      strike(server.data(), at_ns);
+      strike(endpoints_of(server.data()).front(), at_ns);
+    } else if (line.starts_with("stir ")) {
+      stir(endpoints_of(line.substr(line.find(' ') + 1)).front());
     } else if (line == "check") {
       checked_ = lost_ = doubles_ = given_up_ = unanswered_ = 0;
       checking_ = true;
@@ -374,11 +356,21 @@ class Storm {
     }
   }
 
+  void stir(const Endpoint& owner) {
+    for (Session& session : std::span(sessions_).first(holders_)) {
+      const auto there = std::ranges::find(
+          session.held, owner, [&](const Held& held) { return session.core->owner_of(held.name); });
+      if (there == session.held.end()) continue;
+      Operation operation;
+      operation.op = wire::Op::kAcquire;
+      operation.name = there->name;
+      session.core->submit(operation, clock_.read());
+      session.wake_ns = 0;
+    }
+  }
+
   // Fresh locks in the slots of the owner that is struck.
-  void strike(const std::string& server, Nanoseconds at_ns) {
-    auto transport = UdpTransport::open(server);
-    if (!transport.ok()) fail(transport.error().message);
-    const Endpoint victim = (*transport)->servers().front();
+  void strike(const Endpoint& victim, Nanoseconds at_ns) {
     struck_ns_ = at_ns;
     fresh_ns_ = kLongAgo;
     said_fresh_ = said_reclaimed_ = false;

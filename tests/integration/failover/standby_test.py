@@ -1,0 +1,91 @@
+"""Whom the survivors of a node wait for. Leases are far longer than any wait here: a lock that is granted at all
+has not waited for them."""
+
+import itertools
+import signal
+import subprocess
+import sys
+import threading
+
+from node_site import until
+from python_holder import PACKAGE
+from service import driftlock, run_cases
+
+SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
+TERM_S, WAIT_S = 600, 30
+HOLDER = f"""
+import sys, time
+sys.path.insert(0, {PACKAGE!r})
+import driftlock
+lock = driftlock.Client({SERVERS!r}, key_file=sys.argv[1], term={TERM_S}).lock(sys.argv[2], wait={WAIT_S})
+print("holding", flush=True)
+time.sleep(300)
+"""
+
+
+def cluster_with_standbys(service):
+    """Names of locks at node 1."""
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=2000)
+    until("it has standbys", lambda: service.ask(1, "cluster")["standbys"] == 2)
+    first = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 1)
+    return (driftlock.name_beside(f"lock {i}", first) for i in itertools.count())
+
+
+def is_refused(client, name):
+    try:
+        client.lock(name, wait=1).release()
+    except driftlock.Refused:
+        return True
+    return False
+
+
+def keep_locking(service, client, name):
+    over = threading.Event()
+
+    def work():
+        while not over.wait(0.01):
+            client.lock(name, wait=WAIT_S).release()
+    thread = threading.Thread(target=work, daemon=True)
+    thread.start()
+    service.callback(thread.join, WAIT_S)
+    service.callback(over.set)
+
+
+def only_the_dead_holders_lock_waits(service, strike):
+    names = cluster_with_standbys(service)
+    dead_name, kept_name = next(names), next(names)
+    dead = service.spawn([sys.executable, "-c", HOLDER, service.folder / "client", dead_name])
+    dead.wait_for("holding")
+    busy = service.client(SERVERS, term=TERM_S)
+    kept = busy.lock(kept_name, wait=WAIT_S)
+    keep_locking(service, busy, next(names))
+    until("the holder is quiet", lambda: service.ask(1, "cluster")["sessions_busy"] == 1)
+    dead.send_signal(signal.SIGKILL)
+    strike()
+    stranger = service.client("127.0.0.2:4780")
+    stranger.lock(next(names), wait=WAIT_S).release()
+    assert kept.still_held()
+    assert is_refused(stranger, kept_name) and is_refused(stranger, dead_name)
+
+
+def case_killed(service):
+    only_the_dead_holders_lock_waits(service, lambda: service.kill(1))
+
+
+def case_frozen(service):
+    only_the_dead_holders_lock_waits(service, lambda: service.nodes[1].send_signal(signal.SIGSTOP))
+
+
+def case_a_dead_holder_is_waited_for_by_its_own_lease(service):
+    names = cluster_with_standbys(service)
+    service.client(SERVERS, term=TERM_S).lock(next(names), wait=WAIT_S).release()
+    name = next(names)
+    subprocess.run(service.command_line(1, "lock", name, "--detach", "--term", "3s"), check=True,
+                   env={"XDG_RUNTIME_DIR": str(service.folder)})
+    service.kill(1)
+    service.client("127.0.0.2:4780").lock(name, wait=WAIT_S).release()
+
+
+if __name__ == "__main__":
+    run_cases(globals())
