@@ -125,6 +125,10 @@ void evaluate(const std::vector<TraceRequest>& trace, const Options& options) {
       have_off = true;
     }
   }
+  if (last.forecasts == 0) {
+    std::printf("forecast: none was made\n");
+    return;
+  }
   std::printf(
       "forecast: waited=%llu wait_mean_us=%.2f mean_absolute_error_us=%.2f "
       "by_mean_hold_of_all_us=%.2f\n",

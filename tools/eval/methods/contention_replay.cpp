@@ -271,7 +271,7 @@ class Replay {
     wait_sum_ns_ += static_cast<double>(waited_ns);
     if (head.first) model_.waited(trace_[head.request].lock, head.elapsed_ns, waited_ns);
     if (head.forecast_ns > 0) {
-      ++forecasts_;
+      ++result_.forecasts;
       error_sum_ns_ += std::abs(static_cast<double>(waited_ns - head.forecast_ns));
       naive_sum_ns_ += std::abs(static_cast<double>(waited_ns) - head.naive_ns);
     }
@@ -339,9 +339,9 @@ class Replay {
     result_.latency_p99_ns = quantile_of(latencies_, 0.99);
     if (result_.waited > 0)
       result_.wait_mean_ns = wait_sum_ns_ / static_cast<double>(result_.waited);
-    if (forecasts_ > 0) {
-      result_.forecast_error_ns = error_sum_ns_ / static_cast<double>(forecasts_);
-      result_.forecast_naive_error_ns = naive_sum_ns_ / static_cast<double>(forecasts_);
+    if (result_.forecasts > 0) {
+      result_.forecast_error_ns = error_sum_ns_ / static_cast<double>(result_.forecasts);
+      result_.forecast_naive_error_ns = naive_sum_ns_ / static_cast<double>(result_.forecasts);
     }
     result_.model = model_.counts();
     result_.open = result_.speculated - result_.hits - result_.wasted;
@@ -363,7 +363,6 @@ class Replay {
   std::uint64_t holds_ = 0;
   double error_sum_ns_ = 0.0;
   double naive_sum_ns_ = 0.0;
-  std::uint64_t forecasts_ = 0;
   TraceReplayResult result_;
 };
 

@@ -45,6 +45,7 @@ struct TraceReplayResult {
   double latency_mean_ns = 0.0;  // from asking to having
   double latency_p50_ns = 0.0;
   double latency_p99_ns = 0.0;
+  std::uint64_t forecasts = 0;           // waits for which one was made
   double wait_mean_ns = 0.0;             // in the queue, of those who waited
   double forecast_error_ns = 0.0;        // mean absolute error of the wait forecast of these
   double forecast_naive_error_ns = 0.0;  // of (those ahead + 1) x the mean hold of all locks
