@@ -33,10 +33,10 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
                    const ClockReading& now) {
   LeaseTerms& terms = terms_[index];
   terms = LeaseTerms{};
-  session.wanted_term_us =
+  session.term_us = session.quick_term_us =
       term_us(request.term_ns == 0 ? options_.term_default_ns : request.term_ns);
-  terms.fixed = (request.flags & wire::kFixedTerm) != 0;
-  session.term_us = session.quick_term_us = session.wanted_term_us;
+  if (request.term_ns != 0) terms.kind = TermKind::kAsked;
+  if ((request.flags & wire::kFixedTerm) != 0) terms.kind = TermKind::kFixed;
   session.lock_delay_ms = static_cast<std::uint16_t>(
       std::min<std::uint32_t>(request.lock_delay_ms, wire::kLockDelayMsMax));
   extend(session, now, session.term_us);
@@ -92,7 +92,6 @@ void Leases::end_survey() {
 void Leases::survey_session(std::uint32_t index, const ClockReading& now) {
   const Session& session = ledger_.sessions.at(index);
   if (session.state == SessionState::kFree || session.state == SessionState::kLingering) return;
-  const LeaseTerms& terms = terms_[index];
   const bool may_reclaim = options_.epoch > 1 && session.state == SessionState::kActive &&
                            session.first_end_s * kSecond >= now.tai.earliest;
   if (may_reclaim && has_reclaim_put_off(ledger_.sessions, index)) {
@@ -121,7 +120,7 @@ void Leases::survey_session(std::uint32_t index, const ClockReading& now) {
        i = locks.next_of_session(i)) {
     if (budget-- == 0) return survey_.raise_all(end_ns);
     // Who never renews has what it was told, until it asks for more.
-    const bool settled = terms.fixed && locks.claim(i).holds();
+    const bool settled = is_fixed(index) && locks.claim(i).holds();
     survey_.raise(ledger_.slot_of_lock(locks.lock_of(i)), settled ? told_ns : end_ns);
   }
 }
@@ -172,25 +171,6 @@ Nanoseconds Leases::horizon_of(const Session& session) const {
     least_ns = std::min(least_ns, slot_horizon(ledger_.slot_of_lock(locks.lock_of(i))));
   }
   return least_ns == kNever ? all_ns : std::max(all_ns, least_ns);
-}
-
-void Leases::order_terms(std::uint32_t index, std::uint32_t short_us, std::uint32_t long_us) {
-  LeaseTerms& terms = terms_[index];
-  terms.short_us = short_us == 0 ? 0 : term_us(short_us * kMicrosecond);
-  terms.long_us = std::max(terms.short_us, term_us(long_us * kMicrosecond));
-}
-
-void Leases::choose_term(std::uint32_t index, Session& session, bool wanted_by_others) {
-  LeaseTerms& terms = terms_[index];
-  session.term_us = session.quick_term_us = session.wanted_term_us;
-  if (!follows_order(index)) return;
-  if (wanted_by_others) {
-    terms.unwanted = 0;
-  } else if (terms.unwanted < kCalmRenewals) {
-    ++terms.unwanted;
-  }
-  session.term_us = terms.unwanted < kCalmRenewals ? terms.short_us : terms.long_us;
-  session.quick_term_us = std::min(terms.short_us, session.term_us);
 }
 
 }  // namespace driftlock

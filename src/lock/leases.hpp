@@ -1,6 +1,6 @@
 // Leases: until when a session holds what it holds, and for how long the next renewal extends that.
-// Of locks it knows no more than in whose slots a session has claims: whether somebody waits is
-// told to it. Owned by one lcore, but for the lease horizon, which the node's state thread raises.
+// Of locks it knows no more than in whose slots a session has claims.
+// Owned by one lcore, but for the lease horizon, which the node's state thread raises.
 //
 // Invariant: a lease's end never goes back, and none is promised past the horizon, which a next
 // incarnation of the node, or the next owner of a slot, knows of.
@@ -20,6 +20,7 @@
 #include "src/lock/lease_horizon.hpp"
 #include "src/lock/ledger.hpp"
 #include "src/lock/requests.hpp"
+#include "src/lock/session_order.hpp"
 #include "src/lock/slots.hpp"
 
 namespace driftlock {
@@ -59,20 +60,16 @@ class Leases {
   void begin(std::uint32_t index, Session& session, const wire::OpenRequest& request,
              const ClockReading& now);
   // The client asks for another term; 0: as it was.
-  void want_term(Session& session, std::uint64_t term_ns) const {
-    if (term_ns != 0) session.wanted_term_us = term_us(duration_of(term_ns));
+  void want_term(std::uint32_t index, Session& session, std::uint64_t term_ns) {
+    if (term_ns == 0) return;
+    session.term_us = session.quick_term_us = term_us(duration_of(term_ns));
+    if (!is_fixed(index)) terms_[index].kind = TermKind::kAsked;
   }
-  // The predictor's order: 0 and 0 leave the client its wish.
-  void order_terms(std::uint32_t index, std::uint32_t short_us, std::uint32_t long_us);
-  // Whether the next term depends on whether somebody waits for what the session holds.
-  [[nodiscard]] bool follows_order(std::uint32_t index) const {
-    return !terms_[index].fixed && terms_[index].short_us != 0;
+  [[nodiscard]] TermKind term_kind(std::uint32_t index) const { return terms_[index].kind; }
+  // Nobody answers a request to renew.
+  [[nodiscard]] bool is_fixed(std::uint32_t index) const {
+    return term_kind(index) == TermKind::kFixed;
   }
-  // A renewal's term: the client's wish or, by an order, the short one where the session's locks
-  // are wanted by others or it waits itself, and may soon hold with others behind.
-  void choose_term(std::uint32_t index, Session& session, bool wanted_by_others);
-  // No other term than asked for, and nobody answers a request to renew.
-  [[nodiscard]] bool is_fixed(std::uint32_t index) const { return terms_[index].fixed; }
 
   // Counted from `latest`, so that a client that counts the term from sending is never later.
   void extend(Session& session, const ClockReading& now, std::uint32_t by_us) {
@@ -133,14 +130,8 @@ class Leases {
   }
 
  private:
-  // So many renewals in a row without a waiter make a long term: a waiter that is away for a moment
-  // would find it when it comes back.
-  static constexpr std::uint8_t kCalmRenewals = 16;
   struct LeaseTerms {
-    std::uint32_t short_us = 0;  // where somebody waits; 0: no order, the client's wish counts
-    std::uint32_t long_us = 0;   // where nobody does
-    bool fixed = false;          // the client's wish counts whatever the order
-    std::uint8_t unwanted = kCalmRenewals;  // in a row, at which nobody waited, up to this
+    TermKind kind = TermKind::kDefault;
     std::uint16_t hand_over = 0;            // the last in which its end was told
   };
 

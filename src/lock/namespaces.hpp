@@ -26,6 +26,7 @@ struct NamespaceOptions {
   double advance_hit_min = 0.0;
   PredictionMode prediction = PredictionMode::kAct;  // at most; the node's own mode holds as well
   float suspect_strangeness = 0.0F;  // holders less strange (-ln P) are left alone; 0: the node's
+  bool spares_silent = false;        // `revoke=never`: under `fence` too, no order takes a lock
 };
 
 class NamespaceTable {

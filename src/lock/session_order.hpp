@@ -1,6 +1,6 @@
 // SessionOrder: what the predictor wants an lcore to do about one session, and what came of it.
-// Both travel by single-producer rings; the Engine alone decides what is allowed. In increasing
-// force: other lease terms, a request to renew (low priority, then normal), failing.
+// Both travel by single-producer rings; the Engine alone decides what is allowed. No order changes
+// a term, or ends a lease.
 #pragma once
 
 #include <cstdint>
@@ -8,10 +8,10 @@
 namespace driftlock {
 
 enum class OrderKind : std::uint8_t {
-  kTerms,      // lease terms from the next renewal on
+  kTerms,      // who asked for its term renews now, so that most of it is always ahead
   kAskLow,     // ask a holder to renew, at low priority (DSCP LE): its loss is no evidence of death
   kAskNormal,  // the same at normal priority; its successors are asked too, to be ready
-  kFail,       // both unanswered: others go before it; locks of the policy `fence` change hands
+  kFail,       // both unanswered: others go before it; with `revoke=silent` its locks change hands
   kRestore,    // heard of again: no longer failing
 };
 inline constexpr std::size_t kOrderKinds = 5;
@@ -22,8 +22,6 @@ struct SessionOrder {
   OrderKind kind = OrderKind::kTerms;
   bool rehearsal = false;      // shadow: say what would be done, and do not do it
   float strangeness = 0.0F;    // -ln P(an ordinary client looks so), against namespaces' thresholds
-  std::uint32_t short_us = 0;  // kTerms: where somebody waits; 0: the client's own wish again
-  std::uint32_t long_us = 0;   // kTerms: where nobody does
 };
 
 enum class OrderResult : std::uint8_t {
@@ -35,12 +33,20 @@ enum class OrderResult : std::uint8_t {
 };
 inline constexpr std::size_t kOrderResults = 5;
 
+enum class TermKind : std::uint8_t {
+  kUnknown,
+  kDefault,  // the node's
+  kAsked,    // the client's own wish
+  kFixed,    // and nobody renews it
+};
+
 struct OrderOutcome {
   std::uint64_t session_id = 0;
   std::uint32_t session = 0;
   OrderKind kind = OrderKind::kTerms;
   OrderResult result = OrderResult::kDone;
-  std::uint32_t revoked = 0;  // kFail: locks taken from it by the policy `fence`
+  std::uint32_t revoked = 0;  // kFail: locks taken from it by `revoke=silent`
+  TermKind term = TermKind::kUnknown;
 };
 
 }  // namespace driftlock

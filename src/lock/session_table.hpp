@@ -112,8 +112,7 @@ struct alignas(64) Session {
   std::uint32_t term_us = 0;        // of the last renewal: what the client paces itself by
   std::uint32_t quick_term_us = 0;  // what a grant extends the lease by; never more than the other
   std::uint64_t client_id = 0;
-  [[no_unique_address]] ClockFloor clock_floor;  // the next member lies in its padding
-  std::uint32_t wanted_term_us = 0;              // as the client asked, within the node's limits
+  [[no_unique_address]] ClockFloor clock_floor;
 
   [[nodiscard]] Nanoseconds term_ns() const { return Nanoseconds{term_us} * kMicrosecond; }
   // Without slots nobody can speak in it: it holds what another node has handed over.

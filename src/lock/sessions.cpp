@@ -11,7 +11,6 @@ namespace {
 using wire::Status;
 
 constexpr std::uint32_t kClaimsPerTurn = 256;  // given back of ended sessions in one turn
-constexpr std::uint32_t kClaimsScanned = 64;   // of one session, for one renewal
 
 }  // namespace
 
@@ -144,20 +143,8 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   }
   Session& session = ledger_.sessions.at(index);
   slot.granted.token = losses_.next(index, request.heard_loss);
-  leases_.want_term(ledger_.sessions.at(index), request.term_ns);
-  leases_.choose_term(index, session, leases_.follows_order(index) && is_wanted_by_others(index));
+  leases_.want_term(index, session, request.term_ns);
   leases_.extend(session, now, session.term_us);
-}
-
-bool Sessions::is_wanted_by_others(std::uint32_t session) const {
-  const LockTable& locks = ledger_.locks;
-  std::uint32_t budget = kClaimsScanned;
-  for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(session).claims); i != kNil;
-       i = locks.next_of_session(i)) {
-    if (budget-- == 0) return true;
-    if (!locks.claim(i).holds() || locks.has_waiters(locks.lock_of(i))) return true;
-  }
-  return false;
 }
 
 void Sessions::turn(const ClockReading& now, std::uint32_t budget) {

@@ -60,7 +60,6 @@ class Sessions {
   [[nodiscard]] SecretKey nobodys_key(const Session& session) const;
   [[nodiscard]] wire::Bytes16 node_nonce(const Session& session,
                                          const wire::Bytes16& client_nonce) const;
-  [[nodiscard]] bool is_wanted_by_others(std::uint32_t session) const;
   void lease_passed(std::uint32_t session, const ClockReading& now);
   void forget_groups(std::uint32_t session);
 

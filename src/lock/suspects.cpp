@@ -24,13 +24,10 @@ OrderOutcome Suspects::obey(const SessionOrder& order, const ClockReading& now) 
     outcome.result = OrderResult::kNoSession;
     return outcome;
   }
+  outcome.term = leases_.term_kind(order.session);
   switch (order.kind) {
     case OrderKind::kTerms:
-      if (order.rehearsal) {
-        outcome.result = OrderResult::kRehearsed;
-      } else {
-        leases_.order_terms(order.session, order.short_us, order.long_us);
-      }
+      outcome.result = keep_term_ahead(order);
       break;
     case OrderKind::kAskLow:
     case OrderKind::kAskNormal:
@@ -67,6 +64,25 @@ OrderResult Suspects::judge_holder(const SessionOrder& order) const {
     }
     if (passes) result = OrderResult::kRehearsed;
     if (result == OrderResult::kNotHolder) result = OrderResult::kBelowThreshold;
+  }
+  return result;
+}
+
+// A waiter counts: it may be granted its lock under the lease that it has now.
+OrderResult Suspects::keep_term_ahead(const SessionOrder& order) {
+  const LockTable& locks = ledger_.locks;
+  OrderResult result = OrderResult::kNotHolder;
+  if (leases_.term_kind(order.session) != TermKind::kAsked) return result;
+  std::uint32_t budget = kClaimsScanned;
+  for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(order.session).claims);
+       i != kNil && budget-- > 0; i = locks.next_of_session(i)) {
+    const PredictionMode mode =
+        ledger_.namespaces.options(locks.namespace_of(locks.lock_of(i))).prediction;
+    if (mode == PredictionMode::kOff) continue;
+    result = OrderResult::kRehearsed;
+    if (mode != PredictionMode::kAct || order.rehearsal) continue;
+    pushes_.ask_renewal(order.session, 0);
+    return OrderResult::kDone;
   }
   return result;
 }
@@ -115,7 +131,7 @@ std::uint32_t Suspects::take_all_from(std::uint32_t session, const ClockReading&
 
 std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
   const NamespaceOptions& space = ledger_.namespaces.options(ledger_.locks.namespace_of(lock));
-  if (!space.fence || space.prediction != PredictionMode::kAct ||
+  if (!space.fence || space.spares_silent || space.prediction != PredictionMode::kAct ||
       ownership_.may_grant(now) != wire::Status::kOk) {
     return 0;
   }

@@ -44,6 +44,7 @@ class Suspects {
 
  private:
   [[nodiscard]] OrderResult judge_holder(const SessionOrder& order) const;
+  [[nodiscard]] OrderResult keep_term_ahead(const SessionOrder& order);
   [[nodiscard]] OrderResult ask_renewal(const SessionOrder& order);
   void ask_successors(std::uint32_t session);
   void take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id = 0);

@@ -9,8 +9,8 @@ namespace driftlock {
 namespace {
 
 constexpr const char* kAllowed =
-    "policy=wait|fence, predict=off|shadow|act, suspect_one_in=1..1000000000, locks_max=0.., "
-    "sessions_max=0.., acquires_per_second_max=0..";
+    "policy=wait|fence, revoke=never|silent, predict=off|shadow|act, "
+    "suspect_one_in=1..1000000000, locks_max=0.., sessions_max=0.., acquires_per_second_max=0..";
 
 std::string_view trimmed(std::string_view text) {
   const auto begin = text.find_first_not_of(" \t");
@@ -40,6 +40,10 @@ bool set_rule(NamespaceOptions& options, std::string_view key, std::string_view 
     options.fence = value == "fence";
     return value == "fence" || value == "wait";
   }
+  if (key == "revoke") {
+    options.spares_silent = value == "never";
+    return value == "never" || value == "silent";
+  }
   if (key == "predict") return parse_mode(value, options.prediction);
   if (key == "locks_max") return whole(value, kMost, options.locks_max);
   if (key == "sessions_max") return whole(value, kMost, options.sessions_max);
@@ -66,11 +70,15 @@ Result<std::vector<NamespaceOptions>> parse_namespace_rules(const std::string& t
     }
     NamespaceOptions options;
     options.id = static_cast<std::uint16_t>(id);
+    options.spares_silent = true;
     for (const std::string_view part : parts_of(rule.substr(colon + 1), ',')) {
       const auto equals = std::min(part.find('='), part.size());
       const std::string_view value =
           equals < part.size() ? trimmed(part.substr(equals + 1)) : std::string_view{};
       if (!set_rule(options, trimmed(part.substr(0, equals)), value)) return refused(rule, part);
+    }
+    if (!options.spares_silent && !options.fence) {
+      return Error{"\"" + std::string(rule) + "\": revoke=silent needs policy=fence"};
     }
     const bool twice = std::any_of(spaces.begin(), spaces.end(), [&](const NamespaceOptions& one) {
       return one.id == options.id;

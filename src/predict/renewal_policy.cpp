@@ -3,18 +3,12 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 namespace driftlock {
 namespace {
 
-constexpr std::uint32_t kProving = 8;  // heartbeats before anything is concluded from them
-constexpr float kShrinkMost = 0.8F;    // of a term, from one renewal to the next
-constexpr float kGrowth = 1.25F;
-constexpr float kLongest = 2.0F;     // times the term that it began with
-constexpr float kForTheLate = 0.6F;  // of a term: it is renewed at a third, give or take a tenth
-constexpr float kLateAgain = 1.5F;   // times the worst lateness so far
-constexpr double kLateHalfLifeS = 600.0;
-constexpr Nanoseconds kDoubtLastsNs = 30 * kSecond;
+constexpr Nanoseconds kTermParts = 7;  // with a scan and a round trip, less than a fifth
 constexpr double kClientBurst = 4.0;
 constexpr std::size_t kRecordsMax = 4096;
 constexpr float kAnswerWeight = 0.25F;
@@ -58,21 +52,17 @@ void RenewalSummary::add(const RenewalSummary& other) {
   pauses += other.pauses;
   revoked += other.revoked;
   self_suspect = self_suspect || other.self_suspect;
-  proving_ns = std::max(proving_ns, other.proving_ns);
 }
 
 RenewalPolicy::RenewalPolicy(std::size_t sessions_max, const RenewalOptions& options)
     : options_(options), watches_(sessions_max), clients_(sessions_max) {}
 
-// Leaving `act` takes back what is in force: the client's own term counts again.
+// Leaving `act` takes back what is in force.
 void RenewalPolicy::set_mode(PredictionMode mode) {
   if (mode == options_.mode) return;
   for (std::size_t i = 0; i < watches_.size(); ++i) {
     Watch& watch = watches_[i];
     const auto index = static_cast<std::uint32_t>(i);
-    if (watch.terms_ordered) {
-      orders_.push_back({.session_id = watch.session_id, .session = index});
-    }
     if (watch.stage == Stage::kFailed && !watch.rehearsal) {
       orders_.push_back(
           {.session_id = watch.session_id, .session = index, .kind = OrderKind::kRestore});
@@ -94,9 +84,7 @@ void RenewalPolicy::begin_turn(Nanoseconds now_ns) {
   }
   turned_ns_ = now_ns;
   counted_ = {};
-  terms_us_ = 0.0;
-  late_clients_ = latenesses_ = 0;
-  watched_s_ = late_s_ = 0.0;
+  terms_s_ = 0.0;
 }
 
 void RenewalPolicy::end_turn() {
@@ -107,27 +95,11 @@ void RenewalPolicy::end_turn() {
   watched_ = anybody_ns_ > watched_at_ns_ ? all : std::max(watched_, all);
   watched_at_ns_ = anybody_ns_;
   summary_.stages = counted_;
-  summary_.term_mean_s = all > 0 ? terms_us_ / all / 1e6 : 0.0;
-  summary_.proving_ns = prove_after(all);
+  summary_.term_mean_s = all > 0 ? terms_s_ / all : 0.0;
   const bool sick = all >= options_.self_clients &&
                     static_cast<float>(all - calm) >= options_.self_share * static_cast<float>(all);
   if (sick && !summary_.self_suspect) ++summary_.self_suspicions;
   summary_.self_suspect = sick;
-}
-
-// A share p of all clients is late now and then, every R on average. Who has been on time for a is
-// one of them with p exp(-a / R): below what may be misjudged it counts as steady. Both are counted
-// over the clients that are here, as if one late one more had been seen; of the late ones as many
-// have shown themselves as the mean age of all lets them.
-Nanoseconds RenewalPolicy::prove_after(std::uint32_t clients) const {
-  constexpr double kGuesses = 2.0;  // latenesses that the guess of R is worth
-  if (clients == 0) return options_.recurrence_ns;
-  const double guess_s = static_cast<double>(options_.recurrence_ns) / 1e9;
-  const double every_s = (kGuesses * guess_s + late_s_) / (kGuesses + latenesses_);
-  const double shown = std::max(1.0 - std::exp(-watched_s_ / clients / every_s), 0.01);
-  const double share = std::min((1.0 + late_clients_) / (2.0 + clients) / shown, 1.0);
-  const double proof_s = every_s * std::max(1.0, std::log(share / options_.misjudged));
-  return static_cast<Nanoseconds>(proof_s * 1e9);
 }
 
 void RenewalPolicy::look(std::size_t index, const ProfileGlance* glance, Nanoseconds now_ns) {
@@ -142,8 +114,8 @@ void RenewalPolicy::look(std::size_t index, const ProfileGlance* glance, Nanosec
   if (glance == nullptr || glance->term_ns == 0) return;
   if (watch.session_id == 0) {
     if (glance->lease_end_ns < now_ns) return;  // over before it was seen
-    begin_watch(watch, *glance);
-    watch.began_ns = now_ns;
+    watch.session_id = glance->session_id;
+    watch.liveness = AdaptiveLiveness(options_.floor_ns);
     clients_[index] = glance->client_id;
   }
   if (glance->last_tai_ns > watch.heard_ns) hear(index, *glance, now_ns);
@@ -153,33 +125,40 @@ void RenewalPolicy::look(std::size_t index, const ProfileGlance* glance, Nanosec
     return;  // not counted: it is no longer anybody's holder
   }
   if (now_ns >= watch.decide_ns) decide(index, now_ns);
+  if (now_ns >= watch.renew_ns) keep_term_ahead(index, now_ns);
   ++counted_[static_cast<std::size_t>(watch.stage)];
-  terms_us_ += watch.short_us;
-  const double age_s = static_cast<double>(now_ns - watch.began_ns) / 1e9;
-  watched_s_ += age_s;
-  if (watch.latenesses == 0) return;
-  ++late_clients_;
-  latenesses_ += watch.latenesses;
-  late_s_ += age_s;
+  terms_s_ += static_cast<double>(watch.term_ns) / 1e9;
 }
 
-void RenewalPolicy::begin_watch(Watch& watch, const ProfileGlance& glance) {
-  watch = Watch{};
-  watch.session_id = glance.session_id;
-  watch.liveness = AdaptiveLiveness(options_.floor_ns);
-  watch.base_us = static_cast<std::uint32_t>(glance.term_ns / kMicrosecond);
-  watch.short_us = watch.long_us = watch.paced_us = watch.base_us;
+// Whose term it is, the Engine's first answer tells.
+void RenewalPolicy::keep_term_ahead(std::size_t index, Nanoseconds now_ns) {
+  Watch& watch = watches_[index];
+  watch.renew_ns = now_ns + watch.term_ns / kTermParts;
+  if (watch.term != TermKind::kUnknown && watch.term != TermKind::kAsked) return;
+  term_orders_.push_back({.session_id = watch.session_id,
+                          .session = static_cast<std::uint32_t>(index),
+                          .kind = OrderKind::kTerms,
+                          .rehearsal = options_.mode != PredictionMode::kAct});
 }
 
 void RenewalPolicy::hear(std::size_t index, const ProfileGlance& glance, Nanoseconds now_ns) {
   Watch& watch = watches_[index];
-  const Nanoseconds gap_ns = watch.heard_ns == 0 ? 0 : glance.last_tai_ns - watch.heard_ns;
+  if (glance.term_ns != watch.term_ns) watch.term = TermKind::kUnknown;
+  if (glance.lease_end_ns != watch.lease_end_ns) {
+    watch.renew_ns = glance.last_tai_ns + glance.term_ns / kTermParts;
+  }
+  watch.term_ns = glance.term_ns;
+  watch.lease_end_ns = glance.lease_end_ns;
+  watch.revoked = 0;
   watch.heard_ns = glance.last_tai_ns;
   watch.liveness.arrived(glance.last_tai_ns);
   anybody_ns_ = std::max(anybody_ns_, glance.last_tai_ns);
   if (watch.stage != Stage::kCalm) {
     const float took_us = us(std::max<Nanoseconds>(glance.last_tai_ns - watch.acted_ns, 0));
     watch.answer_us += kAnswerWeight * (took_us - watch.answer_us);
+    if (!watch.rehearsal) {
+      watch.slowest_us = std::max(watch.slowest_us, us(glance.last_tai_ns - watch.asked_ns));
+    }
     const bool failed = watch.stage == Stage::kFailed;
     if (failed && !watch.rehearsal) {
       orders_.push_back({.session_id = watch.session_id,
@@ -189,9 +168,6 @@ void RenewalPolicy::hear(std::size_t index, const ProfileGlance& glance, Nanosec
     }
     close(watch, failed ? RenewalOutcome::kRecovered : RenewalOutcome::kAnswered, now_ns);
   }
-  // The gap was paced by the term of the answer before, not by the one that ended it.
-  if (gap_ns > 0) review_terms(index, gap_ns, Nanoseconds{watch.paced_us} * kMicrosecond, now_ns);
-  watch.paced_us = static_cast<std::uint32_t>(glance.term_ns / kMicrosecond);
   plan_decision(watch, now_ns);
 }
 
@@ -203,19 +179,14 @@ void RenewalPolicy::plan_decision(Watch& watch, Nanoseconds now_ns) {
   if (watch.score > 0.0F) watch.decide_ns = now_ns;
 }
 
-// Whatever its requests teach, a client renews at a third of its term: silence past that, by more
-// than it was ever late, is none of its habits.
+// Whatever its requests teach, a client renews at a third of its term.
 Nanoseconds RenewalPolicy::overdue_at(const Watch& watch) const {
-  if (watch.heartbeats < kProving) return kNever;
-  const float late_us =
-      std::max({2.0F * us(options_.floor_ns), 1.5F * watch.late_us, 3.0F * watch.answer_us});
-  return watch.heard_ns +
-         ns(static_cast<double>(0.37F * static_cast<float>(watch.paced_us) + late_us));
+  const float late_us = std::max(2.0F * us(options_.floor_ns), 3.0F * watch.answer_us);
+  return watch.heard_ns + renewal_due_after(watch.term_ns) + ns(static_cast<double>(late_us));
 }
 
 // The action under way has come to an end.
-void RenewalPolicy::close(Watch& watch, RenewalOutcome outcome, Nanoseconds now_ns,
-                          std::uint32_t revoked) {
+void RenewalPolicy::close(Watch& watch, RenewalOutcome outcome, Nanoseconds now_ns) {
   if (watch.stage == Stage::kCalm) return;
   const OrderKind action = watch.stage == Stage::kAskedLow      ? OrderKind::kAskLow
                            : watch.stage == Stage::kAskedNormal ? OrderKind::kAskNormal
@@ -225,7 +196,7 @@ void RenewalPolicy::close(Watch& watch, RenewalOutcome outcome, Nanoseconds now_
     const auto index = static_cast<std::size_t>(&watch - watches_.data());
     records_.push_back({watch.session_id, clients_[index], action, outcome, watch.rehearsal,
                         watch.acted_ns - watch.heard_ns, now_ns - watch.acted_ns, watch.strangeness,
-                        revoked});
+                        watch.revoked});
   }
   watch.stage = Stage::kCalm;
 }
@@ -253,6 +224,10 @@ void RenewalPolicy::decide(std::size_t index, Nanoseconds now_ns) {
       close(watch, RenewalOutcome::kUnanswered, now_ns);
       return act(index, OrderKind::kAskNormal, now_ns);
     case Stage::kAskedNormal:
+      if (watch.term == TermKind::kAsked) {
+        watch.decide_ns = kNever;
+        return;
+      }
       if (watched_ >= options_.self_clients && anybody_ns_ <= watch.asked_ns) {
         watch.decide_ns = now_ns + options_.interval_ns;  // is it the node that hears nobody?
         return;
@@ -271,7 +246,6 @@ void RenewalPolicy::act(std::size_t index, OrderKind kind, Nanoseconds now_ns) {
   watch.strangeness = std::max(watch.score, strangeness_of(watch, now_ns));
   watch.score = 0.0F;
   watch.acted_ns = now_ns;
-  watch.doubted_until_ns = now_ns + kDoubtLastsNs;
   if (kind == OrderKind::kAskLow) watch.asked_ns = now_ns;
   watch.stage = kind == OrderKind::kAskLow      ? Stage::kAskedLow
                 : kind == OrderKind::kAskNormal ? Stage::kAskedNormal
@@ -287,8 +261,7 @@ void RenewalPolicy::act(std::size_t index, OrderKind kind, Nanoseconds now_ns) {
 
 // What the client has needed before, it may need again.
 Nanoseconds RenewalPolicy::patience_of(const Watch& watch) const {
-  const double own_us = std::max(3.0 * static_cast<double>(watch.answer_us),
-                                 0.75 * static_cast<double>(watch.late_us));
+  const double own_us = 3.0 * static_cast<double>(watch.answer_us);
   return std::max(options_.patience_ns, ns(own_us)) + options_.interval_ns;
 }
 
@@ -307,17 +280,19 @@ float RenewalPolicy::strangeness_of(const Watch& watch, Nanoseconds now_ns) cons
 void RenewalPolicy::take_outcome(const OrderOutcome& outcome, Nanoseconds now_ns) {
   if (outcome.session >= watches_.size()) return;
   Watch& watch = watches_[outcome.session];
-  if (watch.session_id != outcome.session_id || outcome.kind == OrderKind::kTerms ||
-      outcome.kind == OrderKind::kRestore || watch.stage == Stage::kCalm) {
+  if (watch.session_id != outcome.session_id) return;
+  watch.term = outcome.term;
+  summary_.revoked += outcome.revoked;
+  const bool rehearsed = outcome.result == OrderResult::kRehearsed;
+  if (outcome.kind == OrderKind::kTerms && (rehearsed || outcome.result == OrderResult::kDone)) {
+    ++summary_.actions[static_cast<std::size_t>(OrderKind::kTerms)][rehearsed ? 1 : 0];
+  }
+  if (outcome.kind == OrderKind::kTerms || outcome.kind == OrderKind::kRestore ||
+      watch.stage == Stage::kCalm) {
     return;
   }
-  summary_.revoked += outcome.revoked;
-  if (outcome.revoked > 0 && records_.size() < kRecordsMax) {
-    records_.push_back({watch.session_id, clients_[outcome.session], OrderKind::kFail,
-                        RenewalOutcome::kUnanswered, false, watch.acted_ns - watch.heard_ns, 0,
-                        watch.strangeness, outcome.revoked});
-  }
-  if (outcome.result == OrderResult::kRehearsed) watch.rehearsal = true;
+  watch.revoked += outcome.revoked;
+  if (rehearsed) watch.rehearsal = true;
   if (outcome.result == OrderResult::kNoSession || outcome.result == OrderResult::kNotHolder ||
       outcome.result == OrderResult::kBelowThreshold) {
     close(watch, RenewalOutcome::kDeclined, now_ns);
@@ -337,58 +312,14 @@ void RenewalPolicy::take_scores(std::span<const ClientScore> scores) {
   }
 }
 
-void RenewalPolicy::review_terms(std::size_t index, Nanoseconds gap_ns, Nanoseconds term_ns,
-                                 Nanoseconds now_ns) {
+Conduct RenewalPolicy::take_conduct(std::size_t index, std::uint64_t session_id) {
   Watch& watch = watches_[index];
-  // Longer than a renewal's pace it was late; by how much, its usual pace tells: who sends more
-  // often than it renews would else have most of a pause forgiven.
-  const float paced_us = 0.37F * us(term_ns);
-  const float over_us = us(gap_ns) - paced_us - us(options_.interval_ns);
-  const auto usual_us = static_cast<float>(watch.liveness.period_us());
-  const float late_us = over_us > 0.0F ? over_us + std::max(paced_us - usual_us, 0.0F) : over_us;
-  watch.late_us *=
-      static_cast<float>(std::exp2(-static_cast<double>(gap_ns) / 1e9 / kLateHalfLifeS));
-  watch.late_us = std::max(watch.late_us, late_us);
-  const auto base = static_cast<float>(watch.base_us);
-  const float least = std::min(us(options_.term_min_ns), base);
-  if (kLateAgain * late_us > kForTheLate * least) ++watch.latenesses;
-  // Requests closer together than a renewal's pace count as one.
-  if (watch.heard_ns - watch.counted_ns < term_ns / 4) return;
-  watch.counted_ns = watch.heard_ns;
-  ++watch.heartbeats;
-  if (watch.heartbeats < kProving || now_ns - watch.began_ns < summary_.proving_ns) return;
-  const float need_us =
-      (kLateAgain * watch.late_us + 3.0F * watch.answer_us + 2.0F * us(options_.floor_ns)) /
-      kForTheLate;
-  const float target_us = std::clamp(need_us, least, base);
-  const float short_us = std::max(target_us, kShrinkMost * static_cast<float>(watch.short_us));
-  float long_us = std::max(short_us, base);
-  if (now_ns < watch.doubted_until_ns) {
-    long_us = short_us;
-  } else if (late_us < 0.25F * us(term_ns)) {
-    const float most = std::max(std::min(us(options_.term_max_ns), kLongest * base), base);
-    long_us = std::max(long_us, std::min(kGrowth * static_cast<float>(watch.long_us), most));
-  }
-  order_terms(index, static_cast<std::uint32_t>(short_us), static_cast<std::uint32_t>(long_us));
-}
-
-void RenewalPolicy::order_terms(std::size_t index, std::uint32_t short_us, std::uint32_t long_us) {
-  Watch& watch = watches_[index];
-  const auto near = [](std::uint32_t a, std::uint32_t b) {
-    return std::fabs(static_cast<float>(a) - static_cast<float>(b)) < 0.05F * static_cast<float>(b);
-  };
-  if (near(short_us, watch.short_us) && near(long_us, watch.long_us)) return;
-  watch.short_us = short_us;
-  watch.long_us = long_us;
-  const bool rehearsal = options_.mode != PredictionMode::kAct;
-  ++summary_.actions[static_cast<std::size_t>(OrderKind::kTerms)][rehearsal ? 1 : 0];
-  if (rehearsal) return;
-  watch.terms_ordered = true;
-  orders_.push_back({.session_id = watch.session_id,
-                     .session = static_cast<std::uint32_t>(index),
-                     .kind = OrderKind::kTerms,
-                     .short_us = short_us,
-                     .long_us = long_us});
+  if (watch.session_id != session_id) return {};
+  const int asked = std::min(static_cast<int>(watch.stage), 2);
+  return {.slowest_answer_us = static_cast<std::uint32_t>(std::exchange(watch.slowest_us, 0.0F)),
+          .revoked = static_cast<std::uint16_t>(watch.revoked),
+          .unanswered = static_cast<std::uint8_t>(watch.rehearsal ? 0 : asked),
+          .never_renews = watch.term == TermKind::kFixed};
 }
 
 std::vector<RenewalRecord> RenewalPolicy::take_records() {

@@ -1,19 +1,13 @@
-// RenewalPolicy: watches the sessions of one lcore for silence and strangeness, and says what to do
-// about it, in increasing force: other lease terms, a request to renew at low priority, one at
-// normal priority, failing. Owned by the predictor thread; orders go to the lcore by a ring, whose
-// Engine decides what is allowed. Pure: time is an argument.
+// RenewalPolicy: watches the sessions of one lcore for silence, and says what to do about it, in
+// increasing force: a request to renew at low priority, one at normal priority, failing. Owned by
+// the predictor thread; orders go to the lcore by a ring, whose Engine decides what is allowed.
+// Pure: time is an argument.
 //
 // A watch is kCalm until the silence is longer than an ordinary one of this client
-// (AdaptiveLiveness, at the rate asked for) or its score passes the threshold. Anything heard makes
-// it calm again. An order is never more than a question, but for kFail; and that, in the Engine,
-// never breaks a promise. Terms: each client's short one is what its own record needs,
-//   0.6 short = 1.5 worst lateness + 3 answer times + 2 floors
-// since it renews at a third, give or take a tenth: the rest of the term is for being late. Its
-// record says nothing before it was long enough to show that the client is late now and then, which
-// all clients tell (prove_after). The term is approached in steps, so that who is late shows it
-// while the term still bears it. The long one grows by a quarter with every renewal of a steady
-// client, to twice what it began with at most. In shadow the same is decided and nothing is done;
-// what would have come of it is told by what the client does.
+// (AdaptiveLiveness), or the client is suspect. Anything heard makes it calm again. A pause cannot
+// be told from a death, so no term is ever changed, and who asked for its term never fails. Such a
+// client is asked to renew after a seventh of the term, and so survives a pause of four fifths.
+// In shadow the same is decided and nothing is done.
 #pragma once
 
 #include <algorithm>
@@ -36,12 +30,6 @@ struct RenewalOptions {
   double silence_rate = 1e-3;  // an ordinary silence passes for suspicious once in 1/rate
   Nanoseconds floor_ns = 50 * kMillisecond;      // a silence so much longer than usual is ordinary
   Nanoseconds patience_ns = 100 * kMillisecond;  // with each request to renew, at least
-  // Who is late at all is so every recurrence_ns: a guess, until some were seen. One client in
-  // 1/misjudged may be thought steady and not be.
-  Nanoseconds recurrence_ns = 10 * kSecond;
-  double misjudged = 1e-2;
-  Nanoseconds term_min_ns = kSecond;
-  Nanoseconds term_max_ns = 10 * kSecond;
   double client_per_second = 1.0;  // requests to renew, to one client
   double total_per_second = 1000.0;
   // With so many of at least self_clients in doubt at once the node is sick; and with so many
@@ -84,13 +72,12 @@ struct RenewalSummary {
   std::uint64_t out_of_budget = 0;
   std::uint64_t self_suspicions = 0;  // times that it began
   std::uint64_t pauses = 0;           // the node's own, which are nobody else's silence
-  std::uint64_t revoked = 0;          // locks that changed hands by the policy `fence`
+  std::uint64_t revoked = 0;          // locks that changed hands by `revoke=silent`
   bool self_suspect = false;
   std::array<std::uint32_t, 4> stages{};  // sessions now, by stage
-  double term_mean_s = 0.0;               // short terms of the sessions watched
-  Nanoseconds proving_ns = 0;             // a client's terms are left alone for so long
+  double term_mean_s = 0.0;               // of the sessions watched
 
-  // Of a node's lcores: all together; the longest proving, and suspect where any is.
+  // Of a node's lcores: all together, and suspect where any is.
   void add(const RenewalSummary& other);
 };
 
@@ -113,11 +100,17 @@ class RenewalPolicy {
     }
     end_turn();
     for (const SessionOrder& order : orders_) static_cast<void>(send(order));
+    // Last, so that a full ring loses these, which are repeated.
+    for (const SessionOrder& order : term_orders_) static_cast<void>(send(order));
     orders_.clear();
+    term_orders_.clear();
   }
-  // Of the last scoring, all sessions: who is doubtful is asked at the next turn.
+  // Of the last scoring, all sessions: who is suspect is asked at the next turn.
   void take_scores(std::span<const ClientScore> scores);
   void take_outcome(const OrderOutcome& outcome, Nanoseconds now_ns);
+
+  // How the session has answered since the last call.
+  [[nodiscard]] Conduct take_conduct(std::size_t index, std::uint64_t session_id);
 
   [[nodiscard]] const RenewalSummary& summary() const { return summary_; }
   [[nodiscard]] std::vector<RenewalRecord> take_records();
@@ -128,42 +121,34 @@ class RenewalPolicy {
   struct Watch {
     std::uint64_t session_id = 0;
     AdaptiveLiveness liveness;
-    Nanoseconds began_ns = 0;
     Nanoseconds heard_ns = 0;
+    Nanoseconds lease_end_ns = 0;
+    Nanoseconds term_ns = 0;
+    Nanoseconds renew_ns = kNever;   // when a seventh of the term is used up
     Nanoseconds decide_ns = kNever;  // when the silence says something next
     Nanoseconds acted_ns = 0;        // the last action
     Nanoseconds asked_ns = 0;        // the first of those unanswered
-    Nanoseconds doubted_until_ns = 0;
     TokenBucket budget;
-    float late_us = 0.0F;       // worst lateness, fading
     float answer_us = 0.0F;     // mean time to answer a request
+    float slowest_us = 0.0F;    // of the answers since take_conduct()
     float strangeness = 0.0F;   // of the last action
     float score = 0.0F;         // strangeness by the last scoring, where that was suspect
-    std::uint32_t base_us = 0;  // the term that it began with
-    std::uint32_t short_us = 0;
-    std::uint32_t long_us = 0;
-    std::uint32_t paced_us = 0;  // the term answered last, by which the client goes
-    std::uint32_t heartbeats = 0;
-    std::uint32_t latenesses = 0;  // that the shortest term would not bear
-    Nanoseconds counted_ns = 0;    // the last of them
+    std::uint32_t revoked = 0;  // in this silence
     Stage stage = Stage::kCalm;
+    TermKind term = TermKind::kUnknown;
     bool rehearsal = false;
-    bool terms_ordered = false;
   };
 
   void begin_turn(Nanoseconds now_ns);
   void end_turn();
   void look(std::size_t index, const ProfileGlance* glance, Nanoseconds now_ns);
-  void begin_watch(Watch& watch, const ProfileGlance& glance);
+  void keep_term_ahead(std::size_t index, Nanoseconds now_ns);
   void hear(std::size_t index, const ProfileGlance& glance, Nanoseconds now_ns);
   void plan_decision(Watch& watch, Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds overdue_at(const Watch& watch) const;
   void decide(std::size_t index, Nanoseconds now_ns);
   void act(std::size_t index, OrderKind kind, Nanoseconds now_ns);
-  void close(Watch& watch, RenewalOutcome outcome, Nanoseconds now_ns, std::uint32_t revoked = 0);
-  void review_terms(std::size_t index, Nanoseconds gap_ns, Nanoseconds term_ns, Nanoseconds now_ns);
-  void order_terms(std::size_t index, std::uint32_t short_us, std::uint32_t long_us);
-  [[nodiscard]] Nanoseconds prove_after(std::uint32_t clients) const;
+  void close(Watch& watch, RenewalOutcome outcome, Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds patience_of(const Watch& watch) const;
   [[nodiscard]] float strangeness_of(const Watch& watch, Nanoseconds now_ns) const;
 
@@ -171,6 +156,7 @@ class RenewalPolicy {
   std::vector<Watch> watches_;  // by session index
   std::vector<std::uint64_t> clients_;
   std::vector<SessionOrder> orders_;
+  std::vector<SessionOrder> term_orders_;
   std::vector<RenewalRecord> records_;
   TokenBucket total_;
   RenewalSummary summary_;
@@ -179,13 +165,7 @@ class RenewalPolicy {
   std::uint32_t watched_ = 0;  // sessions, when somebody was last heard of
   Nanoseconds watched_at_ns_ = 0;
   Nanoseconds anybody_ns_ = 0;  // somebody was heard of
-  double terms_us_ = 0.0;
-  // Of the turn under way: for how long all have been watched, and, of those who were ever late,
-  // how many, how often, and in how much time.
-  double watched_s_ = 0.0;
-  std::uint32_t late_clients_ = 0;
-  std::uint32_t latenesses_ = 0;
-  double late_s_ = 0.0;
+  double terms_s_ = 0.0;
 };
 
 }  // namespace driftlock

@@ -55,7 +55,8 @@ Outcome measure(const Options& options, const Contender& contender) {
   std::vector<std::string> settings = {
       "predict.mode=" + std::string(contender.predicts ? "act" : "off"),
       "lease.term_default_ms=" + std::to_string(static_cast<int>(contender.term_s * 1e3)),
-      "namespaces.rules=" + std::to_string(kFailuresNamespace) + ": policy=" + contender.policy,
+      "namespaces.rules=" + std::to_string(kFailuresNamespace) + ": policy=" + contender.policy +
+          (contender.policy == "fence" ? ", revoke=silent" : ""),
       "log.level=warning"};
   settings.insert(settings.end(), options.settings.begin(), options.settings.end());
   Result<NodeProcess> node = NodeProcess::start(options.node, settings);

@@ -9,8 +9,6 @@ void SimPredictor::restart() {
   RenewalOptions options;
   options.mode = mode_;
   options.silence_rate = 1e-2;  // more is suspected than a daemon would
-  options.recurrence_ns = kSecond / 2;
-  options.term_min_ns = 100 * kMillisecond;
   options.interval_ns = kLookNs;
   profiles_ = std::make_unique<ProfileTable>(sessions_max_);
   recorder_.emplace(*profiles_);
@@ -29,9 +27,6 @@ std::optional<SessionOrder> SimPredictor::wanton_order() {
   SessionOrder order = known[random_.below(known.size())];
   order.kind = static_cast<OrderKind>(random_.below(kOrderKinds));
   order.strangeness = 20.0F;
-  order.short_us =
-      static_cast<std::uint32_t>(random_.spread(50 * kMillisecond, 3 * kSecond) / kMicrosecond);
-  order.long_us = order.short_us * 2;
   return order;
 }
 
