@@ -28,6 +28,9 @@ struct Activity {
   Nanoseconds term_ns = 0;       // the same
   Nanoseconds clock_residual_ns = 0;      // release: see wire::Reply
   Nanoseconds behaviour_residual_ns = 0;  // release with a stated prediction: see wire::Reply
+  Nanoseconds held_ns = 0;                // release: since the grant
+  std::uint32_t sequence = 0;             // with the request slot it tells a repeat
+  std::uint8_t slot = wire::kNoSlot;
 };
 
 // What a client host's probe told of a session: the path as the client sees it.

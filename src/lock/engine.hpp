@@ -98,6 +98,9 @@ class Engine {
   // How long the lock that the slot waits for has been held; 0 where nothing waits there.
   [[nodiscard]] Nanoseconds held_before(std::uint32_t session, std::uint8_t slot,
                                         const ClockReading& now) const;
+  [[nodiscard]] Nanoseconds last_released_hold_ns() const {
+    return ledger_.released_hold_us * kMicrosecond;
+  }
   [[nodiscard]] std::optional<PathReport> take_path_report() { return path_reports_.take(); }
 
   // After the keyring has taken the place of `before`, a slice of the sessions, from `cursor` on:

@@ -276,7 +276,10 @@ void FastPath<P, C, O>::observe(const Session& session, std::uint32_t session_in
                      .lease_end_ns = reply.lease_end_ns,
                      .term_ns = reply.term_ns,
                      .clock_residual_ns = reply.clock_residual_ns,
-                     .behaviour_residual_ns = reply.behaviour_residual_ns});
+                     .behaviour_residual_ns = reply.behaviour_residual_ns,
+                     .held_ns = engine_.last_released_hold_ns(),
+                     .sequence = reply.sequence,
+                     .slot = reply.slot});
 }
 
 template <Port P, Clock C, Observer O>

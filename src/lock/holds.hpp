@@ -41,7 +41,8 @@ class Holds {
         ledger_.add_holder(lock, session, permits, ownership_.new_token(lock));
     if (index == kNil) return kNil;
     Claim& claim = ledger_.locks.claim(index);
-    claim.predicted_release_us = predicted_release_us;
+    // A client predicts its hold, and cannot know its wait.
+    claim.predicted_release_us = predicted_release_us == 0 ? 0 : predicted_release_us + waited_us;
     claim.since_us = wrapped_us(now.tai.middle());
     if (options_.audit_grants) audit_grant(options_.audit, ledger_, index, waited_us, now);
     return index;

@@ -77,6 +77,9 @@ class Keyring {
   [[nodiscard]] bool must_encrypt(std::uint64_t client_id) const {
     return entry_of(client_id).encrypt;
   }
+  [[nodiscard]] const std::string& name_of(std::uint64_t client_id) const {
+    return entry_of(client_id).name;
+  }
   [[nodiscard]] bool may_lock(std::uint64_t client_id) const {
     return entry_of(client_id).access.allow_somewhere(Access::kRead);
   }
@@ -130,12 +133,13 @@ class Keyring {
     ClientQuotas quotas;
     std::vector<SecretKey> former_keys;
     bool encrypt = false;
+    std::string name;
   };
   using Entries = std::vector<Entry>;
 
   [[nodiscard]] static Entry make_entry(const ClientKey& client, std::size_t place) {
     return {client.id,          place,         client.key, client.access, client.quotas,
-            client.former_keys, client.encrypt};
+            client.former_keys, client.encrypt, client.name};
   }
   void finish() {
     std::sort(entries_.begin(), entries_.end(),

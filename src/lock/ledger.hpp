@@ -36,6 +36,7 @@ class Ledger {
   NamespaceTable namespaces;
   ClientUse clients;
   Descriptions descriptions;
+  std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
   // kNil, with `why_not` set, where the lock is of another size or there is no room.
   [[nodiscard]] std::uint32_t find_or_create(std::uint64_t key_hash, const LockKey& name,

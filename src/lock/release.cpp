@@ -40,6 +40,7 @@ void LockOperations::release(std::uint32_t session_index, const wire::ReleaseReq
   }
   Claim& holder = ledger_.locks.claim(claim);
   slot.released = {0, 0};
+  ledger_.released_hold_us = wrapped_us(now.tai.middle()) - holder.since_us;
   const Nanoseconds offset_ns = session.clock_floor.offset_ns();
   if (offset_ns != kNever) slot.released.clock_residual_ns = -offset_ns;
   if (holder.predicted_release_us != 0 && request.client_time_ns != 0) {
