@@ -44,6 +44,10 @@ int clients_command(const Settings& settings, const Report& report) {
   std::string lines;
   for (const json& client : member(answer.value(), "clients")) {
     lines += (lines.empty() ? "" : "\n") + describe_client(client);
+    for (const json& finding : member(client, "findings")) {
+      lines += (member(finding, "suspect") == true ? "\n  suspect: " : "\n  ") +
+               shown(finding, "text");
+    }
   }
   if (lines.empty()) lines = "no client has a session";
   if (member(answer.value(), "truncated") == true) lines += "\n... (--limit shows more)";

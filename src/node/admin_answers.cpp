@@ -287,7 +287,7 @@ json predict_answer(const NodeView& view, const json& question) {
           {"pauses", renewal.pauses},
           {"revoked", renewal.revoked},
           {"term_mean_s", renewal.term_mean_s},
-          {"proving_s", static_cast<double>(renewal.proving_ns) / 1e9}};
+          {"proving_s", 0.0}};
 }
 
 // What is not named here counts as an order: a new command is closed to who only watches.

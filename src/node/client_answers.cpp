@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/lock/claimants.hpp"
-#include "src/node/client_clocks.hpp"
+#include "src/node/findings.hpp"
 
 namespace driftlock {
 namespace {
@@ -25,9 +25,10 @@ struct ClientLine {
   Nanoseconds heard_tai_ns = kLongAgo;  // the last of any session
   Nanoseconds clock_off_ns = 0;
   ClientScore worst;  // of its sessions, where one is among the node's worst
+  std::vector<const Finding*> findings;
 
   [[nodiscard]] auto rank() const {
-    return std::tuple(worst.suspect, clock_off_ns != 0, worst.score, operations);
+    return std::tuple(worst.suspect, !findings.empty(), worst.score, operations);
   }
 };
 
@@ -90,12 +91,24 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
   }
 }
 
+json finding_answer(const Finding& finding) {
+  return {{"text", finding.sentence()}, {"session_id", finding.session_id},
+          {"name", finding.name},       {"program", finding.program},
+          {"cause", finding.cause},     {"suspect", finding.kind == Finding::Kind::kSuspect},
+          {"what", finding.what},       {"for_ms", finding.for_ns / kMillisecond},
+          {"locks", finding.locks},     {"holds", finding.holds},
+          {"waiters", finding.waiters}, {"done", finding.done}};
+}
+
 json line_answer(const ClientLine& line, const ClockReading& now) {
   json answer{{"client_id", line.client_id},   {"sessions", line.sessions},
               {"operations", line.operations}, {"holding", line.holding},
               {"score", line.worst.score},     {"suspect", line.worst.suspect}};
+  for (const Finding* finding : line.findings) {
+    answer["findings"].push_back(finding_answer(*finding));
+  }
   if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
-  if (line.worst.score > 0.0F) answer["cause"] = to_string(line.worst.cause);
+  if (line.worst.suspect || line.worst.trend.evidence > 0.0F) answer["cause"] = to_string(line.worst.cause);
   if (now.state != ClockState::kLost) {
     answer["silent_ms"] =
         std::max<Nanoseconds>(now.tai.middle() - line.heard_tai_ns, 0) / kMillisecond;
@@ -114,10 +127,17 @@ json clients_list_answer(const NodeView& view, const json& question) {
   HoldCount held(view.lcores.front()->keyring.places());
   for (const auto& lcore : view.lcores) lcore->shard->ask(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
-  for (const auto& [id, off_ns] : WrongClocks::find(view.lcores)) {
-    if (clients.contains(id)) clients[id].clock_off_ns = off_ns;
-  }
   const PredictorReport report = view.predictor.report();
+  const std::vector<Finding> findings = find_findings(view.lcores, report.worst, report.mode);
+  for (const Finding& finding : findings) {
+    const auto found = clients.find(finding.client_id);
+    if (found == clients.end()) continue;
+    ClientLine& line = found->second;
+    line.findings.push_back(&finding);
+    if (std::abs(finding.clock_off_ns) > std::abs(line.clock_off_ns)) {
+      line.clock_off_ns = finding.clock_off_ns;
+    }
+  }
   for (const ClientScore& score : report.worst) {
     const auto found = clients.find(score.client_id);
     if (found != clients.end() && is_worse(score, found->second.worst)) {

@@ -8,7 +8,7 @@
 
 namespace driftlock {
 
-// {"command": "clients", "limit": 100}: the most doubtful first, then the busiest.
+// {"command": "clients", "limit": 100}: suspects first, then the busiest.
 [[nodiscard]] nlohmann::json clients_list_answer(const NodeView& view,
                                                  const nlohmann::json& question);
 

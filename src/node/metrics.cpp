@@ -129,7 +129,7 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
   out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
               sum_of(lcores, &EngineGauges::take_overs));
   out.counter("driftlock_revocations_total",
-              "Of these, from holders that prediction found failing.",
+              "Of these, from holders that prediction found silent.",
               sum_of(lcores, &EngineGauges::revocations));
   out.counter("driftlock_waiters_passed_over_total",
               "Waiters of failing clients that others were granted before.",
@@ -358,16 +358,35 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
   out.gauge("driftlock_profiles_warming", "Profiles too young to score.", summary.warming);
   out.gauge("driftlock_profiles_with_path", "Profiles whose client the probe saw.",
             summary.with_path);
-  out.gauge("driftlock_suspects", "Clients whose score is at the threshold or above, by cause.");
+  out.gauge("driftlock_suspects", "Suspect clients, by cause.");
   for (std::size_t cause = 0; cause < summary.causes.size(); ++cause) {
     out.value(summary.causes[cause], {{"cause", to_string(static_cast<Feature>(cause))}});
   }
+  // Causes that earlier versions had: queries that name them still find a series.
+  for (const char* cause : {"mix", "access", "clock", "behaviour"}) out.value(0, {{"cause", cause}});
   out.gauge("driftlock_self_suspect",
             "1 where so many clients are suspect that the node suspects "
             "itself.",
             summary.self_suspect ? 1 : 0);
   out.gauge("driftlock_score_mean_ratio", "Mean score of the clients, 0 to 1.", summary.score_mean);
   out.gauge("driftlock_score_max_ratio", "Highest score of a client, 0 to 1.", summary.score_max);
+}
+
+// Bounded, because each is a series of its own; those with most waiters come first.
+void write_findings(MetricWriter& out, const std::vector<Finding>& findings) {
+  constexpr std::size_t kSeriesMax = 32;
+  out.gauge("driftlock_client_finding_waiters",
+            "Waiters behind a client that is suspect, whose clock is off or whose hold is overlong.");
+  for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {
+    const Finding& finding = findings[i];
+    out.value(finding.waiters,
+              {{"client", finding.name},
+               {"program", finding.program},
+               {"session", std::to_string(finding.session_id)},
+               {"cause", finding.cause},
+               {"lock", finding.locks.empty() ? "" : finding.locks.front()},
+               {"suspect", finding.kind == Finding::Kind::kSuspect ? "true" : "false"}});
+  }
 }
 
 void write_renewal(MetricWriter& out, const PredictorReport& report) {
@@ -396,14 +415,14 @@ void write_renewal(MetricWriter& out, const PredictorReport& report) {
   out.value(summary.self_suspicions, {{"reason", "self_suspicion"}});
   out.value(summary.pauses, {{"reason", "own_pause"}});
   out.counter("driftlock_prediction_revoked_total",
-              "Locks taken from failing holders by the policy fence.", summary.revoked);
-  out.gauge("driftlock_prediction_clients", "Sessions by how far they are in doubt.");
+              "Locks taken from silent holders by revoke=silent.", summary.revoked);
+  out.gauge("driftlock_prediction_clients", "Sessions by the last step taken about their silence.");
   constexpr std::array<const char*, 4> kStages = {"calm", "asked_low", "asked_normal", "failing"};
   for (std::size_t i = 0; i < kStages.size(); ++i) {
     out.value(summary.stages[i], {{"stage", kStages[i]}});
   }
   out.gauge("driftlock_prediction_term_seconds",
-            "Mean of the terms that clients get where somebody waits.", summary.term_mean_s);
+            "Mean of the sessions' terms.", summary.term_mean_s);
 }
 
 }  // namespace
@@ -431,6 +450,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   if (report.probing) write_probe(out, report);
   if (report.predicting) {
     write_predictor(out, report.predictor);
+    write_findings(out, report.findings);
     write_renewal(out, report);
   }
   return out.take();

@@ -361,7 +361,8 @@ Status Node::open_probe() {
   predictor_ = std::make_unique<PredictorThread>(lcores_, std::move(probe),
                                                  predictor_settings(options_.predict),
                                                  [this] { return clock_->now(); });
-  return done();
+  const std::string& recording = options_.predict.recording;
+  return recording.empty() ? done() : predictor_->record_to(recording);
 }
 
 Status Node::open_doors() {

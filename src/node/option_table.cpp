@@ -48,7 +48,7 @@ constexpr std::array kSections = {
         "limits",
         "Sizes of each lcore's tables. All memory is taken at start; a full table is answered "
         "`full`. One lock costs about 80 bytes, one claim 170, one long key 40, one "
-        "session 176 and 32 for each slot, and 512 more where clients are profiled."},
+        "session 176 and 32 for each slot, and 192 more where clients are profiled."},
     OptionSection{"lease", "How long a client may hold its locks without a sign of life."},
     OptionSection{"namespaces", "Rules for locks by the number of their namespace."},
     OptionSection{"clock", "What the node believes about time. See docs/timekeeping.md."},
@@ -117,13 +117,15 @@ std::vector<OptionRow> namespace_rows() {
       {"namespaces.rules",
        DRIFTLOCK_TEXT(namespaces.rules, "",
                       "rules ID: key=value, ...; ID: ... with the keys policy (wait, fence), "
-                      "predict (off, shadow, act), suspect_one_in, locks_max, "
+                      "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
                       "sessions_max and acquires_per_second_max",
                       is_rules),
        "As `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. `policy=fence`: whatever "
        "the locks guard refuses old fencing tokens, so a lock may be taken from its holder at "
-       "once. `predict`: how far prediction may go, at most. `suspect_one_in`: a holder of such a "
-       "lock is asked to renew only if an ordinary client looked so once in as many. `locks_max`, "
+       "once by a take-over. `revoke=silent`, with `policy=fence`: also from a holder that asked "
+       "for no term and does not answer, even if it only pauses. `predict`: how far prediction may "
+       "go, at most. `suspect_one_in`: as predict.silence_one_in, for holders of such locks. "
+       "`locks_max`, "
        "`sessions_max`: locks of the namespace, and sessions that have asked for some, at once; "
        "`acquires_per_second_max`: a second's worth may come at once. What is beyond is answered "
        "`quota`; 0: no limit of its own."},
@@ -247,39 +249,46 @@ std::vector<OptionRow> probe_rows() {
 std::vector<OptionRow> predict_rows() {
   return {
       {"predict.mode",
-       Choice{DRIFTLOCK_FIELD(std::string, predict.mode), "shadow", {"off", "shadow", "act"}},
-       "`off`: no profiles. `shadow`: clients are profiled and scored, and what would be done is "
-       "logged with its outcome. `act`: suspect holders are asked to renew, lease terms adapt, "
-       "locks of failing clients go to others as early as promises allow, and free locks are "
-       "granted early where predict.advance_namespaces says so. `driftlock predict` "
-       "changes it at run time."},
+       Choice{DRIFTLOCK_FIELD(std::string, predict.mode), "act", {"off", "shadow", "act"}},
+       "`off`: no profiles. `shadow`: suspect clients are named, and what would be done is "
+       "counted. `act`: also, silent holders are asked to renew, a term that a client asked for is "
+       "kept ahead, and clients that take early grants get them. No mode shortens a lease. "
+       "`driftlock predict` changes it at run time."},
+      {"predict.detector",
+       Choice{DRIFTLOCK_FIELD(std::string, predict.detector), "trend", {"trend", "forest", "svm"}},
+       "What decides that a client is suspect: the sum of its trends, or an Isolation Forest or a "
+       "One-Class SVM over those of all clients."},
+      {"predict.recording",
+       DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
+                      is_absolute_path_or_empty),
+       "A file for what clients are judged by, for `driftlock-eval warnings`: 88 bytes for each "
+       "session and scoring, 1 GiB at most. Replaced at each start."},
       {"predict.interval_ms", DRIFTLOCK_NUMBER(predict.interval_ms, 1000, 10, 60'000),
        "Time between two scorings."},
       {"predict.look_ms", DRIFTLOCK_NUMBER(predict.look_ms, 25, 1, 10'000),
        "Time between two scans for silent clients."},
-      {"predict.alarm_one_in", DRIFTLOCK_NUMBER(predict.alarm_one_in, 10'000, 10, 1'000 * kMillion),
-       "Score threshold: an ordinary client passes for suspect once in so many scorings."},
+      {"predict.alarm_one_in", DRIFTLOCK_NUMBER(predict.alarm_one_in, 100'000, 10, 1'000 * kMillion),
+       "Score threshold: an ordinary client becomes suspect about once in so many scorings."},
       {"predict.silence_one_in",
        DRIFTLOCK_NUMBER(predict.silence_one_in, 1000, 2, 1'000 * kMillion),
-       "Silence threshold: an ordinary one passes for suspect once in so many. A namespace's "
-       "suspect_one_in is stricter still."},
+       "A holder is asked to renew when it is late by sqrt(N) / 16 of its mean gap between "
+       "requests. A namespace's suspect_one_in is stricter still."},
       {"predict.silence_floor_ms", DRIFTLOCK_NUMBER(predict.silence_floor_ms, 50, 1, 60'000),
        "A silence so much longer than usual is ordinary in any case."},
       {"predict.patience_ms", DRIFTLOCK_NUMBER(predict.patience_ms, 100, 1, 60'000),
        "How long a request to renew may go unanswered, at least; three times the client's usual "
-       "time to answer, and three quarters of the longest it was ever late, if that is more."},
+       "time to answer, if that is more."},
       {"predict.term_min_ms", DRIFTLOCK_NUMBER(predict.term_min_ms, 1000, 10, 3'600'000),
-       "act: lease terms are not shortened further, nor below lease.term_min_ms."},
+       "Has no effect: prediction changes no term."},
       {"predict.term_max_ms", DRIFTLOCK_NUMBER(predict.term_max_ms, 10'000, 10, 3'600'000),
-       "act: terms of steady clients that nobody waits for grow to this, to twice the term they "
-       "began with, and to lease.term_max_ms at most."},
+       "Has no effect either."},
       {"predict.asks_per_minute_client",
        DRIFTLOCK_NUMBER(predict.asks_per_minute_client, 60, 1, 60'000),
        "Requests to renew that one client gets, on average; four may come at once."},
       {"predict.asks_per_second", DRIFTLOCK_NUMBER(predict.asks_per_second, 1000, 1, kMillion),
        "Requests to renew to all clients together."},
       {"predict.self_suspect_percent", DRIFTLOCK_NUMBER(predict.self_suspect_percent, 50, 1, 100),
-       "With so many of at least 8 clients in doubt at once the node suspects itself, and does "
+       "With so many of at least 8 clients suspect at once the node suspects itself, and does "
        "nothing."},
       {"predict.contention", DRIFTLOCK_FLAG(predict.contention, false),
        "Learn who asks for which lock and how long it is held, tell those who wait how long that "

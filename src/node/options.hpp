@@ -144,6 +144,8 @@ struct Options {
     std::int64_t interval_ms = 0;
     bool contention = false;
     std::string advance_namespaces;
+    std::string detector;
+    std::string recording;
     std::int64_t look_ms = 0;
     std::int64_t alarm_one_in = 0;
     std::int64_t silence_one_in = 0;

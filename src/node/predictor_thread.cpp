@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "src/node/client_clocks.hpp"
 #include "src/node/log.hpp"
 
 namespace driftlock {
@@ -74,38 +73,27 @@ bool PredictorThread::set_mode(PredictionMode mode) {
   return true;
 }
 
-namespace {
-
-// When it begins, and when it is over. `told`: of which clients the log has said so.
-void log_wrong_clocks(const Lcores& lcores, std::map<std::uint64_t, Nanoseconds>& told) {
-  auto found = WrongClocks::find(lcores);
-  for (const auto& [id, off_ns] : found) {
-    if (told.erase(id) != 0) continue;
-    log_line(LogLevel::kWarning, "a client's clock is off",
-             {{"client", std::to_string(id)}, {"ahead_ms", std::to_string(off_ns / kMillisecond)}});
-  }
-  for (const auto& [id, off_ns] : std::exchange(told, std::move(found))) {
-    log_line(LogLevel::kInfo, "a client's clock is right again, or the client has gone",
-             {{"client", std::to_string(id)}});
-  }
+Status PredictorThread::record_to(const std::string& path) {
+  Result<std::unique_ptr<SampleRecorder>> opened = SampleRecorder::open(path);
+  if (!opened.ok()) return opened.error();
+  recorder_ = std::move(opened).value();
+  return done();
 }
 
-}  // namespace
-
 void PredictorThread::run(const std::stop_token& stopping) {
-  constexpr auto kClocksEach = std::chrono::seconds(5);
-  auto next_clocks = std::chrono::steady_clock::now() + kClocksEach;
-  std::map<std::uint64_t, Nanoseconds> wrong_clocks;
+  // A survey is the lcores' work: with many sessions there are fewer.
+  constexpr auto kSurveyPerSession = std::chrono::microseconds(100);
   auto next_score = std::chrono::steady_clock::now();
+  auto next_survey = next_score;
   while (!stopping.stop_requested()) {
     const auto now = std::chrono::steady_clock::now();
     if (now >= next_score) {
       score();
       next_score = now + std::chrono::nanoseconds(interval_ns_);
-    }
-    if (!policies_.empty() && now >= next_clocks) {
-      log_wrong_clocks(lcores_, wrong_clocks);
-      next_clocks = now + kClocksEach;
+      if (predictor_ && now >= next_survey) {
+        survey();
+        next_survey = now + kSurveyPerSession * static_cast<int>(predictor_->scores().size());
+      }
     }
     if (!policies_.empty()) look();
     const Nanoseconds pause_ns =
@@ -132,8 +120,15 @@ void PredictorThread::score() {
     });
   }
   found.worst.clear();
-  if (predictor_ && policies_.front().mode() != PredictionMode::kOff) {
-    found.predictor = predictor_->step(now_().tai.middle(), paths);
+  const ClockReading now = now_();
+  if (!predictor_ || policies_.front().mode() == PredictionMode::kOff) {
+    found.predictor = PredictorSummary{.steps = found.predictor.steps};
+  } else if (now.state != ClockState::kLost) {
+    found.predictor = predictor_->step(
+        now.tai.middle(), paths, [this](std::size_t lcore, const ClientSample& sample) {
+          return policies_[lcore].take_conduct(sample.index, sample.session_id);
+        });
+    if (recorder_) recorder_->write(predictor_->samples());
     found.worst = worst_of(predictor_->scores());
     // With half of all clients suspect, the node is: nobody is asked for it.
     for (std::size_t i = 0; !found.predictor.self_suspect && i < policies_.size(); ++i) {
@@ -142,6 +137,15 @@ void PredictorThread::score() {
   }
   const std::lock_guard lock(mutex_);
   report_ = std::move(found);
+}
+
+void PredictorThread::survey() {
+  const PredictionMode mode = policies_.front().mode();
+  std::vector<Finding> findings;
+  if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode);
+  finding_log_.follow(findings);
+  const std::lock_guard lock(mutex_);
+  report_.findings = std::move(findings);
 }
 
 void PredictorThread::follow(PredictionMode wanted) {
@@ -176,11 +180,10 @@ void PredictorThread::look() {
   report_.renewal = sum;
 }
 
-// What shadow would have done is news; of what was done only failures and their sequel.
+// Single steps are for debugging: people are told findings.
 void PredictorThread::log_records(RenewalPolicy& policy) {
   for (const RenewalRecord& record : policy.take_records()) {
-    const bool news = record.rehearsal || record.action == OrderKind::kFail;
-    log_line(news ? LogLevel::kInfo : LogLevel::kDebug, "prediction",
+    log_line(record.revoked > 0 ? LogLevel::kInfo : LogLevel::kDebug, "prediction",
              {{"action", to_string(record.action)},
               {"mode", record.rehearsal ? "shadow" : "act"},
               {"outcome", to_string(record.outcome)},
@@ -202,7 +205,6 @@ std::vector<PathLatency> PredictorThread::paths_of(const std::vector<ProbeClient
     paths.push_back({.session_id = client.session_id,
                      .requests = client.recent_counts.requests + client.recent_counts.losses(),
                      .replies = client.recent_counts.replies,
-                     .p50_ns = client.recent.quantile_ns(0.5),
                      .p99_ns = client.recent.quantile_ns(0.99)});
   }
   return paths;
@@ -212,16 +214,17 @@ PredictorThread::Settings predictor_settings(const Options::Predict& options) {
   PredictorThread::Settings settings;
   settings.interval_ns = options.interval_ms * kMillisecond;
   settings.predictor.alarm_rate = 1.0 / static_cast<double>(options.alarm_one_in);
+  if (options.detector == "forest") settings.predictor.detector = Detector::kForest;
+  if (options.detector == "svm") settings.predictor.detector = Detector::kSvm;
   RenewalOptions& renewal = settings.renewal;
   DRIFTLOCK_ASSERT(parse_mode(options.mode, renewal.mode));  // the table saw to it
   renewal.silence_rate = 1.0 / static_cast<double>(options.silence_one_in);
   renewal.floor_ns = options.silence_floor_ms * kMillisecond;
   renewal.patience_ns = options.patience_ms * kMillisecond;
-  renewal.term_min_ns = options.term_min_ms * kMillisecond;
-  renewal.term_max_ns = options.term_max_ms * kMillisecond;
   renewal.client_per_second = static_cast<double>(options.asks_per_minute_client) / 60.0;
   renewal.total_per_second = static_cast<double>(options.asks_per_second);
   renewal.self_share = static_cast<float>(options.self_suspect_percent) / 100.0F;
+  settings.predictor.self_share = renewal.self_share;
   renewal.interval_ns = options.look_ms * kMillisecond;
   return settings;
 }

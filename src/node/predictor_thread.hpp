@@ -14,8 +14,10 @@
 #include <vector>
 
 #include "bpf/probe.hpp"
+#include "src/node/finding_log.hpp"
 #include "src/node/lcore.hpp"
 #include "src/node/options.hpp"
+#include "src/node/sample_recorder.hpp"
 #include "src/predict/predictor.hpp"
 #include "src/predict/renewal_policy.hpp"
 
@@ -29,6 +31,7 @@ struct PredictorReport {
   bool predicting = false;
   PredictorSummary predictor;
   std::vector<ClientScore> worst;  // sessions of the last scoring, in no order
+  std::vector<Finding> findings;
   PredictionMode mode = PredictionMode::kOff;
   RenewalSummary renewal;
 };
@@ -48,6 +51,8 @@ class PredictorThread {
   PredictorThread(const PredictorThread&) = delete;
   PredictorThread& operator=(const PredictorThread&) = delete;
 
+  // Before start().
+  [[nodiscard]] Status record_to(const std::string& path);
   void start();
   void stop();
   [[nodiscard]] PredictorReport report() const;
@@ -57,6 +62,7 @@ class PredictorThread {
  private:
   void run(const std::stop_token& stopping);
   void score();
+  void survey();
   void look();
   void follow(PredictionMode wanted);
   static void log_records(RenewalPolicy& policy);
@@ -68,6 +74,8 @@ class PredictorThread {
   const Nanoseconds look_ns_;
   const std::function<ClockReading()> now_;
   std::unique_ptr<Predictor> predictor_;
+  std::unique_ptr<SampleRecorder> recorder_;  // null: nothing is recorded
+  FindingLog finding_log_;
   std::vector<RenewalPolicy> policies_;      // by lcore; none: nobody is profiled
   std::atomic<PredictionMode> wanted_mode_;  // writer: control threads; reader: this one
   mutable std::mutex mutex_;

@@ -3,76 +3,94 @@
 #include <algorithm>
 #include <cmath>
 
+#include "src/predict/profile.hpp"
+
 namespace driftlock {
 namespace {
 
-// How far the recent mean is from the usual one, in standard deviations of a mean of
-// kRecentSamples. `floor` is the least deviation believed in, so that a client as regular as a
-// clock may still jitter.
-float shift(const Trend& trend, float floor, float samples = kRecentSamples) {
-  if (trend.samples < 2) return 0.0F;
-  const float spread = std::sqrt(trend.variance) / std::sqrt(samples) + floor;
-  return (trend.recent - trend.usual) / spread;
-}
+constexpr std::uint32_t kYoungest = 8;  // samples before one is judged
+constexpr float kUsualSamples = 128.0F;
+constexpr float kSlowerWithEvidence = 4.0F;
+constexpr float kRecentSamples = 3.0F;
+constexpr float kAllowance = 2.0F;
+constexpr float kStepMax = 6.0F;
+constexpr float kEvidenceMax = 40.0F;  // so that it is gone soon after its cause
 
-constexpr float kOctaveFloor = 0.25F;  // durations: a quarter of a doubling
-constexpr float kShareFloor = 0.05F;
+struct Scale {
+  const char* name;
+  float deviation_min;  // a client as regular as a clock may still vary by so much
+  float value_min;      // below it, differences mean nothing
+};
+constexpr float kMillisecondOctaves = 19.93F;
+constexpr std::array<Scale, kFeatures> kScales{{
+    {"silence", 1.0F, 0.0F},
+    {"pauses", 0.5F, kMillisecondOctaves + 5.0F},
+    {"hold", 0.5F, kMillisecondOctaves + 3.0F},
+    {"pace", 1.5F, 0.0F},
+    {"repeats", 0.08F, 0.0F},
+    {"probe_latency", 0.75F, kMillisecondOctaves + 2.0F},
+    {"probe_unanswered", 0.08F, 0.0F},
+    {"transit", 0.75F, kMillisecondOctaves + 2.0F},
+    {"wait", 0.75F, kMillisecondOctaves},
+    {"failures", 0.15F, 0.0F},
+}};
 
-// One silence is one sample: it is compared with the spread of single gaps.
-float silence(const ClientProfile& profile, Nanoseconds now_tai_ns) {
-  if (profile.gap.samples < 2) return 0.0F;
-  const float now = rough_log2(now_tai_ns - profile.last_tai_ns);
-  return (now - profile.gap.usual) / (std::sqrt(profile.gap.variance) + kOctaveFloor);
+float share(std::uint32_t part, std::uint32_t whole) {
+  return std::min(static_cast<float>(part) / static_cast<float>(whole), 1.0F);
 }
 
 }  // namespace
 
 const char* to_string(Feature feature) {
-  constexpr std::array<const char*, kFeatures> kNames = {
-      "silence", "pace",  "wait",      "transit",       "failures",        "mix",
-      "access",  "clock", "behaviour", "probe_latency", "probe_unanswered"};
-  return kNames[static_cast<std::size_t>(feature)];
+  return kScales[static_cast<std::size_t>(feature)].name;
 }
 
-void PathHistory::add(const PathLatency& step) {
-  if (step.replies > 0) {
-    p50.add(rough_log2(static_cast<Nanoseconds>(step.p50_ns)));
-    p99.add(rough_log2(static_cast<Nanoseconds>(step.p99_ns)));
-  }
-  if (step.requests > 0) {
-    const auto answered = static_cast<float>(std::min(step.replies, step.requests));
-    unanswered.add(1.0F - answered / static_cast<float>(step.requests));
-  }
+bool is_silent(const ClientSample& sample) {
+  constexpr std::uint32_t kUnansweredMs = 1000;
+  if (sample.conduct.never_renews != 0 || sample.term_ms == 0) return false;
+  if (sample.conduct.revoked > 0) return true;
+  if (sample.conduct.unanswered == 2 && sample.silent_ms >= kUnansweredMs) return true;
+  return sample.silent_ms > sample.term_ms / 2;
 }
 
-FeatureVector features_of(const ClientProfile& profile, const PathHistory* path,
-                          Nanoseconds now_tai_ns) {
-  FeatureVector features{};
-  const auto set = [&](Feature feature, float value) {
-    features[static_cast<std::size_t>(feature)] = value;
-  };
-  set(Feature::kSilence, std::max(0.0F, silence(profile, now_tai_ns)));
-  set(Feature::kPace, std::fabs(shift(profile.gap, kOctaveFloor)));
-  set(Feature::kWait, std::max(0.0F, shift(profile.waited, kOctaveFloor)));
-  set(Feature::kTransit, std::max(0.0F, shift(profile.transit, kOctaveFloor)));
-  set(Feature::kFailures, std::max(0.0F, shift(profile.failures, kShareFloor)));
-  // A share of a few samples wanders by about a tenth.
-  set(Feature::kMix, profile.mix.shift() / 0.1F);
-  set(Feature::kAccess, std::max(0.0F, shift(profile.access.change, kShareFloor)));
-  set(Feature::kClockResidual, std::max(0.0F, shift(profile.clock_residual, kOctaveFloor)));
-  set(Feature::kBehaviourResidual, std::max(0.0F, shift(profile.behaviour_residual, kOctaveFloor)));
-  // Two probes may see one client, each against its own past: their clocks and their parts of the
-  // path differ, so that only the shifts are compared.
-  float latency = std::max(
-      {0.0F, shift(profile.path_p50, kOctaveFloor), shift(profile.path_p99, kOctaveFloor)});
-  float unanswered = std::max(0.0F, shift(profile.path_unanswered, kShareFloor));
-  if (path != nullptr) {
-    latency = std::max({latency, shift(path->p50, kOctaveFloor), shift(path->p99, kOctaveFloor)});
-    unanswered = std::max(unanswered, shift(path->unanswered, kShareFloor));
+bool ClientTrends::warming() const {
+  return of(Feature::kPauses).samples < kYoungest;
+}
+
+void ClientTrends::add(const ClientSample& sample) {
+  const Nanoseconds at_ns = sample.at_ns;
+  add(Feature::kPace, std::log2(1.0F + static_cast<float>(sample.operations)), at_ns);
+  if (sample.hold > 0.0F) add(Feature::kHold, sample.hold, at_ns);
+  if (sample.probe_replies > 0) add(Feature::kProbeLatency, sample.probe_latency, at_ns);
+  if (sample.probe_requests > 0) {
+    add(Feature::kProbeUnanswered, 1.0F - share(sample.probe_replies, sample.probe_requests),
+        at_ns);
   }
-  set(Feature::kProbeLatency, latency);
-  set(Feature::kProbeUnanswered, unanswered);
-  return features;
+  if (sample.datagrams == 0 || sample.operations == 0) return;
+  const std::uint32_t pause_us = std::max(sample.late_us, sample.conduct.slowest_answer_us);
+  add(Feature::kPauses, rough_log2(pause_us * kMicrosecond), at_ns);
+  add(Feature::kRepeats, share(sample.repeats, sample.operations), at_ns);
+  add(Feature::kFailures, share(sample.refusals, sample.operations), at_ns);
+  add(Feature::kTransit, sample.transit, at_ns);
+  add(Feature::kWait, sample.wait, at_ns);
+}
+
+void ClientTrends::add(Feature feature, float value, Nanoseconds at_ns) {
+  const Scale& scale = kScales[static_cast<std::size_t>(feature)];
+  Trend& trend = trends_[static_cast<std::size_t>(feature)];
+  value = std::max(value, scale.value_min);
+  if (++trend.samples == 1) trend.usual = trend.recent = value;
+  const float error = value - trend.usual;
+  float horizon = std::min(static_cast<float>(trend.samples), kUsualSamples);
+  if (trend.samples > kYoungest) {
+    if (trend.evidence == 0.0F) trend.since_ns = at_ns;
+    const float step = std::min(error / std::max(trend.deviation, scale.deviation_min), kStepMax);
+    trend.evidence = std::clamp(trend.evidence + step - kAllowance, 0.0F, kEvidenceMax);
+    if (trend.evidence > 0.0F) horizon *= kSlowerWithEvidence;
+  }
+  trend.recent += (value - trend.recent) / kRecentSamples;
+  trend.usual += error / horizon;
+  trend.deviation += (std::fabs(error) - trend.deviation) / horizon;
 }
 
 }  // namespace driftlock

@@ -1,56 +1,67 @@
-// Features: a client's profile as numbers that detectors compare. Pure: time is an argument. Each
-// is 0 for a client that does as it usually does and grows with the strangeness, roughly in
-// standard deviations, so that one detector serves clients of every pace.
+// Features: how much speaks for a lasting change in one client, from its samples. Owned by the
+// predictor thread; pure.
+//
+// Each feature x is compared with the client's own mean m and mean deviation d, and summed:
+//   evidence = max(0, evidence + min((x - m) / d, kStepMax) - kAllowance)
+// (E. S. Page, "Continuous inspection schemes", 1954). One outlier adds little, a change that lasts
+// adds up, and the last zero says when it began. While there is evidence, m and d learn slowly: a
+// failure does not become usual before it is named, but a new habit does in the end.
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 
-#include "src/base/time.hpp"
-#include "src/predict/profile.hpp"
+#include "src/predict/sample.hpp"
 
 namespace driftlock {
 
 enum class Feature : std::uint8_t {
-  kSilence,            // since the last request, against its usual gap
-  kPace,               // recent gaps against usual ones
-  kWait,               // time in the node
-  kTransit,            // delay on the way, above the least seen
-  kFailures,           // answers that were not what was asked for
-  kMix,                // kinds of operation
-  kAccess,             // which locks
-  kClockResidual,      // the client's clock against the node's, at release
-  kBehaviourResidual,  // held longer or shorter than it said
-  kProbeLatency,       // request to reply, at the node's interface or at the client's
-  kProbeUnanswered,    // requests seen there without a reply
+  kSilence,          // now, past a renewal that was due; no sum
+  kPauses,           // late renewals, and slow answers to requests to renew
+  kHold,             // how long locks are held
+  kPace,             // operations in a step
+  kRepeats,          // requests that come again: answers were lost
+  kProbeLatency,     // request to reply, at the node's interface or at the client's
+  kProbeUnanswered,  // requests seen there without a reply
+  kTransit,          // delay on the way, above the least seen
+  kWait,             // time in the node
+  kFailures,         // answers that were not what was asked for
 };
-inline constexpr std::size_t kFeatures = 11;
-using FeatureVector = std::array<float, kFeatures>;
+inline constexpr std::size_t kFeatures = 10;
+using FeatureSet = std::bitset<kFeatures>;
+// The others add false alarms and no warning time: see docs/prediction.md.
+inline constexpr FeatureSet kFeaturesInUse{0b0001111111};
 
 const char* to_string(Feature feature);
 
-// What the kernel's probe saw of one session since the last step. The probe's clock is only ever
-// used for differences.
-struct PathLatency {
-  std::uint64_t session_id = 0;
-  std::uint64_t requests = 0;  // in the step
-  std::uint64_t replies = 0;
-  double p50_ns = 0.0;  // of the step's replies
-  double p99_ns = 0.0;
+// One feature of one client. Durations and counts are in log2, shares as they are.
+struct Trend {
+  float usual = 0.0F;
+  float deviation = 0.0F;
+  float recent = 0.0F;
+  float evidence = 0.0F;
+  std::uint32_t samples = 0;
+  Nanoseconds since_ns = 0;  // the first sample of the evidence
 };
 
-// The probe's view of one client over time. Owned by the predictor thread.
-struct PathHistory {
-  Trend p50;         // log2 ns
-  Trend p99;         // log2 ns
-  Trend unanswered;  // share of a step's requests
+class ClientTrends {
+ public:
+  void add(const ClientSample& sample);
+  [[nodiscard]] const Trend& of(Feature feature) const {
+    return trends_[static_cast<std::size_t>(feature)];
+  }
+  // Too few samples to say what is usual.
+  [[nodiscard]] bool warming() const;
 
-  void add(const PathLatency& step);
+ private:
+  void add(Feature feature, float value, Nanoseconds at_ns);
+
+  std::array<Trend, kFeatures> trends_{};
 };
 
-// `path` may be null: no probe here. What the client's host reports is in its profile.
-[[nodiscard]] FeatureVector features_of(const ClientProfile& profile, const PathHistory* path,
-                                        Nanoseconds now_tai_ns);
+// Silent for longer than a client that lives would be. Needs no past.
+[[nodiscard]] bool is_silent(const ClientSample& sample);
 
 }  // namespace driftlock

@@ -1,116 +1,153 @@
 #include "src/predict/predictor.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace driftlock {
 namespace {
-constexpr double kNu = 0.5;
+
+// Evidence that makes a false alarm e times rarer, as measured on recordings of healthy clients.
+constexpr float kEvidencePerNat = 1.5F;
+
+float mean_octaves(std::uint32_t sum, std::uint32_t count) {
+  return count == 0 ? 0.0F : static_cast<float>(sum) / kPerOctave / static_cast<float>(count);
+}
+
+// Where a client's host reports, too, its view counts: it has seen the whole path.
+void add_path(ClientSample& sample, const PathLatency& path) {
+  if (sample.probe_requests > 0) return;
+  sample.probe_requests = static_cast<std::uint32_t>(path.requests);
+  sample.probe_replies = static_cast<std::uint32_t>(path.replies);
+  sample.probe_latency = rough_log2(static_cast<Nanoseconds>(path.p99_ns));
+}
+
 }  // namespace
 
 Predictor::Predictor(std::vector<const ProfileTable*> tables, const PredictorOptions& options)
-    : tables_(std::move(tables)),
-      options_(options),
-      score_ends_(tables_.size()),
-      model_(kFeatures, options.seed, kNu),
-      random_(options.seed + 1) {
-  std::size_t sessions = 0;
-  for (const ProfileTable* table : tables_) sessions += table->size();
-  scores_.reserve(sessions);
+    : tables_(std::move(tables)), options_(options), score_ends_(tables_.size()) {
+  if (options.detector != Detector::kTrend) {
+    learnt_.emplace(options.detector, options.features, options.seed);
+  }
 }
 
-const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns,
-                                        std::span<const PathLatency> paths) {
+const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const PathLatency> paths,
+                                        const ConductOf& conduct_of) {
+  std::unordered_map<std::uint64_t, const PathLatency*> path_of;
+  for (const PathLatency& path : paths) path_of[path.session_id] = &path;
+  samples_.clear();
+  for (std::size_t t = 0; t < tables_.size(); ++t) {
+    for (std::size_t i = 0; i < tables_[t]->reached(); ++i) {
+      tables_[t]->read(i, [&](const ClientProfile& profile) {
+        // A session that nobody closed ends with its lease, and its place keeps the profile.
+        if (profile.lease_end_ns != 0 && profile.lease_end_ns < now_tai_ns) return;
+        if (now_tai_ns - profile.last_tai_ns > options_.forget_after_ns) return;
+        ClientSample& sample = samples_.emplace_back(sample_of(profile, now_tai_ns));
+        sample.index = static_cast<std::uint32_t>(i);
+        if (const auto path = path_of.find(sample.session_id); path != path_of.end()) {
+          add_path(sample, *path->second);
+        }
+        if (conduct_of) sample.conduct = conduct_of(t, sample);
+      });
+    }
+    score_ends_[t] = samples_.size();
+  }
+  return judge(samples_);
+}
+
+ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns) {
+  const ProfileTotals& now = profile.totals;
+  const ProfileTotals before = std::exchange(pasts_[profile.session_id].totals, now);
+  const std::uint32_t datagrams = now.datagrams - before.datagrams;
+  const std::uint32_t replies = now.path_replies - before.path_replies;
+  const Nanoseconds silent_ns = std::max<Nanoseconds>(now_tai_ns - profile.last_tai_ns, 0);
+  return {.session_id = profile.session_id,
+          .client_id = profile.client_id,
+          .at_ns = now_tai_ns,
+          .term_ms = static_cast<std::uint32_t>(profile.term_ns / kMillisecond),
+          .silent_ms = static_cast<std::uint32_t>(silent_ns / kMillisecond),
+          .operations = now.operations - before.operations,
+          .datagrams = datagrams,
+          .repeats = now.repeats - before.repeats,
+          .refusals = now.refusals - before.refusals,
+          .late_us = now.late_us - before.late_us,
+          .probe_requests = now.path_requests - before.path_requests,
+          .probe_replies = replies,
+          .hold = mean_octaves(now.hold_octaves - before.hold_octaves, now.holds - before.holds),
+          .transit = mean_octaves(now.transit_octaves - before.transit_octaves, datagrams),
+          .wait = mean_octaves(now.wait_octaves - before.wait_octaves, datagrams),
+          .probe_latency = mean_octaves(now.path_octaves - before.path_octaves, replies),
+          .conduct = {}};
+}
+
+const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) {
+  constexpr std::uint64_t kStepsKept = 8;  // a profile may be unreadable for a step
   summary_ = PredictorSummary{.steps = summary_.steps + 1};
   scores_.clear();
-  lessons_.clear();
-  offered_ = 0;
-  learn_paths(paths);
-  for (std::size_t t = 0; t < tables_.size(); ++t) {
-    const ProfileTable* const table = tables_[t];
-    for (std::size_t i = 0; i < table->reached(); ++i) {
-      const bool read =
-          table->read(i, [&](const ClientProfile& profile) { score(i, profile, now_tai_ns); });
-      summary_.unreadable += read ? 0 : 1;
-    }
-    score_ends_[t] = scores_.size();
+  for (const ClientSample& sample : samples) {
+    Past& past = pasts_[sample.session_id];
+    past.step = summary_.steps;
+    past.trends.add(sample);
+    if (past.trends.of(Feature::kProbeUnanswered).samples > 0) ++summary_.with_path;
+    count(scores_.emplace_back(score_of(sample, past)));
   }
-  forget_paths();
+  if (summary_.steps % kStepsKept == 0) {
+    std::erase_if(pasts_,
+                  [&](const auto& each) { return each.second.step + kStepsKept < summary_.steps; });
+  }
   const std::uint64_t scored = summary_.profiles - summary_.warming;
   if (scored > 0) summary_.score_mean /= static_cast<double>(scored);
   summary_.self_suspect =
       scored >= options_.self_clients &&
       static_cast<float>(summary_.suspects) >= options_.self_share * static_cast<float>(scored);
-  learn();
+  if (learnt_) learnt_->learn();
   return summary_;
 }
 
-void Predictor::learn_paths(std::span<const PathLatency> paths) {
-  for (const PathLatency& path : paths) {
-    if (path.session_id != 0) paths_[path.session_id].history.add(path);
+ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
+  ClientScore result{.session_id = sample.session_id,
+                     .client_id = sample.client_id,
+                     .index = sample.index,
+                     .warming = past.trends.warming(),
+                     .conduct = sample.conduct};
+  float evidence = 0.0F;
+  for (std::size_t i = 1; i < kFeatures; ++i) {
+    const Trend& trend = past.trends.of(static_cast<Feature>(i));
+    if (!options_.features[i]) continue;
+    evidence += trend.evidence;
+    if (trend.evidence <= result.trend.evidence) continue;
+    result.cause = static_cast<Feature>(i);
+    result.trend = trend;
   }
+  result.strangeness = evidence / kEvidencePerNat;
+  if (learnt_ && !result.warming) {
+    const std::optional<double> judged = learnt_->judge(past.trends, options_.alarm_rate);
+    // Without evidence there is no cause to tell, whatever a model says.
+    if (judged && evidence > 0.0F) result.strangeness = static_cast<float>(*judged);
+  }
+  const auto threshold = static_cast<float>(-std::log(options_.alarm_rate));
+  past.suspect = is_alarming(result.strangeness, threshold, past.suspect);
+  result.suspect = past.suspect;
+  float relative = result.strangeness / threshold;
+  if (options_.features[0] && is_silent(sample)) {
+    result.suspect = true;
+    result.cause = Feature::kSilence;
+    result.trend = {.since_ns = sample.at_ns - sample.silent_ms * kMillisecond};
+    relative = std::max(relative, 1.0F);
+  }
+  result.warming = result.warming && !result.suspect;
+  result.score = result.warming ? 0.0F : 1.0F - std::pow(0.1F, relative);
+  return result;
 }
 
-void Predictor::score(std::size_t index, const ClientProfile& profile, Nanoseconds now_tai_ns) {
-  // A session that nobody closed ends with its lease, and its place keeps the profile.
-  if (profile.lease_end_ns != 0 && profile.lease_end_ns < now_tai_ns) return;
-  if (now_tai_ns - profile.last_tai_ns > options_.forget_after_ns) return;
+void Predictor::count(const ClientScore& score) {
   ++summary_.profiles;
-  const auto path = paths_.find(profile.session_id);
-  const PathHistory* history = nullptr;
-  if (path != paths_.end()) {
-    path->second.present = true;
-    history = &path->second.history;
-  }
-  if (history != nullptr || profile.path_p50.samples > 0) ++summary_.with_path;
-  const FeatureVector features = features_of(profile, history, now_tai_ns);
-  ClientScore result = score_of(profile, features);
-  result.index = static_cast<std::uint32_t>(index);
-  if (!result.warming) judge(result, features);
-  scores_.push_back(result);
-  if (result.warming) {
-    ++summary_.warming;
-    return;
-  }
-  summary_.score_mean += static_cast<double>(result.score);
-  summary_.score_max = std::max(summary_.score_max, static_cast<double>(result.score));
-  if (result.suspect) {
-    ++summary_.suspects;
-    ++summary_.causes[static_cast<std::size_t>(result.cause)];
-  }
-}
-
-void Predictor::judge(ClientScore& result, const FeatureVector& features) {
-  Row row;
-  std::copy(features.begin(), features.end(), row.begin());
-  const CombinedStream::Judgement judged = model_.judge(row);
-  result.strangeness = static_cast<float>(model_.strangeness(judged.score));
-  summary_.calibrated = model_.calibrated_for(options_.alarm_rate);
-  result.suspect = summary_.calibrated ? model_.alarm(judged.score, options_.alarm_rate)
-                                       : result.score >= options_.suspect_at;
-  if (result.suspect && summary_.calibrated) {
-    result.cause = static_cast<Feature>(model_.explain(row).front().feature);
-  }
-  // Each client of the step with the same chance (reservoir sampling, J. S. Vitter, 1985).
-  ++offered_;
-  if (lessons_.size() < options_.learn_max) {
-    lessons_.push_back({row, judged});
-  } else if (const std::uint64_t at = random_.below(offered_); at < lessons_.size()) {
-    lessons_[at] = {row, judged};
-  }
-}
-
-// Alarms are learnt too: thresholds that never see what passes them creep, and cry ever more often.
-void Predictor::learn() {
-  for (const Lesson& lesson : lessons_) model_.learn(lesson.row, lesson.judged);
-  learnt_ += lessons_.size();
-  summary_.learnt = learnt_;
-}
-
-// The history of a session that is gone is dropped, so that the map is bounded by the sessions.
-void Predictor::forget_paths() {
-  std::erase_if(paths_, [](const auto& entry) { return !entry.second.present; });
-  for (auto& [session, path] : paths_) path.present = false;
+  if (score.warming) ++summary_.warming;
+  summary_.score_mean += static_cast<double>(score.score);
+  summary_.score_max = std::max(summary_.score_max, static_cast<double>(score.score));
+  if (!score.suspect) return;
+  ++summary_.suspects;
+  ++summary_.causes[static_cast<std::size_t>(score.cause)];
 }
 
 }  // namespace driftlock

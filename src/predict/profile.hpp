@@ -1,17 +1,11 @@
-// ClientProfile: what one session has been doing lately, in at most 512 bytes. Written by the lcore
-// that serves the session, through ProfileRecorder, at most 50 ns an operation; copied by the
-// predictor thread, which sees a whole update or none (sequence).
-//
-// Every quantity is kept as exponentially weighted means over two horizons, the last 16 and the
-// last 256 samples: what is, against what is usual for this client. Durations are kept as log2 of
-// nanoseconds, because a client's gaps and delays spread over orders of magnitude.
+// ClientProfile: running totals of what one session has done. Written by the lcore that serves the
+// session, through ProfileRecorder; copied by the predictor thread, which sees a whole update or
+// none (sequence), and judges the differences between two copies. Totals wrap.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <type_traits>
 
 #include "src/base/time.hpp"
 #include "src/lock/activity.hpp"
@@ -20,57 +14,41 @@
 
 namespace driftlock {
 
-inline constexpr float kRecentSamples = 16.0F;
-inline constexpr float kUsualSamples = 256.0F;
+// A client renews at a third of its term, give or take a tenth.
+[[nodiscard]] constexpr Nanoseconds renewal_due_after(Nanoseconds term_ns) {
+  return term_ns / 30 * 11;
+}
 
-// A quantity over two horizons, with its variance over the longer.
-struct Trend {
-  Cell<float> recent{0.0F};
-  Cell<float> usual{0.0F};
-  Cell<float> variance{0.0F};
-  Cell<std::uint32_t> samples{0};
+// A hold that people are told of.
+[[nodiscard]] constexpr bool is_overlong(Nanoseconds held_ns, Nanoseconds predicted_ns) {
+  return held_ns >= 100 * kMillisecond && predicted_ns > 0 && held_ns / 10 >= predicted_ns;
+}
 
-  void add(float value);
-};
+// Durations are summed as log2 of nanoseconds, because they spread over orders of magnitude.
+inline constexpr float kPerOctave = 16.0F;
 
-// How often each operation was asked for: counts that are halved when they reach a limit. Those
-// that are no requests, or newer than this, count as one.
-struct OperationMix {
-  static constexpr std::size_t kKinds = 13;
-  std::array<Cell<std::uint16_t>, kKinds> recent{};
-  std::array<Cell<std::uint16_t>, kKinds> usual{};
-  Cell<std::uint16_t> recent_total{0};
-  Cell<std::uint16_t> usual_total{0};
-
-  void add(wire::Op op);
-  // 0: as usual; 1: nothing in common (total variation distance).
-  [[nodiscard]] float shift() const;
-};
-
-// Which locks are used, by one-permutation MinHash (P. Li, A. Owen, C.-H. Zhang, 2012): the
-// smallest hash in each of 32 bins over a window of operations. The share of equal bins of two
-// windows estimates the Jaccard similarity of their sets of locks.
-struct AccessSketch {
-  static constexpr std::size_t kBins = 32;
-  static constexpr std::uint16_t kEmpty = 0xFFFF;
-  static constexpr std::uint16_t kWindowOperations = 64;
-
-  std::array<Cell<std::uint16_t>, kBins> window;
-  std::array<Cell<std::uint16_t>, kBins> before;
-  Cell<std::uint16_t> in_window{0};
-  Cell<std::uint16_t> windows{0};
-  Trend change;  // 1 - similarity of each window to the one before
-
-  AccessSketch();
-  void add(std::uint64_t key_hash);
-
- private:
-  void roll();
-};
-
-struct alignas(64) ClientProfile {
-  std::atomic<std::uint32_t> sequence{0};  // odd while an update is under way
+struct ProfileTotals {
   Cell<std::uint32_t> operations{0};
+  Cell<std::uint32_t> datagrams{0};
+  Cell<std::uint32_t> repeats{0};   // of a request that had its final answer
+  Cell<std::uint32_t> refusals{0};  // answers that were not what was asked for
+  Cell<std::uint32_t> late_us{0};   // silence after a renewal was due
+  Cell<std::uint32_t> holds{0};
+  Cell<std::uint32_t> hold_octaves{0};
+  Cell<std::uint32_t> transit_octaves{0};  // of datagrams, above the floor: queues on the way
+  Cell<std::uint32_t> wait_octaves{0};     // of datagrams, in the node
+  Cell<std::uint32_t> path_requests{0};    // as the probe of the client's host reports
+  Cell<std::uint32_t> path_replies{0};
+  Cell<std::uint32_t> path_octaves{0};  // each report's p99, once for each reply
+};
+
+struct OverlongHold {
+  Cell<Nanoseconds> ended_tai_ns{0};  // 0: there was none
+  Cell<std::uint32_t> held_us{0};
+  Cell<std::uint32_t> predicted_us{0};
+};
+
+struct ProfileFields {
   Cell<std::uint64_t> session_id{0};  // 0: nobody
   Cell<std::uint64_t> client_id{0};
   Cell<Nanoseconds> first_tai_ns{0};
@@ -79,32 +57,28 @@ struct alignas(64) ClientProfile {
   Cell<Nanoseconds> term_ns{0};                // the same
   Cell<Nanoseconds> transit_floor_ns{0};       // least of this window of requests and the last one
   Cell<Nanoseconds> transit_floor_next_ns{0};  // least of this window alone
+  Cell<std::uint64_t> answered{0};             // request slot and sequence of the last final answer
   Cell<std::uint32_t> transit_samples{0};
-  Cell<std::int32_t> holding{0};  // locks granted less released, as far as answers told
-  Trend gap;                      // log2 ns from one datagram to the next
-  Trend waited;                   // log2 ns in the node
-  Trend transit;                  // log2 ns above the floor: queues on the way
-  Trend failures;                 // 1 where the answer was not what was asked for
-  Trend clock_residual;           // log2 of its magnitude, ns
-  Trend behaviour_residual;       // log2 of its magnitude, ns
-  Trend path_p50;                 // log2 ns, as the probe of the client's host reports
-  Trend path_p99;                 // log2 ns
-  Trend path_unanswered;          // share of a report's requests
-  OperationMix mix;
-  AccessSketch access;
-
-  ClientProfile() = default;
-  ClientProfile(const ClientProfile& other);
-  ClientProfile& operator=(const ClientProfile&) = delete;
+  ProfileTotals totals;
+  OverlongHold overlong;  // the last
 
   void begin(const Activity& activity);  // forgets, for a new session
   void update(const Activity& activity);
   void update_path(const PathReport& report);
 
  private:
-  void update_transit(Nanoseconds transit_ns);
+  void update_datagram(const Activity& activity);
+  void update_hold(const Activity& activity);
 };
-static_assert(sizeof(ClientProfile) <= 512);
+
+struct alignas(64) ClientProfile : ProfileFields {
+  std::atomic<std::uint32_t> sequence{0};  // odd while an update is under way
+
+  ClientProfile() = default;
+  ClientProfile(const ClientProfile& other) : ProfileFields(other) {}
+  ClientProfile& operator=(const ClientProfile&) = delete;
+};
+static_assert(sizeof(ClientProfile) <= 192);
 
 // log2 of a duration from the bits of its float: within 0.09, monotone, and a few instructions.
 [[nodiscard]] float rough_log2(Nanoseconds duration_ns);
@@ -123,7 +97,6 @@ struct ProfileTally {
   std::uint64_t client_id = 0;
   Nanoseconds last_tai_ns = 0;
   std::uint32_t operations = 0;
-  std::int32_t holding = 0;
 };
 
 // The profiles of one lcore's sessions, by session index. Allocated once.
@@ -157,7 +130,7 @@ class ProfileTable {
   }
   bool tally(std::size_t index, ProfileTally& out) const {
     return attempt(index, [&out](const ClientProfile& live) {
-      out = {live.client_id, live.last_tai_ns, live.operations, live.holding};
+      out = {live.client_id, live.last_tai_ns, live.totals.operations};
       return [] {};
     });
   }

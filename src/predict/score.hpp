@@ -1,6 +1,4 @@
-// ClientScore: how strange a client is, from 0 (as usual) to 1, and which feature says so most. The
-// first detector, a sum of squared excesses, needs no training; the learnt one (predictor.hpp) adds
-// how improbable that is. Pure; nothing acts on it.
+// ClientScore: what one scoring has found of a session.
 #pragma once
 
 #include <cstdint>
@@ -12,21 +10,23 @@ namespace driftlock {
 struct ClientScore {
   std::uint64_t session_id = 0;
   std::uint64_t client_id = 0;
-  std::uint32_t index = 0;  // of the session, at its lcore
-  float score = 0.0F;
-  Feature cause = Feature::kSilence;  // of the largest part of the score
-  float strangeness = 0.0F;           // -ln P(an ordinary client looks so); 0 until learnt
-  bool suspect = false;               // by the false-alarm rate asked for
-  bool warming = true;                // too few operations to say anything: score is 0
+  std::uint32_t index = 0;            // of the session, at its lcore
+  float score = 0.0F;                 // 0: as usual; 0.9: at the threshold; below 1
+  Feature cause = Feature::kSilence;  // with the most evidence
+  float strangeness = 0.0F;           // -ln P(a scoring of an ordinary client finds as much)
+  bool suspect = false;
+  bool warming = true;  // too few samples to say more than that it is silent
+  Trend trend{};        // of the cause; of silence only since_ns
+  Conduct conduct{};
 };
+
+// An alarm does not flicker: it lasts down to half of the threshold.
+[[nodiscard]] inline bool is_alarming(float strangeness, float threshold, bool was) {
+  return strangeness >= (was ? 0.5F : 1.0F) * threshold;
+}
 
 [[nodiscard]] inline bool is_worse(const ClientScore& a, const ClientScore& b) {
   return a.suspect != b.suspect ? a.suspect : a.score > b.score;
 }
-
-inline constexpr std::uint32_t kWarmUpOperations = 32;
-
-// Every feature within kExcess deviations adds nothing; a single one at about 5 gives one half.
-[[nodiscard]] ClientScore score_of(const ClientProfile& profile, const FeatureVector& features);
 
 }  // namespace driftlock

@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "src/predict/combined_score.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
 #include "src/predict/tail_calibrator.hpp"

@@ -17,6 +17,7 @@ struct Options {
   unsigned steps = 2500;
   unsigned warm_up = 500;
   std::uint64_t seed = 1;
+  std::string detector = "forest";
 };
 
 // A healthy client: its own pace, burstiness, locks and path, from log-normal and exponential
@@ -50,8 +51,7 @@ class HealthyClient {
       activity.op = holds_ ? wire::Op::kRelease : wire::Op::kAcquire;
       const bool fails = !holds_ && random.uniform() < fail_share_;
       activity.status = fails ? wire::Status::kBusy : wire::Status::kOk;
-      activity.clock_residual_ns = static_cast<Nanoseconds>(500.0 * random.normal());
-      activity.behaviour_residual_ns = static_cast<Nanoseconds>(1e5 * random.normal());
+      activity.held_ns = static_cast<Nanoseconds>(2e7 * std::exp(burstiness_ * random.normal()));
       if (!fails) holds_ = !holds_;
       recorder.observe(activity);
       next_ns_ += static_cast<Nanoseconds>(gap_ns_ * std::exp(burstiness_ * random.normal())) + 1;
@@ -108,6 +108,8 @@ void run(const Options& options) {
   ProfileRecorder recorder(table);
   PredictorOptions predictor_options;
   predictor_options.seed = options.seed;
+  predictor_options.detector = options.detector == "svm" ? Detector::kSvm : Detector::kForest;
+  predictor_options.alarm_rate = kRates[2];
   Predictor predictor({&table}, predictor_options);
   std::vector<HealthyClient> clients;
   for (std::uint32_t i = 0; i < options.clients; ++i) clients.emplace_back(i, random);
@@ -152,6 +154,9 @@ void add_alarms(CLI::App& app) {
   command->add_option("--steps", options->steps, "scorings of each client per phase")
       ->capture_default_str();
   command->add_option("--warm-up", options->warm_up, "steps before a phase")->capture_default_str();
+  command->add_option("--detector", options->detector)
+      ->check(CLI::IsMember({"forest", "svm"}))
+      ->capture_default_str();
   command->add_option("--seed", options->seed)->capture_default_str();
   command->callback([options] { run(*options); });
 }

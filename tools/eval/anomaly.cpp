@@ -7,7 +7,7 @@
 #include <numeric>
 #include <string>
 
-#include "src/predict/combined_score.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
 #include "tools/eval/commands.hpp"

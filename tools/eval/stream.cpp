@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "src/predict/combined_score.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/commands.hpp"
 #include "tools/eval/csv.hpp"
 #include "tools/eval/methods/evaluation.hpp"

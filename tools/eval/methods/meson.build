@@ -1,6 +1,7 @@
 # What the node's predictors are measured with, and against. The daemon links none of it.
 methods_lib = static_library('driftlock_methods',
   'batch_detectors.cpp',
+  'combined_score.cpp',
   'contention_replay.cpp',
   'contention_trace.cpp',
   'evaluation.cpp',

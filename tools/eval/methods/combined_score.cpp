@@ -1,4 +1,4 @@
-#include "src/predict/combined_score.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 
 #include <algorithm>
 

@@ -1,0 +1,50 @@
+#include "src/node/finding_log.hpp"
+
+#include "src/node/log.hpp"
+
+namespace driftlock {
+namespace {
+
+void log_begin(const Finding& finding) {
+  const LogField client{"client", std::to_string(finding.client_id)};
+  const LogField session{"session", std::to_string(finding.session_id)};
+  const LogField text{"finding", finding.sentence()};
+  switch (finding.kind) {
+    case Finding::Kind::kSuspect:
+      return log_line(LogLevel::kWarning, "a client is suspect",
+                      {text, client, session, {"cause", finding.cause}});
+    case Finding::Kind::kClock:
+      return log_line(
+          LogLevel::kWarning, "a client's clock is off",
+          {client, {"ahead_ms", std::to_string(finding.clock_off_ns / kMillisecond)}, text});
+    case Finding::Kind::kOverlongHold:
+      return log_line(LogLevel::kInfo, "a hold is overlong", {text, client, session});
+  }
+}
+
+void log_end(const Finding& finding) {
+  if (finding.kind == Finding::Kind::kOverlongHold) return;
+  log_line(LogLevel::kInfo,
+           finding.kind == Finding::Kind::kClock
+               ? "a client's clock is right again, or the client has gone"
+               : "a client is no longer suspect, or has gone",
+           {{"client", std::to_string(finding.client_id)},
+            {"name", finding.name},
+            {"session", std::to_string(finding.session_id)}});
+}
+
+}  // namespace
+
+void FindingLog::follow(std::span<const Finding> findings) {
+  std::map<Key, Finding> now;
+  for (const Finding& finding : findings) {
+    const bool of_client = finding.kind == Finding::Kind::kClock;
+    const Key key{finding.kind, of_client ? finding.client_id : finding.session_id};
+    if (!now.emplace(key, finding).second) continue;
+    const auto before = told_.extract(key);
+    if (!before || before.mapped().cause != finding.cause) log_begin(finding);
+  }
+  for (const auto& [key, finding] : std::exchange(told_, std::move(now))) log_end(finding);
+}
+
+}  // namespace driftlock

@@ -1,0 +1,24 @@
+// FindingLog: writes a finding to the log when it begins or gets another cause, and when it is over.
+// Owned by the predictor thread.
+#pragma once
+
+#include <map>
+#include <span>
+#include <utility>
+
+#include "src/node/findings.hpp"
+
+namespace driftlock {
+
+class FindingLog {
+ public:
+  // All findings of now.
+  void follow(std::span<const Finding> findings);
+
+ private:
+  // A clock is its client's, whatever sessions come and go; the rest is a session's.
+  using Key = std::pair<Finding::Kind, std::uint64_t>;
+  std::map<Key, Finding> told_;
+};
+
+}  // namespace driftlock

@@ -1,0 +1,161 @@
+#include "src/node/findings.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+
+#include "src/lock/client_description.hpp"
+#include "src/node/session_survey.hpp"
+
+namespace driftlock {
+namespace {
+
+std::string formatted(const char* format, double number) {
+  std::array<char, 48> text{};
+  std::snprintf(text.data(), text.size(), format, number);
+  return text.data();
+}
+
+std::string duration(Nanoseconds duration_ns) {
+  const auto ms = static_cast<double>(duration_ns) / 1e6;
+  if (ms < 1000.0) return formatted(ms < 10.0 ? "%.2g ms" : "%.0f ms", ms);
+  return formatted(ms < 10'000.0 ? "%.1f s" : "%.0f s", ms / 1e3);
+}
+
+std::string amount(Feature feature, float value) {
+  const auto number = static_cast<double>(value);
+  switch (feature) {
+    case Feature::kPace:
+      return formatted("%.0f", std::exp2(number) - 1.0);
+    case Feature::kRepeats:
+    case Feature::kProbeUnanswered:
+    case Feature::kFailures:
+      return formatted("%.0f%%", 100.0 * number);
+    default:
+      return duration(static_cast<Nanoseconds>(std::exp2(number)));
+  }
+}
+
+std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
+  if (score.cause == Feature::kSilence) return "silent for " + duration(for_ns);
+  struct Words {
+    const char* before;
+    const char* after;
+  };
+  constexpr std::array<Words, kFeatures> kWords{{{"", ""},
+                                                 {"pauses for ", ""},
+                                                 {"keeps locks for ", ""},
+                                                 {"sends ", " operations between two scorings"},
+                                                 {"repeats ", " of its requests"},
+                                                 {"gets answers after ", ""},
+                                                 {"gets no answer to ", " of its requests"},
+                                                 {"has its requests delayed by ", ""},
+                                                 {"has its requests wait in the node for ", ""},
+                                                 {"is refused ", " of its requests"}}};
+  const Words& words = kWords[static_cast<std::size_t>(score.cause)];
+  return words.before + amount(score.cause, score.trend.recent) + words.after + " (usually up to " +
+         amount(score.cause, score.trend.usual + score.trend.deviation) + "), since " +
+         duration(for_ns) + " ago";
+}
+
+std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
+                          PredictionMode mode) {
+  const Conduct& conduct = score.conduct;
+  std::string done = mode == PredictionMode::kAct ? "its term stays" : "nothing done: mode shadow";
+  if (conduct.unanswered > 0) {
+    done = conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
+  }
+  if (conduct.revoked > 0) done += ", locks revoked: " + std::to_string(conduct.revoked);
+  if (score.cause == Feature::kSilence) done += ", lease ends in " + duration(facts.lease_left_ns);
+  return done;
+}
+
+Finding about(const SessionFacts& facts, Finding::Kind kind, std::string cause) {
+  Finding finding;
+  finding.kind = kind;
+  finding.client_id = facts.client_id;
+  finding.session_id = facts.session_id;
+  finding.name = printable(facts.name.view());
+  if (finding.name.empty()) finding.name = "client " + std::to_string(facts.client_id);
+  finding.program = ClientDescription::of(facts.description.view()).for_people();
+  finding.cause = std::move(cause);
+  finding.holds = facts.holds;
+  finding.waiters = facts.waiters;
+  for (std::size_t i = 0; i < std::min<std::size_t>(facts.holds, facts.locks.size()); ++i) {
+    finding.locks.push_back(printable(facts.locks[i].view()));
+  }
+  return finding;
+}
+
+Finding suspect_finding(const SessionFacts& facts, const ClientScore& score, PredictionMode mode) {
+  Finding finding = about(facts, Finding::Kind::kSuspect, to_string(score.cause));
+  finding.for_ns = std::max<Nanoseconds>(facts.now_ns - score.trend.since_ns, 0);
+  finding.what = what_is_unlike(score, finding.for_ns);
+  finding.done = what_was_done(score, facts, mode);
+  return finding;
+}
+
+Finding clock_finding(const SessionFacts& facts) {
+  Finding finding = about(facts, Finding::Kind::kClock, "clock");
+  finding.clock_off_ns = facts.clock_off_ns;
+  finding.what = "has its clock " + duration(std::abs(facts.clock_off_ns)) +
+                 (facts.clock_off_ns > 0 ? " ahead" : " behind");
+  return finding;
+}
+
+Finding overlong_finding(const SessionFacts& facts) {
+  Finding finding = about(facts, Finding::Kind::kOverlongHold, "overlong_hold");
+  const std::string lengths =
+      " for " + duration(facts.held_ns) + " (predicted " + duration(facts.predicted_ns) + ")";
+  if (facts.ended_ns == 0) {
+    finding.for_ns = facts.held_ns;
+    finding.what = "has held " + printable(facts.overlong_lock.view()) + lengths;
+  } else {
+    finding.for_ns = std::max<Nanoseconds>(facts.now_ns - facts.ended_ns, 0);
+    finding.what = "held a lock" + lengths + " until " + duration(finding.for_ns) + " ago";
+  }
+  return finding;
+}
+
+}  // namespace
+
+std::string Finding::sentence() const {
+  std::string text = name + (program.empty() ? " " : " (" + program + ") ") + what + ", holds ";
+  for (std::size_t i = 0; i < locks.size(); ++i) text += (i == 0 ? "" : ", ") + locks[i];
+  if (holds == 0) text += "nothing";
+  if (holds > locks.size()) text += " and " + std::to_string(holds - locks.size()) + " more";
+  if (holds > 0) {
+    text += waiters == 0 ? ", nobody" : ", " + std::to_string(waiters);
+    text += waiters > 1 ? " wait" : " waits";
+  }
+  return done.empty() ? text : text + "; " + done;
+}
+
+std::vector<Finding> find_findings(const Lcores& lcores, std::span<const ClientScore> scores,
+                                   PredictionMode mode) {
+  std::vector<std::uint64_t> wanted;
+  for (const ClientScore& score : scores) {
+    if (score.suspect) wanted.push_back(score.session_id);
+  }
+  std::ranges::sort(wanted);
+  std::vector<Finding> findings;
+  for (const auto& lcore : lcores) {
+    SessionSurvey survey(*lcore->profiles, wanted);
+    lcore->shard->ask(survey);
+    for (const SessionFacts& facts : survey.found()) {
+      const auto score = std::ranges::find(scores, facts.session_id, &ClientScore::session_id);
+      if (score != scores.end() && score->suspect) {
+        findings.push_back(suspect_finding(facts, *score, mode));
+      }
+      if (facts.clock_off_ns != 0) findings.push_back(clock_finding(facts));
+      if (facts.held_ns != 0) findings.push_back(overlong_finding(facts));
+    }
+  }
+  std::ranges::stable_sort(findings, [](const Finding& a, const Finding& b) {
+    return a.kind != b.kind ? a.kind < b.kind : a.waiters > b.waiters;
+  });
+  return findings;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,43 @@
+// Findings: what people are told about single clients, in the same words wherever they look: who it
+// is, what is unlike it, since when, which locks and waiters that concerns, what the node has done.
+// Any control thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "src/lock/prediction_mode.hpp"
+#include "src/node/lcore.hpp"
+#include "src/predict/score.hpp"
+
+namespace driftlock {
+
+struct Finding {
+  enum class Kind : std::uint8_t { kSuspect, kClock, kOverlongHold };
+
+  Kind kind = Kind::kSuspect;
+  std::uint64_t client_id = 0;
+  std::uint64_t session_id = 0;
+  std::string name;                // of its key; "client 7" without one
+  std::string program;             // what it says of itself; may be empty
+  std::string cause;               // one word: a feature, "clock" or "overlong_hold"
+  std::string what;                // "silent for 2.1 s"
+  Nanoseconds for_ns = 0;          // since when, before now; 0: not known
+  Nanoseconds clock_off_ns = 0;    // its clock less the node's
+  std::vector<std::string> locks;  // the first few that it holds, those with waiters first
+  std::uint32_t holds = 0;
+  std::uint32_t waiters = 0;
+  std::string done;  // by the node
+
+  // "backup-3 silent for 2.1 s, holds w0, 1 waits; asked to renew twice, no answer"
+  [[nodiscard]] std::string sentence() const;
+};
+
+// Of the suspects among `scores`, and of all sessions whose clock is off or whose hold lasts ten
+// times as long as predicted. Suspects come first. Texts are printable.
+[[nodiscard]] std::vector<Finding> find_findings(const Lcores& lcores,
+                                                 std::span<const ClientScore> scores,
+                                                 PredictionMode mode);
+
+}  // namespace driftlock

@@ -1,0 +1,117 @@
+#include "src/node/session_survey.hpp"
+
+#include <cstdlib>
+#include <utility>
+
+#include "src/lock/claimants.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::uint32_t kSessionsPerTurn = 32;
+constexpr std::uint32_t kClaimsScanned = 64;          // of one session
+constexpr Nanoseconds kWayNs = 100 * kMillisecond;    // a datagram's delay looks like a late clock
+constexpr Nanoseconds kEndedToldForNs = 60 * kSecond;  // an overlong hold
+
+template <typename Visit>
+void visit_holds(const LockTable& locks, const Session& session, const Visit& visit) {
+  std::uint32_t budget = kClaimsScanned;
+  for (std::uint32_t i = locks.last_of_session(session.claims); i != kNil && budget-- > 0;
+       i = locks.next_of_session(i)) {
+    if (kind_of(locks.claim(i)) == wire::ClaimantKind::kHolds) visit(i);
+  }
+}
+
+void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name) {
+  std::array<std::uint8_t, wire::kKeyBytesMax> key{};
+  const std::size_t length = engine.locks().copy_key(engine.locks().lock_of(claim), key);
+  name.assign(engine.descriptions().name_of({reinterpret_cast<const char*>(key.data()), length}));
+}
+
+void note_holds(const Engine& engine, const Session& session, SessionFacts& facts) {
+  const LockTable& locks = engine.locks();
+  for (const bool wanted : {true, false}) {
+    visit_holds(locks, session, [&](std::uint32_t claim) {
+      if (locks.has_waiters(locks.lock_of(claim)) != wanted) return;
+      if (facts.holds < facts.locks.size()) copy_name(engine, claim, facts.locks[facts.holds]);
+      ++facts.holds;
+      facts.waiters += locks.waiters(locks.lock_of(claim));
+    });
+  }
+}
+
+struct Overlong {
+  std::uint32_t claim = kNil;
+  Nanoseconds held_ns = 0;
+  Nanoseconds predicted_ns = 0;
+  Nanoseconds ended_ns = 0;
+};
+
+// A prediction is by the client's clock, which is `behind_ns`.
+Overlong overlong_now(const LockTable& locks, const Session& session, Nanoseconds behind_ns,
+                      Nanoseconds now_ns) {
+  Overlong longest;
+  visit_holds(locks, session, [&](std::uint32_t claim) {
+    const Claim& holder = locks.claim(claim);
+    if (holder.predicted_release_us == 0) return;
+    const Nanoseconds held_ns = Nanoseconds{wrapped_us(now_ns) - holder.since_us} * kMicrosecond;
+    const auto predicted_us = static_cast<std::int32_t>(holder.predicted_release_us +
+                                                        wrapped_us(behind_ns) - holder.since_us);
+    const Nanoseconds predicted_ns = predicted_us * kMicrosecond;
+    if (held_ns > longest.held_ns && is_overlong(held_ns, predicted_ns)) {
+      longest = {claim, held_ns, predicted_ns, 0};
+    }
+  });
+  return longest;
+}
+
+}  // namespace
+
+SessionSurvey::SessionSurvey(const ProfileTable& profiles, std::vector<std::uint64_t> wanted)
+    : profiles_(profiles), wanted_(std::move(wanted)) {
+  found_.reserve(wanted_.size() + kNotedMax);
+}
+
+bool SessionSurvey::run(Engine& engine, const ClockReading& now) {
+  const std::uint32_t used = now.state == ClockState::kLost ? 0 : engine.sessions().used();
+  for (const std::uint32_t end = std::min(cursor_ + kSessionsPerTurn, used); cursor_ < end;) {
+    visit(engine, cursor_++, now);
+  }
+  return cursor_ >= used;
+}
+
+void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const ClockReading& now) {
+  const Session& session = engine.sessions().at(index);
+  if (session.state != SessionState::kActive || !session.has_client()) return;
+  const Nanoseconds now_ns = now.tai.middle();
+  Nanoseconds behind_ns = std::max(session.clock_floor.offset_ns(), -kNever);
+  if (behind_ns == kNever) behind_ns = 0;
+  const bool clock_is_off = std::abs(behind_ns) > kWayNs + now.tai.half_width();
+  Overlong overlong = overlong_now(engine.locks(), session, behind_ns, now_ns);
+  profiles_.read(index, [&](const ClientProfile& profile) {
+    const OverlongHold& last = profile.overlong;
+    if (overlong.claim != kNil || profile.session_id != session.id) return;
+    if (last.ended_tai_ns == 0 || now_ns - last.ended_tai_ns > kEndedToldForNs) return;
+    overlong = {kNil, last.held_us * kMicrosecond, last.predicted_us * kMicrosecond,
+                last.ended_tai_ns};
+  });
+  if (!std::ranges::binary_search(wanted_, session.id)) {
+    if ((!clock_is_off && overlong.held_ns == 0) || others_ == kNotedMax) return;
+    ++others_;
+  }
+  SessionFacts& facts = found_.emplace_back();
+  facts.session_id = session.id;
+  facts.client_id = session.client_id;
+  facts.now_ns = now_ns;
+  facts.lease_left_ns = std::max<Nanoseconds>(session.lease_end_ns - now.tai.earliest, 0);
+  facts.clock_off_ns = clock_is_off ? -behind_ns : 0;
+  facts.name.assign(engine.keyring().name_of(session.client_id));
+  facts.description.assign(engine.descriptions().of_session(index, session.id));
+  note_holds(engine, session, facts);
+  facts.held_ns = overlong.held_ns;
+  facts.predicted_ns = overlong.predicted_ns;
+  facts.ended_ns = overlong.ended_ns;
+  if (overlong.claim != kNil) copy_name(engine, overlong.claim, facts.overlong_lock);
+}
+
+}  // namespace driftlock

@@ -1,0 +1,66 @@
+// SessionSurvey: a task that walks through an lcore's sessions and notes those that people are to be
+// told of, with what they hold. Like all tasks it allocates nothing while it runs.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <vector>
+
+#include "src/node/lcore.hpp"
+
+namespace driftlock {
+
+// The beginning of a text.
+class ShortText {
+ public:
+  void assign(std::string_view text) {
+    length_ = std::min(text.size(), bytes_.size());
+    std::copy_n(text.begin(), length_, bytes_.begin());
+  }
+  [[nodiscard]] std::string_view view() const { return {bytes_.data(), length_}; }
+
+ private:
+  std::array<char, 256> bytes_{};
+  std::size_t length_ = 0;
+};
+
+struct SessionFacts {
+  std::uint64_t session_id = 0;
+  std::uint64_t client_id = 0;
+  Nanoseconds now_ns = 0;
+  Nanoseconds lease_left_ns = 0;
+  Nanoseconds clock_off_ns = 0;  // 0: within what a datagram's delay explains
+  ShortText name;
+  ShortText description;
+  std::array<ShortText, 3> locks;  // the first few; those with waiters first
+  std::uint32_t holds = 0;
+  std::uint32_t waiters = 0;
+  // An overlong hold: one that goes on, else one that has ended lately.
+  Nanoseconds held_ns = 0;
+  Nanoseconds predicted_ns = 0;
+  Nanoseconds ended_ns = 0;  // 0: it goes on
+  ShortText overlong_lock;
+};
+
+class SessionSurvey final : public EngineTask {
+ public:
+  static constexpr std::size_t kNotedMax = 256;  // beside those that are wanted
+
+  // `wanted`: sorted ids of sessions that are noted in any case.
+  SessionSurvey(const ProfileTable& profiles, std::vector<std::uint64_t> wanted);
+
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override;
+  [[nodiscard]] const std::vector<SessionFacts>& found() const { return found_; }
+
+ private:
+  void visit(const Engine& engine, std::uint32_t index, const ClockReading& now);
+
+  const ProfileTable& profiles_;
+  const std::vector<std::uint64_t> wanted_;
+  std::vector<SessionFacts> found_;
+  std::size_t others_ = 0;
+  std::uint32_t cursor_ = 0;
+};
+
+}  // namespace driftlock

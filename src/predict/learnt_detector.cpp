@@ -1,0 +1,56 @@
+#include "src/predict/learnt_detector.hpp"
+
+#include <cmath>
+
+namespace driftlock {
+
+LearntDetector::LearntDetector(Detector kind, const FeatureSet& features, std::uint64_t seed)
+    : random_(seed + 1) {
+  constexpr double kNu = 0.5;
+  for (std::size_t i = 1; i < kFeatures; ++i) {  // silence has no trend
+    if (features[i]) columns_.push_back(static_cast<Feature>(i));
+  }
+  if (kind == Detector::kForest) {
+    model_.emplace<StreamingForest>(columns_.size(), seed);
+  } else {
+    model_.emplace<OnlineOneClassSvm>(columns_.size(), seed, kNu);
+  }
+}
+
+std::optional<double> LearntDetector::judge(const ClientTrends& trends, double rate) {
+  Lesson lesson;
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const Trend& trend = trends.of(columns_[i]);
+    lesson.row[i] = static_cast<double>(trend.evidence + std::fabs(trend.recent - trend.usual));
+  }
+  const std::span<const double> row(lesson.row.data(), columns_.size());
+  const auto* forest = std::get_if<StreamingForest>(&model_);
+  lesson.score =
+      forest != nullptr ? forest->score(row) : std::get<OnlineOneClassSvm>(model_).score(row);
+  // Each client of the step with the same chance (reservoir sampling, J. S. Vitter, 1985).
+  ++offered_;
+  if (lessons_.size() < kLessonsMax) {
+    lessons_.push_back(lesson);
+  } else if (const std::uint64_t at = random_.below(offered_); at < lessons_.size()) {
+    lessons_[at] = lesson;
+  }
+  if (!tail_.reaches(rate)) return std::nullopt;
+  return tail_.strangeness(lesson.score);
+}
+
+// Alarms are learnt too: thresholds that never see what passes them creep, and cry ever more often.
+void LearntDetector::learn() {
+  for (const Lesson& lesson : lessons_) {
+    const std::span<const double> row(lesson.row.data(), columns_.size());
+    if (auto* forest = std::get_if<StreamingForest>(&model_)) {
+      forest->learn(row);
+    } else {
+      std::get<OnlineOneClassSvm>(model_).learn(row);
+    }
+    if (++learnt_ > 2 * kLessonsMax) tail_.learn(lesson.score);
+  }
+  lessons_.clear();
+  offered_ = 0;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,47 @@
+// ClientSample: what one session did in one step of the predictor. All that a client is judged by,
+// and the record of `predict.recording`: a replay decides as the node did.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <type_traits>
+
+#include "src/base/time.hpp"
+
+namespace driftlock {
+
+// How a session has answered requests to renew.
+struct Conduct {
+  std::uint32_t slowest_answer_us = 0;  // in the step
+  std::uint16_t revoked = 0;            // locks taken from it in this silence
+  std::uint8_t unanswered = 0;          // requests in this silence: 0, 1 or 2
+  std::uint8_t never_renews = 0;
+};
+
+// Means are of log2 ns, and 0 where there is nothing to take them of.
+struct ClientSample {
+  std::uint64_t session_id = 0;
+  std::uint64_t client_id = 0;
+  Nanoseconds at_ns = 0;    // TAI; the same in all samples of a step
+  std::uint32_t index = 0;  // of the session, at its lcore
+  std::uint32_t term_ms = 0;
+  std::uint32_t silent_ms = 0;
+  std::uint32_t operations = 0;
+  std::uint32_t datagrams = 0;
+  std::uint32_t repeats = 0;
+  std::uint32_t refusals = 0;
+  std::uint32_t late_us = 0;
+  std::uint32_t probe_requests = 0;
+  std::uint32_t probe_replies = 0;
+  float hold = 0.0F;
+  float transit = 0.0F;
+  float wait = 0.0F;
+  float probe_latency = 0.0F;
+  Conduct conduct;
+};
+static_assert(sizeof(ClientSample) == 88 && std::is_trivially_copyable_v<ClientSample>);
+
+// A recording is these bytes, then samples in the byte order of its node.
+inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '1', '\n'};
+
+}  // namespace driftlock
