@@ -16,5 +16,7 @@ void add_contention(CLI::App& app);
 void add_fusion(CLI::App& app);
 void add_gossip(CLI::App& app);
 void add_failures(CLI::App& app);
+void add_warnings(CLI::App& app);
+void add_worker(CLI::App& app);
 
 }  // namespace driftlock::eval

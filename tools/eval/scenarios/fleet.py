@@ -1,0 +1,96 @@
+"""Records a fleet of clients at one node: most are healthy, some of each kind of fault die."""
+
+import math
+import random
+import subprocess
+import time
+
+from faults import GROWING, Fault, Loop, between
+from stage import Stage, tai_ns
+
+HEALTHY_LOSS = 0.002
+DEPLOY_EVERY_S = 300
+LEARNING_S = 120  # before the first fault
+
+
+def habits(chance: random.Random, number: int, think_max_s: float = 30, leads: bool = False) -> list[object]:
+    """Of a client that takes a lock again and again. One of four shares it with its neighbour."""
+    lock = f"shared-{number // 2}" if number // 2 % 4 == 0 else f"own-{number}"
+    return ["--lock", lock, "--seed", chance.getrandbits(48),
+            "--think", between(0.7, think_max_s, chance.random()),
+            "--hold", 1e6 if leads else between(0.005, 0.5, chance.random()), "--spread", chance.uniform(0.2, 1.0),
+            *(flag for flag in ("--bursts", "--nights", "--pauses") if chance.random() < 0.3)]
+
+
+class Healthy:
+    """One of eight is a leader, which holds one lock for good. One of five is deployed anew now and then."""
+
+    def __init__(self, stage: Stage, server: str, clients: int, chance: random.Random) -> None:
+        self._stage, self._server = stage, server
+        self._arguments = [habits(chance, number, leads=number % 8 == 7) for number in range(clients)]
+        self._processes = [self._start(number) for number in range(clients)]
+        self._deployed = 0
+
+    def _start(self, number: int) -> subprocess.Popen[bytes]:
+        return self._stage.worker(self._server, f"healthy-{number}", self._arguments[number])
+
+    def deploy(self, elapsed_s: float) -> None:
+        """Rolling: one client at most in each call."""
+        group = math.ceil(len(self._processes) / 5)
+        if self._deployed < group * int(elapsed_s / DEPLOY_EVERY_S):
+            number = self._deployed % group * 5
+            self._processes[number].terminate()
+            self._processes[number] = self._start(number)
+            self._deployed += 1
+
+
+def plan_faults(stage: Stage, server: str, each: int, length_s: float, chance: random.Random) -> dict[Fault, float]:
+    """With the second at which each begins. Those of the deploy are killed together."""
+    plan: dict[Fault, float] = {}
+    for kind in [*GROWING, Fault]:
+        for _ in range(each):
+            longest_s = min(180, (length_s - LEARNING_S) / 2)
+            lasts_s = 0.001 if kind is Fault else 20 if kind is Loop else between(30, longest_s, chance.random())
+            arguments = [word for word in habits(chance, 2, think_max_s=3) if word != "--nights"]
+            name = f"{kind.kind}-{len(plan)}"
+            arguments[1] = name
+            fault = kind(stage, server, name, [*arguments, "--once"], lasts_s)
+            plan[fault] = length_s / 2 if kind is Fault else chance.uniform(LEARNING_S, length_s - 1.2 * lasts_s - 15)
+    return plan
+
+
+def drive(plan: dict[Fault, float], elapsed_s: float) -> None:
+    for fault, begins_s in plan.items():
+        if fault.ended_ns or elapsed_s < begins_s or fault.process.poll() is not None:
+            continue
+        if not fault.began_ns:
+            fault.begin()
+        fault.tick()
+        if fault.is_due():
+            fault.ended_ns = tai_ns()
+            fault.end()
+
+
+def record(stage: Stage, clients: int, each: int, length_s: float, seed: int) -> None:
+    """Leaves `samples` and `faults.txt` in the stage's folder."""
+    chance = random.Random(seed)
+    plan: dict[Fault, float] = {}
+    with stage.processes():
+        server = stage.node(0, f"predict.recording={stage.folder / 'samples'}")
+        stage.lose(0, HEALTHY_LOSS)
+        stage.probe(server)
+        try:
+            healthy = Healthy(stage, server, clients, chance)
+            plan = plan_faults(stage, server, each, length_s, chance)
+            start_s = time.monotonic()
+            while (elapsed_s := time.monotonic() - start_s) < length_s:
+                drive(plan, elapsed_s)
+                healthy.deploy(elapsed_s)
+                time.sleep(0.02)
+        finally:
+            for fault in plan:
+                fault.free()
+    sessions = {event.name: event.session for event in reversed(stage.read_events()) if event.what == "opened"}
+    (stage.folder / "faults.txt").write_text("".join(
+        f"{sessions[fault.name]} {fault.began_ns} {fault.kind} {'sudden' if fault.sudden else 'gradual'}\n"
+        for fault in plan if fault.began_ns))

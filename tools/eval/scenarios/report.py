@@ -1,0 +1,77 @@
+"""Replays a recording with each detector and without each feature: tables, and a plot by gnuplot."""
+
+import json
+import math
+import pathlib
+import statistics
+import subprocess
+from typing import Any
+
+Line = dict[str, Any]  # of `driftlock-eval warnings`
+IN_USE = ["silence", "pauses", "hold", "pace", "repeats", "probe_latency", "probe_unanswered"]
+UNUSED = ["transit", "wait", "failures"]
+GRADUAL = ["memory", "pauses", "processor", "disk", "network"]
+KINDS = [*GRADUAL, "loop", "deploy"]
+
+
+def replay(program: pathlib.Path, folder: pathlib.Path, *arguments: str) -> list[Line]:
+    command = [str(program), "warnings", str(folder / "samples"), "--faults", str(folder / "faults.txt"), *arguments]
+    return [json.loads(line) for line in subprocess.check_output(command, text=True).splitlines()]
+
+
+def warnings_of(line: Line, kinds: list[str]) -> list[float]:
+    return [-math.inf if each is None else each
+            for kind in kinds for each in line["kinds"].get(kind, {}).get("warning_s", [])]
+
+
+def at_one_a_day(lines: list[Line]) -> Line:
+    """The lowest threshold from which on there is one false alarm a client and day at most; else the highest."""
+    chosen = lines[-1]
+    for line in reversed(lines[1:]):
+        if line["false_alarms_per_client_day"] > 1:
+            break
+        chosen = line
+    return chosen
+
+
+def row(title: str, line: Line) -> list[str]:
+    def cell(kind: str) -> str:
+        median = statistics.median(warnings_of(line, [kind]) or [-math.inf])
+        return "never" if median == -math.inf else f"{median:.0f}"
+    gradual = warnings_of(line, GRADUAL)
+    return [title, f"{line['false_alarms_per_client_day']:.2f}",
+            f"{sum(each > 0 for each in gradual)} of {len(gradual)}", *map(cell, KINDS)]
+
+
+def plot(curves: dict[str, list[Line]], path: pathlib.Path) -> None:
+    script = ["set terminal svg size 900,340 font 'sans-serif,12' background 'white'",
+              f"set output {json.dumps(str(path))}", "set multiplot layout 1,2", "set logscale x", "set grid",
+              "set xrange [0.1:100]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
+    for number, lines in enumerate(curves.values()):
+        script.append(f"$d{number} << END")
+        for line in lines[1:]:
+            warnings = warnings_of(line, GRADUAL) or [0]
+            script.append(f"{line['false_alarms_per_client_day']} {max(statistics.median(warnings), 0)} "
+                          f"{100 * sum(each > 0 for each in warnings) / len(warnings)}")
+        script.append("END")
+    for column, label in (2, "median warning, s"), (3, "gradual failures named before, %"):
+        script += [f"set ylabel '{label}'", "set yrange [0:*]", "plot " + ", ".join(
+            f"$d{number} using 1:{column} with lines linewidth 2 title '{name}'" for number, name in enumerate(curves))]
+    subprocess.run(["gnuplot"], input="\n".join(script) + "\nunset multiplot\n", text=True, check=True)
+
+
+def report(program: pathlib.Path, folder: pathlib.Path) -> str:
+    """The table; the plot is left in `warnings.svg`."""
+    curves = {name: replay(program, folder, "--detector", name) for name in ("trend", "forest", "svm")}
+    default = curves["trend"][0]
+    lasted = [statistics.median(default["kinds"].get(kind, {}).get("fault_s", [0])) for kind in KINDS]
+    rows = [["", "false alarms a client and day", "named before", *KINDS], ["---"] * (3 + len(KINDS)),
+            ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
+            row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
+    for feature in [*IN_USE[1:], *UNUSED]:
+        features = ",".join(set(IN_USE) ^ {feature})
+        title = f"trend {'without' if feature in IN_USE else 'with'} `{feature}`"
+        rows.append(row(title, at_one_a_day(replay(program, folder, "--features", features))))
+    plot(curves, folder / "warnings.svg")
+    return (f"{default['client_days']:.1f} healthy client-days. Median warning in seconds; negative: after the failure."
+            "\n\n" + "\n".join(f"| {' | '.join(each)} |" for each in rows))

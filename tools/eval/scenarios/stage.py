@@ -1,0 +1,132 @@
+"""Where scenarios run: nodes, a router and clients in three network namespaces, and the processes in them.
+Whatever is made or started here is gone at the end."""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import secrets
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+NODE_ADDRESS = "10.77.1.1"
+FIRST_PORT = 4780
+_LIBC = ctypes.CDLL(None)
+_PR_SET_PDEATHSIG, _CLONE_NEWNET = 1, 0x40000000
+
+
+def tai_ns() -> int:
+    """As nodes and clients read it, also where the kernel was not told the offset."""
+    tai, utc = time.clock_gettime_ns(time.CLOCK_TAI), time.time_ns()
+    return tai if tai - utc > 10**9 else utc + 37 * 10**9
+
+
+class Event(NamedTuple):
+    at_ns: int
+    name: str
+    what: str
+    session: int
+
+
+class Stage(contextlib.ExitStack):
+    def __init__(self, build: pathlib.Path, folder: pathlib.Path) -> None:
+        super().__init__()
+        self.build, self.folder = build, folder
+        self.keys = folder / "keys.toml"
+        self.events: list[Event] = []
+        self._processes: list[subprocess.Popen[bytes]] = []
+        self._losses: dict[int, float] = {}
+
+    def set_up(self) -> None:
+        self.folder.mkdir(parents=True, exist_ok=True)
+        self.keys.touch(0o600)
+        self.keys.write_text(f'[[client]]\nid = 1\nname = "fleet"\nkey = "{secrets.token_hex(32)}"\n')
+        (self.folder / "events.txt").write_text("")
+        self._told = self.enter_context(open(self.folder / "events.txt", "ab"))
+        self._read = self.enter_context(open(self.folder / "events.txt", encoding="utf-8"))
+        for role in "node", "router", "clients":
+            subprocess.run(["ip", "netns", "add", self._namespace(role)], check=True)
+            self.callback(subprocess.run, ["ip", "netns", "delete", self._namespace(role)])
+        for number, role in enumerate(["node", "clients"], 1):
+            self._ip("router", f"link add to-{role} type veth peer name eth0 netns {self._namespace(role)}")
+            self._ip("router", f"address add 10.77.{number}.2/24 dev to-{role}", f"link set to-{role} up")
+            self._ip(role, f"address add 10.77.{number}.1/24 dev eth0", "link set eth0 up",
+                     f"route add default via 10.77.{number}.2")
+        self._run("router", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"])
+
+    def _namespace(self, role: str) -> str:
+        return f"dl{os.getpid()}{role}"
+
+    def _run(self, role: str, command: list[str], text: str = "") -> None:
+        subprocess.run(["ip", "netns", "exec", self._namespace(role), *command], input=text, text=True, check=True)
+
+    def _ip(self, role: str, *lines: str) -> None:
+        self._run(role, ["ip", "-batch", "-"], "\n".join(lines) + "\n")
+
+    def lose(self, port: int, share: float) -> None:
+        """The router drops that share of a client's datagrams, each way. Port 0: of all clients'."""
+        self._losses[port] = share
+        rules = [f"{f'udp {side} {each}' if each else ''} numgen random mod 10000 <= {round(part * 10000) - 1} drop"
+                 for each, part in self._losses.items() if part >= 1e-4
+                 for side in (["sport", "dport"] if each else [""])]
+        self._run("router", ["nft", "-f", "-"], "flush ruleset\ntable ip t {\nchain c {\n"
+                  "type filter hook forward priority 0;\n" + "\n".join(rules) + "\n}\n}\n")
+
+    def start(self, role: str, command: Sequence[object], output: int,
+              first: Callable[[], None] | None = None) -> subprocess.Popen[bytes]:
+        path = f"/run/netns/{self._namespace(role)}"
+
+        def enter() -> None:
+            if _LIBC.setns(os.open(path, os.O_RDONLY), _CLONE_NEWNET) != 0:
+                raise OSError(f"cannot enter {path}")
+            _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+            if first:
+                first()
+        process = subprocess.Popen([str(word) for word in command], stdout=output, preexec_fn=enter)
+        self._processes.append(process)
+        return process
+
+    @contextlib.contextmanager
+    def processes(self) -> Iterator[None]:
+        """Ends those that were started within."""
+        before = len(self._processes)
+        try:
+            yield
+        finally:
+            for process in self._processes[before:]:
+                process.kill()
+            while len(self._processes) > before:
+                self._processes.pop().wait()
+
+    def node(self, number: int, *settings: str) -> str:
+        """Starts one; returns its address."""
+        state = self.folder / f"node-{secrets.token_hex(4)}"
+        state.mkdir()
+        common = [f"auth.keys_file={self.keys}", "node.new_service=true", f"node.state_directory={state}",
+                  "admin.socket=", "metrics.address=", f"port.address={NODE_ADDRESS}",
+                  f"port.udp_port={FIRST_PORT + number}", "port.idle_sleep_us=1000",
+                  "clock.trust_unsynchronized=true", "log.level=error"]
+        words = [word for setting in [*common, *settings] for word in ("--set", setting)]
+        node = self.start("node", [self.build / "src/node/driftlockd", *words], subprocess.PIPE)
+        if not node.stdout or b"ready" not in node.stdout.readline():
+            raise SystemExit("driftlockd does not start; its own message says why")
+        return f"{NODE_ADDRESS}:{FIRST_PORT + number}"
+
+    def probe(self, server: str) -> None:
+        """At the clients' interface. It reports to their node."""
+        self.start("clients", [self.build / "src/command/driftlock", "--server", server, "--key-file", self.keys,
+                               "probe", "--interface", "eth0"], subprocess.DEVNULL)
+
+    def worker(self, server: str, name: str, arguments: Sequence[object],
+               first: Callable[[], None] | None = None) -> subprocess.Popen[bytes]:
+        return self.start("clients", [self.build / "tools/eval/driftlock-eval", "worker", "--server", server,
+                                      "--key-file", self.keys, "--name", name, *arguments], self._told.fileno(), first)
+
+    def read_events(self) -> list[Event]:
+        for line in self._read.readlines():
+            at_ns, name, what, session = line.split()
+            self.events.append(Event(int(at_ns), name, what, int(session)))
+        return self.events
