@@ -30,6 +30,10 @@ const std::vector<TraceShape>& trace_shapes() {
        "a fixed schedule, delays of 50 ms with a heavy tail; 1% lost",
        {0.01, 0.0, 50.0, 0.2, 0.02}},
       {"paces", "the period changes at once, by up to four times, every 2,000 heartbeats", kLan},
+      {"stalls",
+       "a fixed schedule on a shared host, which stalls for heavy-tailed times; nothing lost",
+       {0.0, 0.0, 0.1, 0.3, 0.0}},
+      {"stall-runs", "the same, and stalls come in runs", {0.0, 0.0, 0.1, 0.3, 0.0}},
   };
   return kShapes;
 }
@@ -46,6 +50,7 @@ std::vector<Nanoseconds> make_sends(const std::string& shape, unsigned count, do
   double now = 0.0;
   double pace = 1.0;
   unsigned left = 0;
+  double stalled_until = 0.0;
   for (unsigned i = 0; i < count; ++i) {
     double gap = period_ns * (0.9 + 0.2 * random.uniform());
     if (scheduled) gap = period_ns;
@@ -63,7 +68,15 @@ std::vector<Nanoseconds> make_sends(const std::string& shape, unsigned count, do
       }
     }
     now += gap;
-    sends.push_back(static_cast<Nanoseconds>(now));
+    if (shape.starts_with("stall")) {
+      const bool runs = shape == "stall-runs";
+      if (runs && left == 0 && random.uniform() < 1e-3) left = 100;
+      const double chance = left > 0 ? 0.3 : runs ? 0.005 : 0.03;
+      if (left > 0) --left;
+      const double stall = random.uniform() < chance ? 0.02 / (1.0 - random.uniform()) : 0.0;
+      stalled_until = std::max(stalled_until + 1e4, now + period_ns * std::min(stall, 50.0));
+    }
+    sends.push_back(static_cast<Nanoseconds>(std::max(now, stalled_until)));
   }
   return sends;
 }

@@ -1,14 +1,15 @@
 // driftlock-eval liveness: failure detectors on one heartbeat trace (a send time in ns per line, or
 // generated), behind a delay and loss model. A crash is imagined right after each heartbeat:
 // detection time is from there to the deadline. A mistake is a deadline that passes before the next
-// arrival. At the end the detectors are compared at equal mistakes: detection time interpolated
-// between the parameters of their sweep.
+// arrival. At the end the detectors are compared at equal mistakes: for each the parameter is
+// searched that detects soonest with no more.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,7 @@ Quality judge(const std::string& kind, double parameter, const std::vector<Heart
               bool quiet) {
   const auto detector = make_detector(kind, parameter);
   std::vector<double> detections_ms;
+  detections_ms.reserve(heartbeats.size());
   double wrong_ns = 0.0;
   std::size_t mistakes = 0;
   for (std::size_t i = 0; i + 1 < heartbeats.size(); ++i) {
@@ -69,36 +71,47 @@ Quality judge(const std::string& kind, double parameter, const std::vector<Heart
   return {parameter, mean_ms, static_cast<double>(mistakes)};
 }
 
-// The shortest detection time with at most so many mistakes, between neighbours of the sweep in
-// proportion to the logarithm of their mistakes. Below 0: none is so careful.
-double detection_at(std::vector<Quality> curve, double mistakes) {
-  std::sort(curve.begin(), curve.end(),
-            [](const Quality& a, const Quality& b) { return a.detection_ms < b.detection_ms; });
-  const double wanted = std::log(mistakes + 1.0);
-  for (std::size_t i = 0; i < curve.size(); ++i) {
-    if (curve[i].mistakes > mistakes) continue;
-    if (i == 0) return curve[i].detection_ms;
-    const double above = std::log(curve[i - 1].mistakes + 1.0);
-    const double below = std::log(curve[i].mistakes + 1.0);
-    const double part = above > below ? (above - wanted) / (above - below) : 1.0;
-    return curve[i - 1].detection_ms + part * (curve[i].detection_ms - curve[i - 1].detection_ms);
+// The soonest with at most so many mistakes, by bisection between two parameters of the sweep.
+// Below 0: none is so careful.
+double detection_at(const std::string& kind, const std::vector<Quality>& curve, double mistakes,
+                    const std::vector<Heartbeat>& heartbeats) {
+  const auto enough = std::ranges::find_if(
+      curve, [mistakes](const Quality& each) { return each.mistakes <= mistakes; });
+  if (enough == curve.end()) return -1.0;
+  Quality careful = *enough;
+  double hasty = (enough == curve.begin() ? enough : enough - 1)->parameter;
+  for (int i = 0; i < 8; ++i) {
+    const Quality middle = judge(kind, std::sqrt(hasty * careful.parameter), heartbeats, true);
+    if (middle.mistakes <= mistakes) {
+      careful = middle;
+    } else {
+      hasty = middle.parameter;
+    }
   }
-  return -1.0;
+  return careful.detection_ms;
 }
 
-void compare(const std::map<std::string, std::vector<Quality>>& curves, std::size_t heartbeats,
-             const std::vector<std::string>& order) {
+void compare(const std::map<std::string, std::vector<Quality>>& curves,
+             const std::vector<Heartbeat>& heartbeats, const std::vector<std::string>& order) {
+  std::set<double> counts{10, 20, 50, 100, 200, 500, 1000};
   for (const double share : {1e-2, 1e-3, 2e-4}) {
-    const double mistakes = std::floor(share * static_cast<double>(heartbeats));
+    counts.insert(std::floor(share * static_cast<double>(heartbeats.size())));
+  }
+  for (const double mistakes : counts) {
     std::printf("at_most_mistakes=%.0f", mistakes);
+    double ours = -1.0;
+    double best_other = HUGE_VAL;
     for (const std::string& name : order) {
-      const double detection = detection_at(curves.at(name), mistakes);
+      const double detection = detection_at(name, curves.at(name), mistakes, heartbeats);
       if (detection < 0.0) {
         std::printf(" %s=never", name.c_str());
-      } else {
-        std::printf(" %s=%.1fms", name.c_str(), detection);
+        continue;
       }
+      std::printf(" %s=%.1fms", name.c_str(), detection);
+      if (name == "ours") ours = detection;
+      if (name != "ours") best_other = std::min(best_other, detection);
     }
+    if (ours >= 0.0 && best_other != HUGE_VAL) std::printf(" ours_to_best=%.3f", ours / best_other);
     std::printf("\n");
   }
 }
@@ -134,7 +147,7 @@ void run_one(const std::string& trace, const Options& options, const PathModel& 
       curves[name].push_back(judge(name, parameter, heartbeats, options.quiet));
     }
   }
-  if (options.parameter == 0.0) compare(curves, heartbeats.size(), options.detectors);
+  if (options.parameter == 0.0) compare(curves, heartbeats, options.detectors);
 }
 
 void run(const Options& options, const CLI::App& command) {

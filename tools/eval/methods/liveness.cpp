@@ -188,25 +188,25 @@ class Ours final : public FailureDetector {
 
  private:
   const double rate_;
-  AdaptiveLiveness liveness_{kMillisecond};
+  AdaptiveLiveness liveness_{0};
 };
+
+// From `first` to `last` by equal factors.
+std::vector<double> steps(double first, double last) {
+  constexpr int kSteps = 32;
+  std::vector<double> all;
+  for (int i = 0; i <= kSteps; ++i) all.push_back(first * std::pow(last / first, 1.0 * i / kSteps));
+  return all;
+}
 
 }  // namespace
 
 const std::vector<DetectorKind>& detector_kinds() {
   static const std::vector<DetectorKind> kKinds = {
-      {"fixed",
-       "timeout_ms",
-       {20, 50, 102, 105, 110, 120, 150, 210, 220, 310, 410, 510, 810, 1600}},
-      {"phi-normal", "phi", {0.5, 1, 2, 3, 5, 8, 16, 32, 64, 128}},
-      {"phi-exp", "phi", {0.45, 0.5, 0.6, 0.7, 1, 1.5, 2, 4}},
-      {"chen", "margin_ms", {2, 5, 10, 20, 50, 110, 150, 210, 310, 410, 810}},
-      {"bertier", "factor", {1, 2, 4, 8, 16, 32, 64}},
-      {"2w", "margin_ms", {2, 5, 10, 20, 50, 110, 150, 210, 310, 410, 810}},
-      {"ours",
-       "rate",
-       {0.2, 0.1, 0.05, 0.03, 0.02, 0.01, 5e-3, 3e-3, 2e-3, 1e-3, 5e-4, 3e-4, 1e-4, 3e-5, 1e-5,
-        1e-6}}};
+      {"fixed", "timeout_ms", steps(1, 1e5)}, {"phi-normal", "phi", steps(0.31, 300)},
+      {"phi-exp", "phi", steps(0.4, 100)},    {"chen", "margin_ms", steps(0.01, 1e5)},
+      {"bertier", "factor", steps(0.1, 1e4)}, {"2w", "margin_ms", steps(0.01, 1e5)},
+      {"ours", "rate", steps(1e4, 1e-8)}};
   return kKinds;
 }
 

@@ -7,7 +7,7 @@
 //   bertier      expected arrival + Jacobson's margin (Bertier, Marin, Sens 2002)
 //   2w           the later expected arrival of a short and a long window + margin (Tomsic et al.
 //                2015)
-//   ours         AdaptiveLiveness: a silence that an ordinary client keeps once in 1/rate gaps
+//   ours         AdaptiveLiveness: expected arrival + a share of the period that grows with 1/rate
 #pragma once
 
 #include <cstdint>
