@@ -7,6 +7,7 @@ namespace {
 
 constexpr Nanoseconds kAskAgainNs = 20 * kMillisecond;     // a push may be lost
 constexpr Nanoseconds kShortestTermNs = 2 * kMillisecond;  // less is not worth a push
+constexpr Nanoseconds kUnusedMaxNs = 2 * kSecond;
 
 }  // namespace
 
@@ -21,7 +22,8 @@ EarlyGrants::EarlyGrants(const EngineOptions& options, Ledger& ledger, const Lea
       gauges_(gauges),
       grants_(options.advances_max, memory),
       timers_(options.advances_max, memory),
-      taken_by_(options.sessions.sessions_max, false, memory) {
+      taken_by_(options.sessions.sessions_max, false, memory),
+      sticky_(4 * options.advances_max, options.sessions.sessions_max, memory) {
   for (std::uint32_t i = options.advances_max; i-- > 0;) {
     grants_[i].next_free = free_;
     free_ = i;
@@ -33,28 +35,45 @@ bool EarlyGrants::make(std::uint32_t lock, std::uint32_t session, Nanoseconds te
   // Nothing is promised past the lease, which is not extended by this.
   const Nanoseconds end_ns =
       std::min(saturating_add(now.tai.latest, term_ns), ledger_.sessions.at(session).lease_end_ns);
-  if (end_ns < now.tai.latest + kShortestTermNs || full() ||
-      !leases_.covers(ledger_.sessions.at(session), lock, now)) {
-    return false;
-  }
+  if (end_ns < now.tai.latest + kShortestTermNs) return false;
+  const std::uint32_t index = add(lock, session, end_ns, now);
+  if (index == kNil) return false;
+  timers_.schedule(index, leases_.steady(end_ns));
+  push(index, PushRef::What::kEarlyGrant);
+  return true;
+}
+
+std::uint32_t EarlyGrants::make_again(std::uint32_t lock, std::uint32_t session,
+                                      const ClockReading& now) {
+  const std::uint32_t index = add(lock, session, kNever, now);
+  if (index == kNil) return kNil;
+  timers_.schedule(index, leases_.steady(now.tai.latest + kUnusedMaxNs));
+  return grants_[index].claim;
+}
+
+std::uint32_t EarlyGrants::add(std::uint32_t lock, std::uint32_t session, Nanoseconds end_ns,
+                               const ClockReading& now) {
+  if (full() || !leases_.covers(ledger_.sessions.at(session), lock, now)) return kNil;
   const std::uint32_t claim = holds_.grant(lock, session, kRwPermits, 0, now);
-  if (claim == kNil) return false;
+  if (claim == kNil) return kNil;
+  gauges_.advances_made.add();
+  return note(claim, now.tai.middle(), end_ns);
+}
+
+std::uint32_t EarlyGrants::note(std::uint32_t claim, Nanoseconds freed_ns, Nanoseconds end_ns) {
   const std::uint32_t index = free_;
   EarlyGrant& grant = grants_[index];
   free_ = grant.next_free;
   grant = EarlyGrant{};
   grant.claim = claim;
-  grant.freed_ns = now.tai.middle();
+  grant.freed_ns = freed_ns;
   grant.end_ns = end_ns;
   Claim& holder = ledger_.locks.claim(claim);
   grant.token = holder.token;
   holder.is_early = 1;
   holder.early_grant = index;
-  timers_.schedule(index, leases_.steady(end_ns));
-  push(index, PushRef::What::kEarlyGrant);
-  gauges_.advances_made.add();
   gauges_.advances.set(gauges_.advances.read() + 1);
-  return true;
+  return index;
 }
 
 void EarlyGrants::push(std::uint32_t index, PushRef::What what) {
@@ -98,6 +117,7 @@ void EarlyGrants::become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nan
   forget(claim);
   holder.since_us = wrapped_us(since_ns);
   gauges_.advances_used.add();
+  sticky_.used(holder.session);
   events_.add(kind, key_hash, holder.session, now, {.span_ns = span_ns});
   if (asker != kNil) events_.add(LockEvent::Kind::kAsked, key_hash, asker, now);
 }
@@ -109,6 +129,7 @@ void EarlyGrants::give_back(std::uint32_t claim, const ClockReading& now) {
   const std::uint64_t key_hash = ledger_.locks.hash_of(lock);
   const bool wanted = grant.wanted_since_ns != kLongAgo;
   gauges_.advances_returned.add();
+  sticky_.unused(key_hash, holder.session);
   events_.add(LockEvent::Kind::kReturned, key_hash, holder.session, now,
               {.called_back_ns = wanted ? now.tai.middle() - grant.wanted_since_ns : 0});
   if (grant.asker != kNil) events_.add(LockEvent::Kind::kAsked, key_hash, grant.asker, now);
@@ -139,9 +160,10 @@ void EarlyGrants::timer_passed(std::uint32_t index, const ClockReading& now) {
     return;
   }
   Nanoseconds next_ns = grant.end_ns;
-  if (grant.wanted_since_ns != kLongAgo) {
+  const bool wanted = grant.wanted_since_ns != kLongAgo;
+  if (wanted || grant.end_ns == kNever) {
     push(index, PushRef::What::kEarlyWanted);
-    next_ns = std::min(next_ns, now.tai.latest + kAskAgainNs);
+    next_ns = std::min(next_ns, now.tai.latest + (wanted ? kAskAgainNs : kUnusedMaxNs));
   }
   timers_.schedule(index, leases_.steady(next_ns));
 }

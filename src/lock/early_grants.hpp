@@ -4,6 +4,9 @@
 // it gives it back unused, of itself or when it is wanted back. Whatever it does not say, the end
 // of the grant decides, which comes no later than its lease's. Owned by one lcore.
 //
+// One that answers a release has no end of its own, so that a pause costs its user no more than
+// any holder. It is wanted back after two seconds.
+//
 // Nor is it taken away before by the policy `fence`: its session may use it without a word, and
 // would then begin to hold the lock under a token older than another's.
 #pragma once
@@ -14,9 +17,12 @@
 
 #include "src/lock/engine_io.hpp"
 #include "src/lock/holds.hpp"
+#include "src/lock/sticky_locks.hpp"
 #include "src/lock/timer_wheel.hpp"
 
 namespace driftlock {
+
+enum class GrantsAgain : std::uint8_t { kNone, kSticky, kAll };
 
 class EarlyGrants {
  public:
@@ -25,7 +31,10 @@ class EarlyGrants {
               std::pmr::memory_resource* memory);
 
   // Whether the session takes them: said when it opened.
-  void note_session(std::uint32_t session, bool takes) { taken_by_[session] = takes; }
+  void note_session(std::uint32_t session, bool takes) {
+    taken_by_[session] = takes;
+    sticky_.begin_session(session);
+  }
   [[nodiscard]] bool takes(std::uint32_t session) const {
     return session < taken_by_.size() && taken_by_[session];
   }
@@ -35,6 +44,18 @@ class EarlyGrants {
   // there is no room.
   bool make(std::uint32_t lock, std::uint32_t session, Nanoseconds term_ns,
             const ClockReading& now);
+  // The session has released the lock, and would take it again. Whether that is expected.
+  [[nodiscard]] bool is_sticky(std::uint64_t key_hash, std::uint32_t session) {
+    return sticky_.released(key_hash, session);
+  }
+  // As make(), for the answer to that release: the claim, or kNil.
+  [[nodiscard]] std::uint32_t make_again(std::uint32_t lock, std::uint32_t session,
+                                         const ClockReading& now);
+  // The owner before had granted it early. Its client cannot be asked, but who tries waits all the
+  // same until it is taken up or released. Without room it stays an ordinary hold.
+  void adopt(std::uint32_t claim) {
+    if (!full()) static_cast<void>(note(claim, kNever, kNever));
+  }
   // The claim that the lock was granted early by, kNil where it was not.
   [[nodiscard]] std::uint32_t on(std::uint32_t lock) const {
     const std::uint32_t first = ledger_.locks.first_holder(lock);
@@ -58,7 +79,9 @@ class EarlyGrants {
   void forget(std::uint32_t claim);
 
   void clock_was_set(Nanoseconds by_ns) {
-    for (EarlyGrant& grant : grants_) grant.end_ns = after_setting(grant.end_ns, by_ns);
+    for (EarlyGrant& grant : grants_) {
+      if (grant.end_ns != kNever) grant.end_ns = after_setting(grant.end_ns, by_ns);
+    }
   }
   // Ends what is over, and asks again for what is wanted back.
   void turn(const ClockReading& now, std::uint32_t budget) {
@@ -78,11 +101,15 @@ class EarlyGrants {
     std::uint32_t next_free = kNil;
     std::uint32_t asker = kNil;              // the first session that asked meanwhile
     Nanoseconds freed_ns = 0;                // since when nobody has it
-    Nanoseconds end_ns = 0;                  // TAI
+    Nanoseconds end_ns = 0;                  // TAI; kNever: its lease's
     Nanoseconds wanted_since_ns = kLongAgo;  // kLongAgo: nobody wants it back
     std::uint64_t token = 0;
   };
   [[nodiscard]] EarlyGrant& of(const Claim& holder) { return grants_[holder.early_grant]; }
+  // Its number, or kNil.
+  [[nodiscard]] std::uint32_t add(std::uint32_t lock, std::uint32_t session, Nanoseconds end_ns,
+                                  const ClockReading& now);
+  [[nodiscard]] std::uint32_t note(std::uint32_t claim, Nanoseconds freed_ns, Nanoseconds end_ns);
   void become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nanoseconds since_ns,
                        Nanoseconds span_ns, const ClockReading& now);
   void timer_passed(std::uint32_t index, const ClockReading& now);
@@ -98,6 +125,7 @@ class EarlyGrants {
   std::uint32_t free_ = kNil;
   TimerWheel timers_;                // by number of the grant
   std::pmr::vector<bool> taken_by_;  // by session
+  StickyLocks sticky_;
 };
 
 }  // namespace driftlock

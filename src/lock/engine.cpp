@@ -142,6 +142,8 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
     queues_.serve(context.now);
   }
   answers_.write(session, request.slot, slot, reply);
+  if ((request.flags & wire::kGrantAgain) != 0)
+    grant_again(session, request, key_hash, context.now, reply);
 }
 
 [[gnu::noinline]] void Engine::tell(std::uint32_t session, const Request& request,

@@ -86,6 +86,10 @@ class Engine {
   // `term_ns` at most. False where that cannot be.
   bool grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::uint32_t session,
                         Nanoseconds term_ns, const ClockReading& now);
+  // Which releases that ask for it are answered with an early grant. writer: any one thread.
+  void set_grants_again(GrantsAgain which) {
+    grants_again_.store(which, std::memory_order_relaxed);
+  }
   // Keeps places in the queue for a lock that many are about to want: at most until `term_ns` from
   // now. False where too much is kept already.
   bool keep_places(std::uint64_t key_hash, std::uint32_t places, Nanoseconds term_ns,
@@ -179,6 +183,10 @@ class Engine {
   [[nodiscard]] const EngineOptions& options() const { return options_; }
 
  private:
+  [[nodiscard]] bool may_grant_again(std::uint32_t session, const LockKey& name,
+                                     const ClockReading& now) const;
+  void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
+                   const ClockReading& now, wire::Reply& reply);
   // What needs no request slot, since it changes nothing.
   void tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
             const RequestContext& context, wire::Reply& reply);
@@ -215,6 +223,7 @@ class Engine {
   SlotOwnership ownership_;
   Holds holds_;
   EarlyGrants early_;
+  std::atomic<GrantsAgain> grants_again_{GrantsAgain::kNone};
   Waits waits_;
   Groups groups_;
   Queues queues_;

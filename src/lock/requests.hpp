@@ -193,6 +193,8 @@ inline constexpr std::uint8_t kWaitedBefore = 16;
 // Group: the first 64 bytes of its names are in this record's key, so that the largest group fits
 // kOpsSentMax records. Where the node offers kPacksGroups.
 inline constexpr std::uint8_t kNamesInKey = 32;
+// Release: the client takes an early grant of this lock, in the answer's token and ticket.
+inline constexpr std::uint8_t kGrantAgain = 64;
 // Slot map: with the IPv6 addresses of the owners at its end.
 inline constexpr std::uint8_t kWithIpv6 = 1;
 

@@ -107,6 +107,10 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
   if (!trouble.empty()) answer["not_ready_because"] = trouble;
   const PredictorReport predictor = view.predictor.report();
   if (predictor.predicting) answer["clients"] = clients_answer(predictor.predictor);
+  answer["early_grants"] = {{"out", sum_of(lcores, &EngineGauges::advances)},
+                            {"made", sum_of(lcores, &EngineGauges::advances_made)},
+                            {"used", sum_of(lcores, &EngineGauges::advances_used)},
+                            {"recalled", sum_of(lcores, &EngineGauges::advances_recalled)}};
   if (view.learns_locks()) answer["contention"] = contention_answer(view);
   return answer;
 }

@@ -18,6 +18,10 @@ std::vector<ClientScore> worst_of(const std::vector<ClientScore>& scores) {
   return worst;
 }
 
+GrantsAgain grants_again_in(PredictionMode mode) {
+  return mode == PredictionMode::kAct ? GrantsAgain::kSticky : GrantsAgain::kNone;
+}
+
 }  // namespace
 
 PredictorThread::PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> probe,
@@ -34,6 +38,7 @@ PredictorThread::PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> pr
     renewal.total_per_second /= static_cast<double>(lcores.size());  // it is the node's
     std::vector<const ProfileTable*> tables;
     for (const auto& lcore : lcores) {
+      lcore->engine->set_grants_again(grants_again_in(renewal.mode));
       tables.push_back(lcore->profiles.get());
       policies_.emplace_back(lcore->profiles->size(), renewal);
     }
@@ -152,6 +157,7 @@ void PredictorThread::follow(PredictionMode wanted) {
   log_line(LogLevel::kInfo, "prediction", {{"mode", to_string(wanted)}});
   for (const auto& lcore : lcores_) {
     lcore->profiles->set_recording(wanted != PredictionMode::kOff);
+    lcore->engine->set_grants_again(grants_again_in(wanted));
     if (lcore->speculator) lcore->speculator->set_acting(wanted == PredictionMode::kAct);
   }
   for (RenewalPolicy& policy : policies_) policy.set_mode(wanted);
