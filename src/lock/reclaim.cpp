@@ -61,6 +61,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   // nothing from others.
   std::uint32_t own = locks.first_holder(lock);
   while (own != kNil && locks.claim(own).token != token) own = locks.next_holder(own);
+  if (own != kNil && locks.claim(own).granted_early()) early_.forget(own);
   if (own != kNil) ledger_.remove_holder(own);
   // A ticket outlives its lock: a client may show one of a lock that it released, and that another,
   // with a higher token, holds. Only where a later holder means that the earlier one is gone: a
@@ -128,6 +129,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
   gauges_.reclaims.add();
+  queues_.end_try(lock);
   slot.granted = {token, make_ticket(options_.ticket_key, client_id, key_hash, token, proven)};
   extend_lease(session_index, now);
 }

@@ -25,7 +25,7 @@ bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& 
   if (from.depth == 0) return false;
   claim.client_id = ledger_.sessions.at(from.session).client_id;
   claim.token = from.token;
-  claim.former_token = former_token(from);
+  claim.former_token = from.granted_early() ? from.token : former_token(from);
   claim.permits = from.permits;
   claim.permits_max = ledger_.locks.lock(lock).permits_max;
   claim.namespace_id = ledger_.locks.namespace_of(lock);
@@ -66,7 +66,11 @@ bool Transfers::take_in(const HandedClaim& claim) {
     ledger_.forget_if_idle(lock);
     return false;
   }
-  former_tokens_.note(claim.former_token, claim.token);
+  if (claim.former_token == claim.token) {  // the mark of an early grant
+    early_.adopt(holder);
+  } else {
+    former_tokens_.note(claim.former_token, claim.token);
+  }
   return true;
 }
 
