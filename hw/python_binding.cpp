@@ -38,6 +38,7 @@ struct Settings {
   std::uint32_t lock_delay_ms;
   std::uint16_t namespace_id;
   bool encrypt;
+  bool early_grants;  // in what was padding, which ctypes clears
 };
 
 struct Connection {
@@ -162,6 +163,7 @@ Connection* driftlock_python1_connect(const Settings* settings, Handle* failure)
   ClientOptions options;
   use_key(key, settings->key_file, options.session);
   options.session.encrypt = settings->encrypt;
+  options.session.take_advances = settings->early_grants;
   options.session.term_ns = settings->term_ns;
   options.session.lock_delay_ms = settings->lock_delay_ms;
   options.session.description = settings->description;

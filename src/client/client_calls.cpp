@@ -51,6 +51,12 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
     return std::nullopt;
   }
   const client::LocalTime now = clock_->read();
+  if (operation.op == wire::Op::kAcquire && options_.session.take_advances) {
+    if (std::optional<Completion> taken = core_.take_advance(operation, now)) {
+      keep_timers();
+      return *std::move(taken);
+    }
+  }
   id = core_.submit(operation, now);
   Completion answer;
   const auto caller = callers_.enter(id, {&answer, 1});

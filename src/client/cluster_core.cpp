@@ -144,8 +144,13 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
 
 std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
                                                     const LocalTime& now) {
-  if (map_version_ != 0 || links_.empty()) return std::nullopt;
-  std::optional<Completion> taken = open_link().touch().take_advance(operation, now);
+  if (links_.empty() || closing_) return std::nullopt;
+  const Endpoint owner = owner_endpoint(operation.name.namespace_id, key_of(operation));
+  const auto link = std::ranges::find_if(links_, [&](const auto& each) {
+    return map_version_ == 0 ? each->core().is_open() : each->endpoint == owner;
+  });
+  if (link == links_.end()) return std::nullopt;
+  std::optional<Completion> taken = (*link)->touch().take_advance(operation, now);
   if (taken) taken->id = ++last_id_;
   return taken;
 }

@@ -27,6 +27,33 @@ bool EarlyLocks::receive(const wire::Reply& reply, const wire::AcquireRequest& n
   return true;
 }
 
+void EarlyLocks::expect_again(const wire::AcquireRequest& named, std::uint64_t token) {
+  if (unused_.size() >= kUnusedMax) return;
+  EarlyLock& expected = unused_[full_name(named)] = {.record = {}, .grant = {}, .after = token};
+  expected.record.name_lock_of(named);
+}
+
+bool EarlyLocks::expects_again(const wire::Request& release) const {
+  if (unused_.empty()) return false;
+  const auto found = unused_.find(full_name(release));
+  return found != unused_.end() && found->second.after == wire::token_of(release);
+}
+
+bool EarlyLocks::receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
+                               const LocalTime& now) {
+  const auto found = unused_.find(full_name(release));
+  if (found == unused_.end() || found->second.after != wire::token_of(release)) return false;
+  if (reply.status != wire::Status::kOk || reply.token == 0 || !current) {
+    unused_.erase(found);
+    return false;
+  }
+  EarlyLock& early = found->second;
+  early.grant = {reply.token, reply.ticket};
+  early.arrived_ns = now.local_ns;
+  early.until_ns = kNever;
+  return true;
+}
+
 void EarlyLocks::receive_recall(const wire::Reply& reply, const wire::AcquireRequest& named,
                                 const LocalTime& now) {
   if (HeldLock* held = held_.find(reply.token); held != nullptr) {
@@ -34,7 +61,11 @@ void EarlyLocks::receive_recall(const wire::Reply& reply, const wire::AcquireReq
     return;
   }
   const auto unused = unused_.find(full_name(named));
-  if (unused != unused_.end() && unused->second.grant.token == reply.token) unused_.erase(unused);
+  if (unused != unused_.end()) {
+    const EarlyLock& early = unused->second;
+    const bool on_its_way = early.grant.token == 0 && early.after < reply.token;
+    if (on_its_way || early.grant.token == reply.token) unused_.erase(unused);
+  }
   outbox_.say(wire::Op::kRecall, named, reply.token, now);
 }
 
@@ -46,7 +77,7 @@ std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation
   unused_.erase(found);  // taken; or the request will find it at the node
   const NodeClock& clock = lease_.node_clock();
   const Nanoseconds round_trips_ns = 4 * (clock.round_trip_ns() + 4 * clock.deviation_ns());
-  if (operation.mode != wire::Mode::kExclusive || operation.take_over ||
+  if (early.grant.token == 0 || operation.mode != wire::Mode::kExclusive || operation.take_over ||
       now.local_ns + round_trips_ns + kMarginNs >= early.until_ns) {
     return std::nullopt;
   }
@@ -57,7 +88,9 @@ void EarlyLocks::make_way_for(const Operation& operation, const LocalTime& now) 
   for (const GroupMember& member : operation.group) {
     const auto found = unused_.find(full_name_of(member.name));
     if (found == unused_.end()) continue;
-    outbox_.say(wire::Op::kRecall, found->second.record, found->second.grant.token, now);
+    const EarlyLock& early = found->second;
+    if (early.grant.token != 0)
+      outbox_.say(wire::Op::kRecall, early.record, early.grant.token, now);
     unused_.erase(found);
   }
   if (!held_.any_early()) return;

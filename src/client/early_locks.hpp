@@ -2,13 +2,14 @@
 // taken at once, without a word to the node, which keeps it for this session until its end, or
 // until it is given back. What is taken is held by that end until the node has confirmed it: asked
 // for after a quarter of the time, or when the node wants it back, or before the lock is taken
-// again. Owned by one thread.
+// again. One that came with the answer to a release has no end of its own. Owned by one thread.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "src/client/held_locks.hpp"
 #include "src/client/outbox.hpp"
@@ -23,7 +24,8 @@ class EarlyLocks {
     wire::Grant grant;
     Nanoseconds end_ns = 0;  // TAI
     Nanoseconds arrived_ns = 0;
-    Nanoseconds until_ns = 0;
+    Nanoseconds until_ns = 0;  // kNever: as long as the lease
+    std::uint64_t after = 0;   // the token that was released; `grant` is empty until the answer
   };
 
   EarlyLocks(HeldLocks& held, Outbox& outbox, const SessionLease& lease)
@@ -41,6 +43,29 @@ class EarlyLocks {
   // kept.
   bool receive(const wire::Reply& reply, const wire::AcquireRequest& named, bool wanted,
                const LocalTime& now);
+  // The hold is about to be released, and nothing of this session asks for its lock. Whatever does
+  // before the answer comes ends the expectation: the node would answer it with the same grant.
+  void expect_again(const wire::AcquireRequest& named, std::uint64_t token);
+  [[nodiscard]] bool expects_again(const wire::Request& release) const;
+  // That answer; true where it has brought a grant. `current`: under the newest map that is known.
+  bool receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
+                     const LocalTime& now);
+  void forget(std::uint64_t token) {
+    std::erase_if(unused_, [token](const auto& each) { return each.second.grant.token == token; });
+  }
+  // Those of which elsewhere(record, token) says that their slot has another owner.
+  template <typename Elsewhere>
+  [[nodiscard]] std::vector<EarlyLock> take_out(const Elsewhere& elsewhere) {
+    std::vector<EarlyLock> out;
+    std::erase_if(unused_, [&](const auto& each) {
+      const EarlyLock& early = each.second;
+      const bool granted = early.grant.token != 0;
+      if (!elsewhere(early.record, granted ? early.grant.token : early.after)) return false;
+      if (granted) out.push_back(early);
+      return true;
+    });
+    return out;
+  }
   // The node wants it back for others.
   void receive_recall(const wire::Reply& reply, const wire::AcquireRequest& named,
                       const LocalTime& now);

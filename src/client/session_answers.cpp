@@ -154,6 +154,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,
                                  std::size_t records, const LocalTime& now) {
   if (reply.op == wire::Op::kNone && reply.status == wire::Status::kRevoked) {
+    early_.forget(reply.token);
     return held_.hear_revoked(reply.token);
   }
   if (reply.op == wire::Op::kAskRenewal) return renew_at_once(now);
@@ -167,12 +168,8 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
   std::copy_n(more.body.begin() + wire::kGroupKeyHeadBytes, named.key_length, named.key.begin());
   if (granted) {
     // Where this session asks for it already, its request will find it at the node.
-    const PendingList& pending = outbox_.pending();
     const bool wanted = options_.take_advances && phase_ == Phase::kOpen && reclaiming_ == 0 &&
-                        !flights_.ask_for(named) &&
-                        std::none_of(pending.begin(), pending.end(), [&named](const auto& each) {
-                          return asks_for(each.operation, named);
-                        });
+                        !is_asked_for(named);
     if (early_.receive(reply, named, wanted, now)) ++counters_.advances;
   } else {
     early_.receive_recall(reply, named, now);
@@ -234,6 +231,7 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
 void SessionCore::hear_loss(std::uint64_t token, const LocalTime& now) {
   if (token == heard_loss_) return;
   heard_loss_ = token;
+  early_.forget(token);
   held_.revoke(held_.newest(token));
   renew_at_ns_ = now.local_ns;
 }
@@ -269,11 +267,15 @@ void SessionCore::settle_reclaim(Flight& flight, const wire::Reply& reply, const
 
 void SessionCore::settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
   const std::uint64_t token = wire::token_of(flight.record);
-  const HeldLock* held = held_.find(token);
+  HeldLock* held = held_.find(token);
   if (held != nullptr && reply.status == wire::Status::kOk) {
     lease_.learn(reply);
     extend_lease(now);
     early_.confirm(token, now);
+  } else if (held != nullptr && is_elsewhere(reply.status)) {
+    // It moves like any other lock, or its slot is served here again in a moment.
+    if (held->early == EarlyUse::kTelling) held->early = EarlyUse::kUntold;
+    held->keep_at_ns = now.local_ns + kElsewhereNs;
   } else if (held != nullptr && held->releasing == 0) {
     held_.revoke(token);
   }
@@ -293,7 +295,13 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   }
   Completion completion;
   if (answered && op == wire::Op::kRelease) {
+    if (!early_.empty() &&
+        early_.receive_again(done.record, reply, lease_.is_current(reply.map_version), now)) {
+      ++counters_.advances;
+    }
     note_release(done, reply.status, now);
+  } else if (answered && op == wire::Op::kRecall && is_elsewhere(reply.status)) {
+    give_back_elsewhere(done.record, reply.status, now);
   } else if (answered && reply.status == wire::Status::kOk) {
     note_grants(done, reply, completion, now);
   } else if (answered && op == wire::Op::kConvert) {
@@ -314,6 +322,17 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   completion.unheard = op == wire::Op::kRelease && done.times_sent == 0;
   completion.took_ns = now.local_ns - done.submitted_ns;
   outcomes_.add(std::move(completion));
+}
+
+// An unused early grant is a hold to the next owner, which cannot call it back.
+void SessionCore::give_back_elsewhere(const wire::Request& recall, wire::Status status,
+                                      const LocalTime& now) {
+  wire::AcquireRequest named;
+  named.name_lock_of(recall);
+  const std::uint64_t token = wire::token_of(recall);
+  if (status == wire::Status::kWrongOwner) return moves_.forsake(named, token, true);
+  outbox_.say(wire::Op::kRecall, named, token, now);
+  outbox_.pending().front().not_before_ns = now.local_ns + kElsewhereNs;
 }
 
 void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply,

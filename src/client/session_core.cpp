@@ -81,11 +81,21 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   if (operation.op == wire::Op::kRelease) {
     HeldLock* held = held_.find(held_.newest(operation.token));
     if (held != nullptr) ++held->releasing;
+    if (held != nullptr && options_.take_advances && held->depth == 1 &&
+        held->record.mode == wire::Mode::kExclusive && !is_asked_for(held->record)) {
+      early_.expect_again(held->record, held_.newest(operation.token));
+    }
   }
   if (operation.op == wire::Op::kAcquire && !operation.full_name.empty()) {
     introductions_.name_lock(operation, phase_ == Phase::kOpen, now);
   }
   return outbox_.add(operation, now);
+}
+
+bool SessionCore::is_asked_for(const wire::AcquireRequest& named) const {
+  return flights_.ask_for(named) || std::ranges::any_of(outbox_.pending(), [&](const auto& each) {
+           return asks_for(each.operation, named);
+         });
 }
 
 std::optional<Completion> SessionCore::take_advance(const Operation& operation,
@@ -103,11 +113,14 @@ std::optional<Completion> SessionCore::take_advance(const Operation& operation,
   completion.reply = answer_to(wire::as<wire::Request>(early->record), wire::Status::kOk);
   completion.reply.token = early->grant.token;
   completion.reply.ticket = early->grant.ticket;
-  completion.reply.lease_end_ns = early->end_ns;
+  constexpr Nanoseconds kUntoldMaxNs = 50 * kMillisecond;  // a query does not show the hold before
+  const bool ends = early->until_ns != kNever;
+  completion.reply.lease_end_ns = ends ? early->end_ns : lease_.end_ns();
   completion.reply.term_ns = lease_.term_ns();
   completion.lock = held_.grant(early->record, early->grant, lease_.view(), now);
   completion.lock->hold_until(early->until_ns);
-  held_.note_early_use(early->grant.token, now.local_ns + (early->until_ns - now.local_ns) / 4,
+  held_.note_early_use(early->grant.token,
+                       now.local_ns + (ends ? (early->until_ns - now.local_ns) / 4 : kUntoldMaxNs),
                        now.local_ns - early->arrived_ns);
   ++counters_.advances_used;
   return completion;

@@ -130,6 +130,9 @@ class SessionCore {
   // or have been meanwhile: each keeps the lease it has, as it is now.
   template <typename Elsewhere>
   [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
+    for (const EarlyLocks::EarlyLock& unused : early_.take_out(elsewhere)) {
+      moves_.forsake(unused.record, unused.grant.token, false);
+    }
     std::vector<MovingLock> out;
     for (auto it = held_.begin(); it != held_.end();) {
       if (!elsewhere(it->second.record, it->first)) {
@@ -256,6 +259,8 @@ class SessionCore {
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void hear_loss(std::uint64_t token, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
+  [[nodiscard]] bool is_asked_for(const wire::AcquireRequest& named) const;
+  void give_back_elsewhere(const wire::Request& recall, wire::Status status, const LocalTime& now);
   void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
   void note_grants(const Flight& flight, const wire::Reply& reply, Completion& completion,
