@@ -8,6 +8,7 @@ import (
 )
 
 const (
+	modeExclusive = 0
 	modeShared    = 1
 	modeSemaphore = 2
 )
@@ -74,6 +75,14 @@ func (a *acquisition) run(ctx context.Context, options []Option) (l *Lock, err e
 	for i := 0; i < len(options) && err == nil; i++ {
 		err = options[i](&a.claim)
 	}
+	if err == nil && c.config.EarlyGrants && ctx.Err() == nil {
+		defer a.leave()
+		if s, granted := a.enter(); s != nil {
+			if l = a.accept(ctx, s, granted); l != nil {
+				return l, nil
+			}
+		}
+	}
 	for wait := shortPause; err == nil; wait = shorter(wait*3/2, longPause) {
 		if c.closed.Load() {
 			return nil, ErrClosed
@@ -93,8 +102,28 @@ func (a *acquisition) run(ctx context.Context, options []Option) (l *Lock, err e
 	return l, err
 }
 
+// enter returns an early grant, if there is one. No other is made until leave.
+func (a *acquisition) enter() (*session, reply) {
+	a.client.mu.Lock()
+	defer a.client.mu.Unlock()
+	a.client.asking[a.claim.name()]++
+	return a.client.takeEarly(a.claim)
+}
+
+func (a *acquisition) leave() {
+	c, name := a.client, a.claim.name()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.asking[name]--; c.asking[name] == 0 {
+		delete(c.asking, name)
+	}
+}
+
 // attempt returns neither lock nor error if it is to be repeated.
 func (a *acquisition) attempt(ctx context.Context, s *session) (*Lock, error) {
+	if !s.keepFirst(ctx, a.claim.name()) {
+		return nil, nil
+	}
 	sent := a.send(ctx, s)
 	if sent == nil {
 		return nil, nil

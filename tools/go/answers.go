@@ -44,6 +44,8 @@ func (s *session) takePush(h header, r reply) {
 	switch {
 	case r.op == opAskRenewal:
 		signal(s.renewNow)
+	case r.op == opRecall && r.slot == noRequestSlot:
+		s.takeRecall(r)
 	case r.op == opNotice && r.status == statusRevoked:
 		s.revoke(r.token)
 	case r.slot != noRequestSlot && !s.clock.wasSetAhead(localNs(), h):

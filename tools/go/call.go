@@ -45,6 +45,9 @@ func (s *session) ask(r request) reply {
 func (s *session) start(r request, pool chan uint8) *call {
 	s.client.mu.Lock()
 	defer s.client.mu.Unlock()
+	if r.flags&flagGrantAgain != 0 && !s.expectAgain(r.name(), r.argument) {
+		r.flags &^= flagGrantAgain
+	}
 	if r.slot != noRequestSlot {
 		s.sequences[r.slot]++
 		r.sequence = s.sequences[r.slot]
@@ -97,6 +100,9 @@ func (s *session) finish(c *call, answer reply) {
 	delete(s.calls, c)
 	for _, nonce := range c.nonces {
 		delete(s.sent, nonce)
+	}
+	if c.op == opRelease || c.op == opKeep {
+		s.settleEarly(c, answer)
 	}
 	c.reply = answer
 	close(c.done)

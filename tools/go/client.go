@@ -35,6 +35,7 @@ type Client struct {
 	sessions map[netip.AddrPort]*session
 	openings map[netip.AddrPort]*opening
 	locks    map[*Lock]struct{}
+	asking   map[lockName]int // acquisitions under way, with Config.EarlyGrants
 }
 
 // Connect opens a session with the first server that answers. The context limits only this call.
@@ -49,7 +50,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	c := &Client{
 		config: config, key: key, identity: randomBytes(8), slots: &slotMap{},
 		changed: make(chan struct{}, 1), mapWanted: make(chan struct{}, 1), locks: map[*Lock]struct{}{},
-		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{},
+		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{}, asking: map[lockName]int{},
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	limited, cancel := context.WithTimeout(ctx, config.Timeout)

@@ -30,6 +30,9 @@ type Config struct {
 	LockDelay time.Duration
 	// Description is shown to people who ask who holds a lock.
 	Description string
+	// EarlyGrants lets a lock that this client takes again and again stay with it, so that Lock needs no round trip.
+	// If the program dies, others wait for its lease as if it had held the lock.
+	EarlyGrants bool
 }
 
 func firstOf(values ...string) string {

@@ -22,6 +22,7 @@ func (c *Client) keep() {
 }
 
 func (c *Client) checkSession(s *session) {
+	s.checkEarly()
 	_, owns := c.slots.words[s.address]
 	if !s.answers() || isNewer(s.mapVersion, c.slots.version) {
 		signal(c.mapWanted)
@@ -114,10 +115,13 @@ func (l *Lock) release() error {
 	r := request{op: opRelease, flags: flagHeldNoMore, claim: claim{namespace: l.claim.namespace, key: l.claim.key},
 		argument: l.token}
 	c.mu.Lock()
-	stayed := !l.needsReclaim()
+	stayed, first := !l.needsReclaim(), r
+	if l.unlocked && c.config.EarlyGrants && l.claim.mode == modeExclusive {
+		first.flags |= flagGrantAgain
+	}
 	c.mu.Unlock()
 	if stayed {
-		if status := l.session.ask(r).status; status == statusOK {
+		if status := l.session.ask(first).status; status == statusOK {
 			return nil
 		} else if !status.askAgain() {
 			return ErrLost

@@ -20,11 +20,12 @@ type Lock struct {
 	releaseErr error // valid once released is closed
 
 	// Guarded by Client.mu.
-	session *session
-	ticket  uint64
-	epoch   uint32 // of its slot, at that session's node
-	endNs   int64  // steady, by that node's clock
-	timer   *time.Timer
+	session  *session
+	ticket   uint64
+	epoch    uint32 // of its slot, at that session's node
+	endNs    int64  // steady, by that node's clock
+	timer    *time.Timer
+	unlocked bool // by its program
 }
 
 // Token is the fencing token, which rises with every grant. Pass it to the resource that the lock guards.
@@ -48,6 +49,7 @@ func (l *Lock) Remaining() time.Duration {
 func (l *Lock) Unlock() error {
 	l.client.mu.Lock()
 	held := l.remaining() > 0
+	l.unlocked = held
 	l.end()
 	l.client.mu.Unlock()
 	err := ErrNoAnswer

@@ -56,6 +56,34 @@ func TestMoreWaitersThanRequestSlots(t *testing.T) {
 	all.Wait()
 }
 
+func TestEarlyGrants(t *testing.T) {
+	c, other := must(Connect(background, Config{EarlyGrants: true})), connect(t)
+	defer c.Close()
+	var last uint64
+	stick := func() {
+		for unused := 0; unused == 0; {
+			l := must(c.Lock(background, "sticky"))
+			equal(t, l.Token() > last, true)
+			last = l.Token()
+			equal(t, l.Unlock(), nil)
+			c.mu.Lock()
+			unused = len(l.session.early)
+			c.mu.Unlock()
+		}
+	}
+	stick()
+	equal(t, must(other.TryLock(background, "sticky")).Unlock(), nil)
+	for _, rival := range []*Client{c, other} {
+		stick()
+		held := must(c.Lock(background, "sticky"))
+		c.mu.Lock()
+		equal(t, held.session.early[held.claim.name()].inUse, true)
+		c.mu.Unlock()
+		equal[error](t, cause(rival.TryLock(background, "sticky")), ErrBusy)
+		equal(t, held.Unlock(), nil)
+	}
+}
+
 func TestACancelledWaitKeepsNothing(t *testing.T) {
 	c := connect(t)
 	held := must(c.Lock(background, "cancel"))

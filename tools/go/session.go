@@ -31,8 +31,10 @@ type session struct {
 	calls      map[*call]struct{}
 	sent       map[uint64]transmission // by nonce
 	revoked    map[uint64]bool         // tokens whose grant has not been seen yet
-	askedNs    int64                   // first datagram since the last answer; 0 = none
-	suspect    bool                    // an unsigned error says that the node does not know it
+	expected   map[lockName]uint64     // tokens whose release may bring an early grant
+	early      map[lockName]*earlyGrant
+	askedNs    int64 // first datagram since the last answer; 0 = none
+	suspect    bool  // an unsigned error says that the node does not know it
 }
 
 func newSession(c *Client, address netip.AddrPort, h *handshake, keys sealer) *session {
@@ -42,6 +44,7 @@ func newSession(c *Client, address netip.AddrPort, h *handshake, keys sealer) *s
 		quickSlots: make(chan uint8, slots), waitSlots: make(chan uint8, slots), renewNow: make(chan struct{}, 1),
 		term: time.Duration(le.Uint64(h.accepted[48:])), endNs: int64(le.Uint64(h.accepted[56:])),
 		calls: map[*call]struct{}{}, sent: map[uint64]transmission{}, revoked: map[uint64]bool{},
+		expected: map[lockName]uint64{}, early: map[lockName]*earlyGrant{},
 	}
 	s.ctx, s.stop = context.WithCancel(c.ctx)
 	s.clock.learn(h.sentNs[h.header.nonce], localNs(), h.header)

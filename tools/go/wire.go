@@ -31,6 +31,8 @@ const (
 	opReclaim    = 11
 	opMore       = 12
 	opAskRenewal = 13
+	opKeep       = 14
+	opRecall     = 15
 	opSlotMap    = 17
 	opDescribe   = 19
 
@@ -38,6 +40,7 @@ const (
 	flagHeldNoMore   = 1 << 2
 	flagOwnHold      = 1 << 3
 	flagWaitedBefore = 1 << 4
+	flagGrantAgain   = 1 << 6
 )
 
 type header struct {

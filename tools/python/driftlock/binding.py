@@ -23,7 +23,8 @@ library = SimpleNamespace()  # filled by load()
 class Settings(ctypes.Structure):
     _fields_ = [("servers", c_char_p), ("key", c_char_p), ("key_file", c_char_p), ("description", c_char_p),
                 ("client_id", c_uint64), ("term_ns", c_int64), ("patience_ns", c_int64),
-                ("lock_delay_ms", ctypes.c_uint32), ("namespace_id", ctypes.c_uint16), ("encrypt", ctypes.c_bool)]
+                ("lock_delay_ms", ctypes.c_uint32), ("namespace_id", ctypes.c_uint16), ("encrypt", ctypes.c_bool),
+                ("early_grants", ctypes.c_bool)]
 
 
 class Call(ctypes.Structure):

@@ -55,6 +55,8 @@ class Client:
     default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds, 60 at most, for
     which locks stay taken after the lease of a program that has died. `description`: for people who ask who has a
     lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as in a key file.
+    `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round trip; if the
+    program dies, others wait for its lease as if it had held the lock.
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
     belongs to the process that made it. `native` tells whether it works through libdriftlock."""
@@ -67,7 +69,7 @@ class Client:
     def __init__(self, servers: str | None = None, *, key_file: str | os.PathLike[str] | None = None,
                  name: str | None = None, client_id: int | None = None, key: bytes | None = None,
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
-                 description: str = "", encrypt: bool = False) -> None:
+                 description: str = "", encrypt: bool = False, early_grants: bool = False) -> None:
         if servers is None:
             servers = os.environ.get("DRIFTLOCK_SERVER") or "127.0.0.1:4780"
             if key_file is None and key is None:
@@ -90,13 +92,14 @@ class Client:
         self._process = os.getpid()
         self._closed = False
         wishes = Wishes(own._replace(encrypt=own.encrypt or encrypt), os.urandom(8), duration_ns(term, "term"),
-                        delay_ms)
+                        delay_ms, bool(early_grants))
         self._connect(servers, wishes, describe_program(description))
         _open_clients.add(self)
 
     def _connect(self, servers: str, wishes: Wishes, description: bytes) -> None:
         self._holds_ns = {}  # mean by key
         self._turns = Turns()
+        self._early_grants = wishes.early_grants
         # Its threads know nothing of this object, so that it can be forgotten.
         self._changes = changes = queue.SimpleQueue()
         self._nodes = Nodes(servers, wishes=wishes, patience_s=self._patience_s, description=description,
@@ -145,6 +148,8 @@ class Client:
         again = None if mode == Mode.SEMAPHORE else self._keeper.again(key, name, mode, asker)
         if again is not None:
             return Lock(self, again, key)
+        if self._early_grants and mode == Mode.EXCLUSIVE and (early := self._take_early(name)):
+            return Lock(self, self._keeper.add(early, name, asker), key)
         pending = Pending()
         try:
             session, call, turn = yield from self._acquire(
@@ -160,6 +165,14 @@ class Client:
         if full != name:
             session.tell_name({"namespace_id": self._namespace, "key": name}, full)
         return lock
+
+    def _take_early(self, name: bytes) -> Hold | None:
+        session = self._nodes.ready_session(slot_of(self._namespace, name))
+        taken = session and session.take_early((self._namespace, name))
+        if not taken:
+            return None
+        request = wire.parse_request(wire.request(Op.ACQUIRE, namespace_id=self._namespace, key=name))
+        return Hold(request, taken[0].token, taken[0].ticket, session, taken[1])
 
     def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode.
@@ -389,7 +402,8 @@ class Client:
             if not self._keeper.begin_release(hold):
                 return Residuals(0, 0)
             try:
-                reply = yield from self._ask_holder(lock, Op.RELEASE, self._patience_s,
+                again = wire.GRANT_AGAIN if self._early_grants and hold.mode == Mode.EXCLUSIVE else 0
+                reply = yield from self._ask_holder(lock, Op.RELEASE, self._patience_s, flags=again,
                                                     predicted_release_ns=clocks.tai_ns())
             except BaseException as error:
                 if not isinstance(error, DriftlockError):  # an interrupt: the node must hear of it all the same

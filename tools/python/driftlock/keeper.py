@@ -7,7 +7,8 @@ import time
 
 from .errors import DriftlockError, Refused
 from .held import Hold
-from .wire import Mode, Op, Status
+from .slots import slot_of
+from .wire import HELD_NO_MORE, Mode, Op, Status
 
 _PAUSE_S = 0.025
 _PATIENCE_S = 0.5
@@ -193,6 +194,7 @@ class Keeper:
     def _settle_all(self):
         replaced = self._nodes.replace_doubted()
         self._nodes.refresh_map()
+        replaced = self._release_stale_grants() and replaced
         with self._guard:
             holds = list(self._holds.values())
         settled, to_show = replaced, {}
@@ -211,6 +213,25 @@ class Keeper:
         for session, mine in to_show.items():
             settled = self._show_all(session, mine) and settled
         return settled
+
+    def _release_stale_grants(self) -> bool:
+        """False where an owner is to be asked again. What stays with its node is called back by that."""
+        done = True
+        for session in self._nodes.open_sessions():
+            for (namespace_id, key), token in session.stale_grants().items():
+                try:
+                    owner = self._nodes.session_for(slot_of(namespace_id, key))
+                    if owner is session:
+                        continue
+                    status = owner.call(Op.RELEASE, timeout_s=_PATIENCE_S, namespace_id=namespace_id, key=key,
+                                        argument=token, flags=HELD_NO_MORE).reply.status
+                except DriftlockError:
+                    status = None  # it ends with its lease
+                if status in (Status.MOVING, Status.WRONG_OWNER) and session.held():
+                    done = False
+                else:
+                    session.forget_stale_grant((namespace_id, key), token)
+        return done
 
     def _show_all(self, session, holds):
         settled = True

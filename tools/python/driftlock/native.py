@@ -139,11 +139,11 @@ class NativeClient(Client):
     native = True
 
     def _connect(self, servers: str, wishes: Wishes, description: bytes) -> None:
-        key, _, term_ns, delay_ms = wishes
+        key, _, term_ns, delay_ms, early_grants = wishes
         self._holds = _Holds()
         self._connection = Connection(Settings(
             servers.encode(), bytes(key.key), os.fsencode(key.path or ""), description, key.client_id, term_ns,
-            min(int(self._patience_s * 1e9), 1 << 62), delay_ms, self._namespace, key.encrypt))
+            min(int(self._patience_s * 1e9), 1 << 62), delay_ms, self._namespace, key.encrypt, early_grants))
         self._end = weakref.finalize(self, self._connection.end)
         self._end.atexit = False
 

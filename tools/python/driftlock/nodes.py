@@ -37,6 +37,10 @@ class Nodes:
             found = self._sessions.get(endpoint)
         return found if found is not None and found.is_usable() else None
 
+    def open_sessions(self):
+        with self._guard:
+            return list(self._sessions.values())
+
     def session_for(self, slot):
         """With the owner of a slot; with anyone where that is not known, or does not answer. Raises
         NodeSilent if nobody does."""

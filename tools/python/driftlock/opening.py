@@ -22,6 +22,7 @@ class Wishes(NamedTuple):
     life: bytes  # 8 random bytes, the same in all sessions of one client
     term_ns: int
     lock_delay_ms: int
+    early_grants: bool = False
 
 
 class Opened(NamedTuple):

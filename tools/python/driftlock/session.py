@@ -13,6 +13,7 @@ import threading
 from . import clocks, wire
 from .addresses import text_of
 from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
+from .early import EarlyGrants, names_in
 from .errors import NodeSilent
 from .held import Lease
 from .opening import open_session
@@ -43,6 +44,7 @@ class Session:
         self._wanting = collections.deque()   # who waits for a free slot in an event loop
         self._named = set()                   # keys whose full names the node has been told
         self._revoked = set()
+        self._early = EarlyGrants() if wishes.early_grants else None
         self._heard_loss = 0  # token of the last hold that the node said is lost: it tells the next one then
         self._doubted = self._silent = self._changed = False
         self._heard_ns = clocks.local_ns()
@@ -105,6 +107,20 @@ class Session:
     def is_revoked(self, token):
         return token in self._revoked
 
+    def take_early(self, name):
+        """(answer, lease) of an early grant of the lock; None where there is none."""
+        with self._lock:
+            granted = self._early.take(name) if self._early and self._held() else None
+            return None if granted is None or granted.token in self._revoked else (granted, self.lease)
+
+    def stale_grants(self):
+        with self._lock:
+            return self._early.stale() if self._early else {}
+
+    def forget_stale_grant(self, name, token):
+        with self._lock:
+            self._early.forget_stale(name, token)
+
     # -- calls
 
     def call(self, op, *, timeout_s, pending=None, waits=False, **fields):
@@ -146,7 +162,7 @@ class Session:
             started = self._put(call, fields)
             if not started:
                 self._wanting.append(when_free)
-        if started:
+        if started or self._early:
             self._wake()
         return started
 
@@ -188,14 +204,24 @@ class Session:
         if call.done.is_set():  # stopped meanwhile
             return True
         call.key = wire.name_of(fields)
+        if self._early and call.op in (Op.ACQUIRE, Op.ACQUIRE_GROUP) and not self._early.make_way(names_in(fields)):
+            return False
         slot = free_slot(self._calls, self._slots, call)
         if slot is None:
             return False
+        if fields.get("flags") == wire.GRANT_AGAIN and not self._expect_again(call, fields):
+            fields = {**fields, "flags": 0}
         sequence = (self._sequences.get(slot, 0) + 1) % (1 << 32) if slot >= 0 else 0
         call.records = request_records(call.op, slot, sequence, fields, self._packs_groups)
         call.sequence, call.slot = sequence, slot
         self._calls[slot] = call
         return True
+
+    # An acquire under way would be answered with the same grant.
+    def _expect_again(self, call, fields):
+        asked = any(other.op == Op.ACQUIRE_GROUP or (other.op == Op.ACQUIRE and other.key == call.key)
+                    for other in self._calls.values())
+        return self._early is not None and not asked and self._early.expect(names_in(fields)[0], fields["argument"])
 
     def give_up(self, call):
         """Nobody waits for it any more. An acquire keeps its slot until it is told how it ended; a grant is
@@ -277,6 +303,7 @@ class Session:
         if RENEWAL_SLOT not in self._calls and (renew_in_ns <= 0 or self._renew_asked):
             self._renew_asked = False
             self._put_own(RENEWAL_SLOT, Op.RENEW, {"predicted_release_ns": wire.signed(self._heard_loss)})
+        check_in_ns = self._early and self._early.check(now_ns)
         self._put_due()
         self._notice_silence(now_ns)
         due = [call for call in self._calls.values() if call.due_ns <= now_ns]
@@ -287,12 +314,15 @@ class Session:
                 some.append(due.pop())
             self._transmit(some, now_ns)
         next_ns = min((call.due_ns for call in self._calls.values()), default=now_ns + 1_000_000_000)
-        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), 1_000_000_000), 0)
+        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
 
     # Cancels and releases that nobody waits for; any slot but the renewal's will do.
     def _put_due(self):
         while self._texts:
             self._put_own(free_slot(self._calls, self._slots, Call(Op.DESCRIBE)), Op.DESCRIBE, self._texts.popleft())
+        while self._early and self._early.to_say and \
+                (slot := free_slot(self._calls, self._slots, Call(Op.RELEASE))) is not None:
+            self._put_own(slot, *self._early.to_say.popleft())
         while (self._cancels or self._unwanted) and \
                 (slot := free_slot(self._calls, self._slots, Call(Op.RELEASE))) is not None:
             if self._unwanted:
@@ -360,6 +390,8 @@ class Session:
         if header.kind == Kind.PUSH and reply.slot == wire.NO_SLOT:
             if reply.op == Op.ASK_RENEWAL:
                 self._renew_now()
+            elif reply.op == Op.RECALL and self._early:
+                self._early.recall(reply.token, wire.bodies(more))
             elif reply.op == Op.NOTICE and reply.status == Status.REVOKED:
                 self._revoked.add(reply.token)
             return
@@ -388,6 +420,8 @@ class Session:
         if newer > 0:
             self.map_version = reply.map_version
             self.lease = self.lease.fork()
+            if self._early:
+                self._early.map_has_changed()
             self._changed = True
         if reply.status != Status.OK or reply.op in UNNUMBERED:
             return
@@ -403,6 +437,8 @@ class Session:
         if call.slot >= 0:
             self._sequences[call.slot] = call.sequence
         del self._calls[call.slot]
+        if self._early and call.op in (Op.RELEASE, Op.CONVERT, Op.ADVANCE, Op.RECALL):
+            self._early.settle(wire.parse_request(call.records), reply, self.map_version)
         if self._wanting:
             self._wanting.popleft()()
         call.more, call.lease = more, self.lease

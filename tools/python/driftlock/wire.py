@@ -29,6 +29,8 @@ TAKE_OVER = 1     # flags of an acquire
 OWN_HOLD = 8      # nobody else of the session has it with this one
 WAITED_ON = 16    # predicted_release_ns is since when it has waited: see docs/protocol.md
 NAMES_IN_KEY = 32  # flag of a group: its names begin in its own record
+HELD_NO_MORE = 4   # flags of a release
+GRANT_AGAIN = 64
 WITH_IPV6 = 1      # flag of a request for the slot map
 SEPARATE_HOLDS = 1  # features of a node
 NAMES_CLIENTS = 2   # it takes descriptions, and tells them to who asks about a lock
@@ -60,6 +62,8 @@ class Op(enum.IntEnum):
     RECLAIM = 11
     MORE = 12
     ASK_RENEWAL = 13
+    ADVANCE = 14
+    RECALL = 15
     SLOT_MAP = 17
     HELD = 18
     DESCRIBE = 19
