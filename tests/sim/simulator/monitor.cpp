@@ -172,7 +172,10 @@ void Monitor::pushed(std::span<const std::uint8_t> push) {
       return see_revoked(header.session_id, reply.token);
     }
     if (reply.op == Op::kAdvance) {
-      see_advance(header.session_id, reply, wire::load<wire::More>(wire::record(push.data(), 1)));
+      const auto name = wire::load<wire::More>(wire::record(push.data(), 1));
+      Key& key = key_of({name.body.data() + wire::kGroupKeyHeadBytes, name.body[3]},
+                        wire::load<std::uint16_t>(name.body.data()));
+      see_advance(header.session_id, key, reply.token, reply.lease_end_ns);
       promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{reply.lease_end_ns});
     }
     return;
@@ -192,6 +195,13 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
     promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{reply.lease_end_ns});
     Life& life = lives_[session];
     life.lease_end_ns = std::max(life.lease_end_ns, Nanoseconds{reply.lease_end_ns});
+  }
+  if (reply.op == Op::kRelease && reply.status == Status::kOk && reply.token != 0) {
+    // An early grant, in the first answer alone. It lasts as long as its session.
+    Reply plain = reply;
+    plain.token = plain.ticket = 0;
+    see(session, asked, {reinterpret_cast<const std::uint8_t*>(&plain), sizeof(plain)});
+    return see_advance(session, *asked.members.front().key, reply.token, kNever);
   }
   if (asked.final) return compare(asked, records);
   if (reply.status == Status::kQueued) {
@@ -294,16 +304,16 @@ void Monitor::take_over(const Asked& asked, std::uint64_t session) {
 }
 
 // It may be used without a word, and asked for again: then its token is no surprise.
-void Monitor::see_advance(std::uint64_t session, const Reply& reply, const wire::More& name) {
-  if (!advances_.insert(reply.token).second) return;
+void Monitor::see_advance(std::uint64_t session, Key& key, std::uint64_t token,
+                          Nanoseconds end_ns) {
+  if (!advances_.insert(token).second) return;
   ++totals_.advances;
-  Key& key = key_of({name.body.data() + wire::kGroupKeyHeadBytes, name.body[3]},
-                    wire::load<std::uint16_t>(name.body.data()));
-  key.unspoken = {session, std::uint64_t{reply.token}};
-  key.advance_end_ns = std::max(key.advance_end_ns, Nanoseconds{reply.lease_end_ns});
+  key.unspoken = {session, token};
+  key.lasting_advance = end_ns == kNever ? session : 0;
+  if (end_ns != kNever) key.advance_end_ns = std::max(key.advance_end_ns, end_ns);
   if (events_.tracing()) {
     events_.trace("node grants in advance " + key.name.substr(0, 2) + " token " +
-                  std::to_string(reply.token) + " to session " + std::to_string(session));
+                  std::to_string(token) + " to session " + std::to_string(session));
   }
 }
 

@@ -43,6 +43,7 @@ class Monitor {
   void replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                bool tampered);
   void pushed(std::span<const std::uint8_t> push);
+  void excuse_tries() { tries_excused_until_ns_ = events_.now_ns(); }
   void used_in_advance() { ++totals_.advances_used; }
   // An order of the predictor's was obeyed.
   void obeyed() { ++totals_.orders; }
@@ -116,6 +117,7 @@ class Monitor {
     // Session and token of an early grant of which that session has said nothing yet.
     std::pair<std::uint64_t, std::uint64_t> unspoken;
     Nanoseconds advance_end_ns = kLongAgo;  // of its grants in advance, TAI: the latest
+    std::uint64_t lasting_advance = 0;      // the session with one that ends with its lease
   };
   struct Granted {
     Asked* asked;
@@ -140,7 +142,7 @@ class Monitor {
   void note_members(Asked& asked, std::span<const std::uint8_t> records);
   void give_back(Key& key, std::uint64_t token);
   void take_over(const Asked& asked, std::uint64_t session);
-  void see_advance(std::uint64_t session, const wire::Reply& reply, const wire::More& name);
+  void see_advance(std::uint64_t session, Key& key, std::uint64_t token, Nanoseconds end_ns);
   void see_revoked(std::uint64_t session, std::uint64_t token);
   void lose(Key& key, std::uint64_t session, std::uint64_t token);
   void compare(const Asked& asked, std::span<const std::uint8_t> records);
@@ -161,7 +163,8 @@ class Monitor {
   Grants grants_ = [](std::uint32_t, std::uint64_t) {};
   TakenOver taken_over_ = [](const std::string&, std::uint64_t) {};
   TakenOver revoked_ = [](const std::string&, std::uint64_t) {};
-  std::vector<Granted> granted_;         // in this turn
+  std::vector<Granted> granted_;  // in this turn
+  Nanoseconds tries_excused_until_ns_ = kLongAgo;
   std::set<std::uint64_t> advances_;     // tokens of grants in advance
   std::set<std::uint64_t> revoked_now_;  // tokens taken away in this turn, before or after
   std::set<std::uint64_t> gives_way_;    // sessions

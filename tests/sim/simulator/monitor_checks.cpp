@@ -51,8 +51,12 @@ void Monitor::check_deadline(const Asked& asked, bool still_waiting) {
   Nanoseconds over_ns = std::max(asked.queued_ns + wait_of(asked.request), excused_until_ns_);
   if (asked.request.op == Op::kAcquire && wait_of(asked.request) == 0) {
     // Who tries is not told `busy` of what another has in advance and may not be using.
-    over_ns =
-        std::max(over_ns, saturating_add(asked.members.front().key->advance_end_ns, -kStartTai));
+    const Key& key = *asked.members.front().key;
+    Nanoseconds end_ns = key.advance_end_ns;
+    if (const auto life = lives_.find(key.lasting_advance); life != lives_.end()) {
+      end_ns = std::max(end_ns, life->second.lease_end_ns);
+    }
+    over_ns = std::max({over_ns, saturating_add(end_ns, -kStartTai), tries_excused_until_ns_});
   }
   if (events_.now_ns() <= saturating_add(over_ns, kDeadlineSlackNs)) return;
   events_.violate("deadline", std::string(still_waiting ? "still waiting" : "granted") +

@@ -108,6 +108,10 @@ void SimNode::start() {
   backlog_ = std::make_unique<Backlog<SimPort>>(port_, kBacklog);
   fast_path_ = std::make_unique<Fast>(*backlog_, time_, *engine_, predictor_, *counters_);
   predictor_.restart();
+  if (plan_.engine.lock_events_max != 0) {
+    engine_->set_grants_again(advance_random_.chance(0.7) ? GrantsAgain::kAll
+                                                          : GrantsAgain::kSticky);
+  }
   monitor_.restarted();
   monitor_.excuse();
   trace("starts, epoch " + std::to_string(epoch_));
@@ -217,6 +221,8 @@ void SimNode::check_open(const SimPort::Sent& sent) {
 
 // No model: to any of those who asked lately, for any time.
 void SimNode::grant_in_advance(const ClockReading& now) {
+  // Those that another owner has made were not seen here.
+  if (plan_.clustered && engine_->gauges().advances.read() != 0) monitor_.excuse_tries();
   LockEvent event;
   while (engine_->next_event(event)) {
     if (event.kind == LockEvent::Kind::kAsked) askers_[asked_++ % askers_.size()] = event.session;
