@@ -30,7 +30,6 @@ std::string amount(Feature feature, float value) {
       return formatted("%.0f", std::exp2(number) - 1.0);
     case Feature::kRepeats:
     case Feature::kProbeUnanswered:
-    case Feature::kFailures:
       return formatted("%.0f%%", 100.0 * number);
     default:
       return duration(static_cast<Nanoseconds>(std::exp2(number)));
@@ -49,10 +48,7 @@ std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
                                                  {"sends ", " operations between two scorings"},
                                                  {"repeats ", " of its requests"},
                                                  {"gets answers after ", ""},
-                                                 {"gets no answer to ", " of its requests"},
-                                                 {"has its requests delayed by ", ""},
-                                                 {"has its requests wait in the node for ", ""},
-                                                 {"is refused ", " of its requests"}}};
+                                                 {"gets no answer to ", " of its requests"}}};
   const Words& words = kWords[static_cast<std::size_t>(score.cause)];
   return words.before + amount(score.cause, score.trend.recent) + words.after + " (usually up to " +
          amount(score.cause, score.trend.usual + score.trend.deviation) + "), since " +
@@ -64,7 +60,8 @@ std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
   const Conduct& conduct = score.conduct;
   std::string done = mode == PredictionMode::kAct ? "its term stays" : "nothing done: mode shadow";
   if (conduct.unanswered > 0) {
-    done = conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
+    done =
+        conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
   }
   if (conduct.revoked > 0) done += ", locks revoked: " + std::to_string(conduct.revoked);
   if (score.cause == Feature::kSilence) done += ", lease ends in " + duration(facts.lease_left_ns);
@@ -77,7 +74,8 @@ Finding about(const SessionFacts& facts, Finding::Kind kind, std::string cause) 
   finding.client_id = facts.client_id;
   finding.session_id = facts.session_id;
   finding.name = printable(facts.name.view());
-  if (finding.name.empty()) finding.name = "client " + std::to_string(facts.client_id);
+  const std::string number = std::to_string(facts.client_id);
+  if (finding.name.empty() || finding.name == number) finding.name = "client " + number;
   finding.program = ClientDescription::of(facts.description.view()).for_people();
   finding.cause = std::move(cause);
   finding.holds = facts.holds;

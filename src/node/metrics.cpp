@@ -128,8 +128,7 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               sum_of(lcores, &EngineGauges::reclaims));
   out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
               sum_of(lcores, &EngineGauges::take_overs));
-  out.counter("driftlock_revocations_total",
-              "Of these, from holders that prediction found silent.",
+  out.counter("driftlock_revocations_total", "Of these, from holders that prediction found silent.",
               sum_of(lcores, &EngineGauges::revocations));
   out.counter("driftlock_waiters_passed_over_total",
               "Waiters of failing clients that others were granted before.",
@@ -162,8 +161,7 @@ void write_lcores(MetricWriter& out, const Lcores& lcores) {
   each([](const Lcore& lcore) { return lcore.engine->gauges().locks_in_use.read(); });
 }
 
-void write_contention(MetricWriter& out, const Lcores& lcores) {
-  using Figures = Speculator::Figures;
+void write_early_grants(MetricWriter& out, const Lcores& lcores) {
   out.gauge("driftlock_advances", "Locks granted early and not known to be used.",
             sum_of(lcores, &EngineGauges::advances));
   out.counter("driftlock_advances_total", "Early grants, by what became of them.");
@@ -177,6 +175,10 @@ void write_contention(MetricWriter& out, const Lcores& lcores) {
               sum_of(lcores, &EngineGauges::advances_made));
   out.counter("driftlock_advances_recalled_total", "Early grants that another asked for.",
               sum_of(lcores, &EngineGauges::advances_recalled));
+}
+
+void write_contention(MetricWriter& out, const Lcores& lcores) {
+  using Figures = Speculator::Figures;
   out.counter("driftlock_advances_considered_total",
               "Free locks considered for an early grant, by what was decided.");
   out.value(sum_of(lcores, &Figures::advised), {{"decision", "advised"}});
@@ -363,7 +365,8 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
     out.value(summary.causes[cause], {{"cause", to_string(static_cast<Feature>(cause))}});
   }
   // Causes that earlier versions had: queries that name them still find a series.
-  for (const char* cause : {"mix", "access", "clock", "behaviour"}) out.value(0, {{"cause", cause}});
+  for (const char* cause : {"wait", "transit", "failures", "mix", "access", "clock", "behaviour"})
+    out.value(0, {{"cause", cause}});
   out.gauge("driftlock_self_suspect",
             "1 where so many clients are suspect that the node suspects "
             "itself.",
@@ -375,8 +378,9 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
 // Bounded, because each is a series of its own; those with most waiters come first.
 void write_findings(MetricWriter& out, const std::vector<Finding>& findings) {
   constexpr std::size_t kSeriesMax = 32;
-  out.gauge("driftlock_client_finding_waiters",
-            "Waiters behind a client that is suspect, whose clock is off or whose hold is overlong.");
+  out.gauge(
+      "driftlock_client_finding_waiters",
+      "Waiters behind a client that is suspect, whose clock is off or whose hold is overlong.");
   for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {
     const Finding& finding = findings[i];
     out.value(finding.waiters,
@@ -421,8 +425,8 @@ void write_renewal(MetricWriter& out, const PredictorReport& report) {
   for (std::size_t i = 0; i < kStages.size(); ++i) {
     out.value(summary.stages[i], {{"stage", kStages[i]}});
   }
-  out.gauge("driftlock_prediction_term_seconds",
-            "Mean of the sessions' terms.", summary.term_mean_s);
+  out.gauge("driftlock_prediction_term_seconds", "Mean of the sessions' terms.",
+            summary.term_mean_s);
 }
 
 }  // namespace
@@ -440,6 +444,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   write_operations(out, view.lcores);
   write_occupancy(out, view);
   write_lcores(out, view.lcores);
+  write_early_grants(out, view.lcores);
   if (view.learns_locks()) write_contention(out, view.lcores);
   write_clock(out, view.clock);
   write_clock_reference(out, view.clock);

@@ -115,11 +115,12 @@ std::vector<OptionRow> table_rows() {
 std::vector<OptionRow> namespace_rows() {
   return {
       {"namespaces.rules",
-       DRIFTLOCK_TEXT(namespaces.rules, "",
-                      "rules ID: key=value, ...; ID: ... with the keys policy (wait, fence), "
-                      "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
-                      "sessions_max and acquires_per_second_max",
-                      is_rules),
+       DRIFTLOCK_TEXT(
+           namespaces.rules, "",
+           "rules ID: key=value, ...; ID: ... with the keys policy (wait, fence), "
+           "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
+           "sessions_max and acquires_per_second_max",
+           is_rules),
        "As `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. `policy=fence`: whatever "
        "the locks guard refuses old fencing tokens, so a lock may be taken from its holder at "
        "once by a take-over. `revoke=silent`, with `policy=fence`: also from a holder that asked "
@@ -261,13 +262,14 @@ std::vector<OptionRow> predict_rows() {
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
-       "A file for what clients are judged by, for `driftlock-eval warnings`: 88 bytes for each "
+       "A file for what clients are judged by, for `driftlock-eval warnings`: 80 bytes for each "
        "session and scoring, 1 GiB at most. Replaced at each start."},
       {"predict.interval_ms", DRIFTLOCK_NUMBER(predict.interval_ms, 1000, 10, 60'000),
        "Time between two scorings."},
       {"predict.look_ms", DRIFTLOCK_NUMBER(predict.look_ms, 25, 1, 10'000),
        "Time between two scans for silent clients."},
-      {"predict.alarm_one_in", DRIFTLOCK_NUMBER(predict.alarm_one_in, 100'000, 10, 1'000 * kMillion),
+      {"predict.alarm_one_in",
+       DRIFTLOCK_NUMBER(predict.alarm_one_in, 100'000, 10, 1'000 * kMillion),
        "Score threshold: an ordinary client becomes suspect about once in so many scorings."},
       {"predict.silence_one_in",
        DRIFTLOCK_NUMBER(predict.silence_one_in, 1000, 2, 1'000 * kMillion),

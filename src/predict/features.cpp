@@ -27,12 +27,9 @@ constexpr std::array<Scale, kFeatures> kScales{{
     {"pauses", 0.5F, kMillisecondOctaves + 5.0F},
     {"hold", 0.5F, kMillisecondOctaves + 3.0F},
     {"pace", 1.5F, 0.0F},
-    {"repeats", 0.08F, 0.0F},
+    {"repeats", 0.14F, 0.0F},
     {"probe_latency", 0.75F, kMillisecondOctaves + 2.0F},
     {"probe_unanswered", 0.08F, 0.0F},
-    {"transit", 0.75F, kMillisecondOctaves + 2.0F},
-    {"wait", 0.75F, kMillisecondOctaves},
-    {"failures", 0.15F, 0.0F},
 }};
 
 float share(std::uint32_t part, std::uint32_t whole) {
@@ -46,10 +43,11 @@ const char* to_string(Feature feature) {
 }
 
 bool is_silent(const ClientSample& sample) {
-  constexpr std::uint32_t kUnansweredMs = 1000;
+  constexpr std::uint32_t kUnansweredUs = 1'000'000;
   if (sample.conduct.never_renews != 0 || sample.term_ms == 0) return false;
   if (sample.conduct.revoked > 0) return true;
-  if (sample.conduct.unanswered == 2 && sample.silent_ms >= kUnansweredMs) return true;
+  if (sample.conduct.unanswered == 2 && sample.conduct.slowest_answer_us >= kUnansweredUs)
+    return true;
   return sample.silent_ms > sample.term_ms / 2;
 }
 
@@ -70,9 +68,6 @@ void ClientTrends::add(const ClientSample& sample) {
   const std::uint32_t pause_us = std::max(sample.late_us, sample.conduct.slowest_answer_us);
   add(Feature::kPauses, rough_log2(pause_us * kMicrosecond), at_ns);
   add(Feature::kRepeats, share(sample.repeats, sample.operations), at_ns);
-  add(Feature::kFailures, share(sample.refusals, sample.operations), at_ns);
-  add(Feature::kTransit, sample.transit, at_ns);
-  add(Feature::kWait, sample.wait, at_ns);
 }
 
 void ClientTrends::add(Feature feature, float value, Nanoseconds at_ns) {

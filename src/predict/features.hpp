@@ -25,14 +25,9 @@ enum class Feature : std::uint8_t {
   kRepeats,          // requests that come again: answers were lost
   kProbeLatency,     // request to reply, at the node's interface or at the client's
   kProbeUnanswered,  // requests seen there without a reply
-  kTransit,          // delay on the way, above the least seen
-  kWait,             // time in the node
-  kFailures,         // answers that were not what was asked for
 };
-inline constexpr std::size_t kFeatures = 10;
+inline constexpr std::size_t kFeatures = 7;
 using FeatureSet = std::bitset<kFeatures>;
-// The others add false alarms and no warning time: see docs/prediction.md.
-inline constexpr FeatureSet kFeaturesInUse{0b0001111111};
 
 const char* to_string(Feature feature);
 

@@ -35,7 +35,7 @@ class LearntDetector {
 
   std::vector<Feature> columns_;
   std::variant<std::monostate, StreamingForest, OnlineOneClassSvm> model_;
-  TailCalibrator tail_{65536};
+  TailCalibrator tail_{65536, false};  // a fleet's scores move together with every load
   Random random_;
   std::vector<Lesson> lessons_;
   std::uint64_t offered_ = 0;

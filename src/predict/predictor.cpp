@@ -58,7 +58,6 @@ const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const 
 ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns) {
   const ProfileTotals& now = profile.totals;
   const ProfileTotals before = std::exchange(pasts_[profile.session_id].totals, now);
-  const std::uint32_t datagrams = now.datagrams - before.datagrams;
   const std::uint32_t replies = now.path_replies - before.path_replies;
   const Nanoseconds silent_ns = std::max<Nanoseconds>(now_tai_ns - profile.last_tai_ns, 0);
   return {.session_id = profile.session_id,
@@ -67,15 +66,12 @@ ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_
           .term_ms = static_cast<std::uint32_t>(profile.term_ns / kMillisecond),
           .silent_ms = static_cast<std::uint32_t>(silent_ns / kMillisecond),
           .operations = now.operations - before.operations,
-          .datagrams = datagrams,
+          .datagrams = now.datagrams - before.datagrams,
           .repeats = now.repeats - before.repeats,
-          .refusals = now.refusals - before.refusals,
           .late_us = now.late_us - before.late_us,
           .probe_requests = now.path_requests - before.path_requests,
           .probe_replies = replies,
           .hold = mean_octaves(now.hold_octaves - before.hold_octaves, now.holds - before.holds),
-          .transit = mean_octaves(now.transit_octaves - before.transit_octaves, datagrams),
-          .wait = mean_octaves(now.wait_octaves - before.wait_octaves, datagrams),
           .probe_latency = mean_octaves(now.path_octaves - before.path_octaves, replies),
           .conduct = {}};
 }

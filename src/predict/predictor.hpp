@@ -19,7 +19,7 @@ namespace driftlock {
 
 struct PredictorOptions {
   Detector detector = Detector::kTrend;  // which decides while another has learnt too little
-  FeatureSet features = kFeaturesInUse;
+  FeatureSet features = FeatureSet().set();
   double alarm_rate = 1e-5;  // false alarms per scoring of an ordinary client
   std::uint64_t seed = 1;
   Nanoseconds forget_after_ns = 600 * kSecond;  // silent longer: gone, not suspect
@@ -40,9 +40,9 @@ struct PathLatency {
 // What one step found, for metrics.
 struct PredictorSummary {
   std::uint64_t steps = 0;
-  std::uint64_t profiles = 0;  // sessions present
-  std::uint64_t warming = 0;   // of these, too young to score
-  std::uint64_t suspects = 0;  // of these, at or above the threshold
+  std::uint64_t profiles = 0;   // sessions present
+  std::uint64_t warming = 0;    // of these, too young to score
+  std::uint64_t suspects = 0;   // of these, at or above the threshold
   std::uint64_t with_path = 0;  // of these, seen by the probe
   bool self_suspect = false;
   double score_mean = 0.0;  // of the scored

@@ -49,8 +49,6 @@ void ProfileFields::update_datagram(const Activity& activity) {
   transit_floor_next_ns = std::min<Nanoseconds>(transit_floor_next_ns, transit_ns);
   transit_samples = n + 1;
   add(totals.datagrams, 1);
-  add(totals.transit_octaves, octaves(transit_ns - transit_floor_ns));
-  add(totals.wait_octaves, octaves(activity.waited_ns));
 }
 
 void ProfileFields::update_hold(const Activity& activity) {
@@ -73,11 +71,8 @@ void ProfileFields::update(const Activity& activity) {
   const std::uint64_t request = std::uint64_t{activity.sequence} << 8U | activity.slot;
   if (activity.slot != wire::kNoSlot && request == answered) return add(totals.repeats, 1);
   answered = request;
-  if (activity.status != wire::Status::kOk) {
-    add(totals.refusals, 1);
-  } else if (activity.op == wire::Op::kRelease) {
+  if (activity.status == wire::Status::kOk && activity.op == wire::Op::kRelease)
     update_hold(activity);
-  }
 }
 
 void ProfileFields::update_path(const PathReport& report) {

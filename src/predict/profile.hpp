@@ -30,14 +30,11 @@ inline constexpr float kPerOctave = 16.0F;
 struct ProfileTotals {
   Cell<std::uint32_t> operations{0};
   Cell<std::uint32_t> datagrams{0};
-  Cell<std::uint32_t> repeats{0};   // of a request that had its final answer
-  Cell<std::uint32_t> refusals{0};  // answers that were not what was asked for
-  Cell<std::uint32_t> late_us{0};   // silence after a renewal was due
+  Cell<std::uint32_t> repeats{0};  // of a request that had its final answer
+  Cell<std::uint32_t> late_us{0};  // silence after a renewal was due
   Cell<std::uint32_t> holds{0};
   Cell<std::uint32_t> hold_octaves{0};
-  Cell<std::uint32_t> transit_octaves{0};  // of datagrams, above the floor: queues on the way
-  Cell<std::uint32_t> wait_octaves{0};     // of datagrams, in the node
-  Cell<std::uint32_t> path_requests{0};    // as the probe of the client's host reports
+  Cell<std::uint32_t> path_requests{0};  // as the probe of the client's host reports
   Cell<std::uint32_t> path_replies{0};
   Cell<std::uint32_t> path_octaves{0};  // each report's p99, once for each reply
 };

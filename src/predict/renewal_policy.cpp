@@ -315,6 +315,9 @@ void RenewalPolicy::take_scores(std::span<const ClientScore> scores) {
 Conduct RenewalPolicy::take_conduct(std::size_t index, std::uint64_t session_id) {
   Watch& watch = watches_[index];
   if (watch.session_id != session_id) return {};
+  if (watch.stage != Stage::kCalm && !watch.rehearsal) {
+    watch.slowest_us = std::max(watch.slowest_us, us(turned_ns_ - watch.asked_ns));
+  }
   const int asked = std::min(static_cast<int>(watch.stage), 2);
   return {.slowest_answer_us = static_cast<std::uint32_t>(std::exchange(watch.slowest_us, 0.0F)),
           .revoked = static_cast<std::uint16_t>(watch.revoked),

@@ -30,7 +30,7 @@ struct RenewalOptions {
   double silence_rate = 1e-3;  // an ordinary silence passes for suspicious once in 1/rate
   Nanoseconds floor_ns = 50 * kMillisecond;      // a silence so much longer than usual is ordinary
   Nanoseconds patience_ns = 100 * kMillisecond;  // with each request to renew, at least
-  double client_per_second = 1.0;  // requests to renew, to one client
+  double client_per_second = 1.0;                // requests to renew, to one client
   double total_per_second = 1000.0;
   // With so many of at least self_clients in doubt at once the node is sick; and with so many
   // clients none fails before somebody else is heard of.

@@ -29,17 +29,15 @@ struct ClientSample {
   std::uint32_t operations = 0;
   std::uint32_t datagrams = 0;
   std::uint32_t repeats = 0;
-  std::uint32_t refusals = 0;
   std::uint32_t late_us = 0;
   std::uint32_t probe_requests = 0;
   std::uint32_t probe_replies = 0;
   float hold = 0.0F;
-  float transit = 0.0F;
-  float wait = 0.0F;
   float probe_latency = 0.0F;
   Conduct conduct;
+  std::uint32_t reserved = 0;
 };
-static_assert(sizeof(ClientSample) == 88 && std::is_trivially_copyable_v<ClientSample>);
+static_assert(sizeof(ClientSample) == 80 && std::is_trivially_copyable_v<ClientSample>);
 
 // A recording is these bytes, then samples in the byte order of its node.
 inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '1', '\n'};

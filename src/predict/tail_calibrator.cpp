@@ -26,7 +26,8 @@ double pareto_strangeness(double excess, double shape, double scale) {
 
 }  // namespace
 
-TailCalibrator::TailCalibrator(std::size_t window) : window_(window) {
+TailCalibrator::TailCalibrator(std::size_t window, bool drops_after_drift)
+    : window_(window), drops_after_drift_(drops_after_drift) {
   scores_.reserve(window);
 }
 
@@ -65,7 +66,7 @@ void TailCalibrator::drop_after_drift() {
 }
 
 void TailCalibrator::refit() {
-  drop_after_drift();
+  if (drops_after_drift_) drop_after_drift();
   sort();
   since_fit_ = 0;
   fit_tail();

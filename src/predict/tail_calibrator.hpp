@@ -16,7 +16,7 @@ namespace driftlock {
 
 class TailCalibrator {
  public:
-  explicit TailCalibrator(std::size_t window = 16384);
+  explicit TailCalibrator(std::size_t window = 16384, bool drops_after_drift = true);
 
   void learn(double score);
   void refit();  // learn() does so now and then
@@ -49,6 +49,7 @@ class TailCalibrator {
   void fit_tail();
 
   const std::size_t window_;
+  const bool drops_after_drift_;
   std::vector<double> scores_;  // ring, oldest at next_ once full
   std::size_t next_ = 0;
   std::size_t since_fit_ = 0;

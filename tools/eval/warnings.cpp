@@ -1,5 +1,6 @@
-// driftlock-eval warnings: replays a node's `predict.recording` through the node's own predictor, and
-// tells for each threshold the false alarms and how long before their failure clients were named.
+// driftlock-eval warnings: replays a node's `predict.recording` through the node's own predictor,
+// and tells for each threshold the false alarms and how long before their failure clients were
+// named.
 //
 // A false alarm is each time that a session becomes suspect before its fault began, or without one.
 // A failure is the last datagram of its session; where the fault is `sudden`, its beginning.
@@ -199,8 +200,9 @@ void add_warnings(CLI::App& app) {
       ->check(CLI::IsMember({"trend", "forest", "svm"}))
       ->capture_default_str();
   std::vector<std::string> names;
-  for (std::size_t i = 0; i < kFeatures; ++i) names.emplace_back(to_string(static_cast<Feature>(i)));
-  command->add_option("--features", options->features, "instead of those that the node uses")
+  for (std::size_t i = 0; i < kFeatures; ++i)
+    names.emplace_back(to_string(static_cast<Feature>(i)));
+  command->add_option("--features", options->features, "instead of all")
       ->delimiter(',')
       ->check(CLI::IsMember(names));
   command->callback([options] { replay(*options); });

@@ -1,7 +1,6 @@
 """The ways in which a client dies. Each is one process whose fault grows for `length_s`, and then ends it."""
 
 import os
-import pathlib
 import random
 import signal
 import time
@@ -74,12 +73,12 @@ class Fault:
 
 
 class Memory(Fault):
-    """It leaks. The kernel evicts the 4 MiB that it works on, and then kills it."""
+    """It leaks, in 32 MiB. The kernel evicts the 12 MiB that it works on, and then kills it."""
     kind, sudden, controller = "memory", False, "memory"
-    LIMIT = 24 << 20
+    LIMIT = 32 << 20
 
     def prepare(self) -> list[object]:
-        self.write_file(4 << 20)
+        self.write_file(12 << 20)
         self.group.limit_memory(self.LIMIT)
         return ["--work", "memory", "--file", self.file, "--leak", self.LIMIT / self.length_s]
 
@@ -138,22 +137,15 @@ class Network(Fault):
     """The router loses 2% of its datagrams at first, 80% at last, and then all."""
     kind, sudden = "network", False
 
-    def begin(self) -> None:
-        super().begin()
-        process = pathlib.Path(f"/proc/{self.process.pid}")
-        own = {os.readlink(each) for each in (process / "fd").iterdir()}
-        rows = [line.split() for line in (process / "net/udp").read_text().splitlines()[1:]]
-        self.port = next(int(row[1].split(":")[1], 16) for row in rows if f"socket:[{row[9]}]" in own)
+    def _lose(self, share: float) -> None:
+        opened = [each for each in self.stage.read_events() if each.name == self.name and each.what == "opened"]
+        self.stage.lose(opened[-1].session, share)
 
     def grow(self, part: float) -> None:
-        self.stage.lose(self.port, between(0.02, 0.8, part))
+        self._lose(between(0.02, 0.8, part))
 
     def end(self) -> None:
-        self.stage.lose(self.port, 1)
-
-    def free(self) -> None:
-        if self.began_ns:
-            self.stage.lose(self.port, 0)
+        self._lose(1)
 
 
 class Loop(Fault):

@@ -8,8 +8,7 @@ import subprocess
 from typing import Any
 
 Line = dict[str, Any]  # of `driftlock-eval warnings`
-IN_USE = ["silence", "pauses", "hold", "pace", "repeats", "probe_latency", "probe_unanswered"]
-UNUSED = ["transit", "wait", "failures"]
+FEATURES = ["silence", "pauses", "hold", "pace", "repeats", "probe_latency", "probe_unanswered"]
 GRADUAL = ["memory", "pauses", "processor", "disk", "network"]
 KINDS = [*GRADUAL, "loop", "deploy"]
 
@@ -68,10 +67,11 @@ def report(program: pathlib.Path, folder: pathlib.Path) -> str:
     rows = [["", "false alarms a client and day", "named before", *KINDS], ["---"] * (3 + len(KINDS)),
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
             row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
-    for feature in [*IN_USE[1:], *UNUSED]:
-        features = ",".join(set(IN_USE) ^ {feature})
-        title = f"trend {'without' if feature in IN_USE else 'with'} `{feature}`"
-        rows.append(row(title, at_one_a_day(replay(program, folder, "--features", features))))
+    lacks = {f"`{each}`": {each} for each in FEATURES[1:]} | {"a probe": {"probe_latency", "probe_unanswered"},
+                                                              "all but `silence`": set(FEATURES[1:])}
+    for title, lacking in lacks.items():
+        features = ",".join(set(FEATURES) - lacking)
+        rows.append(row(f"trend without {title}", at_one_a_day(replay(program, folder, "--features", features))))
     plot(curves, folder / "warnings.svg")
     return (f"{default['client_days']:.1f} healthy client-days. Median warning in seconds; negative: after the failure."
             "\n\n" + "\n".join(f"| {' | '.join(each)} |" for each in rows))

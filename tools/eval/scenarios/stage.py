@@ -66,12 +66,12 @@ class Stage(contextlib.ExitStack):
     def _ip(self, role: str, *lines: str) -> None:
         self._run(role, ["ip", "-batch", "-"], "\n".join(lines) + "\n")
 
-    def lose(self, port: int, share: float) -> None:
-        """The router drops that share of a client's datagrams, each way. Port 0: of all clients'."""
-        self._losses[port] = share
-        rules = [f"{f'udp {side} {each}' if each else ''} numgen random mod 10000 <= {round(part * 10000) - 1} drop"
-                 for each, part in self._losses.items() if part >= 1e-4
-                 for side in (["sport", "dport"] if each else [""])]
+    def lose(self, session: int, share: float) -> None:
+        """The router drops that share of a session's datagrams, each way. Session 0: of all datagrams."""
+        self._losses[session] = share
+        rules = [(f"meta l4proto udp @th,128,64 0x{each.to_bytes(8, 'little').hex()} " if each else "") +
+                 f"numgen random mod 10000 <= {round(part * 10000) - 1} drop"
+                 for each, part in self._losses.items() if part >= 1e-4]
         self._run("router", ["nft", "-f", "-"], "flush ruleset\ntable ip t {\nchain c {\n"
                   "type filter hook forward priority 0;\n" + "\n".join(rules) + "\n}\n}\n")
 
@@ -98,6 +98,7 @@ class Stage(contextlib.ExitStack):
         finally:
             for process in self._processes[before:]:
                 process.kill()
+            self._losses.clear()
             while len(self._processes) > before:
                 self._processes.pop().wait()
 
@@ -117,7 +118,7 @@ class Stage(contextlib.ExitStack):
 
     def probe(self, server: str) -> None:
         """At the clients' interface. It reports to their node."""
-        self.start("clients", [self.build / "src/command/driftlock", "--server", server, "--key-file", self.keys,
+        self.start("clients", [self.build / "tools/driftlock/driftlock", "--server", server, "--key-file", self.keys,
                                "probe", "--interface", "eth0"], subprocess.DEVNULL)
 
     def worker(self, server: str, name: str, arguments: Sequence[object],

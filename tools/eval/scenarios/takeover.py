@@ -69,7 +69,10 @@ class Round:
             return [event.at_ns for event in events if event.name == name and event.what == "granted"]
 
         for fault in self.faults:
-            failed_ns = max([fault.ended_ns, *grants(fault.name)])  # a disk hangs at the next read
+            own = [event for event in events if event.name == fault.name and event.what == "granted"]
+            session = [event.session for event in own if event.at_ns <= fault.ended_ns][-1]
+            # A disk hangs at the next read.
+            failed_ns = max([fault.ended_ns, *(event.at_ns for event in own if event.session == session)])
             later = [at for at in grants(f"{self.prefix}-partner-{fault.kind}") if at > failed_ns]
             figures[fault.kind].append((later[0] - failed_ns) / 1e9 if later else float("inf"))
         first: dict[str, int] = {}
@@ -92,10 +95,10 @@ def play(stage: Stage, number: int, seed: int) -> list[Round]:
             for i, (_, term_s, settings) in enumerate(NODES):
                 server = stage.node(i, f"lease.term_default_ms={term_s * 1000}", *settings)
                 rounds.append(Round(stage, server, f"r{number}n{i}", term_s, seed))
-            start_s, last = time.monotonic(), dict[str, str]()
+            start_s, last, known = time.monotonic(), dict[str, str](), 0
             while (elapsed_s := time.monotonic() - start_s) < WARM_S + 1.3 * FAULT_S + REST_S:
-                known = len(stage.events)
                 last |= {event.name: event.what for event in stage.read_events()[known:]}
+                known = len(stage.events)
                 for each in rounds:
                     each.tick(elapsed_s, last)
                 time.sleep(0.01)
