@@ -45,8 +45,8 @@ int clients_command(const Settings& settings, const Report& report) {
   for (const json& client : member(answer.value(), "clients")) {
     lines += (lines.empty() ? "" : "\n") + describe_client(client);
     for (const json& finding : member(client, "findings")) {
-      lines += (member(finding, "suspect") == true ? "\n  suspect: " : "\n  ") +
-               shown(finding, "text");
+      lines +=
+          (member(finding, "suspect") == true ? "\n  suspect: " : "\n  ") + shown(finding, "text");
     }
   }
   if (lines.empty()) lines = "no client has a session";

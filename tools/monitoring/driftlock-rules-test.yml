@@ -20,7 +20,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: driftlock, instance: a}
             exp_annotations:
-              summary: The clock of a is on its own, or in doubt
+              summary: The clock of a is on its own, or suspect
               description: Its bound grows; locks are granted until it is LOST.
       - eval_time: 12m
         alertname: DriftlockClockLost
@@ -49,7 +49,7 @@ tests:
           - exp_labels: {severity: warning, job: driftlock, instance: a}
             exp_annotations:
               summary: 2 clients of a are suspect
-              description: '`driftlock clients` shows them, with what made the score.'
+              description: '`driftlock clients` shows them, and why.'
       # When the node suspects itself it does not blame its clients.
       - {eval_time: 15m, alertname: DriftlockClientsFailing, exp_alerts: []}
       - eval_time: 15m
@@ -59,6 +59,24 @@ tests:
             exp_annotations:
               summary: a suspects itself
               description: So many of its clients are suspect at once that it, or its network, is the likelier cause.
+
+  - name: a suspect client is named
+    interval: 15s
+    input_series:
+      - series: >-
+          driftlock_client_finding_waiters{instance="a",client="backup-3",program="backup.py",cause="hold",lock="w0",suspect="true"}
+        values: '2x8'
+      - series: 'driftlock_self_suspect{instance="a"}'
+        values: '0x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DriftlockClientSuspect
+        exp_alerts:
+          - exp_labels:
+              {severity: warning, instance: a, client: backup-3, program: backup.py, cause: hold, lock: w0, suspect: "true"}
+            exp_annotations:
+              summary: "backup-3 (backup.py) is suspect: hold"
+              description: "It holds w0; waiters: 2. `driftlock clients` at a says since when, and what the node has done."
 
   - name: queues grow
     interval: 15s

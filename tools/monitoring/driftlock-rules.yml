@@ -148,7 +148,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is on its own, or in doubt"
+          summary: "The clock of {{ $labels.instance }} is on its own, or suspect"
           description: Its bound grows; locks are granted until it is LOST.
       - alert: DriftlockClockBoundWide
         expr: driftlock_clock_hard_half_width_seconds > 4 * avg_over_time(driftlock_clock_hard_half_width_seconds[1d])
@@ -186,7 +186,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} clients of {{ $labels.instance }} are suspect"
-          description: "`driftlock clients` shows them, with what made the score."
+          description: "`driftlock clients` shows them, and why."
+      - alert: DriftlockClientSuspect
+        expr: driftlock_client_finding_waiters{suspect="true"} and on (instance) driftlock_self_suspect == 0
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.client }} ({{ $labels.program }}) is suspect: {{ $labels.cause }}"
+          description: >-
+            It holds {{ or $labels.lock "nothing" }}; waiters: {{ $value }}.
+            `driftlock clients` at {{ $labels.instance }} says since when, and what the node has done.
       - alert: DriftlockSessionsExpire
         expr: increase(driftlock_sessions_expired_total[5m]) > 5
         labels: {severity: warning}

@@ -232,13 +232,17 @@ function show_clients(answer) {
     ["score", (row) => row.score.toFixed(2), "number"],
     ["cause", (row) => element("span", { text: row.cause ?? "", className: row.suspect ? "SUSPECT" : "" })],
   ], answer.clients, "No client has a session.");
+  const findings = answer.clients.flatMap((row) => row.findings ?? []);
+  by_id("findings").replaceChildren(...findings.map((each) => element("li", {
+    text: `${each.suspect ? "suspect: " : ""}${each.text}`, className: each.suspect ? "suspect" : "",
+  })));
 }
 
 function show_prediction(answer) {
   if (!unhide("predict", answer)) return;
-  facts(by_id("predict-facts"), single(answer));
+  facts(by_id("predict-facts"), single(answer).filter(([name]) => !name.startsWith("proving")));
   const rows = Object.entries(answer.actions).map(([action, counts]) => ({
-    action, done: counts.done, rehearsed: counts.rehearsed,
+    action, done: counts.done, "dry run": counts.rehearsed,
     outcomes: Object.entries(counts.outcomes).map(([name, times]) => `${name} ${times}`).join(", "),
   }));
   plain_table(by_id("predict"), rows, "Nothing was done.");
