@@ -211,6 +211,13 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'e
     env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: mostly_waits, timeout: 600)
 endforeach
 
+test('findings', python, args: [files('prediction/findings_test.py'), driftlockd, driftlock_exe],
+  kwargs: mostly_waits, timeout: 300)
+foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_path()}
+  test(name, python, args: [files('prediction/sticky_test.py'), driftlockd, driftlock_exe],
+    env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: mostly_waits, timeout: 300)
+endforeach
+
 test('upgrade', python,
   args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm,
          '--source', meson.project_source_root(), '--first', meson.project_build_root() + '-first'],

@@ -1,4 +1,4 @@
-// A client that is asked to renew, and one whose term changes.
+// A client that is asked to renew.
 #include <gtest/gtest.h>
 
 #include "tests/unit/client_world.hpp"
@@ -27,13 +27,11 @@ class ClientRenewal : public ::testing::Test {
                           [&] { return core.next_completion(completion) && completion.id == id; }));
     return core;
   }
-  OrderOutcome order(const SessionCore& core, OrderKind kind, std::uint32_t term_us = 0) {
+  OrderOutcome order(const SessionCore& core, OrderKind kind) {
     const ClockReading now{Interval::around(world.now().tai_ns, 1000), 0, ClockState::kSync};
     return world.engine().obey({.session_id = core.session_id(),
                                 .session = world.engine().sessions().find(core.session_id()),
-                                .kind = kind,
-                                .short_us = term_us,
-                                .long_us = term_us},
+                                .kind = kind},
                                now);
   }
   [[nodiscard]] std::uint64_t renewals() {
@@ -85,8 +83,9 @@ TEST_F(ClientRenewal, ARequestThatNobodySignedIsNotAnswered) {
 }
 
 TEST_F(ClientRenewal, PacesItselfByTheTermThatItGets) {
-  SessionCore& core = open_holder();
-  order(core, OrderKind::kTerms, 600'000);
+  SessionOptions options;
+  options.term_ns = 600 * kMillisecond;
+  SessionCore& core = open_holder(options);
   world.run(3 * kSecond);
   EXPECT_EQ(core.term_ns(), 600 * kMillisecond);
   const std::uint64_t before = renewals();
@@ -101,7 +100,7 @@ TEST_F(ClientRenewal, AFixedTermIsNeverShortened) {
   options.fixed_term = true;
   options.term_ns = 4 * kSecond;
   SessionCore& core = open_holder(options);
-  order(core, OrderKind::kTerms, 600'000);
+  order(core, OrderKind::kTerms);
   world.run(3 * kSecond);
   EXPECT_EQ(core.term_ns(), 4 * kSecond);
   EXPECT_EQ(order(core, OrderKind::kAskLow).result, OrderResult::kNotHolder);

@@ -7,6 +7,7 @@ namespace {
 constexpr std::uint16_t kFenced = 9;
 constexpr std::uint16_t kShadowed = 10;
 constexpr std::uint16_t kTolerant = 11;
+constexpr std::uint16_t kSparing = 12;
 
 class EngineOrders : public EngineFixture {
  protected:
@@ -14,17 +15,15 @@ class EngineOrders : public EngineFixture {
     EngineOptions options = small_options();
     options.namespaces = {{.id = kFenced, .fence = true},
                           {.id = kShadowed, .fence = true, .prediction = PredictionMode::kShadow},
-                          {.id = kTolerant, .suspect_strangeness = 9.0F}};
+                          {.id = kTolerant, .suspect_strangeness = 9.0F},
+                          {.id = kSparing, .fence = true, .spares_silent = true}};
     restart(options);
   }
-  OrderOutcome order(const Client& client, OrderKind kind, float strangeness = 5.0F,
-                     std::uint32_t short_us = 0, std::uint32_t long_us = 0) {
+  OrderOutcome order(const Client& client, OrderKind kind, float strangeness = 5.0F) {
     return node_->obey({.session_id = node_->sessions().at(client.session).id,
                         .session = client.session,
                         .kind = kind,
-                        .strangeness = strangeness,
-                        .short_us = short_us,
-                        .long_us = long_us},
+                        .strangeness = strangeness},
                        reading());
   }
   Reply acquire_in(Client& client, std::uint16_t space, const std::string& key,
@@ -56,27 +55,38 @@ TEST_F(EngineOrders, AnOperatorTakesALockFromItsHolder) {
   EXPECT_EQ(node_->locks().locks_in_use(), 0U);
 }
 
-TEST_F(EngineOrders, TermsDependOnWhetherSomebodyWaits) {
+TEST_F(EngineOrders, NoOrderChangesATerm) {
   Client holder = open(5 * kSecond);
   Client other = open(60 * kSecond);
   ASSERT_EQ(acquire(holder, "a").status, Status::kOk);
-  EXPECT_EQ(order(holder, OrderKind::kTerms, 0, 1'000'000, 8'000'000).result, OrderResult::kDone);
-  EXPECT_EQ(renew(holder).term_ns, 8 * kSecond);
-  const Reply before = renew(holder);
   ASSERT_EQ(acquire(other, "a", 60 * kSecond).status, Status::kQueued);
-  const Reply after = renew(holder);
-  EXPECT_EQ(after.term_ns, kSecond);
-  EXPECT_GE(after.lease_end_ns, before.lease_end_ns) << "a promise was taken back";
-  pass(9 * kSecond);
-  EXPECT_EQ(renew(holder).status, Status::kNoSession) << "the long lease is over";
+  for (std::size_t kind = 0; kind < kOrderKinds; ++kind) {
+    order(holder, static_cast<OrderKind>(kind));
+    EXPECT_EQ(renew(holder).term_ns, 5 * kSecond);
+  }
 }
 
-TEST_F(EngineOrders, WithoutAnOrderTheClientsWishCountsAgain) {
-  Client holder = open(5 * kSecond);
-  order(holder, OrderKind::kTerms, 0, 1'000'000, 1'000'000);
-  EXPECT_EQ(renew(holder).term_ns, kSecond);
-  order(holder, OrderKind::kTerms, 0, 0, 0);
-  EXPECT_EQ(renew(holder).term_ns, 5 * kSecond);
+TEST_F(EngineOrders, OnlyWhoAskedForItsTermAndHasAClaimIsAskedToKeepItAhead) {
+  Client asked = open(5 * kSecond);
+  Client plain = open(0);
+  EXPECT_EQ(order(asked, OrderKind::kTerms).result, OrderResult::kNotHolder);
+  ASSERT_EQ(acquire(plain, "a").status, Status::kOk);
+  EXPECT_EQ(order(plain, OrderKind::kTerms).term, TermKind::kDefault);
+  EXPECT_TRUE(nothing_pushed());
+  ASSERT_EQ(acquire(asked, "a", kSecond).status, Status::kQueued);
+  EXPECT_EQ(order(asked, OrderKind::kTerms).result, OrderResult::kDone);
+  EXPECT_EQ(pushed().op, Op::kAskRenewal);
+}
+
+TEST_F(EngineOrders, ANamespaceThatSparesTheSilentLeavesThemTheirLocks) {
+  Client holder = open();
+  Client next = open();
+  Client later = open();
+  ASSERT_EQ(acquire_in(holder, kSparing, "a").status, Status::kOk);
+  ASSERT_EQ(acquire_in(next, kSparing, "a", 30 * kSecond).status, Status::kQueued);
+  EXPECT_EQ(order(holder, OrderKind::kFail).revoked, 0U);
+  EXPECT_EQ(acquire_in(later, kSparing, "a").status, Status::kBusy);
+  EXPECT_TRUE(nothing_pushed());
 }
 
 TEST_F(EngineOrders, AFixedTermStaysAsItWasAsked) {
@@ -89,7 +99,7 @@ TEST_F(EngineOrders, AFixedTermStaysAsItWasAsked) {
   Client detached;
   detached.session = node_->sessions().find(open_raw(request).session_id);
   ASSERT_EQ(acquire(detached, "a").status, Status::kOk);
-  order(detached, OrderKind::kTerms, 0, 1'000'000, 1'000'000);
+  EXPECT_EQ(order(detached, OrderKind::kTerms).term, TermKind::kFixed);
   EXPECT_EQ(renew(detached).term_ns, 20 * kSecond);
   EXPECT_EQ(order(detached, OrderKind::kAskLow).result, OrderResult::kNotHolder);
   EXPECT_TRUE(nothing_pushed());

@@ -33,7 +33,7 @@ struct Parts {
     early.turn(at(0), 1);
   }
 
-  std::uint32_t session(std::uint8_t flags = 0) {
+  std::uint32_t session(std::uint8_t flags = 0, Nanoseconds term_ns = 5 * kSecond) {
     const std::uint32_t index = ledger.sessions.allocate();
     Session& made = ledger.sessions.at(index);
     made.client_id = 1;
@@ -41,7 +41,7 @@ struct Parts {
     ledger.clients.session_began(index, 1);
     wire::OpenRequest request;
     request.flags = flags;
-    request.term_ns = 5 * kSecond;
+    request.term_ns = term_ns;
     leases.begin(index, made, request, at(0));
     return index;
   }
@@ -99,27 +99,22 @@ TEST(Leases, AnEndNeverGoesBackNorPastTheHorizon) {
   EXPECT_EQ(parts.leases.end_wanted(), kStart + 8 * kSecond + kMillisecond);
 }
 
-TEST(Leases, AnOrderedTermIsShortWhereOthersWaitAndLongAfterCalm) {
+TEST(Leases, ATermIsTheNodesUntilItsClientAsksForOne) {
   Parts parts;
-  const std::uint32_t index = parts.session();
+  const std::uint32_t index = parts.session(0, 0);
   Session& session = parts.ledger.sessions.at(index);
-  parts.leases.order_terms(index, 200'000, 9'000'000);
-  parts.leases.choose_term(index, session, true);
-  EXPECT_EQ(session.term_us, 200'000U);
-  for (int i = 0; i < 15; ++i) parts.leases.choose_term(index, session, false);
-  EXPECT_EQ(session.term_us, 200'000U);
-  parts.leases.choose_term(index, session, false);
-  EXPECT_EQ(session.term_us, 9'000'000U);
-  EXPECT_EQ(session.quick_term_us, 200'000U);
+  parts.leases.want_term(index, session, 0);
+  EXPECT_EQ(parts.leases.term_kind(index), TermKind::kDefault);
+  parts.leases.want_term(index, session, 2 * kSecond);
+  EXPECT_EQ(parts.leases.term_kind(index), TermKind::kAsked);
+  EXPECT_EQ(session.term_us, 2'000'000U);
 }
 
-TEST(Leases, AFixedTermFollowsNoOrder) {
+TEST(Leases, AFixedTermStaysFixed) {
   Parts parts;
   const std::uint32_t index = parts.session(wire::kFixedTerm);
-  Session& session = parts.ledger.sessions.at(index);
-  parts.leases.order_terms(index, 200'000, 9'000'000);
-  parts.leases.choose_term(index, session, true);
-  EXPECT_EQ(session.term_us, 5'000'000U);
+  parts.leases.want_term(index, parts.ledger.sessions.at(index), 2 * kSecond);
+  EXPECT_TRUE(parts.leases.is_fixed(index));
 }
 
 TEST(SlotOwnership, ATokenIsHigherThanAllBefore) {

@@ -2,11 +2,11 @@
 
 #include <cmath>
 
-#include "tools/eval/methods/combined_score.hpp"
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
 #include "src/predict/tail_calibrator.hpp"
 #include "tools/eval/methods/batch_detectors.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/methods/evaluation.hpp"
 
 namespace driftlock {

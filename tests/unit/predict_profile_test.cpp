@@ -31,6 +31,8 @@ Nanoseconds run(ProfileRecorder& recorder, Nanoseconds from_ns, Nanoseconds gap_
   std::uniform_real_distribution<double> jitter(0.8, 1.2);
   for (int i = 0; i < times; ++i) {
     Activity activity = acquire_at(from_ns, 1 + random() % 10);
+    activity.term_ns = kSecond;
+    activity.lease_end_ns = from_ns + 10 * kSecond;
     activity.session_index = index;
     activity.session_id = session;
     activity.op = i % 2 == 0 ? wire::Op::kAcquire : wire::Op::kRelease;
@@ -51,18 +53,43 @@ ClientProfile copy_of(const ProfileTable& table, std::size_t index) {
   return found ? ClientProfile(*held) : ClientProfile(result);
 }
 
-TEST(Profile, KeepsPaceMixAndHoldings) {
+TEST(Profile, CountsOperationsAndHolds) {
   ProfileTable table(4);
   ProfileRecorder recorder(table);
   run(recorder, 1'000'000'000, kMillisecond, 500);
   const ClientProfile profile = copy_of(table, 0);
-  EXPECT_EQ(profile.operations.get(), 500U);
-  EXPECT_EQ(profile.holding.get(), 0);
-  EXPECT_NEAR(profile.gap.usual, rough_log2(kMillisecond), 0.15);
-  EXPECT_LT(profile.mix.shift(), 0.05F);
-  EXPECT_GT(profile.access.windows.get(), 5U);
-  EXPECT_LT(profile.access.change.usual, 0.2F);  // the same ten locks
+  EXPECT_EQ(profile.totals.operations.get(), 500U);
+  EXPECT_EQ(profile.totals.holds.get(), 250U);
   EXPECT_FALSE(table.read(1, [](const ClientProfile&) {}));
+}
+
+TEST(Profile, ARepeatIsOfARequestThatHadItsFinalAnswer) {
+  ProfileTable table(1);
+  ProfileRecorder recorder(table);
+  Activity activity = acquire_at(kSecond);
+  activity.slot = 1;
+  activity.sequence = 5;
+  activity.status = wire::Status::kQueued;
+  for (int i = 0; i < 3; ++i) recorder.observe(activity);
+  activity.status = wire::Status::kOk;
+  for (int i = 0; i < 3; ++i) recorder.observe(activity);
+  EXPECT_EQ(copy_of(table, 0).totals.repeats.get(), 2U);
+}
+
+TEST(Profile, RemembersAHoldOfTenTimesItsPrediction) {
+  ProfileTable table(1);
+  ProfileRecorder recorder(table);
+  Activity release = acquire_at(kSecond);
+  release.op = wire::Op::kRelease;
+  release.held_ns = 500 * kMillisecond;
+  for (const Nanoseconds longer_ns : {Nanoseconds{0}, 440 * kMillisecond}) {
+    release.behaviour_residual_ns = longer_ns;
+    recorder.observe(release);
+    EXPECT_EQ(copy_of(table, 0).overlong.ended_tai_ns.get(), 0);
+  }
+  release.behaviour_residual_ns = 450 * kMillisecond;
+  recorder.observe(release);
+  EXPECT_EQ(copy_of(table, 0).overlong.predicted_us.get(), 50'000U);
 }
 
 TEST(Profile, OperationsOfOneDatagramHaveOneGap) {
@@ -72,9 +99,8 @@ TEST(Profile, OperationsOfOneDatagramHaveOneGap) {
     for (int op = 0; op < 5; ++op) recorder.observe(acquire_at(1000 + datagram * 500));
   }
   const ClientProfile profile = copy_of(table, 0);
-  EXPECT_EQ(profile.operations.get(), 15U);
-  EXPECT_EQ(profile.gap.samples.get(), 2U);
-  EXPECT_EQ(profile.waited.samples.get(), 3U);
+  EXPECT_EQ(profile.totals.operations.get(), 15U);
+  EXPECT_EQ(profile.totals.datagrams.get(), 3U);
 }
 
 TEST(Profile, ForgetsOnNewSessionAndOnClose) {
@@ -84,51 +110,30 @@ TEST(Profile, ForgetsOnNewSessionAndOnClose) {
   Activity next = acquire_at(900'000'000);
   next.session_id = kSession + 1;
   recorder.observe(next);
-  EXPECT_EQ(copy_of(table, 0).operations.get(), 1U);
-  EXPECT_EQ(copy_of(table, 0).gap.samples.get(), 0U);
+  EXPECT_EQ(copy_of(table, 0).totals.operations.get(), 1U);
+  EXPECT_EQ(copy_of(table, 0).totals.holds.get(), 0U);
   next.op = wire::Op::kClose;
   recorder.observe(next);
   EXPECT_FALSE(table.read(0, [](const ClientProfile&) {}));
 }
 
-TEST(Profile, ReportsOfASlowPathAreStrangeAndForgottenWithTheSession) {
+TEST(Profile, ReportsOfThePathReachTheSampleAndAreForgottenWithTheSession) {
   ProfileTable table(1);
   ProfileRecorder recorder(table);
-  PathReport report{.session_index = 0, .session_id = kSession, .requests = 100, .replies = 100};
+  PathReport report{.session_id = kSession, .requests = 100, .replies = 40, .p99_ns = 1 << 22};
   recorder.observe_path(report);  // nobody is there yet
   const Nanoseconds now = run(recorder, 1'000'000'000, kMillisecond, 300);
-  for (int i = 0; i < 200; ++i) {
-    report.p50_ns = 80'000 + 100 * (i % 7);
-    report.p99_ns = 130'000 + 1000 * (i % 5);
-    recorder.observe_path(report);
-  }
-  const auto latency = [&] {
-    return features_of(copy_of(table, 0), nullptr,
-                       now)[static_cast<std::size_t>(Feature::kProbeLatency)];
-  };
-  EXPECT_LT(latency(), 2.0F);
-  report.p50_ns = report.p99_ns = 4 * kMillisecond;
-  report.replies = 40;
-  for (int i = 0; i < 8; ++i) recorder.observe_path(report);
-  EXPECT_GT(latency(), 3.0F);
-  EXPECT_GT(features_of(copy_of(table, 0), nullptr,
-                        now)[static_cast<std::size_t>(Feature::kProbeUnanswered)],
-            2.0F);
+  recorder.observe_path(report);
   report.session_id = kSession + 1;  // somebody else's: not mixed in
   recorder.observe_path(report);
-  EXPECT_EQ(copy_of(table, 0).path_p50.samples, 208U);
+  Predictor predictor({&table}, {});
+  predictor.step(now, {});
+  const ClientSample sample = predictor.samples().at(0);
+  EXPECT_EQ(sample.probe_requests, 100U);
+  EXPECT_EQ(sample.probe_replies, 40U);
+  EXPECT_NEAR(sample.probe_latency, 22.0F, 0.1F);
   run(recorder, now, kMillisecond, 1, 0, kSession + 1);
-  EXPECT_EQ(copy_of(table, 0).path_p50.samples, 0U);
-}
-
-TEST(Profile, AccessSketchSeesOtherLocks) {
-  AccessSketch sketch;
-  std::mt19937_64 random(1);
-  for (int i = 0; i < 640; ++i) sketch.add((random() % 16 + 1) * 0x1234567);
-  const float same = sketch.change.recent;
-  for (int i = 0; i < 64; ++i) sketch.add((random() % 16 + 1000) * 0x1234567);
-  EXPECT_LT(same, 0.2F);
-  EXPECT_GT(sketch.change.recent, same + 0.05F);
+  EXPECT_EQ(copy_of(table, 0).totals.path_requests.get(), 0U);
 }
 
 TEST(Profile, ReaderSeesWholeUpdatesOnly) {
@@ -154,46 +159,6 @@ TEST(Profile, ReaderSeesWholeUpdatesOnly) {
   reader.join();
 }
 
-TEST(Score, OrdinaryClientIsNotStrange) {
-  ProfileTable table(1);
-  ProfileRecorder recorder(table);
-  const Nanoseconds end = run(recorder, kSecond, kMillisecond, 2000);
-  const ClientProfile profile = copy_of(table, 0);
-  const ClientScore score = score_of(profile, features_of(profile, nullptr, end));
-  EXPECT_FALSE(score.warming);
-  EXPECT_LT(score.score, 0.1F);
-}
-
-TEST(Score, SilenceAndSlownessAreStrangeAndExplained) {
-  ProfileTable table(1);
-  ProfileRecorder recorder(table);
-  Nanoseconds end = run(recorder, kSecond, kMillisecond, 2000);
-  ClientProfile profile = copy_of(table, 0);
-  ClientScore score = score_of(profile, features_of(profile, nullptr, end + 100 * kMillisecond));
-  EXPECT_GT(score.score, 0.9F);
-  EXPECT_EQ(score.cause, Feature::kSilence);
-
-  PathHistory path;
-  PathLatency step{kSession, 100, 100, 100e3, 300e3};
-  for (int i = 0; i < 300; ++i) path.add(step);
-  EXPECT_LT(score_of(profile, features_of(profile, &path, end)).score, 0.1F);
-  step.p50_ns = 4e6;
-  for (int i = 0; i < 16; ++i) path.add(step);
-  score = score_of(profile, features_of(profile, &path, end));
-  EXPECT_GT(score.score, 0.5F);
-  EXPECT_EQ(score.cause, Feature::kProbeLatency);
-}
-
-TEST(Score, SaysNothingWhileWarmingUp) {
-  ProfileTable table(1);
-  ProfileRecorder recorder(table);
-  run(recorder, kSecond, kMillisecond, kWarmUpOperations - 1);
-  const ClientProfile profile = copy_of(table, 0);
-  const ClientScore score = score_of(profile, features_of(profile, nullptr, 100 * kSecond));
-  EXPECT_TRUE(score.warming);
-  EXPECT_EQ(score.score, 0.0F);
-}
-
 TEST(Predictor, CountsSuspectsAndSuspectsItself) {
   constexpr std::uint32_t kClients = 20;
   ProfileTable table(32);
@@ -203,7 +168,7 @@ TEST(Predictor, CountsSuspectsAndSuspectsItself) {
     end = run(recorder, kSecond, kMillisecond, 300, i, kSession + i);
   }
   Predictor predictor({&table}, {});
-  const std::vector<PathLatency> paths = {{kSession, 10, 10, 1e5, 2e5}, {12345, 1, 1, 1e5, 1e5}};
+  const std::vector<PathLatency> paths = {{kSession, 10, 10, 2e5}, {12345, 1, 1, 1e5}};
   const PredictorSummary& summary = predictor.step(end, paths);
   EXPECT_EQ(summary.profiles, kClients);
   EXPECT_EQ(summary.suspects, 0U);
@@ -214,7 +179,7 @@ TEST(Predictor, CountsSuspectsAndSuspectsItself) {
   // One goes silent while the others carry on.
   Nanoseconds later = end;
   for (std::uint32_t i = 1; i < kClients; ++i) {
-    later = run(recorder, end, kMillisecond, 100, i, kSession + i);
+    later = run(recorder, end, kMillisecond, 700, i, kSession + i);
   }
   EXPECT_EQ(predictor.step(later, {}).suspects, 1U);
   EXPECT_EQ(predictor.summary().causes[static_cast<std::size_t>(Feature::kSilence)], 1U);

@@ -19,7 +19,7 @@ class RenewalPolicyTest : public ::testing::Test {
     Nanoseconds next_ns = 0;
     Nanoseconds term_ns = kTerm;
     Nanoseconds lease_end_ns = 0;
-    std::uint32_t terms_us = 0;
+    TermKind term = TermKind::kDefault;
   };
 
   void add(std::uint32_t index) {
@@ -28,7 +28,6 @@ class RenewalPolicyTest : public ::testing::Test {
   }
   void heartbeat(std::uint32_t index) {
     Client& client = clients_[index];
-    if (client.terms_us != 0) client.term_ns = client.terms_us * kMicrosecond;
     client.lease_end_ns = now_ns_ + client.term_ns;
     client.next_ns = now_ns_ + client.term_ns / 3;
     Activity activity;
@@ -44,11 +43,11 @@ class RenewalPolicyTest : public ::testing::Test {
   void take(const SessionOrder& order) {
     orders_.push_back(order);
     Client& client = clients_[order.session];
-    if (order.kind == OrderKind::kTerms) client.terms_us = order.long_us;
-    const bool asks = order.kind == OrderKind::kAskLow || order.kind == OrderKind::kAskNormal;
+    const bool asks = order.kind == OrderKind::kAskLow || order.kind == OrderKind::kAskNormal ||
+                      (order.kind == OrderKind::kTerms && client.term == TermKind::kAsked);
     if (asks && client.lives && !order.rehearsal) client.next_ns = now_ns_ + kMillisecond;
-    policy_.take_outcome({order.session_id, order.session, order.kind, OrderResult::kDone, 0},
-                         now_ns_);
+    policy_.take_outcome(
+        {order.session_id, order.session, order.kind, OrderResult::kDone, 0, client.term}, now_ns_);
   }
   void pass(Nanoseconds duration_ns) {
     for (const Nanoseconds end = now_ns_ + duration_ns; now_ns_ < end;
@@ -124,59 +123,36 @@ TEST_F(RenewalPolicyTest, WhoFailsAndIsHeardOfAgainIsRestored) {
   EXPECT_EQ(outcome(OrderKind::kFail, RenewalOutcome::kRecovered), 1U);
 }
 
-TEST_F(RenewalPolicyTest, SteadyClientsGetShortTermsWhereWantedAndLongOnesElse) {
-  for (std::uint32_t i = 0; i < 4; ++i) add(i);
-  pass(600 * kSecond);
-  SessionOrder last;
-  for (const SessionOrder& order : orders_) {
-    if (order.kind == OrderKind::kTerms && order.session == 1) last = order;
-  }
-  EXPECT_EQ(last.short_us, 1'000'000U);
-  EXPECT_GT(last.long_us, 9'000'000U);
-  EXPECT_LE(last.long_us, 10'000'000U);
-}
-
-TEST_F(RenewalPolicyTest, AmongSteadyClientsANewOneIsSoonGivenShortTerms) {
-  for (std::uint32_t i = 0; i < 12; ++i) add(i);
-  pass(35 * kSecond);
-  EXPECT_LT(policy_.summary().proving_ns, 22 * kSecond);
-  EXPECT_LT(policy_.summary().term_mean_s, 2.0);
-}
-
-// Those who have not been late so far may be of the same kind: their record has to be longer.
-TEST_F(RenewalPolicyTest, WhereSomeAreLateANewClientHasToProveItselfForLonger) {
-  for (std::uint32_t i = 0; i < 12; ++i) add(i);
-  for (int i = 0; i < 2; ++i) {
-    pass(12 * kSecond);
-    for (std::uint32_t late = 0; late < 4; ++late) {
-      clients_[late].next_ns += 2 * kSecond;
-      clients_[late].lives = false;
+TEST_F(RenewalPolicyTest, FourFifthsOfATermThatWasAskedForAreAlwaysAhead) {
+  for (std::uint32_t i = 0; i < 2; ++i) add(i);
+  clients_[0].term = clients_[1].term = TermKind::kAsked;
+  clients_[1].term_ns = kSecond;
+  pass(kSecond);
+  for (int i = 0; i < 4000; ++i) {
+    pass(5 * kMillisecond);
+    for (const auto& [index, client] : clients_) {
+      ASSERT_GT(client.lease_end_ns - now_ns_, client.term_ns / 5 * 4) << index;
     }
-    pass(2 * kSecond);
-    for (std::uint32_t late = 0; late < 4; ++late) clients_[late].lives = true;
   }
-  EXPECT_GT(policy_.summary().proving_ns, 30 * kSecond);
-  EXPECT_GT(policy_.summary().term_mean_s, 4.9);
 }
 
-TEST_F(RenewalPolicyTest, WhoWasLateOftenGetsTheTermItNeeds) {
+TEST_F(RenewalPolicyTest, ASteadyClientWithTheNodesTermIsLeftAlone) {
   for (std::uint32_t i = 0; i < 4; ++i) add(i);
-  for (int i = 0; i < 60; ++i) {
-    pass(8 * kSecond);
-    clients_[3].next_ns += 2 * kSecond;
-    clients_[3].lives = false;  // deaf as well: a stopped program answers nothing
-    pass(2 * kSecond);
-    clients_[3].lives = true;
-  }
-  SessionOrder late;
-  SessionOrder steady;
-  for (const SessionOrder& order : orders_) {
-    if (order.kind != OrderKind::kTerms) continue;
-    if (order.session == 3) late = order;
-    if (order.session == 1) steady = order;
-  }
-  const std::uint32_t late_us = late.short_us != 0 ? late.short_us : 5'000'000U;
-  EXPECT_GT(late_us, 3 * steady.short_us);
+  pass(5 * kSecond);
+  orders_.clear();
+  pass(600 * kSecond);
+  EXPECT_TRUE(orders_.empty());
+}
+
+TEST_F(RenewalPolicyTest, WhoAskedForItsTermIsAskedTwiceAndNeverFails) {
+  for (std::uint32_t i = 0; i < 4; ++i) add(i);
+  clients_[2].term = TermKind::kAsked;
+  pass(20 * kSecond);
+  clients_[2].lives = false;
+  pass(kTerm / 2);
+  EXPECT_EQ(policy_.take_conduct(2, 102).unanswered, 2);
+  pass(2 * kTerm);
+  EXPECT_EQ(count(OrderKind::kFail), 0);
 }
 
 TEST_F(RenewalPolicyTest, WhenManyAreSilentAtOnceTheNodeSuspectsItself) {
@@ -224,14 +200,13 @@ TEST_F(RenewalPolicyTest, ShadowRecordsWhatItWouldHaveDone) {
 TEST_F(RenewalPolicyTest, TheKillSwitchTakesBackWhatIsInForce) {
   for (std::uint32_t i = 0; i < 4; ++i) add(i);
   pass(60 * kSecond);
+  clients_[2].lives = false;
+  while (count(OrderKind::kFail) == 0) pass(100 * kMillisecond);
   orders_.clear();
   policy_.set_mode(PredictionMode::kOff);
   pass(10 * kSecond);
-  EXPECT_EQ(orders_.size(), 4U);
-  for (const SessionOrder& order : orders_) {
-    EXPECT_EQ(order.kind, OrderKind::kTerms);
-    EXPECT_EQ(order.short_us, 0U);
-  }
+  ASSERT_EQ(orders_.size(), 1U);
+  EXPECT_EQ(orders_.front().kind, OrderKind::kRestore);
 }
 
 TEST_F(RenewalPolicyTest, AClientsBudgetBoundsTheRequests) {

@@ -7,12 +7,12 @@
 #include <numeric>
 #include <string>
 
-#include "tools/eval/methods/combined_score.hpp"
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
 #include "tools/eval/commands.hpp"
 #include "tools/eval/csv.hpp"
 #include "tools/eval/methods/batch_detectors.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/methods/evaluation.hpp"
 
 namespace driftlock::eval {

@@ -22,3 +22,7 @@ driftlock_eval = executable('driftlock-eval',
   dependencies: [cluster_dep, methods_dep, client_dep, hw_client_dep, text_dep, cli11_dep, json_dep, threads_dep],
   install: true,
   install_tag: 'evaluation')
+
+bench_early_grants = executable('bench_early_grants', 'early_grants_bench.cpp', 'node_process.cpp',
+  include_directories: root_include, dependencies: [libdriftlock_dep, methods_dep, hw_client_dep])
+benchmark('early_grants', bench_early_grants, args: [driftlockd], timeout: 600)

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/commands.hpp"
 #include "tools/eval/csv.hpp"
+#include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/methods/evaluation.hpp"
 #include "tools/eval/series_features.hpp"
 

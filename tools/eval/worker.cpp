@@ -1,7 +1,7 @@
-// driftlock-eval worker: one client process of tools/eval/scenarios. It takes its lock, works, gives
-// it back and waits. Single-threaded, so that what stops its work stops its renewals as well.
-// SIGUSR1 begins its own fault, SIGTERM closes its session. It prints `TAI_NS NAME WHAT SESSION` for
-// what happens: opened, lost and, with --tell-holds, granted and released.
+// driftlock-eval worker: one client process of tools/eval/scenarios. It takes its lock, works,
+// gives it back and waits. Single-threaded, so that what stops its work stops its renewals as well.
+// SIGUSR1 begins its own fault, SIGTERM closes its session. It prints `TAI_NS NAME WHAT SESSION`
+// for what happens: opened, lost and, with --tell-holds, granted and released.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>

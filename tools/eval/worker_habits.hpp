@@ -1,5 +1,5 @@
-// What a client of `driftlock-eval worker` does between and during its holds: its pace, with bursts,
-// nights and pauses, and real work on processor, memory or disk.
+// What a client of `driftlock-eval worker` does between and during its holds: its pace, with
+// bursts, nights and pauses, and real work on processor, memory or disk.
 #pragma once
 
 #include <cstdint>
@@ -50,8 +50,8 @@ class Work {
   Work& operator=(const Work&) = delete;
   ~Work();
 
-  // none; cpu: computes for 5 ms; memory: reads every page of `file`; disk: reads 16 KiB of it, past
-  // the cache.
+  // none; cpu: computes for 5 ms; memory: reads every page of `file`; disk: reads 16 KiB of it,
+  // past the cache.
   [[nodiscard]] Status open(const std::string& kind, const std::string& file);
   void run() const;
   // Has so many bytes allocated and written from now on.
