@@ -138,7 +138,7 @@ class Keyring {
   using Entries = std::vector<Entry>;
 
   [[nodiscard]] static Entry make_entry(const ClientKey& client, std::size_t place) {
-    return {client.id,          place,         client.key, client.access, client.quotas,
+    return {client.id,          place,          client.key, client.access, client.quotas,
             client.former_keys, client.encrypt, client.name};
   }
   void finish() {

@@ -132,7 +132,7 @@ class Leases {
  private:
   struct LeaseTerms {
     TermKind kind = TermKind::kDefault;
-    std::uint16_t hand_over = 0;            // the last in which its end was told
+    std::uint16_t hand_over = 0;  // the last in which its end was told
   };
 
   [[nodiscard]] std::uint32_t term_us(Nanoseconds asked_ns) const;

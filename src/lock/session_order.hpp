@@ -20,8 +20,8 @@ struct SessionOrder {
   std::uint64_t session_id = 0;  // never reused: an order for a session that is gone does nothing
   std::uint32_t session = 0;     // its index
   OrderKind kind = OrderKind::kTerms;
-  bool rehearsal = false;      // shadow: say what would be done, and do not do it
-  float strangeness = 0.0F;    // -ln P(an ordinary client looks so), against namespaces' thresholds
+  bool rehearsal = false;    // shadow: say what would be done, and do not do it
+  float strangeness = 0.0F;  // -ln P(an ordinary client looks so), against namespaces' thresholds
 };
 
 enum class OrderResult : std::uint8_t {

@@ -108,7 +108,8 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
     answer["findings"].push_back(finding_answer(*finding));
   }
   if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
-  if (line.worst.suspect || line.worst.trend.evidence > 0.0F) answer["cause"] = to_string(line.worst.cause);
+  if (line.worst.suspect || line.worst.trend.evidence > 0.0F)
+    answer["cause"] = to_string(line.worst.cause);
   if (now.state != ClockState::kLost) {
     answer["silent_ms"] =
         std::max<Nanoseconds>(now.tai.middle() - line.heard_tai_ns, 0) / kMillisecond;

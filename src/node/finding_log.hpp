@@ -1,5 +1,5 @@
-// FindingLog: writes a finding to the log when it begins or gets another cause, and when it is over.
-// Owned by the predictor thread.
+// FindingLog: writes a finding to the log when it begins or gets another cause, and when it is
+// over. Owned by the predictor thread.
 #pragma once
 
 #include <map>

@@ -9,8 +9,8 @@ namespace driftlock {
 namespace {
 
 constexpr std::uint32_t kSessionsPerTurn = 32;
-constexpr std::uint32_t kClaimsScanned = 64;          // of one session
-constexpr Nanoseconds kWayNs = 100 * kMillisecond;    // a datagram's delay looks like a late clock
+constexpr std::uint32_t kClaimsScanned = 64;           // of one session
+constexpr Nanoseconds kWayNs = 100 * kMillisecond;     // a datagram's delay looks like a late clock
 constexpr Nanoseconds kEndedToldForNs = 60 * kSecond;  // an overlong hold
 
 template <typename Visit>

@@ -1,5 +1,5 @@
-// SessionSurvey: a task that walks through an lcore's sessions and notes those that people are to be
-// told of, with what they hold. Like all tasks it allocates nothing while it runs.
+// SessionSurvey: a task that walks through an lcore's sessions and notes those that people are to
+// be told of, with what they hold. Like all tasks it allocates nothing while it runs.
 #pragma once
 
 #include <algorithm>
