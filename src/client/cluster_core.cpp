@@ -142,19 +142,6 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
   return id;
 }
 
-std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
-                                                    const LocalTime& now) {
-  if (links_.empty() || closing_) return std::nullopt;
-  const Endpoint owner = owner_endpoint(operation.name.namespace_id, key_of(operation));
-  const auto link = std::ranges::find_if(links_, [&](const auto& each) {
-    return map_version_ == 0 ? each->core().is_open() : each->endpoint == owner;
-  });
-  if (link == links_.end()) return std::nullopt;
-  std::optional<Completion> taken = (*link)->touch().take_advance(operation, now);
-  if (taken) taken->id = ++last_id_;
-  return taken;
-}
-
 bool ClusterCore::has_completion() const {
   return !completions_.empty() || std::any_of(links_.begin(), links_.end(), [](const auto& link) {
     return link->core().has_completion();

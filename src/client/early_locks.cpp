@@ -69,6 +69,23 @@ void EarlyLocks::receive_recall(const wire::Reply& reply, const wire::AcquireReq
   outbox_.say(wire::Op::kRecall, named, reply.token, now);
 }
 
+void EarlyLocks::give_back_elsewhere(const wire::Request& recall, wire::Status status,
+                                     LockMoves& moves, const LocalTime& now) {
+  constexpr Nanoseconds kAgainNs = 20 * kMillisecond;
+  wire::AcquireRequest named;
+  named.name_lock_of(recall);
+  const std::uint64_t token = wire::token_of(recall);
+  if (status == wire::Status::kWrongOwner) return moves.forsake(named, token, true);
+  outbox_.say(wire::Op::kRecall, named, token, now);
+  outbox_.pending().front().not_before_ns = now.local_ns + kAgainNs;
+}
+
+bool EarlyLocks::is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const {
+  return flights.ask_for(named) || std::ranges::any_of(outbox_.pending(), [&](const auto& each) {
+           return asks_for(each.operation, named);
+         });
+}
+
 std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation,
                                                       const LocalTime& now) {
   const auto found = unused_.find(full_name_of(operation.name));

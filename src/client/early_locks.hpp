@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "src/client/held_locks.hpp"
+#include "src/client/lock_moves.hpp"
 #include "src/client/outbox.hpp"
 #include "src/client/session_lease.hpp"
 
@@ -69,6 +70,12 @@ class EarlyLocks {
   // The node wants it back for others.
   void receive_recall(const wire::Reply& reply, const wire::AcquireRequest& named,
                       const LocalTime& now);
+
+  // Its recall was answered kMoving or kWrongOwner. The next owner cannot call it back.
+  void give_back_elsewhere(const wire::Request& recall, wire::Status status, LockMoves& moves,
+                           const LocalTime& now);
+  // By a request that is under way, or waits to be sent.
+  [[nodiscard]] bool is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const;
 
   [[nodiscard]] bool empty() const { return unused_.empty(); }
   // What the acquire wants, where it can still be held by that. In any case it is unused no more.

@@ -169,7 +169,7 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
   if (granted) {
     // Where this session asks for it already, its request will find it at the node.
     const bool wanted = options_.take_advances && phase_ == Phase::kOpen && reclaiming_ == 0 &&
-                        !is_asked_for(named);
+                        !early_.is_asked_for(named, flights_);
     if (early_.receive(reply, named, wanted, now)) ++counters_.advances;
   } else {
     early_.receive_recall(reply, named, now);
@@ -301,7 +301,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     }
     note_release(done, reply.status, now);
   } else if (answered && op == wire::Op::kRecall && is_elsewhere(reply.status)) {
-    give_back_elsewhere(done.record, reply.status, now);
+    early_.give_back_elsewhere(done.record, reply.status, moves_, now);
   } else if (answered && reply.status == wire::Status::kOk) {
     note_grants(done, reply, completion, now);
   } else if (answered && op == wire::Op::kConvert) {
@@ -322,17 +322,6 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   completion.unheard = op == wire::Op::kRelease && done.times_sent == 0;
   completion.took_ns = now.local_ns - done.submitted_ns;
   outcomes_.add(std::move(completion));
-}
-
-// An unused early grant is a hold to the next owner, which cannot call it back.
-void SessionCore::give_back_elsewhere(const wire::Request& recall, wire::Status status,
-                                      const LocalTime& now) {
-  wire::AcquireRequest named;
-  named.name_lock_of(recall);
-  const std::uint64_t token = wire::token_of(recall);
-  if (status == wire::Status::kWrongOwner) return moves_.forsake(named, token, true);
-  outbox_.say(wire::Op::kRecall, named, token, now);
-  outbox_.pending().front().not_before_ns = now.local_ns + kElsewhereNs;
 }
 
 void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply,

@@ -82,7 +82,8 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
     HeldLock* held = held_.find(held_.newest(operation.token));
     if (held != nullptr) ++held->releasing;
     if (held != nullptr && options_.take_advances && held->depth == 1 &&
-        held->record.mode == wire::Mode::kExclusive && !is_asked_for(held->record)) {
+        held->record.mode == wire::Mode::kExclusive &&
+        !early_.is_asked_for(held->record, flights_)) {
       early_.expect_again(held->record, held_.newest(operation.token));
     }
   }
@@ -90,12 +91,6 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
     introductions_.name_lock(operation, phase_ == Phase::kOpen, now);
   }
   return outbox_.add(operation, now);
-}
-
-bool SessionCore::is_asked_for(const wire::AcquireRequest& named) const {
-  return flights_.ask_for(named) || std::ranges::any_of(outbox_.pending(), [&](const auto& each) {
-           return asks_for(each.operation, named);
-         });
 }
 
 std::optional<Completion> SessionCore::take_advance(const Operation& operation,

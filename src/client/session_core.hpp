@@ -259,8 +259,6 @@ class SessionCore {
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void hear_loss(std::uint64_t token, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
-  [[nodiscard]] bool is_asked_for(const wire::AcquireRequest& named) const;
-  void give_back_elsewhere(const wire::Request& recall, wire::Status status, const LocalTime& now);
   void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
   void note_grants(const Flight& flight, const wire::Reply& reply, Completion& completion,

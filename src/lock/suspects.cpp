@@ -131,7 +131,7 @@ std::uint32_t Suspects::take_all_from(std::uint32_t session, const ClockReading&
 
 std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
   const NamespaceOptions& space = ledger_.namespaces.options(ledger_.locks.namespace_of(lock));
-  if (!space.fence || space.spares_silent || space.prediction != PredictionMode::kAct ||
+  if (!space.fence || space.prediction != PredictionMode::kAct || space.spares_silent ||
       ownership_.may_grant(now) != wire::Status::kOk) {
     return 0;
   }

@@ -25,7 +25,7 @@ struct ClientLine {
   Nanoseconds heard_tai_ns = kLongAgo;  // the last of any session
   Nanoseconds clock_off_ns = 0;
   ClientScore worst;  // of its sessions, where one is among the node's worst
-  std::vector<const Finding*> findings;
+  std::vector<const ClientFinding*> findings;
 
   [[nodiscard]] auto rank() const {
     return std::tuple(worst.suspect, !findings.empty(), worst.score, operations);
@@ -91,10 +91,10 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
   }
 }
 
-json finding_answer(const Finding& finding) {
+json finding_answer(const ClientFinding& finding) {
   return {{"text", finding.sentence()}, {"session_id", finding.session_id},
           {"name", finding.name},       {"program", finding.program},
-          {"cause", finding.cause},     {"suspect", finding.kind == Finding::Kind::kSuspect},
+          {"cause", finding.cause},     {"suspect", finding.kind == ClientFinding::Kind::kSuspect},
           {"what", finding.what},       {"for_ms", finding.for_ns / kMillisecond},
           {"locks", finding.locks},     {"holds", finding.holds},
           {"waiters", finding.waiters}, {"done", finding.done}};
@@ -104,7 +104,7 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
   json answer{{"client_id", line.client_id},   {"sessions", line.sessions},
               {"operations", line.operations}, {"holding", line.holding},
               {"score", line.worst.score},     {"suspect", line.worst.suspect}};
-  for (const Finding* finding : line.findings) {
+  for (const ClientFinding* finding : line.findings) {
     answer["findings"].push_back(finding_answer(*finding));
   }
   if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
@@ -129,8 +129,8 @@ json clients_list_answer(const NodeView& view, const json& question) {
   for (const auto& lcore : view.lcores) lcore->shard->ask(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
   const PredictorReport report = view.predictor.report();
-  const std::vector<Finding> findings = find_findings(view.lcores, report.worst, report.mode);
-  for (const Finding& finding : findings) {
+  const std::vector<ClientFinding> findings = find_findings(view.lcores, report.worst, report.mode);
+  for (const ClientFinding& finding : findings) {
     const auto found = clients.find(finding.client_id);
     if (found == clients.end()) continue;
     ClientLine& line = found->second;

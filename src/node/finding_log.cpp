@@ -5,27 +5,27 @@
 namespace driftlock {
 namespace {
 
-void log_begin(const Finding& finding) {
+void log_begin(const ClientFinding& finding) {
   const LogField client{"client", std::to_string(finding.client_id)};
   const LogField session{"session", std::to_string(finding.session_id)};
   const LogField text{"finding", finding.sentence()};
   switch (finding.kind) {
-    case Finding::Kind::kSuspect:
+    case ClientFinding::Kind::kSuspect:
       return log_line(LogLevel::kWarning, "a client is suspect",
                       {text, client, session, {"cause", finding.cause}});
-    case Finding::Kind::kClock:
+    case ClientFinding::Kind::kClock:
       return log_line(
           LogLevel::kWarning, "a client's clock is off",
           {client, {"ahead_ms", std::to_string(finding.clock_off_ns / kMillisecond)}, text});
-    case Finding::Kind::kOverlongHold:
+    case ClientFinding::Kind::kOverlongHold:
       return log_line(LogLevel::kInfo, "a hold is overlong", {text, client, session});
   }
 }
 
-void log_end(const Finding& finding) {
-  if (finding.kind == Finding::Kind::kOverlongHold) return;
+void log_end(const ClientFinding& finding) {
+  if (finding.kind == ClientFinding::Kind::kOverlongHold) return;
   log_line(LogLevel::kInfo,
-           finding.kind == Finding::Kind::kClock
+           finding.kind == ClientFinding::Kind::kClock
                ? "a client's clock is right again, or the client has gone"
                : "a client is no longer suspect, or has gone",
            {{"client", std::to_string(finding.client_id)},
@@ -35,10 +35,10 @@ void log_end(const Finding& finding) {
 
 }  // namespace
 
-void FindingLog::follow(std::span<const Finding> findings) {
-  std::map<Key, Finding> now;
-  for (const Finding& finding : findings) {
-    const bool of_client = finding.kind == Finding::Kind::kClock;
+void FindingLog::follow(std::span<const ClientFinding> findings) {
+  std::map<Key, ClientFinding> now;
+  for (const ClientFinding& finding : findings) {
+    const bool of_client = finding.kind == ClientFinding::Kind::kClock;
     const Key key{finding.kind, of_client ? finding.client_id : finding.session_id};
     if (!now.emplace(key, finding).second) continue;
     const auto before = told_.extract(key);

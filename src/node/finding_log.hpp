@@ -13,12 +13,12 @@ namespace driftlock {
 class FindingLog {
  public:
   // All findings of now.
-  void follow(std::span<const Finding> findings);
+  void follow(std::span<const ClientFinding> findings);
 
  private:
   // A clock is its client's, whatever sessions come and go; the rest is a session's.
-  using Key = std::pair<Finding::Kind, std::uint64_t>;
-  std::map<Key, Finding> told_;
+  using Key = std::pair<ClientFinding::Kind, std::uint64_t>;
+  std::map<Key, ClientFinding> told_;
 };
 
 }  // namespace driftlock

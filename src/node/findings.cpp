@@ -68,8 +68,8 @@ std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
   return done;
 }
 
-Finding about(const SessionFacts& facts, Finding::Kind kind, std::string cause) {
-  Finding finding;
+ClientFinding about(const SessionFacts& facts, ClientFinding::Kind kind, std::string cause) {
+  ClientFinding finding;
   finding.kind = kind;
   finding.client_id = facts.client_id;
   finding.session_id = facts.session_id;
@@ -86,24 +86,25 @@ Finding about(const SessionFacts& facts, Finding::Kind kind, std::string cause) 
   return finding;
 }
 
-Finding suspect_finding(const SessionFacts& facts, const ClientScore& score, PredictionMode mode) {
-  Finding finding = about(facts, Finding::Kind::kSuspect, to_string(score.cause));
+ClientFinding suspect_finding(const SessionFacts& facts, const ClientScore& score,
+                              PredictionMode mode) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kSuspect, to_string(score.cause));
   finding.for_ns = std::max<Nanoseconds>(facts.now_ns - score.trend.since_ns, 0);
   finding.what = what_is_unlike(score, finding.for_ns);
   finding.done = what_was_done(score, facts, mode);
   return finding;
 }
 
-Finding clock_finding(const SessionFacts& facts) {
-  Finding finding = about(facts, Finding::Kind::kClock, "clock");
+ClientFinding clock_finding(const SessionFacts& facts) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kClock, "clock");
   finding.clock_off_ns = facts.clock_off_ns;
   finding.what = "has its clock " + duration(std::abs(facts.clock_off_ns)) +
                  (facts.clock_off_ns > 0 ? " ahead" : " behind");
   return finding;
 }
 
-Finding overlong_finding(const SessionFacts& facts) {
-  Finding finding = about(facts, Finding::Kind::kOverlongHold, "overlong_hold");
+ClientFinding overlong_finding(const SessionFacts& facts) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kOverlongHold, "overlong_hold");
   const std::string lengths =
       " for " + duration(facts.held_ns) + " (predicted " + duration(facts.predicted_ns) + ")";
   if (facts.ended_ns == 0) {
@@ -118,7 +119,7 @@ Finding overlong_finding(const SessionFacts& facts) {
 
 }  // namespace
 
-std::string Finding::sentence() const {
+std::string ClientFinding::sentence() const {
   std::string text = name + (program.empty() ? " " : " (" + program + ") ") + what + ", holds ";
   for (std::size_t i = 0; i < locks.size(); ++i) text += (i == 0 ? "" : ", ") + locks[i];
   if (holds == 0) text += "nothing";
@@ -130,14 +131,14 @@ std::string Finding::sentence() const {
   return done.empty() ? text : text + "; " + done;
 }
 
-std::vector<Finding> find_findings(const Lcores& lcores, std::span<const ClientScore> scores,
-                                   PredictionMode mode) {
+std::vector<ClientFinding> find_findings(const Lcores& lcores, std::span<const ClientScore> scores,
+                                         PredictionMode mode) {
   std::vector<std::uint64_t> wanted;
   for (const ClientScore& score : scores) {
     if (score.suspect) wanted.push_back(score.session_id);
   }
   std::ranges::sort(wanted);
-  std::vector<Finding> findings;
+  std::vector<ClientFinding> findings;
   for (const auto& lcore : lcores) {
     SessionSurvey survey(*lcore->profiles, wanted);
     lcore->shard->ask(survey);
@@ -150,7 +151,7 @@ std::vector<Finding> find_findings(const Lcores& lcores, std::span<const ClientS
       if (facts.held_ns != 0) findings.push_back(overlong_finding(facts));
     }
   }
-  std::ranges::stable_sort(findings, [](const Finding& a, const Finding& b) {
+  std::ranges::stable_sort(findings, [](const ClientFinding& a, const ClientFinding& b) {
     return a.kind != b.kind ? a.kind < b.kind : a.waiters > b.waiters;
   });
   return findings;

@@ -13,7 +13,7 @@
 
 namespace driftlock {
 
-struct Finding {
+struct ClientFinding {
   enum class Kind : std::uint8_t { kSuspect, kClock, kOverlongHold };
 
   Kind kind = Kind::kSuspect;
@@ -36,8 +36,8 @@ struct Finding {
 
 // Of the suspects among `scores`, and of all sessions whose clock is off or whose hold lasts ten
 // times as long as predicted. Suspects come first. Texts are printable.
-[[nodiscard]] std::vector<Finding> find_findings(const Lcores& lcores,
-                                                 std::span<const ClientScore> scores,
-                                                 PredictionMode mode);
+[[nodiscard]] std::vector<ClientFinding> find_findings(const Lcores& lcores,
+                                                       std::span<const ClientScore> scores,
+                                                       PredictionMode mode);
 
 }  // namespace driftlock

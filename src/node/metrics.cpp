@@ -376,20 +376,20 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
 }
 
 // Bounded, because each is a series of its own; those with most waiters come first.
-void write_findings(MetricWriter& out, const std::vector<Finding>& findings) {
+void write_findings(MetricWriter& out, const std::vector<ClientFinding>& findings) {
   constexpr std::size_t kSeriesMax = 32;
   out.gauge(
       "driftlock_client_finding_waiters",
       "Waiters behind a client that is suspect, whose clock is off or whose hold is overlong.");
   for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {
-    const Finding& finding = findings[i];
+    const ClientFinding& finding = findings[i];
     out.value(finding.waiters,
               {{"client", finding.name},
                {"program", finding.program},
                {"session", std::to_string(finding.session_id)},
                {"cause", finding.cause},
                {"lock", finding.locks.empty() ? "" : finding.locks.front()},
-               {"suspect", finding.kind == Finding::Kind::kSuspect ? "true" : "false"}});
+               {"suspect", finding.kind == ClientFinding::Kind::kSuspect ? "true" : "false"}});
   }
 }
 

@@ -146,7 +146,7 @@ void PredictorThread::score() {
 
 void PredictorThread::survey() {
   const PredictionMode mode = policies_.front().mode();
-  std::vector<Finding> findings;
+  std::vector<ClientFinding> findings;
   if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode);
   finding_log_.follow(findings);
   const std::lock_guard lock(mutex_);

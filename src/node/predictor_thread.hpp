@@ -31,7 +31,7 @@ struct PredictorReport {
   bool predicting = false;
   PredictorSummary predictor;
   std::vector<ClientScore> worst;  // sessions of the last scoring, in no order
-  std::vector<Finding> findings;
+  std::vector<ClientFinding> findings;
   PredictionMode mode = PredictionMode::kOff;
   RenewalSummary renewal;
 };

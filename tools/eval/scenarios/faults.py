@@ -161,3 +161,4 @@ class Loop(Fault):
 
 
 GROWING: list[type[Fault]] = [Memory, Pauses, Processor, Disk, Network, Loop]
+KINDS: list[type[Fault]] = [*GROWING, Fault]

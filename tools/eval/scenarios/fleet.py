@@ -5,7 +5,7 @@ import random
 import subprocess
 import time
 
-from faults import GROWING, Fault, Loop, between
+from faults import KINDS, Fault, Loop, between
 from stage import Stage, tai_ns
 
 HEALTHY_LOSS = 0.002
@@ -47,7 +47,7 @@ class Healthy:
 def plan_faults(stage: Stage, server: str, each: int, length_s: float, chance: random.Random) -> dict[Fault, float]:
     """With the second at which each begins. Those of the deploy are killed together."""
     plan: dict[Fault, float] = {}
-    for kind in [*GROWING, Fault]:
+    for kind in KINDS:
         for _ in range(each):
             longest_s = min(180, (length_s - LEARNING_S) / 2)
             lasts_s = 0.001 if kind is Fault else 20 if kind is Loop else between(30, longest_s, chance.random())

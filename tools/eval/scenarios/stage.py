@@ -49,7 +49,7 @@ class Stage(contextlib.ExitStack):
         self._read = self.enter_context(open(self.folder / "events.txt", encoding="utf-8"))
         for role in "node", "router", "clients":
             subprocess.run(["ip", "netns", "add", self._namespace(role)], check=True)
-            self.callback(subprocess.run, ["ip", "netns", "delete", self._namespace(role)])
+            self.callback(subprocess.call, ["ip", "netns", "delete", self._namespace(role)])
         for number, role in enumerate(["node", "clients"], 1):
             self._ip("router", f"link add to-{role} type veth peer name eth0 netns {self._namespace(role)}")
             self._ip("router", f"address add 10.77.{number}.2/24 dev to-{role}", f"link set to-{role} up")

@@ -6,7 +6,7 @@ import statistics
 import time
 from collections import defaultdict
 
-from faults import GROWING, Fault
+from faults import GROWING, KINDS
 from stage import Event, Stage, tai_ns
 
 # Name, term in seconds, settings.
@@ -117,7 +117,7 @@ def compare(stage: Stage, count: int, seed: int) -> str:
     for number in range(count):
         for each, own in zip(play(stage, number, seed + number), figures):
             each.judge(stage.read_events(), own)
-    kinds = [kind.kind for kind in [*GROWING, Fault]]
+    kinds = [kind.kind for kind in KINDS]
     rows = [["", *(name for name, _, _ in NODES)], ["---"] * (len(NODES) + 1)]
     for row in figures[0]:
         if row in kinds:
