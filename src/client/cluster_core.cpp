@@ -143,14 +143,6 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
   return id;
 }
 
-std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
-                                                    const LocalTime& now) {
-  if (map_version_ != 0 || links_.empty()) return std::nullopt;
-  std::optional<Completion> taken = open_link().touch().take_advance(operation, now);
-  if (taken) taken->id = ++last_id_;
-  return taken;
-}
-
 bool ClusterCore::has_completion() const {
   return !completions_.empty() || std::any_of(links_.begin(), links_.end(), [](const auto& link) {
     return link->core().has_completion();

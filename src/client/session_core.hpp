@@ -130,6 +130,9 @@ class SessionCore {
   // or have been meanwhile: each keeps the lease it has, as it is now.
   template <typename Elsewhere>
   [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
+    for (const EarlyLocks::EarlyLock& unused : early_.take_out(elsewhere)) {
+      moves_.forsake(unused.record, unused.grant.token, false);
+    }
     std::vector<MovingLock> out;
     for (auto it = held_.begin(); it != held_.end();) {
       if (!elsewhere(it->second.record, it->first)) {

@@ -107,6 +107,10 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
   if (!trouble.empty()) answer["not_ready_because"] = trouble;
   const PredictorReport predictor = view.predictor.report();
   if (predictor.predicting) answer["clients"] = clients_answer(predictor.predictor);
+  answer["early_grants"] = {{"out", sum_of(lcores, &EngineGauges::advances)},
+                            {"made", sum_of(lcores, &EngineGauges::advances_made)},
+                            {"used", sum_of(lcores, &EngineGauges::advances_used)},
+                            {"recalled", sum_of(lcores, &EngineGauges::advances_recalled)}};
   if (view.learns_locks()) answer["contention"] = contention_answer(view);
   return answer;
 }
@@ -287,7 +291,7 @@ json predict_answer(const NodeView& view, const json& question) {
           {"pauses", renewal.pauses},
           {"revoked", renewal.revoked},
           {"term_mean_s", renewal.term_mean_s},
-          {"proving_s", static_cast<double>(renewal.proving_ns) / 1e9}};
+          {"proving_s", 0.0}};
 }
 
 // What is not named here counts as an order: a new command is closed to who only watches.

@@ -27,7 +27,7 @@ python3 = find_program('python3')
 if get_option('mutants')
   mutant_files = [
     'src/client/cluster_core.cpp', 'src/client/cluster_map.cpp', 'src/client/cluster_moves.cpp',
-    'src/client/cluster_outcomes.cpp', 'src/client/cluster_reclaims.cpp',
+    'src/client/cluster_early_grants.cpp', 'src/client/cluster_outcomes.cpp', 'src/client/cluster_reclaims.cpp',
     'src/client/early_locks.cpp', 'src/client/flights.cpp', 'src/client/held_locks.cpp',
     'src/client/lock_moves.cpp', 'src/client/node_clock.cpp', 'src/client/request_records.cpp',
     'src/client/session_answers.cpp', 'src/client/session_cancelling.cpp',
@@ -41,7 +41,8 @@ if get_option('mutants')
     'src/lock/open_gate.cpp', 'src/lock/reclaim_window.cpp', 'src/lock/roster.cpp',
     # All that include a changed header of the engine.
     'src/lock/acquire.cpp', 'src/lock/answers.cpp', 'src/lock/cancel.cpp', 'src/lock/convert.cpp',
-    'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/groups.cpp', 'src/lock/holds.cpp',
+    'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/grant_again.cpp',
+    'src/lock/groups.cpp', 'src/lock/holds.cpp',
     'src/lock/leases.cpp', 'src/lock/path_reports.cpp', 'src/lock/queues.cpp', 'src/lock/reclaim.cpp',
     'src/lock/release.cpp', 'src/lock/rights.cpp', 'src/lock/sessions.cpp',
     'src/lock/slot_ownership.cpp', 'src/lock/suspects.cpp', 'src/lock/transfers.cpp', 'src/lock/waits.cpp',

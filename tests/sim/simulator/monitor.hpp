@@ -43,6 +43,7 @@ class Monitor {
   void replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                bool tampered);
   void pushed(std::span<const std::uint8_t> push);
+  void excuse_tries() { tries_excused_until_ns_ = events_.now_ns(); }
   void used_in_advance() { ++totals_.advances_used; }
   // An order of the predictor's was obeyed.
   void obeyed() { ++totals_.orders; }
@@ -128,6 +129,7 @@ class Monitor {
     // Session and token of an early grant of which that session has said nothing yet.
     std::pair<std::uint64_t, std::uint64_t> unspoken;
     Nanoseconds advance_end_ns = kLongAgo;  // of its grants in advance, TAI: the latest
+    std::uint64_t lasting_advance = 0;      // the session with one that ends with its lease
   };
   struct Granted {
     Asked* asked;
@@ -154,7 +156,7 @@ class Monitor {
   [[nodiscard]] std::vector<Holder> holders_of(const Key& key) const;
   void give_back(Key& key, std::uint64_t token);
   void take_over(const Asked& asked, std::uint64_t session);
-  void see_advance(std::uint64_t session, const wire::Reply& reply, const wire::More& name);
+  void see_advance(std::uint64_t session, Key& key, std::uint64_t token, Nanoseconds end_ns);
   void see_revoked(std::uint64_t session, std::uint64_t token);
   void lose(Key& key, std::uint64_t session, std::uint64_t token);
   void compare(const Asked& asked, std::span<const std::uint8_t> records);
@@ -180,6 +182,7 @@ class Monitor {
   std::set<std::uint64_t> revoked_now_;    // tokens taken away in this turn, before or after
   std::set<std::uint64_t> gives_way_;      // sessions
   std::set<std::uint64_t> reclaimed_all_;  // clients' lives
+  Nanoseconds tries_excused_until_ns_ = kLongAgo;
   std::uint64_t arrivals_ = 0;
   Nanoseconds excused_until_ns_ = kLongAgo;
   Nanoseconds promised_tai_ns_ = kLongAgo;
