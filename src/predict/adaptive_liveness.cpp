@@ -8,7 +8,7 @@ namespace {
 
 constexpr double kUsualGaps = 4096.0;
 constexpr double kRecentGaps = 8.0;
-constexpr double kErrorGaps = 64.0;
+constexpr double kErrorGaps = 256.0;
 constexpr double kHeatGaps = 4.0;
 constexpr double kPlanGain = 0.04;
 constexpr double kEarliest = 0.3;  // of a period: earlier, and it is the one before that is late
@@ -18,6 +18,8 @@ constexpr std::uint8_t kMultiplesMax = 4;  // in a row: not losses, but another 
 constexpr double kLateMax = 2.0;           // periods: one long silence teaches no more
 constexpr double kChanceSlope = 0.2;       // of lateness on heat: so much is no sign of runs
 constexpr double kWiden = 4.0;             // times the lateness that is forecast
+constexpr double kErrorFloor = 0.015;      // of a period: below, errors tell nothing
+constexpr double kErrorOrdinary = 0.06;    // with the floor: at this the margin is as stated
 constexpr double kYouth = 16.0;            // gaps: a mean of few is not relied on
 
 double periods_in(double gap_ns, double period_ns) {
@@ -99,8 +101,14 @@ Nanoseconds AdaptiveLiveness::suspect_at(double rate) const {
   const double forecast = std::clamp(slope - kChanceSlope, 0.0, 1.0) * static_cast<double>(heat_);
   const double mean_ns =
       rule_ == kMean ? mean_ns_ : period_ns() * static_cast<double>(periods_a_gap_);
-  const double margin_ns = mean_ns * std::sqrt(1.0 / rate) / 16.0 * (1.0 + kYouth / gaps_) +
-                           kWiden * forecast * period_ns();
+  // A host that has been restless stays so for a while. The root tempers chance.
+  const double unrest =
+      rule_ == kMean
+          ? 1.0
+          : std::sqrt((kErrorFloor + static_cast<double>(errors_[rule_])) / kErrorOrdinary);
+  const double margin_ns =
+      unrest * mean_ns * std::sqrt(1.0 / rate) / 16.0 * (1.0 + kYouth / gaps_) +
+      kWiden * forecast * period_ns();
   const double wait_ns = expected_gap_ns() + std::max(margin_ns, floor_ns_);
   return saturating_add(last_ns_, static_cast<Nanoseconds>(std::clamp(wait_ns, 0.0, 1e18)));
 }

@@ -43,7 +43,7 @@ TEST(AdaptiveLiveness, ExpectsTheUsualGapAndKeepsItsFloor) {
   for (int i = 0; i < 100; ++i) liveness.arrived(now += kPeriod);
   EXPECT_GE(liveness.suspect_at(100), now + kPeriod + 4 * kMillisecond);
   EXPECT_LE(liveness.suspect_at(100), now + kPeriod + 7 * kMillisecond);
-  EXPECT_NEAR(static_cast<double>(liveness.suspect_at(1.0 / 256) - now), 2.0 * kPeriod, 1e6);
+  EXPECT_NEAR(static_cast<double>(liveness.suspect_at(1.0 / 256) - now), 1.58 * kPeriod, 1e6);
 }
 
 TEST(AdaptiveLiveness, LossesTeachNoOtherPace) {
@@ -56,6 +56,18 @@ TEST(AdaptiveLiveness, LossesTeachNoOtherPace) {
     if (i % 20 != 10) lossy.arrived(now);
   }
   EXPECT_NEAR(static_cast<double>(lossy.suspect_at(1e-3) - lossless.suspect_at(1e-3)), 0.0, 1e6);
+}
+
+TEST(AdaptiveLiveness, ARestlessSenderGetsAWiderMargin) {
+  AdaptiveLiveness calm;
+  AdaptiveLiveness restless;
+  Nanoseconds now = kSecond;
+  for (int i = 0; i < 1000; ++i) {
+    now += kPeriod;
+    calm.arrived(now);
+    restless.arrived(now - i % 3 * 20 * kMillisecond);
+  }
+  EXPECT_GT(restless.suspect_at(1e-3), calm.suspect_at(1e-3) + kPeriod);
 }
 
 TEST(AdaptiveLiveness, FollowsAnotherPaceWithinAFewHeartbeats) {
