@@ -2,6 +2,7 @@
 
 import math
 import random
+import shutil
 import subprocess
 import time
 
@@ -10,6 +11,7 @@ from stage import Stage, tai_ns
 
 HEALTHY_LOSS = 0.002
 DEPLOY_EVERY_S = 300
+GONE_AFTER_S = 15  # its lease is over by then
 LEARNING_S = 120  # before the first fault
 
 
@@ -61,7 +63,12 @@ def plan_faults(stage: Stage, server: str, each: int, length_s: float, chance: r
 
 def drive(plan: dict[Fault, float], elapsed_s: float) -> None:
     for fault, begins_s in plan.items():
-        if fault.ended_ns or elapsed_s < begins_s or fault.process.poll() is not None:
+        if elapsed_s < begins_s or fault.process.poll() is not None:
+            continue
+        if fault.ended_ns:
+            if tai_ns() > fault.ended_ns + GONE_AFTER_S * 10**9:
+                fault.process.kill()
+                fault.free()
             continue
         if not fault.began_ns:
             fault.begin()
@@ -76,7 +83,7 @@ def record(stage: Stage, clients: int, each: int, length_s: float, seed: int) ->
     chance = random.Random(seed)
     plan: dict[Fault, float] = {}
     with stage.processes():
-        server = stage.node(0, f"predict.recording={stage.folder / 'samples'}")
+        server = stage.node(0, f"predict.recording={stage.memory / 'samples'}")
         stage.lose(0, HEALTHY_LOSS)
         stage.probe(server)
         try:
@@ -90,7 +97,10 @@ def record(stage: Stage, clients: int, each: int, length_s: float, seed: int) ->
         finally:
             for fault in plan:
                 fault.free()
+    shutil.move(stage.memory / "samples", stage.folder / "samples")
     sessions = {event.name: event.session for event in reversed(stage.read_events()) if event.what == "opened"}
+    lost = sum(event.what == "lost" and event.name.startswith("healthy") for event in stage.events)
+    print(f"{lost} sessions of healthy clients were lost" + (": the host was overloaded" if lost else ""))
     (stage.folder / "faults.txt").write_text("".join(
         f"{sessions[fault.name]} {fault.began_ns} {fault.kind} {'sudden' if fault.sudden else 'gradual'}\n"
         for fault in plan if fault.began_ns))

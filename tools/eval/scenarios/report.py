@@ -45,7 +45,7 @@ def row(title: str, line: Line) -> list[str]:
 def plot(curves: dict[str, list[Line]], path: pathlib.Path) -> None:
     script = ["set terminal svg size 900,340 font 'sans-serif,12' background 'white'",
               f"set output {json.dumps(str(path))}", "set multiplot layout 1,2", "set logscale x", "set grid",
-              "set xrange [0.1:100]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
+              "set xrange [0.1:*]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
     for number, lines in enumerate(curves.values()):
         script.append(f"$d{number} << END")
         for line in lines[1:]:

@@ -3,11 +3,13 @@ Whatever is made or started here is gone at the end."""
 
 import contextlib
 import ctypes
+import mmap
 import os
 import pathlib
 import secrets
 import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
@@ -15,6 +17,7 @@ from typing import NamedTuple
 NODE_ADDRESS = "10.77.1.1"
 FIRST_PORT = 4780
 _LIBC = ctypes.CDLL(None)
+_LIBC.mmap.restype = ctypes.c_void_p
 _PR_SET_PDEATHSIG, _CLONE_NEWNET = 1, 0x40000000
 
 
@@ -44,9 +47,11 @@ class Stage(contextlib.ExitStack):
         self.folder.mkdir(parents=True, exist_ok=True)
         self.keys.touch(0o600)
         self.keys.write_text(f'[[client]]\nid = 1\nname = "fleet"\nkey = "{secrets.token_hex(32)}"\n')
-        (self.folder / "events.txt").write_text("")
-        self._told = self.enter_context(open(self.folder / "events.txt", "ab"))
-        self._read = self.enter_context(open(self.folder / "events.txt", encoding="utf-8"))
+        # What healthy processes write must not wait for a disk that faults keep busy.
+        self.memory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm")))
+        self._pin(self.build / "tools/eval/driftlock-eval")
+        self._told = self.enter_context(open(self.memory / "events.txt", "ab"))
+        self._read = self.enter_context(open(self.memory / "events.txt", encoding="utf-8"))
         for role in "node", "router", "clients":
             subprocess.run(["ip", "netns", "add", self._namespace(role)], check=True)
             self.callback(subprocess.call, ["ip", "netns", "delete", self._namespace(role)])
@@ -56,6 +61,16 @@ class Stage(contextlib.ExitStack):
             self._ip(role, f"address add 10.77.{number}.1/24 dev eth0", "link set eth0 up",
                      f"route add default via 10.77.{number}.2")
         self._run("router", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"])
+
+    def _pin(self, program: pathlib.Path) -> None:
+        """In memory, with its libraries: a shared page that a throttled process reads in again would stop all."""
+        words = subprocess.check_output(["ldd", program], text=True).split()
+        for path in [program, *(word for word in words if word.startswith("/"))]:
+            with open(path, "rb") as file:
+                size = ctypes.c_size_t(os.fstat(file.fileno()).st_size)
+                address = _LIBC.mmap(None, size, mmap.PROT_READ, mmap.MAP_SHARED, file.fileno(), ctypes.c_long(0))
+            if _LIBC.mlock(ctypes.c_void_p(address), size) != 0:
+                print(f"{path} cannot be locked in memory: faults may stall healthy clients")
 
     def _namespace(self, role: str) -> str:
         return f"dl{os.getpid()}{role}"
@@ -104,7 +119,7 @@ class Stage(contextlib.ExitStack):
 
     def node(self, number: int, *settings: str) -> str:
         """Starts one; returns its address."""
-        state = self.folder / f"node-{secrets.token_hex(4)}"
+        state = self.memory / f"node-{secrets.token_hex(4)}"
         state.mkdir()
         common = [f"auth.keys_file={self.keys}", "node.new_service=true", f"node.state_directory={state}",
                   "admin.socket=", "metrics.address=", f"port.address={NODE_ADDRESS}",
