@@ -1,9 +1,10 @@
 // StickyLocks: which locks one session takes again and again, so that a release is answered with an
 // early grant. Owned by one lcore; only releases that ask for one come here.
 //
-// A lock is granted early after a run of releases by one session. Each grant that comes back unused
-// makes the next run four times as long, and costs the session what 16 used ones earn: where locks
-// go round, grants stop after a few mistakes. Locks that share a place forget each other.
+// A lock is granted early after a run of releases by one session. A grant that comes back unused
+// costs what 16 used ones earn. Where the run has not earned that, the next one must be four times
+// as long; and a session in debt needs long runs at all its locks. So where locks go round, grants
+// stop after a few mistakes. Locks that share a place forget each other.
 #pragma once
 
 #include <algorithm>
@@ -41,8 +42,10 @@ class StickyLocks {
     debts_[session] = static_cast<std::uint8_t>(std::min(debts_[session] + kMistake, 255));
     Run& run = run_of(key_hash);
     if (run.tag != static_cast<std::uint32_t>(key_hash)) return;
+    const bool has_paid = run.length >= run.needed + kMistake;
     run.length = 0;
-    run.needed = std::min(static_cast<std::uint16_t>(4 * run.needed), kNeededMax);
+    run.needed =
+        has_paid ? kNeededMin : std::min(static_cast<std::uint16_t>(4 * run.needed), kNeededMax);
   }
 
  private:

@@ -54,6 +54,19 @@ TEST_F(EngineSticky, AnotherWaitsForOneRecallAndEachMakesTheNextGrantRarer) {
   }
 }
 
+TEST_F(EngineSticky, ARareVisitorDoesNotEndThem) {
+  Client worker = open();
+  Client other = open();
+  for (int visit = 0; visit < 10; ++visit) {
+    EXPECT_EQ(turns_until_granted(worker), 3);
+    for (int turn = 0; turn < 30; ++turn) early_ = release_for_again(worker, early_).token;
+    ASSERT_EQ(acquire(other, "a", kSecond).status, Status::kQueued);
+    EXPECT_EQ(pushed().op, Op::kRecall);
+    EXPECT_EQ(give_back(worker), Status::kOk);
+    release(other, "a", pushed().token);
+  }
+}
+
 TEST_F(EngineSticky, WhoTakesTurnsGetsNone) {
   std::array<Client, 2> clients{open(), open()};
   for (std::size_t turn = 0; turn < 100; ++turn) {
