@@ -22,6 +22,21 @@ GrantsAgain grants_again_in(PredictionMode mode) {
   return mode == PredictionMode::kAct ? GrantsAgain::kSticky : GrantsAgain::kNone;
 }
 
+// Profiles that are not kept up would look silent when prediction is switched on again.
+class ForgetProfiles final : public EngineTask {
+ public:
+  explicit ForgetProfiles(ProfileTable& profiles) : profiles_(profiles) {}
+  [[nodiscard]] bool run(Engine&, const ClockReading&) override {
+    const std::size_t end = std::min(cursor_ + 1024, profiles_.reached());
+    while (cursor_ < end) profiles_.at(cursor_++).session_id = 0;
+    return cursor_ >= profiles_.reached();
+  }
+
+ private:
+  ProfileTable& profiles_;
+  std::size_t cursor_ = 0;
+};
+
 }  // namespace
 
 PredictorThread::PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> probe,
@@ -157,6 +172,10 @@ void PredictorThread::follow(PredictionMode wanted) {
   log_line(LogLevel::kInfo, "prediction", {{"mode", to_string(wanted)}});
   for (const auto& lcore : lcores_) {
     lcore->profiles->set_recording(wanted != PredictionMode::kOff);
+    if (wanted == PredictionMode::kOff) {
+      ForgetProfiles forget(*lcore->profiles);
+      lcore->shard->ask(forget);
+    }
     lcore->engine->set_grants_again(grants_again_in(wanted));
     if (lcore->speculator) lcore->speculator->set_acting(wanted == PredictionMode::kAct);
   }

@@ -57,7 +57,9 @@ const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const 
 
 ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns) {
   const ProfileTotals& now = profile.totals;
-  const ProfileTotals before = std::exchange(pasts_[profile.session_id].totals, now);
+  ProfileTotals before = std::exchange(pasts_[profile.session_id].totals, now);
+  // The profile has begun anew: prediction was off.
+  if (static_cast<std::int32_t>(now.operations - before.operations) < 0) before = now;
   const std::uint32_t replies = now.path_replies - before.path_replies;
   const Nanoseconds silent_ns = std::max<Nanoseconds>(now_tai_ns - profile.last_tai_ns, 0);
   return {.session_id = profile.session_id,
