@@ -9,7 +9,8 @@
 // losses, and teaches no other pace. Where no rule is close, only the mean gap is relied on.
 //
 // The margin is not learnt. A quantile of rare silences rests on a handful of them, and its scatter
-// costs more than it gains. It widens after late arrivals, as far as these have come in runs.
+// costs more than it gains. It widens with the root of the recent error, and after late arrivals
+// as far as these have come in runs.
 #pragma once
 
 #include <array>

@@ -68,7 +68,7 @@ def report(program: pathlib.Path, folder: pathlib.Path) -> str:
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
             row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
     lacks = {f"`{each}`": {each} for each in FEATURES[1:]} | {"a probe": {"probe_latency", "probe_unanswered"},
-                                                              "all but `silence`": set(FEATURES[1:])}
+                                                              "any feature but `silence`": set(FEATURES[1:])}
     for title, lacking in lacks.items():
         features = ",".join(set(FEATURES) - lacking)
         rows.append(row(f"trend without {title}", at_one_a_day(replay(program, folder, "--features", features))))
