@@ -65,7 +65,7 @@ class Stage(contextlib.ExitStack):
     def _pin(self, program: pathlib.Path) -> None:
         """In memory, with its libraries: a shared page that a throttled process reads in again would stop all."""
         words = subprocess.check_output(["ldd", program], text=True).split()
-        for path in [program, *(word for word in words if word.startswith("/"))]:
+        for path in [str(program), *(word for word in words if word.startswith("/"))]:
             with open(path, "rb") as file:
                 size = ctypes.c_size_t(os.fstat(file.fileno()).st_size)
                 address = _LIBC.mmap(None, size, mmap.PROT_READ, mmap.MAP_SHARED, file.fileno(), ctypes.c_long(0))
