@@ -45,7 +45,7 @@ def row(title: str, line: Line) -> list[str]:
 def plot(curves: dict[str, list[Line]], path: pathlib.Path) -> None:
     script = ["set terminal svg size 900,340 font 'sans-serif,12' background 'white'",
               f"set output {json.dumps(str(path))}", "set multiplot layout 1,2", "set logscale x", "set grid",
-              "set xrange [0.1:100]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
+              "set xrange [0.1:*]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
     for number, lines in enumerate(curves.values()):
         script.append(f"$d{number} << END")
         for line in lines[1:]:
@@ -68,7 +68,7 @@ def report(program: pathlib.Path, folder: pathlib.Path) -> str:
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
             row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
     lacks = {f"`{each}`": {each} for each in FEATURES[1:]} | {"a probe": {"probe_latency", "probe_unanswered"},
-                                                              "all but `silence`": set(FEATURES[1:])}
+                                                              "any feature but `silence`": set(FEATURES[1:])}
     for title, lacking in lacks.items():
         features = ",".join(set(FEATURES) - lacking)
         rows.append(row(f"trend without {title}", at_one_a_day(replay(program, folder, "--features", features))))
