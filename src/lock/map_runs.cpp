@@ -12,7 +12,7 @@ constexpr std::size_t kSlotCountAt = 2;  // 0 there: runs follow the owners
 constexpr std::size_t kEpochsAt = std::size_t{kSlotCount} * sizeof(std::uint16_t);
 constexpr std::size_t kTableBytes = kEpochsAt + std::size_t{kSlotCount} * sizeof(std::uint32_t);
 
-struct [[gnu::packed]] Run {
+struct [[gnu::packed]] SlotRun {
   std::uint16_t slots = 0;
   std::uint16_t owner = 0;
   std::uint32_t epoch = 0;
@@ -22,7 +22,7 @@ std::size_t table_offset(std::span<const std::uint8_t> map) {
   return kHeadBytes + load<std::uint16_t>(map.data()) * sizeof(std::uint64_t);
 }
 
-Run slot_at(const std::uint8_t* table, std::size_t slot) {
+SlotRun slot_at(const std::uint8_t* table, std::size_t slot) {
   return {1, load<std::uint16_t>(table + slot * sizeof(std::uint16_t)),
           load<std::uint32_t>(table + kEpochsAt + slot * sizeof(std::uint32_t))};
 }
@@ -37,14 +37,14 @@ std::size_t pack_map(std::span<const std::uint8_t> map, std::span<std::uint8_t> 
   if (out.size() < used) return 0;
   std::copy_n(map.begin(), used, out.begin());
   store(out.data() + kSlotCountAt, std::uint16_t{0});
-  for (std::size_t slot = 0; slot < kSlotCount; used += sizeof(Run)) {
-    Run run = slot_at(table, slot);
+  for (std::size_t slot = 0; slot < kSlotCount; used += sizeof(SlotRun)) {
+    SlotRun run = slot_at(table, slot);
     while (++slot < kSlotCount) {
-      const Run next = slot_at(table, slot);
+      const SlotRun next = slot_at(table, slot);
       if (next.owner != run.owner || next.epoch != run.epoch) break;
       ++run.slots;
     }
-    if (out.size() < used + sizeof(Run) + tail.size()) return 0;
+    if (out.size() < used + sizeof(SlotRun) + tail.size()) return 0;
     store(out.data() + used, run);
   }
   std::ranges::copy(tail, out.subspan(used).begin());
@@ -59,9 +59,9 @@ bool unpack_map(std::vector<std::uint8_t>& map) {
   std::copy_n(map.begin(), at, plain.begin());
   store(plain.data() + kSlotCountAt, static_cast<std::uint16_t>(kSlotCount));
   std::uint8_t* table = plain.data() + at;
-  for (std::size_t slot = 0; slot < kSlotCount; at += sizeof(Run)) {
-    if (map.size() < at + sizeof(Run)) return false;
-    const auto run = load<Run>(map.data() + at);
+  for (std::size_t slot = 0; slot < kSlotCount; at += sizeof(SlotRun)) {
+    if (map.size() < at + sizeof(SlotRun)) return false;
+    const auto run = load<SlotRun>(map.data() + at);
     if (run.slots > kSlotCount - slot) return false;
     for (const std::size_t end = slot + run.slots; slot < end; ++slot) {
       store(table + slot * sizeof(std::uint16_t), std::uint16_t{run.owner});
