@@ -134,6 +134,16 @@ bool SessionCore::assign(const PendingOperation& pending, const LocalTime& now) 
   }
   const std::size_t slot = free_slot(pending);
   if (slot == Flights::kNoSlot) return false;
+  HeldLock* moving =
+      pending.asker == Asker::kMove ? held_.find(wire::token_of(flight.record)) : nullptr;
+  if (moving != nullptr && moving->adopting) {
+    // Once this node has taken it up it keeps it for one term, whether its answer arrives or not.
+    // The former lease may be longer: its node's term, or the error of its clock, may have been.
+    const Nanoseconds until_ns = saturating_add(
+        now.local_ns, static_cast<Nanoseconds>(static_cast<double>(lease_.term_ns()) /
+                                               (1.0 + options_.drift_bound)));
+    if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
+  }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   flights_.place(std::move(flight), slot);
   return true;

@@ -9,6 +9,18 @@ namespace driftlock {
 
 using wire::Status;
 
+namespace {
+
+// The end of the lease under which the lock is held with this token; kLongAgo where it is not.
+Nanoseconds end_of_hold(const Ledger& ledger, std::uint32_t lock, std::uint64_t token) {
+  const LockTable& locks = ledger.locks;
+  std::uint32_t holder = locks.first_holder(lock);
+  while (holder != kNil && locks.claim(holder).token != token) holder = locks.next_holder(holder);
+  return holder == kNil ? kLongAgo : ledger.sessions.at(locks.claim(holder).session).lease_end_ns;
+}
+
+}  // namespace
+
 bool LockOperations::proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
                             std::uint64_t key_hash, std::uint16_t permits) const {
   const std::uint64_t token = request.token;
@@ -116,6 +128,16 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint32_t lock =
       ledger_.find_or_create(key_hash, name, permits.size, slot.status, LockRight::kPromised);
   if (lock == kNil) return;
+  // Until it hears the answer the client goes by the lease that the hold has now. So that is not
+  // exchanged for an earlier one that a horizon has cut short.
+  if (const Nanoseconds former_ns = end_of_hold(ledger_, lock, held_as); former_ns != kLongAgo) {
+    extend_lease(session_index, now);
+    const Session& session = ledger_.sessions.at(session_index);
+    if (session.lease_end_ns < std::min(former_ns, now.tai.latest + session.term_ns())) {
+      slot.status = Status::kMoving;
+      return;
+    }
+  }
   make_room(lock, held_as, permits.wanted);
   const LockRecord& state = ledger_.locks.lock(lock);
   const bool fits = state.permits_used + permits.wanted <= state.permits_max;

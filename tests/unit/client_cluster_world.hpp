@@ -56,6 +56,8 @@ class ClientInCluster : public ::testing::Test {
                                       std::vector<Endpoint>{endpoint(0), endpoint(1), endpoint(2)});
   }
 
+  Nanoseconds term_max_ns_ = 0;  // of nodes that start from now on
+
   // A node's life: it knows no session of the one before.
   void start(std::size_t index, std::uint32_t epoch, bool clustered = true,
              Nanoseconds ready_after_tai_ns = kLongAgo) {
@@ -66,6 +68,7 @@ class ClientInCluster : public ::testing::Test {
     options.clustered = clustered;
     options.ready_after_tai_ns = ready_after_tai_ns;
     options.epoch = epoch;
+    if (term_max_ns_ != 0) options.term_max_ns = options.term_default_ns = term_max_ns_;
     options.ticket_key = SecretKey{{8, 8, 8, 8}};
     options.node_secret = SecretKey{{5, 6, epoch, index}};
     node.path.reset();

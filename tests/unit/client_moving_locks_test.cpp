@@ -260,6 +260,20 @@ TEST_F(ClientInCluster, WhatIsTakenAgainAfterItWasLostOnItsWayIsHeld) {
   EXPECT_EQ(held_at_nodes(), 1U);
 }
 
+// Found by driftlock-sim --nodes 5 --seed 4142, where the former owner's clock was ahead.
+TEST_F(ClientInCluster, ALockWhoseReclaimIsUnansweredEndsWithATermOfItsNewOwner) {
+  term_max_ns_ = 200 * kMillisecond;
+  start(2, 1);
+  begin(1);
+  nodes_[2].unheard = [](wire::Op op) { return op == wire::Op::kReclaim; };
+  give(slot(0), 2, 3);
+  tell_all();
+  for (int i = 0; i < 10'000 && nodes_[2].last_unheard.empty(); ++i) run(100 * kMicrosecond);
+  ASSERT_FALSE(nodes_[2].last_unheard.empty());
+  EXPECT_GT(done_[0].lock->safe_until_ns(), now_ns_);
+  EXPECT_LE(done_[0].lock->safe_until_ns(), now_ns_ + term_max_ns_);
+}
+
 TEST_F(ClientInCluster, AGrantThatArrivesAfterItsSlotWasAwayDoesNotCountOnLaterRenewals) {
   begin(1);
   done_.clear();

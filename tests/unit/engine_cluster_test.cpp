@@ -255,6 +255,24 @@ TEST_F(ClusterEngine, AHolderIsKnownByItsTokenOfBeforeAConversionItMayNotHaveHea
   EXPECT_EQ(acquire(client, "a").status, Status::kOk);
 }
 
+TEST_F(ClusterEngine, AHoldThatWasHandedOverIsNotExchangedForALeaseThatIsCutShort) {
+  Client client = open();
+  const Reply held = acquire(client, "a");
+  duty("a").state = DutyState::kForeign;
+  drop();
+  HandedClaim claim = held_elsewhere();
+  claim.token = held.token;
+  ASSERT_TRUE(node_->take_in(claim));
+  Duties served = duties_;
+  served.slots[slot_of(name("a"))] = {DutyState::kServed, true, 8, now_ns_ + 20 * kSecond, 0};
+  node_->set_duties(&served);
+  pass(kSecond);
+  node_->set_lease_horizon(now_ns_ + kSecond);
+  EXPECT_EQ(reclaim(client, "a", held.token, held.ticket).status, Status::kMoving);
+  node_->set_lease_horizon(kNever);
+  EXPECT_EQ(reclaim(client, "a", held.token, held.ticket).status, Status::kOk);
+}
+
 // A node whose clock was LOST since its start ended by an assertion. Found by driftlock-sim
 // --nodes 3.
 TEST_F(ClusterEngine, WithoutATimeSinceItsStartANodeTakesNothingIn) {

@@ -47,7 +47,7 @@ func (c *Client) extendLocks() {
 // extend gives the lock its session's lease, if a map at least as new shows that its slot has stayed.
 func (l *Lock) extend() {
 	if !isNewer(l.session.mapVersion, l.client.slots.version) && !l.hasMoved() {
-		l.endNs = l.session.endNs
+		l.endNs, l.shownNs = l.session.endNs, 0
 	}
 }
 
@@ -75,6 +75,20 @@ func (l *Lock) attend() {
 	}
 }
 
+// willShow bounds the lock by one term: a node that takes it up keeps it so long, whether its answer arrives or not.
+// The former lease may be longer: its node's term, or the error of its clock, may have been.
+func (l *Lock) willShow(s *session) {
+	l.client.mu.Lock()
+	defer l.client.mu.Unlock()
+	if l.shownNs != 0 || s == l.session {
+		return
+	}
+	l.shownNs = localNs() + int64(s.term-s.term/driftParts)
+	if l.timer != nil && l.timer.Stop() {
+		l.watchLease()
+	}
+}
+
 // reclaim makes one attempt.
 func (l *Lock) reclaim() {
 	c := l.client
@@ -88,6 +102,7 @@ func (l *Lock) reclaim() {
 	if err != nil {
 		return
 	}
+	l.willShow(s)
 	answer := s.ask(request{op: opReclaim, claim: l.claim, argument: l.token, detail: l.ticket})
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,7 +113,7 @@ func (l *Lock) reclaim() {
 		l.ticket = answer.ticket
 		mapFits := answer.mapVersion == c.slots.version && c.slots.owners[l.slot] == s.address
 		if l.remaining() > 0 && (answer.mapVersion == 0 || mapFits) {
-			l.session, l.epoch, l.endNs = s, c.slots.epochs[l.slot], answer.leaseEndNs
+			l.session, l.epoch, l.endNs, l.shownNs = s, c.slots.epochs[l.slot], answer.leaseEndNs, 0
 		} else {
 			signal(c.mapWanted)
 		}

@@ -24,6 +24,7 @@ type Lock struct {
 	ticket   uint64
 	epoch    uint32 // of its slot, at that session's node
 	endNs    int64  // steady, by that node's clock
+	shownNs  int64  // local; 0, or how long a node that was asked to take it up would keep it
 	timer    *time.Timer
 	unlocked bool // by its program
 }
@@ -65,7 +66,11 @@ func (l *Lock) Unlock() error {
 }
 
 func (l *Lock) remaining() time.Duration {
-	left := l.session.clock.left(l.endNs, localNs())
+	now := localNs()
+	left := l.session.clock.left(l.endNs, now)
+	if l.shownNs != 0 {
+		left = shorter(left, time.Duration(l.shownNs-now))
+	}
 	if left <= 0 || l.ctx.Err() != nil {
 		l.end()
 		return 0

@@ -54,6 +54,7 @@ class Hold:
         self.mode, self.token, self.ticket = request.mode, token, ticket
         self.place = Place(session, lease, token >> _EPOCH_SHIFT)  # replaced whole: read without the guard
         self.lost = False
+        self.shown_until_ns = None  # local: see will_show()
         self.depth = 1       # times taken
         self.depth_here = 0  # of these, unknown to the node that it was shown to
         self.lowered = False  # asked to be shared: others may read from when the node hears of it
@@ -62,8 +63,20 @@ class Hold:
 
     def left_ns(self):
         """For how long it is sure to be held."""
-        place = self.place
-        return 0 if self.lost or place.session.is_revoked(self.token) else place.lease.left_ns()
+        place, until_ns = self.place, self.shown_until_ns
+        if until_ns is not None and clocks.local_ns() >= until_ns:
+            self.lost = True
+        left_ns = 0 if self.lost or place.session.is_revoked(self.token) else place.lease.left_ns()
+        return left_ns if until_ns is None else max(0, min(left_ns, until_ns - clocks.local_ns()))
+
+    def will_show(self, session: Any) -> None:
+        """A node that takes it up keeps it for one term, whether its answer arrives or not. The former lease may be
+        longer: its node's term, or the error of its clock, may have been."""
+        if self.shown_until_ns is None and session is not self.place.session:
+            self.shown_until_ns = clocks.local_ns() + int(session.term_ns / (1 + clocks.RATE_ERROR))
+
+    def settle_in(self, place: Place) -> None:
+        self.place, self.shown_until_ns = place, None
 
     def is_settled(self):
         """Whether its session extends its lease."""

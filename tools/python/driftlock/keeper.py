@@ -148,7 +148,10 @@ class Keeper:
             session = self._nodes.session_for(hold.slot)
         except DriftlockError:
             return False
-        return False if session.is_silent() else session
+        if session.is_silent():
+            return False
+        hold.will_show(session)
+        return session
 
     def _take_answer(self, hold, session, reply):
         if reply.status == Status.OK:
@@ -156,7 +159,7 @@ class Keeper:
             epoch = self._nodes.epoch_of(hold.slot, reply.map_version)
             if epoch is None:
                 return False  # the map has changed again: once more, under the newer one
-            hold.place = hold.place._replace(session=session, lease=session.lease, epoch=epoch)
+            hold.settle_in(hold.place._replace(session=session, lease=session.lease, epoch=epoch))
             return True
         if reply.status == Status.WRONG_OWNER:
             if reply.token:
@@ -181,7 +184,7 @@ class Keeper:
                 self._nodes.epoch_of(hold.slot, version) == epoch:
             lease = session.lease_under(version)
             if lease is not None:
-                hold.place = hold.place._replace(lease=lease)
+                hold.settle_in(hold.place._replace(lease=lease))
                 return True
         return False
 
