@@ -39,8 +39,9 @@ ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
 
 void ReclaimWindow::take(const ReclaimsComplete& word) {
   if (word.map_version < map_version_ || word.client_life == 0) return;
-  for (Awaited& session : std::ranges::equal_range(sessions_, kByClient(word), {}, kByClient)) {
-    session.until_ns = kLongAgo;
+  auto session = std::ranges::lower_bound(sessions_, kByClient(word), {}, kByClient);
+  for (; session != sessions_.end() && kByClient(*session) == kByClient(word); ++session) {
+    session->until_ns = kLongAgo;
   }
   while (!busy_.empty() && sessions_[busy_.back()].until_ns == kLongAgo) busy_.pop_back();
 }
