@@ -16,7 +16,8 @@ bool has_passed(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
 
 }  // namespace
 
-RosterSender::RosterSender(const Member& member, std::vector<Roster*> rosters) : member_(member) {
+RosterSender::RosterSender(const Member& member, const std::vector<Roster*>& rosters)
+    : member_(member) {
   for (Roster* roster : rosters) sources_.emplace_back().roster = roster;
 }
 

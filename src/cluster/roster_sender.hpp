@@ -22,7 +22,7 @@ namespace driftlock::cluster {
 class RosterSender {
  public:
   // One roster for each lcore.
-  RosterSender(const Member& member, std::vector<Roster*> rosters);
+  RosterSender(const Member& member, const std::vector<Roster*>& rosters);
 
   void received(const RosterReceipt& receipt);
   // Takes the lcores' news, confirms what may be, and returns what is to be sent now.

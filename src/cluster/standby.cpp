@@ -16,7 +16,7 @@ std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
   if (update.after <= copy.received && update.through >= copy.received) {
     copy.received = update.through;
     copy.newest = std::max(copy.newest, update.newest);
-    for (auto& [place, entry] : update.entries) copy.staged[place] = std::move(entry);
+    for (auto& each : update.entries) copy.staged[each.first] = std::move(each.second);
     if (update.is_last() && update.newest == copy.newest) {
       for (auto& [place, entry] : std::exchange(copy.staged, {})) {
         copy.entries.erase(place);

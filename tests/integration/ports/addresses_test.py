@@ -133,7 +133,7 @@ def case_nat_rebinds(network):
     sh(router, """nft 'table ip t { chain c { type nat hook postrouting priority 100; snat to 10.99.5.2 random; }; }'
         sysctl -qw net.ipv4.ip_forward=1 net.netfilter.nf_conntrack_udp_timeout=1 \\
             net.netfilter.nf_conntrack_udp_timeout_stream=1""")
-    network.start(f"port.address={NODE4}")
+    network.start(f"port.address={NODE4}", "predict.mode=shadow")  # requests to renew would keep the mapping alive
     holders = Holders(network, SERVERS[0])
 
     def seen():
