@@ -56,7 +56,11 @@ void Monitor::check_deadline(const Asked& asked, bool still_waiting) {
     if (const auto life = lives_.find(key.lasting_advance); life != lives_.end()) {
       end_ns = std::max(end_ns, life->second.lease_end_ns);
     }
-    over_ns = std::max({over_ns, saturating_add(end_ns, -kStartTai), tries_excused_until_ns_});
+    // By the node's clock, which may have been set back.
+    if (end_ns != kLongAgo && newest_earliest_ns_ != kLongAgo) {
+      over_ns = std::max(over_ns, saturating_add(end_ns - newest_earliest_ns_, events_.now_ns()));
+    }
+    over_ns = std::max(over_ns, tries_excused_until_ns_);
   }
   if (events_.now_ns() <= saturating_add(over_ns, kDeadlineSlackNs)) return;
   events_.violate("deadline", std::string(still_waiting ? "still waiting" : "granted") +
