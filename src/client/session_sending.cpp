@@ -85,6 +85,20 @@ std::size_t SessionCore::free_slot(const PendingOperation& pending) const {
   return not_yet ? Flights::kNoSlot : slot;
 }
 
+namespace {
+
+// Once a node has taken a moving lock up it keeps it for one term, whether its answer arrives or
+// not. The former lease may be longer: its node's term, or the error of its clock, may have been.
+void bound_by_term(const HeldLock* moving, const SessionLease& lease, double drift_bound,
+                   const LocalTime& now) {
+  if (moving == nullptr || !moving->adopting) return;
+  const double term_ns = static_cast<double>(lease.term_ns()) / (1.0 + drift_bound);
+  const Nanoseconds until_ns = saturating_add(now.local_ns, static_cast<Nanoseconds>(term_ns));
+  if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
+}
+
+}  // namespace
+
 // False where it has to wait.
 bool SessionCore::assign(const PendingOperation& pending, const LocalTime& now) {
   if (now.local_ns < pending.not_before_ns) return false;
@@ -134,15 +148,8 @@ bool SessionCore::assign(const PendingOperation& pending, const LocalTime& now) 
   }
   const std::size_t slot = free_slot(pending);
   if (slot == Flights::kNoSlot) return false;
-  HeldLock* moving =
-      pending.asker == Asker::kMove ? held_.find(wire::token_of(flight.record)) : nullptr;
-  if (moving != nullptr && moving->adopting) {
-    // Once this node has taken it up it keeps it for one term, whether its answer arrives or not.
-    // The former lease may be longer: its node's term, or the error of its clock, may have been.
-    const Nanoseconds until_ns = saturating_add(
-        now.local_ns, static_cast<Nanoseconds>(static_cast<double>(lease_.term_ns()) /
-                                               (1.0 + options_.drift_bound)));
-    if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
+  if (pending.asker == Asker::kMove) {
+    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   flights_.place(std::move(flight), slot);
