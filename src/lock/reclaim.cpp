@@ -11,12 +11,10 @@ using wire::Status;
 
 namespace {
 
-// The end of the lease under which the lock is held with this token; kLongAgo where it is not.
-Nanoseconds end_of_hold(const Ledger& ledger, std::uint32_t lock, std::uint64_t token) {
-  const LockTable& locks = ledger.locks;
+std::uint32_t holder_under(const LockTable& locks, std::uint32_t lock, std::uint64_t token) {
   std::uint32_t holder = locks.first_holder(lock);
   while (holder != kNil && locks.claim(holder).token != token) holder = locks.next_holder(holder);
-  return holder == kNil ? kLongAgo : ledger.sessions.at(locks.claim(holder).session).lease_end_ns;
+  return holder;
 }
 
 }  // namespace
@@ -48,10 +46,7 @@ bool LockOperations::is_held(std::uint64_t key_hash, const LockKey& name,
                              std::uint64_t token) const {
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, name);
-  if (lock == kNil) return false;
-  std::uint32_t holder = locks.first_holder(lock);
-  while (holder != kNil && locks.claim(holder).token != token) holder = locks.next_holder(holder);
-  return holder != kNil;
+  return lock != kNil && holder_under(locks, lock, token) != kNil;
 }
 
 Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uint64_t key_hash,
@@ -72,8 +67,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   const LockTable& locks = ledger_.locks;
   // The same token again is the same client, with a newer session or taking it up twice: that takes
   // nothing from others.
-  std::uint32_t own = locks.first_holder(lock);
-  while (own != kNil && locks.claim(own).token != token) own = locks.next_holder(own);
+  const std::uint32_t own = holder_under(locks, lock, token);
   if (own != kNil && locks.claim(own).granted_early()) early_.forget(own);
   if (own != kNil) ledger_.remove_holder(own);
   // A ticket outlives its lock: a client may show one of a lock that it released, and that another,
@@ -130,7 +124,9 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   if (lock == kNil) return;
   // Until it hears the answer the client goes by the lease that the hold has now. So that is not
   // exchanged for an earlier one that a horizon has cut short.
-  if (const Nanoseconds former_ns = end_of_hold(ledger_, lock, held_as); former_ns != kLongAgo) {
+  if (const std::uint32_t own = holder_under(ledger_.locks, lock, held_as); own != kNil) {
+    const Nanoseconds former_ns =
+        ledger_.sessions.at(ledger_.locks.claim(own).session).lease_end_ns;
     extend_lease(session_index, now);
     const Session& session = ledger_.sessions.at(session_index);
     if (session.lease_end_ns < std::min(former_ns, now.tai.latest + session.term_ns())) {
