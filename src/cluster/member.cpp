@@ -153,7 +153,7 @@ Nanoseconds Member::renewal_due(const ClockReading& now) const {
   const bool has_news =
       self_.state != written_state_ || self_.lease_end_tai_ns != written_end_ns_ ||
       horizon_wanted_ns_ > saturating_add(written_horizon_ns_, options_.grace_ns / 2);
-  if (lapsed_ || yielding_ || has_news) return due_ns_;
+  if (lapsed_ || yielding_ || has_news || renews_soon_) return due_ns_;
   const Nanoseconds patience_ns =
       options_.renew_ns + (options_.ownership_ns - options_.renew_ns) / 6;
   const Nanoseconds end_ns =
@@ -161,7 +161,12 @@ Nanoseconds Member::renewal_due(const ClockReading& now) const {
   return std::max(due_ns_, saturating_add(end_ns, -options_.ownership_ns - now.tai.half_width()));
 }
 
+void Member::renew_soon() {
+  if (!std::exchange(renews_soon_, true)) wake(due_ns_);
+}
+
 void Member::begin_renewal(const ClockReading& now) {
+  renews_soon_ = false;
   self_.lease_end_tai_ns =
       std::max(self_.lease_end_tai_ns, saturating_add(now.tai.latest, options_.ownership_ns));
   self_.horizon_tai_ns = std::max(self_.horizon_tai_ns, horizon_wanted_ns_);

@@ -147,6 +147,8 @@ class Member {
   // Whether the peers' records were read no earlier than map() was written; and to have them read.
   [[nodiscard]] bool knows_records() const { return nodes_revision_ >= map_revision_; }
   void read_records();
+  // The next renewal is written to the coordinator, though the peers' promises would carry on.
+  void renew_soon();
   // Once `earliest` is past it, that node serves nothing until it has read the map, and this one
   // may take over from it. kNever while this one has no standing.
   [[nodiscard]] Nanoseconds stops_at(NodeId node, const ClockReading& now) const;
@@ -271,6 +273,7 @@ class Member {
   Nanoseconds wake_at_ns_ = kLongAgo;
   Nanoseconds due_ns_ = kLongAgo;      // the next renewal at the earliest
   Nanoseconds ask_due_ns_ = kLongAgo;  // the next question to peers
+  bool renews_soon_ = false;
 
   std::int64_t revision_ = 0;  // the newest that the coordinator has told
   SlotMap map_;

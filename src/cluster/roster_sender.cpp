@@ -16,8 +16,7 @@ bool has_passed(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
 
 }  // namespace
 
-RosterSender::RosterSender(const Member& member, const std::vector<Roster*>& rosters)
-    : member_(member) {
+RosterSender::RosterSender(Member& member, const std::vector<Roster*>& rosters) : member_(member) {
   for (Roster* roster : rosters) sources_.emplace_back().roster = roster;
 }
 
@@ -48,15 +47,15 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
     if (peer.record.start == 0 || peer.mod_revision == 0) continue;
     Receiver& receiver = receivers_[peer.record.start];
     receiver.node = id;
+    receiver.start = peer.record.start;
     if (now.state != ClockState::kLost) serve(receiver, now.tai.middle(), updates);
   }
   if (receivers_.size() > member_.peers().size()) {
     std::erase_if(receivers_, [this](const auto& each) {
-      const auto peer = member_.peers().find(each.second.node);
-      const bool gone = peer == member_.peers().end() || peer->second.record.start != each.first;
-      return gone && !is_waited_for(each.second);
+      return is_gone(each.second) && !is_waited_for(each.second);
     });
   }
+  for (const auto& [start, receiver] : receivers_) leave_behind(receiver, now.tai.middle());
   confirm();
   return updates;
 }
@@ -94,6 +93,28 @@ bool RosterSender::is_waited_for(const Receiver& receiver) const {
   return receiver.told_end_ns != kLongAgo && receiver.told_end_ns >= member_.written_end();
 }
 
+bool RosterSender::is_gone(const Receiver& receiver) const {
+  const auto peer = member_.peers().find(receiver.node);
+  return peer == member_.peers().end() || peer->second.mod_revision == 0 ||
+         peer->second.record.start != receiver.start;
+}
+
+bool RosterSender::is_late(const Receiver& receiver, Nanoseconds now_ns) const {
+  return receiver.unanswered_since_ns != kNever &&
+         has_passed(receiver.unanswered_since_ns, member_.options().renew_ns / 2, now_ns);
+}
+
+// A node that is restarted at once never lets its promises run out, so the next renewal may be a
+// second away. No new session gets a lock until then, and no moved lock is reclaimed.
+void RosterSender::leave_behind(const Receiver& receiver, Nanoseconds now_ns) {
+  const bool holds_up = is_waited_for(receiver) && receiver.has.kept < version_ &&
+                        receiver.told_end_ns >= member_.self().lease_end_tai_ns;
+  if (!holds_up) return;
+  if (is_gone(receiver) || is_late(receiver, now_ns)) return member_.renew_soon();
+  wake_at_ns_ = std::min(
+      wake_at_ns_, saturating_add(receiver.unanswered_since_ns, member_.options().renew_ns / 2));
+}
+
 void RosterSender::confirm() {
   std::uint64_t kept = version_;
   for (const auto& [start, receiver] : receivers_) {
@@ -112,10 +133,7 @@ void RosterSender::serve(Receiver& receiver, Nanoseconds now_ns,
   const Nanoseconds record_end_ns = member_.self().lease_end_tai_ns;
   const RosterReceipt& has = receiver.has;
   if (has.kept == version_ && has.record_end_ns >= record_end_ns) return;
-  const bool is_late =
-      receiver.unanswered_since_ns != kNever &&
-      has_passed(receiver.unanswered_since_ns, member_.options().renew_ns / 2, now_ns);
-  const bool answers = receiver.has_answered && !is_late;
+  const bool answers = receiver.has_answered && !is_late(receiver, now_ns);
   const bool has_news =
       answers && (receiver.sent < version_ || receiver.told_end_ns < record_end_ns);
   const auto repeat_ns = [&] { return kRepeatNs << std::min(receiver.repeats, kDoublingsMax); };

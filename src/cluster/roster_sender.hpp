@@ -5,7 +5,8 @@
 // An update says that the copy is good for as long as this node's record at the coordinator has no
 // later lease end than the one named. From then on nothing is confirmed that this standby has not
 // acknowledged. A standby that does not answer is told of no later end, and so is waited for no
-// more once the next renewal is written. Whoever takes over reads that record: no clock is needed.
+// more once the next renewal is written, which is brought forward for that. Whoever takes over
+// reads that record: no clock is needed.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ namespace driftlock::cluster {
 class RosterSender {
  public:
   // One roster for each lcore.
-  RosterSender(const Member& member, const std::vector<Roster*>& rosters);
+  RosterSender(Member& member, const std::vector<Roster*>& rosters);
 
   void received(const RosterReceipt& receipt);
   // Takes the lcores' news, confirms what may be, and returns what is to be sent now.
@@ -49,6 +50,7 @@ class RosterSender {
   };
   struct Receiver {
     NodeId node = 0;
+    std::uint64_t start = 0;
     RosterReceipt has;
     bool has_answered = false;
     Nanoseconds told_end_ns = kLongAgo;
@@ -61,11 +63,14 @@ class RosterSender {
 
   void take_news();
   void confirm();
+  void leave_behind(const Receiver& receiver, Nanoseconds now_ns);
+  [[nodiscard]] bool is_gone(const Receiver& receiver) const;
+  [[nodiscard]] bool is_late(const Receiver& receiver, Nanoseconds now_ns) const;
   [[nodiscard]] bool is_waited_for(const Receiver& receiver) const;
   void serve(Receiver& receiver, Nanoseconds now_ns, std::vector<RosterUpdate>& updates);
   [[nodiscard]] RosterUpdate update_after(std::uint64_t version, const Receiver& receiver) const;
 
-  const Member& member_;
+  Member& member_;
   std::vector<Source> sources_;
   std::uint64_t version_ = 0;
   std::map<RosterPlace, Versioned> entries_;

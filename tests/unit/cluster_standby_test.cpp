@@ -99,6 +99,19 @@ TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
   EXPECT_TRUE(windows_.empty());
 }
 
+// Its promises go on, as those of a node do that is restarted at once.
+TEST_F(Rosters, ASilentStandbyHoldsUpASessionForTwoRenewalsAtMost) {
+  for (int phase = 0; phase < 10; ++phase) {
+    is_lost_ = [] { return false; };
+    run(kSecond + phase * 100 * kMillisecond);
+    ASSERT_EQ(sender_.standbys(), 1U);
+    is_lost_ = [] { return true; };
+    const std::uint32_t session = busy_session();
+    run(2 * world_.options.renew_ns);
+    EXPECT_TRUE(roster_.is_confirmed(session)) << phase;
+  }
+}
+
 TEST_F(Rosters, ALongBacklogGetsThroughLosses) {
   is_lost_ = [] { return true; };
   constexpr std::size_t kSessions = 2000;
