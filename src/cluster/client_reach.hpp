@@ -1,6 +1,10 @@
 // ClientReach: whether clients reach this node. A report that they do not is no proof: the node
 // asks its own, and gives its slots away only where it could ask some and hears none. Owned by the
 // cluster thread, or the simulator.
+//
+// Clients that are overloaded take a healthy node for silent, and to ask them all at each report
+// would load them further. So for a second after a question a report counts only once nobody has
+// been heard for a while.
 #pragma once
 
 #include <cstdint>
@@ -28,12 +32,16 @@ class ClientReach {
     const bool was_away = saturating_add(std::exchange(turned_ns_, facts.now_ns),
                                          kAwayNs + silence_ns_ / 2) <= facts.now_ns;
     if (heard || was_away) questions_ = 0;
+    if (heard) heard_ns_ = facts.now_ns;
     if (heard) return std::exchange(yielded_, false) ? Step::kReturn : Step::kNone;
-    const bool due = questions_ == 0 ? facts.reported : facts.now_ns >= due_ns_;
+    const bool is_wary = is_within(asked_ns_, kWaryNs, facts.now_ns) &&
+                         is_within(heard_ns_, kUnheardNs, facts.now_ns);
+    const bool due = questions_ == 0 ? facts.reported && !is_wary : facts.now_ns >= due_ns_;
     if (yielded_ || !due) return Step::kNone;
     if (questions_ == 0) pushed_ = facts.pushed;
     if (questions_++ < kQuestions) {
       due_ns_ = saturating_add(facts.now_ns, silence_ns_ / kQuestions);
+      asked_ns_ = facts.now_ns;
       return Step::kAskClients;
     }
     questions_ = 0;
@@ -44,8 +52,18 @@ class ClientReach {
  private:
   static constexpr int kQuestions = 2;                       // one may be lost
   static constexpr Nanoseconds kAwayNs = 20 * kMillisecond;  // between two turns, as a rule
+  static constexpr Nanoseconds kWaryNs = kSecond;
+  static constexpr Nanoseconds kUnheardNs = 200 * kMillisecond;
+
+  // A clock that was set back silences nothing.
+  [[nodiscard]] static bool is_within(Nanoseconds since_ns, Nanoseconds span_ns,
+                                      Nanoseconds now_ns) {
+    return since_ns <= now_ns && now_ns < saturating_add(since_ns, span_ns);
+  }
 
   Nanoseconds silence_ns_;
+  Nanoseconds asked_ns_ = kLongAgo;
+  Nanoseconds heard_ns_ = kLongAgo;
   Nanoseconds turned_ns_ = kLongAgo;
   Nanoseconds due_ns_ = kNever;
   std::uint64_t received_ = 0;

@@ -296,19 +296,15 @@ void ClusterThread::sweep() {
 
 void ClusterThread::watch_clients(const ClockReading& now) {
   pass_reports_on(now.tai.middle());
-  const std::uint64_t received = sum_of(parts_.lcores, &FastPathCounters::datagrams_received);
-  const bool is_heeded = false_reports_.allow(now.tai.middle(), received);
-  const bool reported =
-      member_.take_yield_hint() && is_heeded && member_.map().count_of(member_.self().id) != 0;
+  const bool reported = member_.take_yield_hint() && member_.map().count_of(member_.self().id) != 0;
   switch (reach_.turn({.now_ns = now.tai.middle(),
-                       .received = received,
+                       .received = sum_of(parts_.lcores, &FastPathCounters::datagrams_received),
                        .pushed = sum_of(parts_.lcores, &FastPathCounters::pushes_sent),
                        .reported = reported})) {
     case cluster::ClientReach::Step::kNone:
       break;
     case cluster::ClientReach::Step::kAskClients:
       std::ranges::fill(asked_, 0);
-      false_reports_.note_question(now.tai.middle());
       break;
     case cluster::ClientReach::Step::kYield: {
       member_.yield();

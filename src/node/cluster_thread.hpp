@@ -14,7 +14,6 @@
 
 #include "hw/peer_socket.hpp"
 #include "src/cluster/client_reach.hpp"
-#include "src/cluster/false_reports.hpp"
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
 #include "src/cluster/peer_channel.hpp"
@@ -136,7 +135,6 @@ class ClusterThread {
   cluster::Member member_;
   cluster::PeerChannel channel_;
   cluster::ClientReach reach_;
-  cluster::FalseReports false_reports_;
   cluster::HolderSender sender_;
   cluster::HolderReceiver receiver_;
   cluster::RosterSender roster_;

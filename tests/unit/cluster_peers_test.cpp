@@ -108,6 +108,23 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
   EXPECT_TRUE(yields(true, false));
 }
 
+// The first question at 100 s is answered at once. Whether a report at that time leads to another.
+bool asks_again(Nanoseconds heard_ns, Nanoseconds reported_ns) {
+  ClientReach reach(100 * kMillisecond);
+  EXPECT_EQ(reach.turn({.now_ns = 100 * kSecond, .reported = true}),
+            ClientReach::Step::kAskClients);
+  EXPECT_EQ(reach.turn({.now_ns = heard_ns, .received = 1}), ClientReach::Step::kNone);
+  return reach.turn({.now_ns = reported_ns, .received = 1, .reported = true}) ==
+         ClientReach::Step::kAskClients;
+}
+
+TEST(ClientReach, ANodeThatHearsClientsAsksThemOnceASecond) {
+  EXPECT_FALSE(asks_again(100'890 * kMillisecond, 100'900 * kMillisecond));
+  EXPECT_TRUE(asks_again(100'990 * kMillisecond, 101'000 * kMillisecond));
+  EXPECT_TRUE(asks_again(100'010 * kMillisecond, 100'210 * kMillisecond)) << "nobody is heard";
+  EXPECT_TRUE(asks_again(kSecond, kSecond)) << "the clock was set back";
+}
+
 TEST(EtcdSpace, HistoryStaysFlatForAYear) {
   constexpr std::int64_t kMinutes = std::int64_t{365} * 24 * 60;
   constexpr std::int64_t kRecordBytes = 400;
