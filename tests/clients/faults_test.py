@@ -4,6 +4,7 @@ usage: CLIENT=go|rust WORK=DIR faults_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import contextlib
 import functools
+import itertools
 import os
 import pathlib
 import re
@@ -12,7 +13,7 @@ from collections.abc import Iterator
 
 from netns import Talker
 from node_site import until
-from service import NEXT_KEY, Service, key_entry, run_cases
+from service import NEXT_KEY, Service, driftlock, key_entry, run_cases
 from toolchains import call, cargo, go
 
 IS_GO = os.environ["CLIENT"] == "go"
@@ -131,6 +132,20 @@ def case_cluster(service: Service) -> None:
         assert ask(holder) == len(NAMES)
     assert ask(holder, "unlock") == len(NAMES)
     assert ask(waiter) == len(NAMES)
+
+
+def case_a_failover_waits_for_no_lease(service: Service) -> None:
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=2000, lease__term_default_ms=600_000)
+    until("it has standbys", lambda: service.ask(1, "cluster")["standbys"] == 2)
+    first = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 1)
+    fresh, *names = (driftlock.name_beside(f"lock {i}", first) for i in range(251))  # more than are listed by name
+    point_at(service)
+    holder = start_holder(service, names)
+    assert ask(holder) == len(names)
+    service.kill(1)
+    service.client("127.0.0.2:4780").lock(fresh, wait=60).release()
+    assert ask(holder, "unlock") == len(names)
 
 
 if __name__ == "__main__":

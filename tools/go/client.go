@@ -36,6 +36,9 @@ type Client struct {
 	openings map[netip.AddrPort]*opening
 	locks    map[*Lock]struct{}
 	asking   map[lockName]int // acquisitions under way, with Config.EarlyGrants
+
+	reached    map[netip.AddrPort]struct{} // nodes that may have listed this client for their standbys
+	successors map[netip.AddrPort]struct{} // of a failed owner: to be told when all is reclaimed
 }
 
 // Connect opens a session with the first server that answers. The context limits only this call.
@@ -51,6 +54,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		config: config, key: key, identity: randomBytes(8), slots: &slotMap{},
 		changed: make(chan struct{}, 1), mapWanted: make(chan struct{}, 1), locks: map[*Lock]struct{}{},
 		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{}, asking: map[lockName]int{},
+		reached: map[netip.AddrPort]struct{}{}, successors: map[netip.AddrPort]struct{}{},
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	limited, cancel := context.WithTimeout(ctx, config.Timeout)

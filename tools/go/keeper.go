@@ -17,6 +17,8 @@ func (c *Client) keep() {
 				signal(l.wake)
 			}
 		}
+		c.tellSuccessors()
+		c.keepSpare()
 		c.mu.Unlock()
 	}
 }

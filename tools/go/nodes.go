@@ -51,7 +51,7 @@ func (c *Client) adopt(s *session) *session {
 	if old != nil {
 		old.stop()
 	}
-	c.sessions[s.address] = s
+	c.sessions[s.address], c.reached[s.address] = s, struct{}{}
 	signal(c.changed)
 	return s
 }
@@ -146,6 +146,7 @@ func (c *Client) learnMapFrom(ctx context.Context, address netip.AddrPort, unrea
 	defer c.mu.Unlock()
 	// Versions start again when a service is set up anew. A stale map extends no lease: see Lock.extend.
 	if old := c.slots; old.source == nil || !old.source.answers() || isNewer(m.version, old.version) {
+		c.findSuccessors(m)
 		c.slots = m
 		c.extendLocks()
 		signal(c.changed)

@@ -21,20 +21,21 @@ const (
 	kindPush  = 2
 	kindError = 3
 
-	opNotice     = 0
-	opOpen       = 1
-	opRenew      = 2
-	opAcquire    = 3
-	opRelease    = 4
-	opClose      = 7
-	opCancel     = 8
-	opReclaim    = 11
-	opMore       = 12
-	opAskRenewal = 13
-	opKeep       = 14
-	opRecall     = 15
-	opSlotMap    = 17
-	opDescribe   = 19
+	opNotice          = 0
+	opOpen            = 1
+	opRenew           = 2
+	opAcquire         = 3
+	opRelease         = 4
+	opClose           = 7
+	opCancel          = 8
+	opReclaim         = 11
+	opMore            = 12
+	opAskRenewal      = 13
+	opKeep            = 14
+	opRecall          = 15
+	opSlotMap         = 17
+	opDescribe        = 19
+	opReclaimComplete = 20
 
 	flagWithIPv6     = 1 << 0
 	flagHeldNoMore   = 1 << 2

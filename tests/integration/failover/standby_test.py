@@ -77,6 +77,15 @@ def case_frozen(service):
     only_the_dead_holders_lock_waits(service, lambda: service.nodes[1].send_signal(signal.SIGSTOP))
 
 
+def case_an_idle_client_is_asked_by_its_second_node(service):
+    names = cluster_with_standbys(service)
+    idle = service.client(SERVERS, term=TERM_S)
+    kept = [idle.lock(name, wait=WAIT_S) for name in itertools.islice(names, 250)]  # more than are listed by name
+    service.kill(1)
+    service.client("127.0.0.2:4780").lock(next(names), wait=WAIT_S).release()
+    assert all(lock.still_held() for lock in kept)
+
+
 def case_a_dead_holder_is_waited_for_by_its_own_lease(service):
     names = cluster_with_standbys(service)
     service.client(SERVERS, term=TERM_S).lock(next(names), wait=WAIT_S).release()

@@ -231,6 +231,8 @@ class Keeper:
             settled = self._show_all(session, mine) and settled
         if self._successors is not None:
             self._tell_successors()
+            if settled:
+                self._nodes.keep_a_spare()
         return settled
 
     def _tell_successors(self) -> None:

@@ -1,5 +1,7 @@
 """Nodes: the sessions of one client, and the map of who serves which lock."""
 
+import contextlib
+import random
 import threading
 
 from . import clocks, wire
@@ -100,6 +102,23 @@ class Nodes:
 
     def session_at(self, endpoint: tuple[str, int]) -> Session:
         return self._session_with(endpoint, _ASK_S)
+
+    def keep_a_spare(self) -> None:
+        """A session with a second node: by that a client hears at once that the first has failed."""
+        slot_map, reached = self._map, {session.address for session in self._usable()}
+        if slot_map is None or not reached:
+            return
+        # Two ports of one host may be two lcores of one node.
+        hosts = {host for host, _ in reached}
+        owners = {owner for owner in slot_map.serving() if owner is not None}
+        apart = {owner for owner in owners if owner[0] not in hosts}
+        if len(hosts) > 1 or (not apart and len(reached) > 1):
+            return
+        with self._guard:
+            spares = [owner for owner in apart or owners - reached if not self._is_avoided(owner)]
+        if spares:
+            with contextlib.suppress(DriftlockError):  # tried again with the next map
+                self._session_with(random.choice(spares), _ASK_S)
 
     def check_one_owner(self, members):
         self.refresh_map()
