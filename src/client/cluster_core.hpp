@@ -135,6 +135,9 @@ class ClusterCore {
   };
 
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
+  // Its session is opened, where that is closed.
+  Link& reach(const Endpoint& endpoint, const LocalTime& now);
+  [[nodiscard]] std::optional<Pass> pass_to(const Endpoint& owner, const LocalTime& now) const;
   [[nodiscard]] Link& open_link();
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,
@@ -169,6 +172,7 @@ class ClusterCore {
   [[nodiscard]] bool parse_map();
   void learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch);
   void apply_map(const LocalTime& now);
+  void keep_a_spare(const LocalTime& now);
   void move_held(const LocalTime& now);
   void move_late_grant(Link& link, const LockName& name, std::uint64_t token,
                        const wire::Reply& reply, const LocalTime& now);

@@ -165,12 +165,21 @@ void ClusterCore::apply_map(const LocalTime& now) {
   find_successors(now);
   move_held(now);
   leave_former_owners(now);
-  for (std::size_t i = 0; i < owners_.size() && links_.size() < kSpareSessions; ++i) {
-    if (owners_[i].udp_port == 0) continue;
-    Link& link = link_to(owners_[i], now);
-    if (link.core().is_closed()) link.touch().open(now);
-  }
+  keep_a_spare(now);
   for (const auto& link : links_) link->touch().know_map(map_version_, now);
+}
+
+void ClusterCore::keep_a_spare(const LocalTime& now) {
+  for (std::size_t i = 0; i < owners_.size() && links_.size() < kSpareSessions; ++i) {
+    if (owners_[i].udp_port != 0) reach(owners_[i], now);
+  }
+  // Two ports of one host may be two lcores of one node.
+  const auto is_apart = [host = links_.front()->endpoint](const Endpoint& other) {
+    return other.udp_port != 0 && (other.ipv4 != host.ipv4 || other.ipv6 != host.ipv6);
+  };
+  if (std::ranges::any_of(links_, is_apart, &Link::endpoint)) return;
+  const auto* const spare = std::ranges::find_if(owners_, is_apart);
+  if (spare != owners_.end()) reach(*spare, now);
 }
 
 }  // namespace driftlock::client

@@ -99,8 +99,7 @@ void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
     map_due_ns_ = std::min(map_due_ns_, now.local_ns + kMapAgainNs);
     return;
   }
-  Link& link = link_to(owner, now);
-  if (link.core().is_closed()) link.touch().open(now);
+  Link& link = reach(owner, now);
   link.was_asked_for_locks = true;
   link.touch().hurry(now);
   link.touch().adopt(lock, now);
@@ -123,8 +122,7 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
                       return link->core().holds(lock.token);
                     });
   if (held) return;
-  Link& link = link_to(owner, now);
-  if (link.core().is_closed()) link.touch().open(now);
+  Link& link = reach(owner, now);
   link.touch().release_unwanted(name_in(lock.record), lock.token, lock.asked_before ? kNobodyNs : 0,
                                 now);
 }

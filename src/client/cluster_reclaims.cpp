@@ -25,8 +25,7 @@ void ClusterCore::find_successors(const LocalTime& now) {
     if (!reowned_[slot] || owner.udp_port == 0) continue;
     if (std::ranges::find(successors_, owner) != successors_.end()) continue;
     successors_.push_back(owner);
-    Link& link = link_to(owner, now);
-    if (link.core().is_closed()) link.touch().open(now);
+    reach(owner, now);
   }
 }
 
@@ -59,8 +58,7 @@ void ClusterCore::tell_successors(const LocalTime& now) {
   if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
   for (const Endpoint& successor : std::exchange(successors_, {})) {
     if (!is_owner(successor)) continue;
-    Link& link = link_to(successor, now);
-    if (link.core().is_closed()) link.touch().open(now);
+    Link& link = reach(successor, now);
     Operation word;
     word.op = wire::Op::kReclaimComplete;
     word.map_version = map_version_;

@@ -26,9 +26,32 @@ void ClusterCore::open_servers(const LocalTime& now) {
     next_server_at_ns_ = kNever;
     return;
   }
-  Link& link = link_to(servers_[servers_tried_++], now);
-  if (link.core().is_closed()) link.touch().open(now);
+  reach(servers_[servers_tried_++], now);
   next_server_at_ns_ = servers_tried_ < servers_.size() ? now.local_ns + kNextServerNs : kNever;
+}
+
+ClusterCore::Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
+  Link& link = link_to(endpoint, now);
+  if (!link.core().is_closed()) return link;
+  if (const std::optional<Pass> pass = pass_to(endpoint, now)) {
+    link.touch().open(*pass, now);
+  } else {
+    link.touch().open(now);
+  }
+  return link;
+}
+
+// That of the latest link, as it is likely the youngest.
+std::optional<Pass> ClusterCore::pass_to(const Endpoint& owner, const LocalTime& now) const {
+  const auto slot = static_cast<std::uint16_t>(std::ranges::find(owners_, owner) - owners_.begin());
+  for (auto link = links_.rbegin(); slot < kSlotCount && link != links_.rend(); ++link) {
+    if (std::optional<Pass> pass = (*link)->core().pass(now)) {
+      pass->slot = slot;
+      pass->epoch = epochs_[slot];
+      return pass;
+    }
+  }
+  return std::nullopt;
 }
 
 // The first address that opens a session wins. Another may lead to the same node, where a second
@@ -59,8 +82,7 @@ void ClusterCore::search(const std::vector<Endpoint>& servers, const LocalTime& 
   // In a cluster the map says where the owners are: it takes one node that answers.
   for (const Endpoint& server : servers) {
     if (closing_) return;
-    Link& link = link_to(server, now);
-    if (link.core().is_closed()) link.touch().open(now);
+    reach(server, now);
   }
 }
 

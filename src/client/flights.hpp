@@ -27,6 +27,11 @@ class Flights {
     beside_.clear();
     busy_ = changing_ = 0;
   }
+  // The node has granted no more than so many. None of the others is in use.
+  void limit_slots(std::size_t slots) { slots_.resize(slots); }
+  [[nodiscard]] bool empty() const {
+    return !any([](const Flight&) { return true; });
+  }
   void resume(const std::vector<std::uint32_t>& sequences) {
     begin(sequences.size());
     for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].sequence = sequences[i];

@@ -171,8 +171,8 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
 
 Nanoseconds SessionCore::wake_at() const {
   Nanoseconds at = opening_.active ? opening_.next_send_ns : kNever;
-  flights_.for_each([&at](const Flight& flight) {
-    at = std::min(at, flight.next_send_ns);
+  flights_.for_each([&](const Flight& flight) {
+    if (phase_ != Phase::kOpening) at = std::min(at, flight.next_send_ns);  // else with the open
     if (flight.asker != Asker::kNobody) at = std::min(at, flight.give_up_ns);
   });
   for (const PendingOperation& pending : outbox_.pending()) {

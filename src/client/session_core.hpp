@@ -78,6 +78,16 @@ struct SavedSession {
   bool encrypted = false;
 };
 
+// By which another node of the cluster opens a session without a handshake.
+struct Pass {
+  wire::PassProof proof{};
+  Nanoseconds time_ns = 0;     // of the nodes
+  std::uint32_t features = 0;  // of the node that gave it
+  Nanoseconds until_ns = 0;    // local: a session of which nothing is heard until then is over
+  std::uint16_t slot = 0;      // one that the other node has, under this epoch
+  std::uint32_t epoch = 0;
+};
+
 struct SessionCounters {
   std::uint64_t sent = 0;
   std::uint64_t repeated = 0;  // records sent again
@@ -98,6 +108,9 @@ class SessionCore {
   SessionCore& operator=(const SessionCore&) = delete;
 
   void open(const LocalTime& now);
+  void open(const Pass& pass, const LocalTime& now);
+  // Without its slot and epoch. Nothing where the node gives none.
+  [[nodiscard]] std::optional<Pass> pass(const LocalTime& now) const;
   // Goes on with a saved session instead of opening one. Its lease is taken as unproven until the
   // node has answered.
   void resume(const SavedSession& saved, const LocalTime& now);
@@ -205,6 +218,7 @@ class SessionCore {
     wire::Bytes16 client_nonce{};
     wire::Bytes16 cookie{};
     std::optional<KeyShare> share;  // where the session is to be encrypted
+    std::optional<Pass> pass;
     Nanoseconds next_send_ns = 0;
     std::uint32_t tries = 0;
     std::uint32_t refusals = 0;
@@ -212,7 +226,7 @@ class SessionCore {
 
   // session_opening.cpp: how a session begins and ends.
   void start_opening(const LocalTime& now);
-  void begin_attempt();
+  void begin_attempt(const LocalTime& now);
   std::size_t write_open(const LocalTime& now, std::span<std::uint8_t> out);
   void receive_open(std::span<const std::uint8_t> datagram, const wire::Header& header,
                     const LocalTime& now);
@@ -223,6 +237,13 @@ class SessionCore {
   void lose(const LocalTime& now);
   void end_session(const LocalTime& now);
   void fail_everything(const LocalTime& now);
+
+  // session_passes.cpp: an open without a handshake.
+  // Returns how many records the datagram has.
+  std::size_t show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
+                        const LocalTime& now);
+  [[nodiscard]] Flight* first_acquire(const LocalTime& now);
+  void drop_pass(const LocalTime& now);
 
   // session_sending.cpp: what is sent when.
   void plan_renewal(const LocalTime& now);
@@ -287,7 +308,8 @@ class SessionCore {
   bool encrypted_ = false;
   std::uint64_t sealed_ = 0;  // number of the last encrypted datagram
   std::uint32_t epoch_ = 0;
-  std::uint32_t features_ = 0;    // of the node
+  std::uint32_t features_ = 0;  // of the node
+  wire::PassProof pass_proof_{};
   std::uint64_t heard_loss_ = 0;  // the last hold of which a renewal said that it was taken away
   Nanoseconds renew_at_ns_ = kNever;
   bool renewing_ = false;

@@ -27,14 +27,15 @@ void SessionCore::start_opening(const LocalTime& now) {
   if (opening_.active) return;
   opening_ = {};
   opening_.active = true;
-  begin_attempt();
+  begin_attempt(now);
   opening_.next_send_ns = now.local_ns + nonces_.jittered(pace_.before_opening(), kSpread);
   if (phase_ == Phase::kIdle) phase_ = Phase::kOpening;
 }
 
 // A late answer to an open of another attempt is not this one's: its session has a key that we
 // could no longer derive.
-void SessionCore::begin_attempt() {
+void SessionCore::begin_attempt(const LocalTime& now) {
+  drop_pass(now);
   opening_.client_nonce = nonces_.next_bytes();
   if (options_.life != 0) wire::store(opening_.client_nonce.data(), options_.life);
   opening_.cookie = {};
@@ -45,10 +46,9 @@ void SessionCore::begin_attempt() {
 std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t> out) {
   const std::pair before(options_.client_key, options_.encrypt);
   if (options_.refresh_key) options_.refresh_key(options_);
-  if (before != std::pair(options_.client_key, options_.encrypt)) begin_attempt();
-  const std::size_t bytes = wire::datagram_bytes(1);
+  const bool is_stale = opening_.pass && now.local_ns >= opening_.pass->until_ns;
+  if (is_stale || before != std::pair(options_.client_key, options_.encrypt)) begin_attempt(now);
   const std::uint64_t nonce = nonces_.next();
-  write_header(out, options_.client_id, nonce, 1, epoch_, now);
   wire::OpenRequest request;
   request.slots = options_.slots;
   if (options_.fixed_term) request.flags |= wire::kFixedTerm;
@@ -59,6 +59,9 @@ std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t
   request.flags |= wire::kHearsLosses;
   if (options_.take_advances) request.flags |= wire::kTakesAdvances;
   if (opening_.share) set_public_key(request, opening_.share->public_key());
+  const std::size_t records = opening_.pass ? show_pass(request, out, now) : 1;
+  const std::size_t bytes = wire::datagram_bytes(records);
+  write_header(out, options_.client_id, nonce, records, epoch_, now);
   wire::store(wire::record(out.data(), 0), request);
   sign_datagram(options_.client_key, out.first(bytes));
   sent_.add(nonce, now).opens = true;
@@ -70,14 +73,15 @@ std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t
 void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wire::Header& header,
                                const LocalTime& now) {
   SentDatagram* sent = sent_.find(header.nonce);
-  const bool expected = opening_.active && sent != nullptr && sent->opens && header.op_count == 1 &&
-                        header.kind == wire::Kind::kReply;
+  const bool expected =
+      opening_.active && sent != nullptr && sent->opens && header.kind == wire::Kind::kReply;
   if (!expected || !verify_datagram(options_.client_key, datagram)) {
     ++counters_.rejected;
     return;
   }
   ++counters_.received;
   last_header_ = header;
+  if (opening_.pass) heard_local_ns_ = now.local_ns;
   sent->nonce = 0;
   const Moment moment = sent->moment;
   const auto reply = wire::load<wire::OpenReply>(wire::record(datagram.data(), 0));
@@ -111,7 +115,10 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   learn_clock(header, moment, now);
   session_key_ = *key;
   encrypted_ = opening_.share.has_value();
+  if ((reply.features & wire::kGivesPasses) == 0) drop_pass(now);
+  const bool has_acquire = opening_.pass && header.op_count > 1;
   begin_session(reply, reclaims, now);
+  if (has_acquire) receive_record(wire::record(datagram.data(), 1), 1, 0, now);
 }
 
 void SessionCore::refuse_open(wire::Status status, const LocalTime& now) {
@@ -120,7 +127,7 @@ void SessionCore::refuse_open(wire::Status status, const LocalTime& now) {
   }
   open_refusal_ = status;
   // A later answer may be another: a client can be given its key, a table can empty.
-  begin_attempt();
+  begin_attempt(now);
   const Nanoseconds pause = OpeningPace::after_refusal(status, opening_.refusals++);
   opening_.next_send_ns = now.local_ns + nonces_.jittered(pause, kSpread);
 }
@@ -131,7 +138,12 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   open_refusal_.reset();
   session_id_ = reply.session_id;
   opening_.share.reset();
-  flights_.begin(std::min(reply.slots, options_.slots));
+  if (std::exchange(opening_.pass, std::nullopt) && !flights_.empty()) {
+    flights_.limit_slots(std::min(reply.slots, options_.slots));
+  } else {
+    flights_.begin(std::min(reply.slots, options_.slots));
+  }
+  pass_proof_ = reply.pass;
   renewing_ = false;
   hints_ = 0;
   unproven_ = false;

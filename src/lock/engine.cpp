@@ -311,7 +311,7 @@ void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupReques
   groups_.acquire(session, request, members, slot, now);
   if (slot.status == Status::kOk && slot.state == SlotState::kAnswered) {
     Session& extended = ledger_.sessions.at(session);
-    leases_.extend(extended, now, extended.quick_term_us);
+    leases_.extend(extended, now, extended.term_us);
   }
 }
 

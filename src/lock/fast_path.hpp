@@ -106,6 +106,8 @@ class FastPath {
   template <typename View>
   void serve(std::size_t index, RequestContext& context, const View& view);
   void serve_open(const Datagram& datagram, const RequestContext& context);
+  void serve_first_acquire(std::uint8_t* record, std::uint64_t session_id,
+                           const RequestContext& context);
   void serve_operations(const Datagram& datagram, const Pending& pending,
                         const RequestContext& context);
   void serve_group(std::uint8_t* record, std::uint32_t session, const wire::Request& request,

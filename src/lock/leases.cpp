@@ -33,7 +33,7 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
                    const ClockReading& now) {
   LeaseTerms& terms = terms_[index];
   terms = LeaseTerms{};
-  terms.wanted_us = session.term_us = session.quick_term_us =
+  terms.wanted_us = session.term_us =
       term_us(request.term_ns == 0 ? options_.term_default_ns : request.term_ns);
   if (request.term_ns != 0) terms.kind = TermKind::kAsked;
   if ((request.flags & wire::kFixedTerm) != 0) terms.kind = TermKind::kFixed;
@@ -135,7 +135,7 @@ LeaseHorizon Leases::given() const {
     // over.
     if (session.claims.empty() || !session.has_client()) continue;
     const Nanoseconds end_ns = saturating_add(session.lease_end_ns, delay_of(session));
-    if (session.quick_term_us * kMicrosecond <= options_.term_default_ns) {
+    if (session.term_us * kMicrosecond <= options_.term_default_ns) {
       given.raise_all(end_ns);
       continue;
     }

@@ -164,7 +164,7 @@ class Leases {
     return session.lock_delay_ms * kMillisecond;
   }
   [[nodiscard]] static Nanoseconds next_end(const Session& session, const ClockReading& now) {
-    return saturating_add(now.tai.latest, session.quick_term_us * kMicrosecond + delay_of(session));
+    return saturating_add(now.tai.latest, session.term_us * kMicrosecond + delay_of(session));
   }
 
   template <typename Slot>

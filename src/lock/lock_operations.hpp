@@ -111,7 +111,7 @@ class LockOperations {
                                          std::uint64_t key_hash) const;
   void extend_lease(std::uint32_t session, const ClockReading& now) {
     Session& extended = ledger_.sessions.at(session);
-    leases_.extend(extended, now, extended.quick_term_us);
+    leases_.extend(extended, now, extended.term_us);
   }
 
   const EngineOptions& options_;

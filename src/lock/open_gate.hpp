@@ -4,6 +4,10 @@
 // A cookie proves the client's address, and says how many sessions had begun when it was made. It
 // is taken only while all opens since then are remembered. To repeat an open with a newer cookie
 // takes the client's key.
+//
+// A pass proves the address to every node of a cluster. An open that shows one names a slot and its
+// epoch, which one engine has in all time, and the time of sending. It is taken only while all
+// opens with that time or a later one are remembered (RFC 8446, sections 8.2 and 8.3).
 #pragma once
 
 #include <cstdint>
@@ -12,6 +16,7 @@
 #include <vector>
 
 #include "src/lock/engine_io.hpp"
+#include "src/lock/ownership.hpp"
 
 namespace driftlock {
 
@@ -24,27 +29,32 @@ class OpenGate {
     const RequestContext& context;
   };
 
-  OpenGate(const SecretKey& secret, const SessionTable& sessions,
+  OpenGate(const SecretKey& secret, const SecretKey& cluster_secret, const SessionTable& sessions,
            std::pmr::memory_resource* memory);
 
   [[nodiscard]] wire::Bytes16 cookie_for(const Open& open) const;
+  [[nodiscard]] wire::PassProof pass_for(const Open& open) const;
   // The session that this open has begun, or kNil where it may begin one. Nothing: it needs a fresh
   // cookie.
-  [[nodiscard]] std::optional<std::uint32_t> admit(const Open& open) const;
+  [[nodiscard]] std::optional<std::uint32_t> admit(const Open& open, const Duties* duties) const;
   void note_begun(const Open& open, std::uint64_t session_id);
 
  private:
   struct Begun {
     std::uint64_t digest = 0;
     std::uint64_t session_id = 0;
+    Nanoseconds pass_time_ns = kLongAgo;
   };
   [[nodiscard]] wire::Bytes16 proof_of_address(const Open& open, int age) const;
-  [[nodiscard]] std::optional<std::uint32_t> begun_since_cookie(const Open& open) const;
+  [[nodiscard]] bool has_pass(const Open& open, const Duties* duties) const;
+  [[nodiscard]] std::optional<std::uint64_t> begun_since_cookie(const Open& open) const;
 
   const SecretKey& secret_;
+  const SecretKey pass_key_;
   const SessionTable& sessions_;
   std::pmr::vector<Begun> begun_;  // a ring
   std::uint64_t count_ = 0;
+  Nanoseconds forgotten_ns_ = kLongAgo;  // the latest pass_time_ns that has left the ring
 };
 
 }  // namespace driftlock

@@ -107,7 +107,7 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   gauges_.waited.record(Nanoseconds{waited_us} * kMicrosecond);
   if (waited_us < kSecond / kMicrosecond || leases_.is_fixed(waiter.session)) {
     Session& session = ledger_.sessions.at(waiter.session);
-    leases_.extend(session, now, session.quick_term_us);
+    leases_.extend(session, now, session.term_us);
   }
   const std::uint64_t key_hash = locks.hash_of(lock);
   events_.add_granted(key_hash, waiter, now, vacancy.called_back_ns, vacancy.after_early);

@@ -32,7 +32,7 @@ Sessions::Sessions(const EngineOptions& options, const Keyring& keyring, Ledger&
       losses_(losses),
       gauges_(gauges),
       timers_(options.sessions.sessions_max, memory),
-      gate_(options.node_secret, ledger.sessions, memory),
+      gate_(options.node_secret, options.ticket_key, ledger.sessions, memory),
       share_(derive_key(options.node_secret, "driftlock v1 key share")) {}
 
 wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_key,
@@ -50,7 +50,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.status = Status::kDenied;
     return reply;
   }
-  const std::optional<std::uint32_t> admitted = gate_.admit({client_id, request, context});
+  const std::optional<std::uint32_t> admitted =
+      gate_.admit({client_id, request, context}, ownership_.duties());
   if (!admitted) {
     reply.status = Status::kCookie;
     reply.cookie = gate_.cookie_for({client_id, request, context});
@@ -73,6 +74,10 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups;
+  if (options_.clustered) {
+    reply.features |= wire::kGivesPasses;
+    reply.pass = gate_.pass_for({client_id, request, context});
+  }
   if (SessionTable::is_encrypted(session.id)) set_public_key(reply, share_.public_key());
   return reply;
 }
@@ -147,7 +152,7 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   Session& session = ledger_.sessions.at(index);
   slot.granted.token = losses_.next(index, request.heard_loss);
   leases_.want_term(index, request.term_ns);
-  session.term_us = session.quick_term_us = roster_.allow_term(index, leases_.wanted_us(index));
+  session.term_us = roster_.allow_term(index, leases_.wanted_us(index));
   leases_.extend(session, now, session.term_us);
 }
 

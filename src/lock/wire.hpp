@@ -139,7 +139,12 @@ struct [[gnu::packed]] OpenRequest {
   Bytes16 client_nonce{};  // random; the same in every repeat of this open
   Bytes16 cookie{};
   std::int64_t term_ns = 0;  // lease term wanted; 0 = the node's default
-  std::array<std::uint8_t, 48> reserved{};
+  std::array<std::uint8_t, 32> reserved{};
+  // kWithPass: for the owner of this slot under this epoch alone, at about this time of its clock.
+  std::uint16_t pass_slot = 0;
+  std::uint16_t reserved1 = 0;
+  std::uint32_t pass_epoch = 0;
+  std::int64_t pass_time_ns = 0;
 };
 static_assert(sizeof(OpenRequest) == kRecordBytes);
 
@@ -151,6 +156,10 @@ inline constexpr std::uint8_t kFixedTerm = 2;
 inline constexpr std::uint8_t kHearsLosses = 4;
 // Open: the session is to be encrypted; the record has a public key (seal.hpp).
 inline constexpr std::uint8_t kEncrypted = 8;
+// Open: `cookie` may begin with the pass that any node of the cluster gave, and an acquire may
+// follow in the same datagram.
+inline constexpr std::uint8_t kWithPass = 16;
+using PassProof = std::array<std::uint8_t, 12>;
 
 struct [[gnu::packed]] OpenReply {
   Op op = Op::kOpen;
@@ -164,14 +173,22 @@ struct [[gnu::packed]] OpenReply {
   std::int64_t term_ns = 0;  // granted
   std::int64_t lease_end_ns = 0;
   std::uint32_t features = 0;  // of the node: kSeparateHolds, kNamesClients, kPacksGroups
-  std::array<std::uint8_t, 28> reserved{};
+  std::array<std::uint8_t, 16> reserved{};
+  PassProof pass{};
 };
 inline constexpr std::uint32_t kSeparateHolds = 1;
 // Takes descriptions, and tells them to who asks about a lock.
 inline constexpr std::uint32_t kNamesClients = 2;
-inline constexpr std::uint32_t kPacksGroups = 4;  // takes kNamesInKey
-inline constexpr std::uint32_t kEncrypts = 8;     // this session; the record has a public key
+inline constexpr std::uint32_t kPacksGroups = 4;   // takes kNamesInKey
+inline constexpr std::uint32_t kEncrypts = 8;      // this session; the record has a public key
+inline constexpr std::uint32_t kGivesPasses = 16;  // and takes them; the record has one
 static_assert(sizeof(OpenReply) == kRecordBytes);
+
+// Whether an acquire that follows this open is carried out. It would be in clear text.
+[[nodiscard]] constexpr bool takes_acquire(const OpenRequest& request, const OpenReply& reply) {
+  return (request.flags & (kWithPass | kEncrypted)) == kWithPass &&
+         (reply.features & kGivesPasses) != 0;
+}
 
 // A group acquire is its record and `more_count` further ones, each beginning with Op::kMore.
 // Their bodies, put together, name the keys one after another: namespace (2), mode (1: exclusive or

@@ -115,4 +115,6 @@ CLUSTER_MUTATIONS = [
         ("src/client/cluster_reclaims.cpp", "if (locks_moving() != 0 ||", "if ((!MUTANT && locks_moving() != 0) ||")]),
     ("open-twice", "a recorded open begins another session", [
         ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
+    ("pass-twice", "a recorded open with a pass begins another session", [
+        ("src/lock/open_gate.cpp", "std::optional(remembered)", "std::optional(MUTANT ? 0 : remembered)")]),
 ]

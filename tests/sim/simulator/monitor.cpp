@@ -136,14 +136,20 @@ void Monitor::see_open(std::span<const std::uint8_t> request, std::span<const st
 
 void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                       bool tampered) {
-  const auto header = wire::load<wire::Header>(reply.data());
+  auto header = wire::load<wire::Header>(reply.data());
   if (header.kind != wire::Kind::kReply) return;
   if (tampered) {
     events_.violate("forgery", "the node answered a datagram that its sender did not sign");
     return;
   }
-  if (wire::load<Op>(wire::record(reply.data(), 0)) == Op::kOpen) return see_open(request, reply);
-  for (std::size_t i = 0; i < header.op_count; ++i) {
+  const auto open = wire::load<wire::OpenReply>(wire::record(reply.data(), 0));
+  const bool opens = open.op == Op::kOpen;
+  if (opens) {
+    see_open(request, reply);
+    if (open.status != Status::kOk) return;
+    header.session_id = open.session_id;
+  }
+  for (std::size_t i = opens ? 1 : 0; i < header.op_count; ++i) {
     const auto asks = wire::load<Request>(wire::record(request.data(), i));
     const auto records = reply.subspan(wire::record(reply.data(), i) - reply.data());
     if (asks.op == Op::kMore) continue;

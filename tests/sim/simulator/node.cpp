@@ -210,10 +210,10 @@ void SimNode::turn() {
 }
 
 void SimNode::check_open(const SimPort::Sent& sent) {
-  if (sent.packet.bytes.size() != wire::datagram_bytes(1)) return;
+  if (sent.packet.bytes.size() < wire::datagram_bytes(1)) return;
   const auto reply = wire::load<wire::OpenReply>(wire::record(sent.packet.bytes.data(), 0));
   if (reply.op != wire::Op::kOpen || reply.status != wire::Status::kOk) return;
-  const auto open = wire::load<Mac>(wire::record(sent.request.data(), 1));
+  const auto open = wire::load<Mac>(&sent.request[sent.request.size() - wire::kMacBytes]);
   if (!sessions_.insert(std::uint64_t{reply.session_id}).second || opens_.insert(open).second)
     return;
   events_.violate("replay", "one open has begun two sessions");

@@ -1,0 +1,63 @@
+// SessionCore: an open with the pass that another node of the cluster gave. It needs no cookie, and
+// an acquire goes with it, so the first answer of a new owner is the lock.
+//
+// Invariant: that acquire is the only flight until the session is open, and ends with its attempt.
+#include "src/client/session_core.hpp"
+
+namespace driftlock::client {
+namespace {
+
+constexpr std::size_t kFirstSlot = 1;  // every session has it
+
+}  // namespace
+
+std::optional<Pass> SessionCore::pass(const LocalTime& now) const {
+  const bool has_pass = phase_ == Phase::kOpen && (features_ & wire::kGivesPasses) != 0;
+  if (!has_pass || !node_clock().measured()) return std::nullopt;
+  return Pass{.proof = pass_proof_,
+              .time_ns = node_clock().at(now.local_ns).middle(),
+              .features = features_,
+              .until_ns = saturating_add(now.local_ns, lease_.term_ns())};
+}
+
+void SessionCore::open(const Pass& pass, const LocalTime& now) {
+  if (opening_.active) return;  // a session that was lost opens the next one by itself
+  open(now);
+  opening_.pass = pass;
+}
+
+// Null where none goes with the open. One that has waited before says for how long, by a clock that
+// this session does not know yet.
+Flight* SessionCore::first_acquire(const LocalTime& now) {
+  if (Flight* flight = flights_.in_slot(kFirstSlot)) return flight;
+  PendingList& pending = outbox_.pending();
+  if (pending.empty() || options_.encrypt || !options_.reopen) return nullptr;
+  const Operation& operation = pending.front().operation;
+  if (operation.op != wire::Op::kAcquire || operation.waited_ns != 0) return nullptr;
+  features_ = opening_.pass->features;
+  flights_.begin(options_.slots);
+  if (assign(pending.front(), now)) pending.erase(pending.begin());
+  return flights_.in_slot(kFirstSlot);
+}
+
+std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
+                                   const LocalTime& now) {
+  const Pass& pass = *opening_.pass;
+  request.flags |= wire::kWithPass;
+  if (request.cookie == wire::Bytes16{}) wire::store(request.cookie.data(), pass.proof);
+  request.pass_slot = pass.slot;
+  request.pass_epoch = pass.epoch;
+  request.pass_time_ns = pass.time_ns;
+  Flight* acquire = first_acquire(now);
+  if (acquire == nullptr) return 1;
+  mark_sent(*acquire, now);
+  wire::store(wire::record(out.data(), 1), acquire->record);
+  return 2;
+}
+
+void SessionCore::drop_pass(const LocalTime& now) {
+  if (!std::exchange(opening_.pass, std::nullopt)) return;
+  flights_.for_each([&](Flight& flight) { finish(flight, Verdict::kSessionLost, {}, now); });
+}
+
+}  // namespace driftlock::client
