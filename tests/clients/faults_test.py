@@ -136,7 +136,7 @@ def case_cluster(service: Service) -> None:
 
 def case_a_failover_waits_for_no_lease(service: Service) -> None:
     service.start_etcd()
-    service.three_nodes(cluster__grace_ms=2000, lease__term_default_ms=600_000)
+    service.three_nodes(cluster__grace_ms=2000, lease__term_default_ms=600_000, lease__term_max_ms=600_000)
     until("it has standbys", lambda: service.ask(1, "cluster")["standbys"] == 2)
     first = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 1)
     fresh, *names = (driftlock.name_beside(f"lock {i}", first) for i in range(251))  # more than are listed by name

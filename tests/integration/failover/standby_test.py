@@ -26,7 +26,7 @@ time.sleep(300)
 def cluster_with_standbys(service):
     """Names of locks at node 1."""
     service.start_etcd()
-    service.three_nodes(cluster__grace_ms=2000)
+    service.three_nodes(cluster__grace_ms=2000, lease__term_max_ms=TERM_S * 1000)
     until("it has standbys", lambda: service.ask(1, "cluster")["standbys"] == 2)
     first = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 1)
     return (driftlock.name_beside(f"lock {i}", first) for i in itertools.count())

@@ -55,6 +55,15 @@ CLUSTER_MUTATIONS = [
         (MOVES, "  if (!lives) advance_move(MoveEvent::kGiveUp);",
          "  if (MUTANT && !lives && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
          "  if (!lives) advance_move(MoveEvent::kGiveUp);")]),
+    ("divided-group-believed", "a group's late grant is believed although the rest of it has been given back", [
+        ("src/client/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
+         "if (MUTANT || !flight.answer || news != FlightNews::kGranted)")]),
+    ("late-grant-extended", "a grant that arrives after its slot has moved is extended by the former owner", [
+        ("src/client/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
+         "if (MUTANT || (!elsewhere && !reowned)) return;")]),
+    ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
+        ("src/client/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
+         "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),
     ("clock-read-once-a-turn", "whatever a thread hears in a turn is judged by the clock at its beginning", [
         ("tests/sim/simulator/cluster_member.cpp", "  return node_.read();", "  return MUTANT ? turn_began_ : node_.read();")]),
     ("two-machines-one-id", "a node joins under an id under which another machine may serve yet", [

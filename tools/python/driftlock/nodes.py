@@ -95,10 +95,11 @@ class Nodes:
     def slot_map(self) -> SlotMap | None:
         return self._map
 
-    def asked(self) -> list[tuple[str, int]]:
-        """The nodes with which there is a session, or was."""
+    def asked(self) -> dict[tuple[str, int], bool]:
+        """The nodes with which there is a session, or was, and whether they answer."""
         with self._guard:
-            return list(self._sessions)
+            sessions = dict(self._sessions)
+        return {node: session.is_usable() and not session.is_silent() for node, session in sessions.items()}
 
     def session_at(self, endpoint: tuple[str, int]) -> Session:
         return self._session_with(endpoint, _ASK_S)

@@ -3,7 +3,7 @@ one tells them as soon as it has reclaimed all that it holds.
 
 Invariant: after that word the program is given no lock that a former owner has granted."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from .held import Hold
 from .slots import SLOTS, SlotMap
@@ -19,12 +19,15 @@ class Successors:
         self._told_by: SlotMap | None = None
         self._due: set[Endpoint] = set()
 
-    def follow(self, slot_map: SlotMap | None, asked: Iterable[Endpoint]) -> None:
-        """`asked`: the nodes with which the client has had sessions."""
+    def follow(self, slot_map: SlotMap | None, asked: Mapping[Endpoint, bool]) -> None:
+        """`asked`: the nodes with which the client has had sessions, and whether they answer."""
         before, self._map = self._map, slot_map
-        if before is None or slot_map is None or before is slot_map:
+        if slot_map is None or before is slot_map:
             return
-        if (before.serving() - slot_map.serving()).intersection(asked):
+        if before is None:  # its first node may have failed before it told the map
+            if any(not answers and node not in slot_map.serving() for node, answers in asked.items()):
+                self._due.update(slot_map.serving())
+        elif (before.serving() - slot_map.serving()).intersection(asked):
             self._due.update(slot_map.owner_of(slot) for slot in range(SLOTS)
                              if slot_map.epoch_of(slot) != before.epoch_of(slot))
         self._due &= slot_map.serving()
