@@ -137,7 +137,6 @@ class ClusterCore {
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
   // Its session is opened, where that is closed.
   Link& reach(const Endpoint& endpoint, const LocalTime& now);
-  [[nodiscard]] std::optional<Pass> pass_to(const Endpoint& owner, const LocalTime& now) const;
   [[nodiscard]] Link& open_link();
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,

@@ -33,25 +33,18 @@ void ClusterCore::open_servers(const LocalTime& now) {
 ClusterCore::Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   Link& link = link_to(endpoint, now);
   if (!link.core().is_closed()) return link;
-  if (const std::optional<Pass> pass = pass_to(endpoint, now)) {
-    link.touch().open(*pass, now);
-  } else {
-    link.touch().open(now);
-  }
-  return link;
-}
-
-// That of the latest link, as it is likely the youngest.
-std::optional<Pass> ClusterCore::pass_to(const Endpoint& owner, const LocalTime& now) const {
-  const auto slot = static_cast<std::uint16_t>(std::ranges::find(owners_, owner) - owners_.begin());
-  for (auto link = links_.rbegin(); slot < kSlotCount && link != links_.rend(); ++link) {
-    if (std::optional<Pass> pass = (*link)->core().pass(now)) {
-      pass->slot = slot;
-      pass->epoch = epochs_[slot];
-      return pass;
+  const auto slot = std::ranges::find(owners_, endpoint) - owners_.begin();
+  // The pass of the latest link is likely the youngest.
+  for (auto other = links_.rbegin(); slot < kSlotCount && other != links_.rend(); ++other) {
+    if (std::optional<Pass> pass = (*other)->core().pass(now)) {
+      pass->slot = static_cast<std::uint16_t>(slot);
+      pass->epoch = epochs_[pass->slot];
+      link.touch().open(*pass, now);
+      return link;
     }
   }
-  return std::nullopt;
+  link.touch().open(now);
+  return link;
 }
 
 // The first address that opens a session wins. Another may lead to the same node, where a second

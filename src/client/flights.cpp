@@ -62,6 +62,14 @@ bool Flights::place_beside(const Flight& flight) {
   return true;
 }
 
+void Flights::ask_again(Nanoseconds local_ns) {
+  for_each([local_ns](Flight& flight) {
+    if (!flight.is_unanswered() || flight.tries < 2) return;
+    flight.tries = 1;
+    flight.next_send_ns = std::min(flight.next_send_ns, local_ns);
+  });
+}
+
 bool goes_first(wire::Op earlier, wire::Op later) {
   if (later == wire::Op::kAcquire && earlier == wire::Op::kRelease) return true;
   return earlier == wire::Op::kConvert && (later == wire::Op::kAcquire || wire::names_hold(later));

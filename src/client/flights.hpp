@@ -73,6 +73,10 @@ class Flights {
   // False where too many are there.
   [[nodiscard]] bool place_beside(const Flight& flight);
 
+  // The node answers after a silence: what was repeated less and less often meanwhile is repeated
+  // now. A lease may be all but over by the time its turn would have come.
+  void ask_again(Nanoseconds local_ns);
+
   // Whether one of them goes first.
   [[nodiscard]] bool must_end_before(const Operation& operation, bool passes_release = false) const;
   [[nodiscard]] bool ask_for(const wire::AcquireRequest& named) const;

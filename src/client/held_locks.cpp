@@ -42,6 +42,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
   }
   HeldLock& held = held_[grant.token];
   held.record = record;
+  if (std::erase(ended_exclusive_, grant.token) != 0) held.record.mode = wire::Mode::kExclusive;
   held.ticket = grant.ticket;
   held.since_local_ns = now.local_ns;
   held.view = new_view(lease);
@@ -68,6 +69,13 @@ void HeldLocks::end(std::uint64_t token) {
   if (spare_views_.size() == kSpareViewsMax) spare_views_.pop_front();
   spare_views_.push_back(std::move(found->second.view));
   erase(found);
+}
+
+void HeldLocks::expect_again(std::uint64_t token) {
+  const HeldLock& held = held_.at(token);
+  if (held.record.mode != wire::Mode::kExclusive || held.lowered) return;
+  ended_exclusive_.push_back(token);
+  if (ended_exclusive_.size() > wire::kSlotsMax) ended_exclusive_.pop_front();
 }
 
 HeldLock& HeldLocks::add(const MovingLock& lock) {

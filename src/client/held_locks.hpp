@@ -102,6 +102,9 @@ class HeldLocks {
   }
   // It was released for the last time.
   void end(std::uint64_t token);
+  // Before that, where an acquire of the lock is unanswered: the node may have counted it first,
+  // and then has the hold still, in the mode that it had.
+  void expect_again(std::uint64_t token);
   // The session is over: nothing is held any more.
   void lose_all();
 
@@ -164,6 +167,7 @@ class HeldLocks {
   std::size_t early_ = 0;                                         // of these, with an early use
   std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;  // token to token, oldest first
   std::deque<std::uint64_t> revoked_before_grant_;  // tokens whose grant was not known here yet
+  std::deque<std::uint64_t> ended_exclusive_;       // see expect_again()
 };
 
 // Whether the operation asks for the lock, alone or in a group.

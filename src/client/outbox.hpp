@@ -58,6 +58,11 @@ class Outbox {
     release.operation.token = token;
     if (delay_ns > 0) release.not_before_ns = saturating_add(now.local_ns, delay_ns);
   }
+  void cancel(OperationId id, Nanoseconds delay_ns, const LocalTime& now) {
+    PendingOperation& cancel = add_own(wire::Op::kCancel, now);
+    cancel.cancels = id;
+    if (delay_ns > 0) cancel.not_before_ns = saturating_add(now.local_ns, delay_ns);
+  }
   // Says something of a hold: that it is kept, or released, or given back unused.
   wire::KeepRequest& say(wire::Op op, const wire::AcquireRequest& named, std::uint64_t token,
                          const LocalTime& now) {

@@ -88,13 +88,14 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   }
   ++counters_.received;
   hints_ = 0;
-  if (saturating_add(heard_local_ns_, kSilenceNs) <= now.local_ns) ask_again(now);
+  if (saturating_add(heard_local_ns_, kSilenceNs) <= now.local_ns) flights_.ask_again(now.local_ns);
   heard_local_ns_ = now.local_ns;
   if (phase_ == Phase::kOpen) opening_.active = false;  // the session lives after all
   last_header_ = header;
   if (!encrypted_) epoch_ = header.epoch;
   last_header_.epoch = epoch_;
-  if (header.kind == wire::Kind::kPush && lease_.is_ahead(header, now)) return ask_again(now);
+  if (header.kind == wire::Kind::kPush && lease_.is_ahead(header, now))
+    return flights_.ask_again(now.local_ns);
   std::array<OperationId, wire::kOpsMax> expected_ids{};
   if (header.kind == wire::Kind::kReply) {
     if (SentDatagram* sent = sent_.find(header.nonce); sent != nullptr && !sent->opens) {
@@ -209,7 +210,8 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   }
   if (op == wire::Op::kClose) return lose(now);
   flight.state = after(before, news);
-  if (flight.state == FlightState::kDivided && before != flight.state) send_cancel(flight, 0, now);
+  if (flight.state == FlightState::kDivided && before != flight.state)
+    outbox_.cancel(flight.id, 0, now);
   if (flight.state != FlightState::kOver) {
     // Whose it is, the cancel's answer tells. What it was granted before it was divided may come
     // late.
@@ -374,6 +376,7 @@ void SessionCore::note_release(const Flight& flight, wire::Status status, const 
     return outbox_.release(name_in(flight.record), token, kElsewhereNs, now);
   }
   if (status == wire::Status::kOk && --held->depth > 0) return;
+  if (flights_.may_take_again(name_in(flight.record))) held_.expect_again(token);
   held_.end(token);
 }
 

@@ -31,20 +31,14 @@ void SessionCore::start_cancel(Flight& flight, const LocalTime& now) {
   if (!wire::may_wait(flight.record.op)) return;
   const bool first = flight.state == FlightState::kAsked || flight.state == FlightState::kQueued;
   flight.state = after(flight.state, FlightNews::kCancel);
-  if (first) send_cancel(flight, 0, now);
-}
-
-void SessionCore::send_cancel(const Flight& flight, Nanoseconds delay_ns, const LocalTime& now) {
-  PendingOperation& cancel = outbox_.add_own(wire::Op::kCancel, now);
-  cancel.cancels = flight.id;
-  if (delay_ns > 0) cancel.not_before_ns = saturating_add(now.local_ns, delay_ns);
+  if (first) outbox_.cancel(flight.id, 0, now);
 }
 
 void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
   Flight* given_up = flights_.find(flight.cancels);
   finish(flight, Verdict::kAnswered, reply, now);
   if (given_up == nullptr) return;
-  if (reply.status == wire::Status::kMoving) return send_cancel(*given_up, kElsewhereNs, now);
+  if (reply.status == wire::Status::kMoving) return outbox_.cancel(given_up->id, kElsewhereNs, now);
   const bool done = reply.status == wire::Status::kOk;
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);

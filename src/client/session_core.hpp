@@ -242,7 +242,6 @@ class SessionCore {
   // Returns how many records the datagram has.
   std::size_t show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
                         const LocalTime& now);
-  [[nodiscard]] Flight* first_acquire(const LocalTime& now);
   void drop_pass(const LocalTime& now);
 
   // session_sending.cpp: what is sent when.
@@ -255,14 +254,12 @@ class SessionCore {
   void mark_sent(Flight& flight, const LocalTime& now);
   void repeat_while_queued(Flight& flight, const LocalTime& now);
   [[nodiscard]] Nanoseconds retry_ns(std::uint32_t tries);
-  void ask_again(const LocalTime& now);
 
   // session_cancelling.cpp: what is given up.
   void give_up(const LocalTime& now);
   [[nodiscard]] bool answer_here(const PendingOperation& pending, const LocalTime& now);
   void give_up(Flight& flight, const LocalTime& now);
   void start_cancel(Flight& flight, const LocalTime& now);
-  void send_cancel(const Flight& flight, Nanoseconds delay_ns, const LocalTime& now);
   void settle_cancel(Flight& flight, const wire::Reply& reply, const LocalTime& now);
 
   // session_answers.cpp: what the node says.

@@ -9,6 +9,12 @@ namespace {
 
 constexpr std::size_t kFirstSlot = 1;  // every session has it
 
+// One that has waited before says for how long, by a clock that the session does not know yet.
+bool may_go_with_open(const Operation& operation, const SessionOptions& options) {
+  return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !options.encrypt &&
+         options.reopen;
+}
+
 }  // namespace
 
 std::optional<Pass> SessionCore::pass(const LocalTime& now) const {
@@ -26,20 +32,6 @@ void SessionCore::open(const Pass& pass, const LocalTime& now) {
   opening_.pass = pass;
 }
 
-// Null where none goes with the open. One that has waited before says for how long, by a clock that
-// this session does not know yet.
-Flight* SessionCore::first_acquire(const LocalTime& now) {
-  if (Flight* flight = flights_.in_slot(kFirstSlot)) return flight;
-  PendingList& pending = outbox_.pending();
-  if (pending.empty() || options_.encrypt || !options_.reopen) return nullptr;
-  const Operation& operation = pending.front().operation;
-  if (operation.op != wire::Op::kAcquire || operation.waited_ns != 0) return nullptr;
-  features_ = opening_.pass->features;
-  flights_.begin(options_.slots);
-  if (assign(pending.front(), now)) pending.erase(pending.begin());
-  return flights_.in_slot(kFirstSlot);
-}
-
 std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
                                    const LocalTime& now) {
   const Pass& pass = *opening_.pass;
@@ -48,7 +40,14 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
   request.pass_slot = pass.slot;
   request.pass_epoch = pass.epoch;
   request.pass_time_ns = pass.time_ns;
-  Flight* acquire = first_acquire(now);
+  PendingList& pending = outbox_.pending();
+  if (flights_.empty() && !pending.empty() &&
+      may_go_with_open(pending.front().operation, options_)) {
+    features_ = pass.features;
+    flights_.begin(options_.slots);
+    if (assign(pending.front(), now)) pending.pop_front();
+  }
+  Flight* acquire = flights_.in_slot(kFirstSlot);
   if (acquire == nullptr) return 1;
   mark_sent(*acquire, now);
   wire::store(wire::record(out.data(), 1), acquire->record);

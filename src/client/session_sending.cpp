@@ -202,16 +202,6 @@ void SessionCore::repeat_while_queued(Flight& flight, const LocalTime& now) {
   flight.next_send_ns = now.local_ns < deadline ? std::min(again, deadline) : again;
 }
 
-// The node answers after a silence: what was repeated less and less often meanwhile is repeated
-// now. A lease may be all but over by the time its turn would have come.
-void SessionCore::ask_again(const LocalTime& now) {
-  flights_.for_each([&now](Flight& flight) {
-    if (!flight.is_unanswered() || flight.tries < 2) return;
-    flight.tries = 1;
-    flight.next_send_ns = std::min(flight.next_send_ns, now.local_ns);
-  });
-}
-
 std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
   std::array<OperationId, wire::kOpsMax> ids{};
   std::size_t count = 0;

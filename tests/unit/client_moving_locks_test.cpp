@@ -47,7 +47,10 @@ TEST_F(ClientInCluster, ClosesWhateverIsUnderWay) {
 
 // The answer to a shared acquire that came after the release of an exclusive hold made the client
 // take up elsewhere as a reader what it had alone: there was another reader beside a writer.
-TEST_F(ClientInCluster, WhatIsHeldAloneMovesSo) {
+class LateSharedAnswer : public ClientInCluster, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(TakenAloneOnceMore, LateSharedAnswer, ::testing::Bool());
+
+TEST_P(LateSharedAnswer, WhatIsHeldAloneMovesSo) {
   begin(1);
   const std::uint64_t token = done_[0].reply.token;
   Operation shared;
@@ -68,9 +71,9 @@ TEST_F(ClientInCluster, WhatIsHeldAloneMovesSo) {
   run(500 * kMillisecond);
   Operation exclusive = shared;
   exclusive.mode = wire::Mode::kExclusive;
-  client_->submit(exclusive, now());
+  if (GetParam()) client_->submit(exclusive, now());
   run(100 * kMillisecond);
-  ASSERT_EQ(done_.size(), 4U);
+  ASSERT_EQ(done_.size(), GetParam() ? 4U : 3U);
   for (const Completion& each : done_) ASSERT_EQ(each.reply.status, wire::Status::kOk);
   for (std::uint32_t each = 0; each < kSlotCount; ++each) give(each, 2, 3);
   tell_all();

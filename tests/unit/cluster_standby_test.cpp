@@ -103,7 +103,7 @@ TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
 TEST_F(Rosters, ASilentStandbyHoldsUpASessionForTwoRenewalsAtMost) {
   for (int phase = 0; phase < 10; ++phase) {
     is_lost_ = [] { return false; };
-    run(kSecond + phase * 100 * kMillisecond);
+    run(kSecond + 100 * kMillisecond * phase);
     ASSERT_EQ(sender_.standbys(), 1U);
     is_lost_ = [] { return true; };
     const std::uint32_t session = busy_session();
