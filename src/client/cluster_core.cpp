@@ -79,6 +79,7 @@ void ClusterCore::close(const LocalTime& now) {
   // What was on its way to another owner is given up like the rest.
   for (const MovingLock& lock : homeless_) lock.view->lose();
   homeless_.clear();
+  undecided_.clear();
   successors_.clear();
   moved_ = false;
   next_server_at_ns_ = map_due_ns_ = homeless_at_ns_ = kNever;
@@ -410,6 +411,9 @@ void ClusterCore::turn(const LocalTime& now) {
     std::deque<MovingLock> homeless;
     homeless.swap(homeless_);
     for (const MovingLock& lock : homeless) rehome(lock, now);
+  }
+  if (!undecided_.empty() && locks_moving() == 0) {
+    for (const MovingLock& lock : std::exchange(undecided_, {})) forsake(lock, now);
   }
   if (!successors_.empty()) tell_successors(now);
   const auto reclaims = [](const auto& link) { return link->core().is_reclaiming(); };

@@ -218,7 +218,8 @@ class ClusterCore {
   Nanoseconds turned_at_ns_ = kLongAgo;
   std::deque<MovingLock> homeless_;  // no owner is known for them
   Nanoseconds homeless_at_ns_ = kNever;
-  std::vector<Endpoint> successors_;  // of a failed owner: to be told when all is reclaimed
+  std::vector<MovingLock> undecided_;  // to be forsaken, unless they arrive at their owners
+  std::vector<Endpoint> successors_;   // of a failed owner: to be told when all is reclaimed
   bool has_lost_locks_ = false;
 };
 

@@ -121,6 +121,7 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
                     std::any_of(links_.begin(), links_.end(), [&lock](const auto& link) {
                       return link->core().holds(lock.token);
                     });
+  if (held && locks_moving() != 0) undecided_.push_back(lock);  // it may be lost on its way
   if (held) return;
   Link& link = reach(owner, now);
   link.touch().release_unwanted(name_in(lock.record), lock.token, lock.asked_before ? kNobodyNs : 0,

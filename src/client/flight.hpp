@@ -78,6 +78,9 @@ struct Flight {
   std::optional<wire::Reply> answer;  // kCrossed, kDivided: what it was answered
   std::vector<wire::Grant> grants;    // acquire group
   std::vector<std::uint8_t> page;     // what the further records of the answer say
+  // Holds that have left for another owner meanwhile, and that this may have taken once more.
+  std::vector<std::uint64_t> moved_tokens;
+  bool is_counted = false;  // a release: its lock has left with one hold fewer
 
   [[nodiscard]] bool asks_for(const LockName& name) const {
     if (record.op == wire::Op::kAcquire) return name_in(record) == name;

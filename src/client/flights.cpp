@@ -97,4 +97,10 @@ bool Flights::may_take_again(const LockName& name) const {
   });
 }
 
+bool Flights::may_release(const LockName& name) const {
+  return any([&name](const Flight& flight) {
+    return flight.record.op == wire::Op::kRelease && name_in(flight.record) == name;
+  });
+}
+
 }  // namespace driftlock::client

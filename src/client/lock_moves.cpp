@@ -36,11 +36,11 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
   const std::uint64_t token = wire::token_of(flight.record);
   const bool taken_up = reply.status == wire::Status::kOk;
   if (flight.asker == Asker::kNobody) {
-    // Taken up here after all, when it had been sent elsewhere: this node need not keep it. Where
-    // its slot is another's by now there is nothing to give back.
-    if (taken_up && !held_.contains(token)) {
-      outbox_.release(name_in(flight.record), token, 0, now);
-    }
+    // Taken up here after all, when it had been sent elsewhere. Its program may hold it still, and
+    // its slot may be back here: it is released only once no session has it.
+    wire::AcquireRequest named;
+    named.name_lock_of(flight.record);
+    if (taken_up) forsake(named, token, false);
     return false;
   }
   --adopting_;
@@ -94,7 +94,9 @@ void LockMoves::return_adoptions(const LocalTime& now) {
 std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& held,
                                               const LocalTime& now) {
   if (held.adopting) forget_adoption(token);
+  const LockName name = name_in(held.record);
   flights_.for_each([&](Flight& flight) {
+    if (flight.asks_for(name)) flight.moved_tokens.push_back(token);
     if (flight.asker == Asker::kNobody || wire::token_of(flight.record) != token) return;
     const Nanoseconds took_ns = now.local_ns - flight.submitted_ns;
     if (flight.record.op == wire::Op::kConvert) {
@@ -103,6 +105,7 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
     } else if (flight.record.op == wire::Op::kRelease && held.depth > 0) {
       release_on_its_way(token, held, flight.id, flight.asker, took_ns);
       flight.asker = Asker::kNobody;
+      flight.is_counted = true;
     }
   });
   if (released_on_its_way(token, held, now)) return std::nullopt;

@@ -30,6 +30,24 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
   }
 }
 
+// The next owner counts a hold once, however often the former one has granted it.
+bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
+  if (flight.moved_tokens.empty() || reply.status != wire::Status::kOk) return false;
+  const auto has_moved = [&](std::uint64_t token) {
+    return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
+  };
+  if (reply.op == wire::Op::kAcquire) return has_moved(reply.token);
+  return std::ranges::any_of(flight.grants,
+                             [&](const wire::Grant& grant) { return has_moved(grant.token); });
+}
+
+// What the node would answer to a repeat by now.
+wire::Reply as_moved(const Flight& flight) {
+  wire::Reply reply = answer_to(flight.record, wire::Status::kWrongOwner);
+  reply.holders = static_cast<std::uint32_t>(flight.group.size());
+  return reply;
+}
+
 FlightNews news_of(const Flight& flight, const wire::Reply& reply) {
   const wire::Op op = flight.record.op;
   if (reply.status == wire::Status::kQueued) return FlightNews::kQueued;
@@ -149,7 +167,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     if (records < 1 + wire::more_records(flight->group.size())) return;
     read_grants(record, *flight, early_);
   }
-  settle(*flight, reply, now);
+  settle(*flight, grants_what_has_moved(*flight, reply, held_) ? as_moved(*flight) : reply, now);
 }
 
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,
@@ -359,6 +377,7 @@ void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply,
 }
 
 void SessionCore::note_release(const Flight& flight, wire::Status status, const LocalTime& now) {
+  if (flight.is_counted) return;
   const std::uint64_t token = wire::token_of(flight.record);
   HeldLock* held = held_.find(token);
   if (held == nullptr) {

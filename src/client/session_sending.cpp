@@ -66,9 +66,9 @@ std::size_t SessionCore::free_slot(const PendingOperation& pending) const {
   }
   const std::size_t slot = flights_.free_slot(operation, renewing_);
   if (slot == Flights::kNoSlot || op == wire::Op::kRenew) return slot;
-  if (op == wire::Op::kReclaim && pending.ready &&
-      flights_.may_take_again(name_in(*pending.ready))) {
-    return Flights::kNoSlot;
+  if (op == wire::Op::kReclaim && pending.ready) {
+    const LockName name = name_in(*pending.ready);
+    if (flights_.may_take_again(name) || flights_.may_release(name)) return Flights::kNoSlot;
   }
   const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
   const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;

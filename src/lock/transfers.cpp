@@ -116,17 +116,20 @@ void Transfers::forget() {
 void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
   for (std::uint8_t i = 0; i < ledger_.sessions.at(session).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(session, i);
-    if (slot.state != SlotState::kAnswered || slot.status != Status::kOk) continue;
-    // The rest of a group is held on: who has not heard of it is to cancel it.
+    if (slot.state != SlotState::kAnswered) continue;
+    // The rest of a group is held on: who has not heard of it is to cancel it. That must leave this
+    // hold alone, should it have come back.
     if (slot.op == wire::Op::kAcquireGroup && slot.group != kNil) {
-      const LockGroup& group = groups_.at(slot.group);
+      LockGroup& group = groups_.at(slot.group);
       for (std::size_t member = 0; member < group.count; ++member) {
-        if (group.grants[member].token == token || group.reissued[member] == token) {
-          slot.status = Status::kWrongOwner;
-        }
+        if (group.grants[member].token != token && group.reissued[member] != token) continue;
+        if (slot.status == Status::kOk) slot.status = Status::kWrongOwner;
+        group.grants[member] = {};
+        group.reissued[member] = 0;
       }
       continue;
     }
+    if (slot.status != Status::kOk) continue;
     const bool acquires = slot.op == wire::Op::kAcquire;
     if (!acquires && slot.op != wire::Op::kConvert && slot.op != wire::Op::kReclaim) continue;
     if (slot.granted.token != token && Holds::held_under(slot) != token) continue;

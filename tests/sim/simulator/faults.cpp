@@ -148,7 +148,7 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
   for (const Kind& kind : kKinds) {
     const bool of_cluster = kind.kind >= kFirstOfCluster && kind.kind != FaultKind::kNodeSetBack;
     if (of_cluster != (options.nodes > 1) && kind.kind >= kFirstOfCluster) continue;
-    const bool in = random.chance(0.6);
+    const bool in = random.chance(0.6) || options.often > 1;
     if (!options.faults[static_cast<std::size_t>(kind.kind)] || !in) continue;
     if (kind.kind == FaultKind::kNodeLies && options.nodes < 3) continue;  // nobody could tell
     // A clock that lies would speak as two of the cluster's; and who had another's id cannot be
@@ -157,7 +157,7 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
       return fault.kind == FaultKind::kNodeLies || fault.kind == FaultKind::kStorePutBack;
     });
     if (kind.kind == FaultKind::kNodeCopied && !alone) continue;
-    const double scale = 0.5 + random.unit();
+    const double scale = (0.5 + random.unit()) * options.often;
     const auto count =
         static_cast<std::uint32_t>(kind.per_second * seconds * scale + random.unit());
     for (std::uint32_t i = 0; i < count; ++i) {

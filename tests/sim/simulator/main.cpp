@@ -70,6 +70,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   std::snprintf(duration, sizeof(duration), " --duration %g", arguments.duration_s);
   line += duration;
   const SimOptions& options = arguments.options;
+  if (options.often != 1) line += " --often " + std::to_string(options.often);
   if (options.clients != 0) line += " --clients " + std::to_string(options.clients);
   if (options.nodes != 1) line += " --nodes " + std::to_string(options.nodes);
   if (options.keys != 0) line += " --keys " + std::to_string(options.keys);
@@ -210,6 +211,8 @@ int main(int argc, char** argv) {
   CLI::Option* seed = app.add_option("--seed", arguments.seed, "one seed");
   app.add_option("--faults", arguments.faults, "all, none, or names with commas")
       ->capture_default_str();
+  app.add_option("--often", options.often, "times as many faults, and every kind in every seed")
+      ->check(CLI::Range(1, 100));
   app.add_option("--keep", arguments.keep, "of one seed's faults, inject only these numbers; none");
   app.add_option("--clients", options.clients, "how many clients; 0: the seed's choice");
   app.add_option("--keys", options.keys, "how many locks; 0: the seed's choice");

@@ -80,6 +80,7 @@ struct Fault {
 struct SimOptions {
   std::uint64_t seed = 1;
   std::array<bool, kFaultKinds> faults{};
+  std::uint32_t often = 1;    // times as many faults of each kind; above 1 no kind is left out
   std::uint32_t clients = 0;  // 0: the seed's choice
   std::uint32_t keys = 0;     // 0: the seed's choice
   std::uint32_t nodes = 1;    // more than one: a cluster
