@@ -78,7 +78,8 @@ struct Flight {
   std::optional<wire::Reply> answer;  // kCrossed, kDivided: what it was answered
   std::vector<wire::Grant> grants;    // acquire group
   std::vector<std::uint8_t> page;     // what the further records of the answer say
-  // Holds that have left for another owner meanwhile, and that this may have taken once more.
+  // Holds that have left for another owner meanwhile, and that this may have taken again or
+  // converted.
   std::vector<std::uint64_t> moved_tokens;
   bool is_counted = false;  // a release: its lock has left with one hold fewer
 

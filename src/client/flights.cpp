@@ -97,9 +97,10 @@ bool Flights::may_take_again(const LockName& name) const {
   });
 }
 
-bool Flights::may_release(const LockName& name) const {
+bool Flights::may_change(const LockName& name) const {
   return any([&name](const Flight& flight) {
-    return flight.record.op == wire::Op::kRelease && name_in(flight.record) == name;
+    return goes_first(flight.record.op, wire::Op::kAcquire) &&
+           flight.state != FlightState::kQueued && name_in(flight.record) == name;
   });
 }
 

@@ -83,8 +83,8 @@ class Flights {
   // Whether one of them may yet raise the node's count of how often the session has taken the lock.
   // A reclaim resets that count, so the order of the two must be known.
   [[nodiscard]] bool may_take_again(const LockName& name) const;
-  // The same for lowering it.
-  [[nodiscard]] bool may_release(const LockName& name) const;
+  // The same for lowering it, and for changing the hold's mode.
+  [[nodiscard]] bool may_change(const LockName& name) const;
 
  private:
   struct Slot {

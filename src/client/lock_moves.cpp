@@ -96,10 +96,12 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
   if (held.adopting) forget_adoption(token);
   const LockName name = name_in(held.record);
   flights_.for_each([&](Flight& flight) {
-    if (flight.asks_for(name)) flight.moved_tokens.push_back(token);
+    const bool converts =
+        flight.record.op == wire::Op::kConvert && wire::token_of(flight.record) == token;
+    if (converts || flight.asks_for(name)) flight.moved_tokens.push_back(token);
     if (flight.asker == Asker::kNobody || wire::token_of(flight.record) != token) return;
     const Nanoseconds took_ns = now.local_ns - flight.submitted_ns;
-    if (flight.record.op == wire::Op::kConvert) {
+    if (converts) {
       outcomes_.add(flight.id, wire::Op::kConvert, Verdict::kSessionLost, took_ns);
       flight.asker = Asker::kNobody;
     } else if (flight.record.op == wire::Op::kRelease && held.depth > 0) {

@@ -30,12 +30,14 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
   }
 }
 
-// The next owner counts a hold once, however often the former one has granted it.
+// The next owner counts a hold once, and as its client knew it, whatever the former one has
+// granted.
 bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
   if (flight.moved_tokens.empty() || reply.status != wire::Status::kOk) return false;
   const auto has_moved = [&](std::uint64_t token) {
     return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
   };
+  if (reply.op == wire::Op::kConvert) return true;
   if (reply.op == wire::Op::kAcquire) return has_moved(reply.token);
   return std::ranges::any_of(flight.grants,
                              [&](const wire::Grant& grant) { return has_moved(grant.token); });

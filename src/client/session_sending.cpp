@@ -68,7 +68,7 @@ std::size_t SessionCore::free_slot(const PendingOperation& pending) const {
   if (slot == Flights::kNoSlot || op == wire::Op::kRenew) return slot;
   if (op == wire::Op::kReclaim && pending.ready) {
     const LockName name = name_in(*pending.ready);
-    if (flights_.may_take_again(name) || flights_.may_release(name)) return Flights::kNoSlot;
+    if (flights_.may_take_again(name) || flights_.may_change(name)) return Flights::kNoSlot;
   }
   const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
   const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;

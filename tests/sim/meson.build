@@ -11,6 +11,9 @@ test('sim_cluster', driftlock_sim, args: ['--nodes', '5', '--seeds', '60', '--fa
   suite: 'sim', timeout: 300)
 test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', '--faults', 'all', '-j', '2'],
   suite: 'sim', timeout: 300)
+test('sim_many_moves', driftlock_sim,
+  args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],
+  suite: 'sim', timeout: 300)
 test('sim_scenarios', find_program('python3'),
   args: [files('scenarios.py'), driftlock_sim, files('scenarios.txt')],
   suite: 'sim', timeout: 120)

@@ -61,6 +61,11 @@ CLUSTER_MUTATIONS = [
     ("late-grant-extended", "a grant that arrives after its slot has moved is extended by the former owner", [
         ("src/client/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
          "if (MUTANT || (!elsewhere && !reowned)) return;")]),
+    ("moved-hold-granted-again", "a late answer grants a hold once more that its next owner has counted once", [
+        ("src/client/session_answers.cpp", "if (flight.moved_tokens.empty() ||",
+         "if (MUTANT || flight.moved_tokens.empty() ||")]),
+    ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
+        ("src/client/session_sending.cpp", "flights_.may_change(name)", "(!MUTANT && flights_.may_change(name))")]),
     ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
         ("src/client/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
          "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),
