@@ -118,8 +118,9 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const std::uint32_t predicted = waited ? 0 : predicted_us(request.predicted_release_ns);
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
-  const bool granted = free && ownership_.may_grant(now, member.name) == Status::kOk &&
-                       leases_.covers(ledger_.sessions.at(group.session), member.name, now);
+  // Also where it has to wait: the standbys must hear that the session asks for locks.
+  const bool covered = leases_.covers(ledger_.sessions.at(group.session), member.name, now);
+  const bool granted = free && covered && ownership_.may_grant(now, member.name) == Status::kOk;
   const std::uint32_t claim =
       granted
           ? holds_.grant(lock, group.session, member.permits, predicted, now)

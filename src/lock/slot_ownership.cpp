@@ -44,7 +44,8 @@ bool SlotOwnership::may_be_reclaimed(const ClockReading& now, LockPrint lock) co
 
 bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) const {
   const SlotDuty& duty = duty_of_slot(slot);
-  if (is_stale(duty)) return false;
+  // Until it has joined, the map gives a node the slots of its former incarnation.
+  if (is_stale(duty) || !owns_anything(now)) return false;
   if (!has_unknown_holders(now, duty)) return true;
   const ReclaimWindow* window = window_of(slot);
   return window != nullptr && !window->keeps_slot(slot, leases_.earliest_for_others(now));

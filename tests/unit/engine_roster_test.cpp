@@ -104,6 +104,28 @@ TEST_F(RosterEngine, OnlyTheFirstGrantWaitsForTheStandbys) {
   EXPECT_EQ(node_->roster().news_told(), told);
 }
 
+TEST_F(RosterEngine, AGroupThatWaitsForAllItsLocksIsNotGrantedUnconfirmed) {
+  Client holder = open();
+  Client waiter = open();
+  const std::uint64_t token = acquire_confirmed(holder, "a").token;
+  EXPECT_EQ(acquire_group(waiter, {"a"}, kSecond).reply.status, Status::kQueued);
+  EXPECT_EQ(release(holder, "a", token).status, Status::kOk);
+  pass(kMillisecond);
+  EXPECT_TRUE(nothing_pushed());
+  confirm();
+  EXPECT_EQ(pushed().status, Status::kOk);
+}
+
+// They are its former incarnation's, of whose sessions it knows nothing.
+TEST_F(RosterEngine, ANodeThatHasNotJoinedListsNoSlot) {
+  node_->set_serve_until(kLongAgo);
+  pass_confirming(300 * kMillisecond);
+  EXPECT_TRUE(slots_.slots.none());
+  node_->set_serve_until(kNever);
+  pass_confirming(300 * kMillisecond);
+  EXPECT_TRUE(slots_.slots.all());
+}
+
 // Not by a sweep over the whole table, which takes a turn for each thousand records.
 TEST_F(RosterEngine, ManyFirstGrantsFollowTheirConfirmationInOneTurn) {
   EngineOptions options = node_->options();
