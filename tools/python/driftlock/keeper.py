@@ -211,7 +211,7 @@ class Keeper:
     def _settle_all(self):
         replaced = self._nodes.replace_doubted()
         self._nodes.refresh_map()
-        replaced = self._release_stale_grants() and replaced
+        replaced = self._release_stale_grants() and replaced and self._nodes.is_up_to_date()
         with self._guard:
             holds = list(self._holds.values())
         settled, to_show = replaced, {}

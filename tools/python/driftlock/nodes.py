@@ -167,7 +167,7 @@ class Nodes:
         if silent is None and self.is_up_to_date() and not self._lacks_owner and not may_be_alone:
             return
         try:
-            fetched = self._fetch_map(self.session_for(None), silent)
+            fetched = self._fetch_map(self._best_informed() or self.session_for(None), silent)
         except DriftlockError:
             return
         if fetched is not None:
@@ -176,6 +176,11 @@ class Nodes:
                 self._told.clear()
         # The map may have been here before the silence was noticed.
         self._leave_the_dead()
+
+    # Another may be with a node that has died, and not know it yet.
+    def _best_informed(self) -> Session | None:
+        newer = [each for each in self._usable() if each.map_version > self._version() and not each.is_silent()]
+        return max(newer, key=lambda each: each.map_version, default=None)
 
     # What was asked of a node that is silent and serves nothing any more is asked again elsewhere.
     def _leave_the_dead(self):
