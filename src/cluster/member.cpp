@@ -20,7 +20,8 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
       unknown_epoch_(self.unknown_epoch),
       unknown_leases_ns_(self.unknown_leases_ns),
       version_before_(self.map_version),
-      highest_epoch_(self.epoch_seen) {
+      highest_epoch_(self.epoch_seen),
+      absence_{.epoch = self.epoch_seen} {
   DRIFTLOCK_ASSERT(self_.id != 0 && self_.shards != 0 && identity_.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self_.grace_ns = options.grace_ns;
@@ -111,6 +112,7 @@ void Member::check_lapse(const ClockReading& now) {
   lapsed_ = true;
   ++counters_.lapses;
   listens_until_ns_ = kNever;
+  absence_ = {confirmed_at_ns_, highest_epoch_};
   asked_.clear();
   for (auto& [id, peer] : peers_) peer.got_end_ns = peer.got_horizon_ns = kLongAgo;
   if (map_.count_of(self_.id) != 0) {

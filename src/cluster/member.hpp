@@ -39,6 +39,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/cluster/absence.hpp"
 #include "src/cluster/coordinator.hpp"
 #include "src/cluster/identity.hpp"
 #include "src/cluster/move_stage.hpp"
@@ -227,6 +228,7 @@ class Member {
   void consider_join(const ClockReading& now);
   [[nodiscard]] Nanoseconds joins_after() const;
   [[nodiscard]] bool may_resume(const ClockReading& now);
+  [[nodiscard]] bool allow_for_unheard(const ClockReading& now);
   void begin_join(const ClockReading& now);
   void was_put_back();
   void wait_for_old_leases(const ClockReading& now);
@@ -252,6 +254,7 @@ class Member {
   void begin_take_over(NodeId gone, const ClockReading& now);
   PendingRequest& begin_map_change(Purpose purpose, const SlotMap& map, const ClockReading& now);
   void begin_yield(const ClockReading& now);
+  [[nodiscard]] bool renumber_own_slots(const ClockReading& now);
 
   // member_moves.cpp: hand-overs
   void consider_move(const ClockReading& now);
@@ -303,6 +306,11 @@ class Member {
   std::uint64_t version_before_ = 0;         // of a map that anybody knows, or knew
   Nanoseconds leases_before_ns_ = kLongAgo;  // of any slot
   std::uint32_t highest_epoch_ = 0;
+
+  // From when it may have been put back unseen.
+  Absence absence_;
+  Unheard unheard_;
+  enum class Resumption : std::uint8_t { kListens, kRenumbers } resumption_ = Resumption::kListens;
 
   Nanoseconds lease_end_wanted_ns_ = kLongAgo;
   Nanoseconds horizon_wanted_ns_ = kLongAgo;

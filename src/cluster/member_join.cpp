@@ -34,12 +34,33 @@ bool Member::may_resume(const ClockReading& now) {
       saturating_add(confirmed_at_ns_, std::max(options_.grace_ns, 2 * options_.ownership_ns));
   if (was_away_again) listens_until_ns_ = kNever;
   if (listens_until_ns_ == kNever) {
+    resumption_ = Resumption::kListens;
     for (auto& [id, peer] : peers_) peer.heard = false;
   }
   listens_until_ns_ =
       std::min(listens_until_ns_, saturating_add(now.tai.latest, options_.ownership_ns));
   if (version_before_ > map_.version && !has_waited_) return false;  // the next answer tells why
-  return now.tai.earliest > listens_until_ns_ || !misses_a_peer(peers_, now);
+  if (resumption_ == Resumption::kListens) {
+    if (now.tai.earliest <= listens_until_ns_ && misses_a_peer(peers_, now)) return false;
+    if (!allow_for_unheard(now)) return true;
+    resumption_ = Resumption::kRenumbers;
+  }
+  return !renumber_own_slots(now);
+}
+
+bool Member::allow_for_unheard(const ClockReading& now) {
+  want_horizon(now);
+  const Nanoseconds term_ns = horizon_wanted_ns_ - now.tai.latest;
+  const std::optional<Unheard> found = unheard_during(absence_, self_, term_ns, peers_, map_, now);
+  if (!found) return false;
+  if (map_.count_of(self_.id) != 0 && found->epoch > unheard_.epoch) {
+    notes_.add(
+        "a node that may have had this one's slots is not heard: they get new epochs, and grant "
+        "nothing fresh for one lease term");
+  }
+  unheard_ = {std::max(unheard_.epoch, found->epoch),
+              std::max(unheard_.leases_until_ns, found->leases_until_ns)};
+  return true;
 }
 
 void Member::consider_join(const ClockReading& now) {
@@ -93,6 +114,11 @@ void Member::begin_join(const ClockReading& now) {
     highest_epoch_ = std::max(highest_epoch_, unknown_epoch_);
     leases_until = std::max(
         leases_until, saturating_add(std::min(read_at_ns_, now.tai.latest), unknown_leases_ns_));
+  }
+  absence_.since_ns = before_ ? before_->lease_end_tai_ns : kLongAgo;
+  if (!has_waited_ && allow_for_unheard(now) && map_.count_of(self_.id) != 0) {
+    highest_epoch_ = std::max(highest_epoch_, unheard_.epoch);
+    leases_until = std::max(leases_until, unheard_.leases_until_ns);
   }
   SlotMap map = map_;
   // A node that was alone told its clients of maps as well, with its epochs for versions.
@@ -170,8 +196,7 @@ void Member::wait_for_old_leases(const ClockReading& now) {
 void Member::begin_anew() {
   // Others may have given some that nobody could tell this node of. There is room for thousands of
   // such accidents.
-  constexpr std::uint32_t kUnheardOf = 1024;
-  if (highest_epoch_ < kEpochEnd / 2) highest_epoch_ += kUnheardOf;
+  if (highest_epoch_ < kEpochEnd / 2) highest_epoch_ += kEpochsLeftOut;
   version_before_ = std::max(version_before_, map_.version);
   leases_before_ns_ = std::max({leases_before_ns_, horizon_ns_, self_.horizon_tai_ns});
   for (auto& [id, peer] : peers_) {

@@ -58,6 +58,10 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
     leases_until =
         std::max(leases_until, saturating_add(peer.record.horizon_tai_ns, peer.record.grace_ns));
   }
+  if (!peer.heard) {
+    highest_epoch_ = std::max(highest_epoch_, unheard_.epoch);
+    leases_until = std::max(leases_until, unheard_.leases_until_ns);
+  }
   SlotMap map = map_;
   ++map.version;
   NewEpochs epochs(map_, highest_epoch_);
@@ -72,6 +76,23 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
   requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});
   open.gone = gone;
   open.taken = map.count_of(self_.id) - map_.count_of(self_.id);
+}
+
+// False once they are all above what may have been given unheard.
+bool Member::renumber_own_slots(const ClockReading& now) {
+  SlotMap map = map_;
+  NewEpochs epochs(map_, std::max(highest_epoch_, unheard_.epoch));
+  for (SlotEntry& slot : map.slots) {
+    if (slot.owner.node != self_.id || slot.epoch > unheard_.epoch) continue;
+    slot.epoch = epochs.of(slot.owner);
+    slot.leases_until_tai_ns =
+        std::max({slot.leases_until_tai_ns, horizon_ns_, unheard_.leases_until_ns});
+    slot.handed_over = false;
+  }
+  if (map == map_) return false;
+  ++map.version;
+  if (!open_.waits_for_a_map()) begin_map_change(Purpose::kKeep, map, now);
+  return true;
 }
 
 PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,

@@ -1,4 +1,5 @@
 cluster_lib = static_library('driftlock_cluster',
+  'absence.cpp',
   'adjustment.cpp',
   'clock_ensemble.cpp',
   'clock_link.cpp',

@@ -25,7 +25,7 @@ enum class Purpose : std::uint8_t {
   kRenew,
   kTakeOver,
   kMove,
-  kKeep,  // the map as it is, but newer: what was asked for before can then not be applied
+  kKeep,  // a newer map, no slot moved: what was asked for before can then not be applied
   kYield,
   kLeave,
   kRemove,  // another node's record

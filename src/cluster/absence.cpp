@@ -1,0 +1,50 @@
+#include "src/cluster/absence.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace driftlock::cluster {
+namespace {
+
+// More after a longer silence: of two nodes that missed each other, the later one ends up higher.
+std::uint32_t epochs_in(Nanoseconds since_ns, Nanoseconds grace_ns, const ClockReading& now) {
+  constexpr std::uint32_t kLeast = kEpochsLeftOut / 4;
+  constexpr std::uint32_t kSteps = 16;
+  const Nanoseconds step_ns = std::max<Nanoseconds>(grace_ns, 1);
+  const Nanoseconds from_ns = std::max(since_ns, now.tai.latest - kSteps * step_ns);
+  const auto steps = static_cast<std::uint32_t>((now.tai.latest - from_ns) / step_ns);
+  return kLeast + steps * (2 * kLeast / kSteps);
+}
+
+}  // namespace
+
+std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& self,
+                                      Nanoseconds term_ns, const Peers& peers, const SlotMap& map,
+                                      const ClockReading& now) {
+  const Nanoseconds long_ago_ns = saturating_add(now.tai.latest, -self.grace_ns);
+  if (absence.since_ns >= long_ago_ns) return std::nullopt;
+  Nanoseconds since_ns = absence.since_ns;
+  std::vector<NodeId> missing;
+  for (const auto& [id, peer] : peers) {
+    const NodeRecord& record = peer.record;
+    if (peer.heard || record.lease_end_tai_ns >= long_ago_ns) continue;
+    missing.push_back(id);
+    since_ns = std::min(since_ns, record.lease_end_tai_ns);
+    if (record.lease_end_tai_ns == kLongAgo || record.horizon_tai_ns == kLongAgo) continue;
+    term_ns = std::max(term_ns, record.horizon_tai_ns - record.lease_end_tai_ns);
+  }
+  if (missing.empty()) return std::nullopt;
+  // Not the highest epoch of all: nodes that come back one by one would add up their gaps.
+  std::uint32_t epoch = 0;
+  for (const SlotEntry& slot : map.slots) {
+    const NodeId owner = slot.owner.node;
+    if (owner == self.id || std::ranges::find(missing, owner) != missing.end()) {
+      epoch = std::max({epoch, slot.epoch, absence.epoch});
+    }
+  }
+  if (epoch == 0) return std::nullopt;
+  if (epoch < kEpochEnd / 2) epoch += epochs_in(since_ns, self.grace_ns, now);
+  return Unheard{epoch, saturating_add(now.tai.latest, term_ns)};
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,36 @@
+// What a node must allow for when it comes back to the coordinator and misses a peer.
+//
+// The coordinator may have been put back to the state that this node knew. In the state that was
+// lost, that peer may have had this node's slots, under higher epochs. Nothing tells this from a
+// peer that has died, so the node goes by the worse of the two.
+#pragma once
+
+#include <optional>
+
+#include "src/cluster/peers.hpp"
+
+namespace driftlock::cluster {
+
+// So many epochs are left out after a coordinator was found to be put back. Unheard::epoch leaves
+// out fewer: what it was used for may have been lost in turn.
+inline constexpr std::uint32_t kEpochsLeftOut = 1024;
+
+struct Absence {
+  Nanoseconds since_ns = kLongAgo;  // the coordinator's last word to this node
+  std::uint32_t epoch = 0;          // the highest that the node knew then
+};
+
+// What the missing peers may have given.
+struct Unheard {
+  std::uint32_t epoch = 0;
+  Nanoseconds leases_until_ns = kLongAgo;
+};
+
+// Nothing after an absence shorter than `grace`, for which a coordinator is away when it is put
+// back; and nothing where other nodes have all slots of this node and of the missing ones.
+// `term_ns`: of the leases that this node gives.
+[[nodiscard]] std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& self,
+                                                    Nanoseconds term_ns, const Peers& peers,
+                                                    const SlotMap& map, const ClockReading& now);
+
+}  // namespace driftlock::cluster
