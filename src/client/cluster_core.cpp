@@ -60,7 +60,7 @@ ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTim
   auto link =
       std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed), memory_);
   link->touch().know_map(map_version_, now);
-  link->was_owner = map_version_ != 0 && is_owner(endpoint);
+  link->was_owner = map_version_ != 0 && std::ranges::find(owners_, endpoint) != owners_.end();
   links_.push_back(std::move(link));
   return *links_.back();
 }
@@ -239,6 +239,18 @@ bool ClusterCore::is_behind_a_conversion(const Routed& routed) const {
   });
 }
 
+// What waits in the session behind a conversion would go first, now that this is asked for again.
+void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const LocalTime& now) {
+  for (auto& [id, routed] : routed_) {
+    const bool follows = routed.link == &link && routed.operation.op == wire::Op::kAcquire &&
+                         routed.operation.name == name;
+    if (!follows || !link.touch().withdraw(routed.there)) continue;
+    link.ours.erase(routed.there);
+    routed.link = nullptr;
+    retry_at(routed, now.local_ns);
+  }
+}
+
 Nanoseconds ClusterCore::patience_of(const Routed& routed) {
   const Operation& operation = routed.operation;
   return saturating_add(routed.submitted_ns,
@@ -333,6 +345,7 @@ bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& co
     }
     return false;
   }
+  if (operation.op == wire::Op::kConvert) hold_back_acquires(*routed.link, operation.name, now);
   routed.link = nullptr;
   ++routed.tries;
   const std::uint64_t word = completion.reply.token;

@@ -158,6 +158,7 @@ class ClusterCore {
   void finish_cancelled(OperationId id, const Routed& routed, const LocalTime& now);
   [[nodiscard]] std::deque<MovingLock>::iterator homeless(std::uint64_t token);
   [[nodiscard]] bool is_behind_a_conversion(const Routed& routed) const;
+  void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(OperationId id, Routed& routed);
   void turn(const LocalTime& now);
@@ -177,7 +178,6 @@ class ClusterCore {
                        const wire::Reply& reply, const LocalTime& now);
   void rehome(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] std::uint64_t silent_owner(const LocalTime& now) const;
-  [[nodiscard]] bool is_owner(const Endpoint& endpoint) const;
   void find_successors(const LocalTime& now);
   void leave_former_owners(const LocalTime& now);
   void tell_successors(const LocalTime& now);

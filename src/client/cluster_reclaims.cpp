@@ -7,23 +7,26 @@
 #include "src/client/cluster_core.hpp"
 
 namespace driftlock::client {
+namespace {
 
-bool ClusterCore::is_owner(const Endpoint& endpoint) const {
-  return std::ranges::find(owners_, endpoint) != owners_.end();
+bool is_among(std::span<const Endpoint> endpoints, const Endpoint& endpoint) {
+  return std::ranges::find(endpoints, endpoint) != endpoints.end();
 }
+
+}  // namespace
 
 // Before the locks follow the new map.
 void ClusterCore::find_successors(const LocalTime& now) {
   bool has_failed = false;
   for (const auto& link : links_) {
-    const bool owns = is_owner(link->endpoint);
+    const bool owns = is_among(owners_, link->endpoint);
     const bool was_owner = std::exchange(link->was_owner, owns) || link->is_mute(now);
     if (!owns && was_owner && std::exchange(link->was_asked_for_locks, false)) has_failed = true;
   }
   for (std::size_t slot = 0; has_failed && slot < kSlotCount; ++slot) {
     const Endpoint& owner = owners_[slot];
     if (!reowned_[slot] || owner.udp_port == 0) continue;
-    if (std::ranges::find(successors_, owner) != successors_.end()) continue;
+    if (is_among(successors_, owner)) continue;
     successors_.push_back(owner);
     reach(owner, now);
   }
@@ -57,7 +60,7 @@ void ClusterCore::tell_successors(const LocalTime& now) {
   // A lock that was lost stays taken for its delay: nobody would keep it so after this word.
   if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
   for (const Endpoint& successor : std::exchange(successors_, {})) {
-    if (!is_owner(successor)) continue;
+    if (!is_among(owners_, successor)) continue;
     Link& link = reach(successor, now);
     Operation word;
     word.op = wire::Op::kReclaimComplete;

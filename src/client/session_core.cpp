@@ -200,10 +200,12 @@ bool SessionCore::idle() const {
   });
 }
 
+bool SessionCore::withdraw(OperationId id) {
+  return std::erase_if(outbox_.pending(), [id](const auto& each) { return each.id == id; }) != 0;
+}
+
 void SessionCore::abandon(OperationId id, const LocalTime& now) {
-  if (std::erase_if(outbox_.pending(), [id](const auto& each) { return each.id == id; }) != 0) {
-    return;
-  }
+  if (withdraw(id)) return;
   Flight* flight = flights_.find(id);
   if (flight == nullptr) return;
   if (flight->record.slot == wire::kNoSlot) {

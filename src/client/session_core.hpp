@@ -173,6 +173,8 @@ class SessionCore {
                         const LocalTime& now) {
     outbox_.release(name, token, delay_ns, now);
   }
+  // Takes an operation back without an answer. False where it may have been sent.
+  [[nodiscard]] bool withdraw(OperationId id);
   // Nobody waits for this operation here any more.
   void abandon(OperationId id, const LocalTime& now);
   [[nodiscard]] std::uint32_t map_version_seen() const { return lease_.map_version_seen(); }

@@ -354,5 +354,30 @@ TEST_F(ClientInCluster, ADowngradeThatIsUnheardWhenItsLockMovesIsKept) {
   EXPECT_EQ(done_[0].reply.mode, wire::Mode::kShared);
 }
 
+// Else it would be told that it has the lock alone, and the downgrade would let readers in.
+TEST_F(ClientInCluster, AnAcquireStaysBehindADowngradeThatIsAskedForAgain) {
+  begin(1);
+  Engine& owner = *nodes_[owners_[slot(0)]].engine;
+  Operation operation;
+  operation.name = name(0);
+  operation.op = wire::Op::kConvert;
+  operation.mode = wire::Mode::kShared;
+  operation.token = done_[0].reply.token;
+  done_.clear();
+  owner.set_serve_until(kLongAgo);
+  client_->submit(operation, now());
+  operation.op = wire::Op::kAcquire;
+  operation.mode = wire::Mode::kExclusive;
+  operation.token = 0;
+  client_->submit(operation, now());
+  run(100 * kMicrosecond);
+  owner.set_serve_until(kNever);
+  run(200 * kMillisecond);
+  ASSERT_EQ(done_.size(), 2U);
+  EXPECT_EQ(done_[0].op, wire::Op::kConvert);
+  EXPECT_EQ(done_[0].reply.status, wire::Status::kOk);
+  EXPECT_NE(done_[1].reply.status, wire::Status::kOk);
+}
+
 }  // namespace
 }  // namespace driftlock::test
