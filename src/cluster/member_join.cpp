@@ -40,6 +40,7 @@ bool Member::may_resume(const ClockReading& now) {
   listens_until_ns_ =
       std::min(listens_until_ns_, saturating_add(now.tai.latest, options_.ownership_ns));
   if (version_before_ > map_.version && !has_waited_) return false;  // the next answer tells why
+  if (now.state == ClockState::kLost) return false;
   if (resumption_ == Resumption::kListens) {
     if (now.tai.earliest <= listens_until_ns_ && misses_a_peer(peers_, now)) return false;
     if (!allow_for_unheard(now)) return true;
