@@ -14,6 +14,9 @@ test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', 
 test('sim_many_moves', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],
   suite: 'sim', timeout: 300)
+test('sim_moved_grants', driftlock_sim,
+  args: ['--nodes', '2', '--seeds', '100', '--faults', 'grant-moved', '--often', '5', '--keys', '3', '-j', '2'],
+  suite: 'sim', timeout: 300)
 test('sim_scenarios', find_program('python3'),
   args: [files('scenarios.py'), driftlock_sim, files('scenarios.txt')],
   suite: 'sim', timeout: 120)
@@ -24,6 +27,8 @@ if get_option('mutants')
   test('sim_mutations', driftlock_sim_mutants,
     args: ['--mutations', '--seeds', '6000', '--predict', 'act', '--advances', '-j', '2'],
     suite: 'mutations', timeout: 1200)
+  test('sim_cluster_mutations', find_program('python3'), args: [files('find_mutations.py'), driftlock_sim_mutants],
+    suite: 'mutations', timeout: 3600)
 endif
 if with_bench
   # Gossip and fusion: exits 1 where the fused bound misses the truth.

@@ -18,6 +18,7 @@ std::vector<Fault> between_nodes(const Fault& fault) {
       there.kind = back.kind = FaultKind::kPartition;
       return {there, back};
     case FaultKind::kEavesdropper:
+    case FaultKind::kPeerHeld:
       return {there};
     case FaultKind::kPeerOneWay:
       there.kind = FaultKind::kPartition;
@@ -39,12 +40,13 @@ constexpr Nanoseconds kStartedAgainNs = kSecond;
 }  // namespace
 
 Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> places,
-                 std::vector<std::uint16_t> slots, SimTotals& totals)
+                 std::vector<std::uint16_t> slots, Network& to_clients, SimTotals& totals)
     : events_(events),
       random_(options.seed, 11),
       returns_(options.seed, 14),
       places_(std::move(places)),
       slots_(slots),
+      to_clients_(to_clients),
       store_(events, Random(options.seed, 12), options.nodes, totals),
       peers_(events, Random(options.seed, 13), options.nodes, options.nodes, totals),
       gossip_(events, Random(options.seed, 15), options.nodes, options.nodes, totals),
@@ -110,6 +112,7 @@ void Cluster::watch(std::uint32_t node) {
   });
   place.monitor->on_grant([this, node](std::uint32_t key, std::uint64_t token) {
     ownership_.granted(node, key, token);
+    if (grants_moved_ != 0 && returns_.chance(grants_moved_)) move_granted(node, key);
   });
 }
 
@@ -120,22 +123,36 @@ void Cluster::each_member(const Fault& fault, Each&& each) {
   }
 }
 
-// Away and soon back, as often as not: who hears late of the first finds its slots under a newer
-// epoch and has never seen them go.
 void Cluster::move_by_hand(const Fault& fault) {
-  const auto count = static_cast<std::uint32_t>(fault.size);
-  for (std::size_t i = 0; i < members_.size(); ++i) {
-    if (fault.node >= 0 && static_cast<std::size_t>(fault.node) != i) continue;
+  for (std::uint32_t i = 0; i < members_.size(); ++i) {
+    if (fault.node >= 0 && static_cast<std::uint32_t>(fault.node) != i) continue;
     auto first = static_cast<std::uint16_t>(random_.below(kSlotCount));
     if (returns_.chance(0.7)) first = slots_[returns_.below(slots_.size())];  // some lock's
-    const std::size_t to = random_.below(members_.size());
-    members_[i]->move(first, count, static_cast<cluster::NodeId>(to + 1));
-    if (!returns_.chance(0.5)) continue;
-    events_.after(returns_.spread(5 * kMillisecond, 500 * kMillisecond),
-                  [this, first, count, to, i] {
-                    members_[to]->move(first, count, static_cast<cluster::NodeId>(i + 1));
-                  });
+    move_slots(i, first, static_cast<std::uint32_t>(fault.size));
   }
+}
+
+// Away and soon back, as often as not: who hears late of the first finds its slots under a newer
+// epoch and has never seen them go.
+void Cluster::move_slots(std::uint32_t from, std::uint16_t first, std::uint32_t count) {
+  const std::size_t to = random_.below(members_.size());
+  members_[from]->move(first, count, static_cast<cluster::NodeId>(to + 1));
+  if (!returns_.chance(0.5)) return;
+  events_.after(returns_.spread(5 * kMillisecond, 500 * kMillisecond),
+                [this, first, count, to, from] {
+                  members_[to]->move(first, count, static_cast<cluster::NodeId>(from + 1));
+                });
+}
+
+void Cluster::move_granted(std::uint32_t node, std::uint32_t key) {
+  events_.trace("the slot of k" + std::to_string(key) + " is moved behind its grant");
+  move_slots(node, slots_[key], 1);
+  const Fault held{.kind = FaultKind::kGrantMoved,
+                   .from_ns = events_.now_ns(),
+                   .until_ns = events_.now_ns() + returns_.spread(10 * kMillisecond, kSecond),
+                   .node = static_cast<int>(node)};
+  to_clients_.begin(held);
+  events_.at(held.until_ns, [this, held] { to_clients_.end(held); });
 }
 
 // Chance alone seldom silences a node just while slots are on their way to it.
@@ -176,9 +193,15 @@ void Cluster::begin(const Fault& fault) {
     case FaultKind::kNodeRestart:
       return each_member(fault, [](SimMember& member) { member.stop(); });
     case FaultKind::kThreadStall:
-      return each_member(fault, [&fault](SimMember& member) { member.stall(fault.size); });
+      return each_member(fault, [&fault](SimMember& member) {
+        member.stall(fault.way ? fault.size : 0);
+        member.stall_at_lease_end(true);
+      });
     case FaultKind::kNodeCopied:
       return copy(fault);
+    case FaultKind::kGrantMoved:
+      grants_moved_ = fault.size;
+      return;
     default:
       return store_.begin(fault);
   }
@@ -193,8 +216,12 @@ void Cluster::end(const Fault& fault) {
     return each_member(fault, [](SimMember& member) { member.drain(false); });
   }
   if (fault.kind == FaultKind::kThreadStall) {
-    return each_member(fault, [](SimMember& member) { member.stall(0); });
+    return each_member(fault, [](SimMember& member) {
+      member.stall(0);
+      member.stall_at_lease_end(false);
+    });
   }
+  if (fault.kind == FaultKind::kGrantMoved) grants_moved_ = 0;
   if (fault.kind == FaultKind::kNodeCopied) {
     const auto copy = static_cast<std::uint32_t>(fault.target);
     members_[copy]->configure(static_cast<cluster::NodeId>(copy + 1));
@@ -244,9 +271,9 @@ void Cluster::fuse_clocks() {
 bool Cluster::whole() const {
   std::uint32_t served = 0;
   for (const auto& member : members_) {
-    if (member->member() == nullptr || member->member()->phase() != cluster::MemberPhase::kMember) {
-      return false;
-    }
+    const cluster::Member* in = member->member();
+    if (in == nullptr || in->phase() != cluster::MemberPhase::kMember) return false;
+    if (in->lapsed() || in->self().state != cluster::NodeState::kUp) return false;
     const NodeView view = member->view();
     if (view.duties == nullptr || view.now.tai.latest >= view.serve_until_tai_ns) continue;
     served += static_cast<std::uint32_t>(

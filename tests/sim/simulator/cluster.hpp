@@ -19,7 +19,7 @@ class Cluster {
   };
   // `slots`: of the run's locks, by their numbers.
   Cluster(Events& events, const SimOptions& options, std::vector<Place> places,
-          std::vector<std::uint16_t> slots, SimTotals& totals);
+          std::vector<std::uint16_t> slots, Network& to_clients, SimTotals& totals);
 
   void started(std::uint32_t node) {
     clocks_[node]->started(members_[node]->id());
@@ -33,7 +33,7 @@ class Cluster {
   void begin(const Fault& fault);
   void end(const Fault& fault);
 
-  // Every node is a member, and every slot is served by one of them.
+  // Every node is a member that can take slots, and every slot is served by one of them.
   [[nodiscard]] bool whole() const;
   // From now on, all the while: what the nodes' clocks say together contains the truth.
   void watch_clocks();
@@ -44,6 +44,8 @@ class Cluster {
   void watch(std::uint32_t node);
   void fuse_clocks();
   void move_by_hand(const Fault& fault);
+  void move_slots(std::uint32_t from, std::uint16_t first, std::uint32_t count);
+  void move_granted(std::uint32_t node, std::uint32_t key);
   void freeze_next_owner(std::uint32_t giver);
   void start_again(std::uint32_t node);
   void copy(const Fault& fault);
@@ -55,6 +57,8 @@ class Cluster {
   Random returns_;
   std::vector<Place> places_;
   const std::vector<std::uint16_t> slots_;
+  Network& to_clients_;
+  double grants_moved_ = 0;  // their share
   SimStore store_;
   Network peers_;
   Network gossip_;

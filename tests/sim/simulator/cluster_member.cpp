@@ -140,7 +140,10 @@ void SimMember::plan_turn(Nanoseconds when_ns) {
 void SimMember::turn() {
   next_turn_ns_ = kNever;
   turn_began_ = node_.read();
-  hear();
+  const bool lease_ends = turn_began_.tai.latest < serve_until_ns_ &&
+                          serve_until_ns_ - turn_began_.tai.latest <= kLongestWaitNs;
+  if (!lease_ends || !stalls_at_lease_end_) return hear();
+  block(identities_.between(kMillisecond, 2 * plan_.options.renew_ns), [this] { hear(); });
 }
 
 ClockReading SimMember::read_clock() const {
@@ -150,13 +153,16 @@ ClockReading SimMember::read_clock() const {
 // Whatever a thread has read or decided may be old by the time it goes on.
 bool SimMember::stand_still(std::function<void()> then) {
   if (stalls_ == 0 || !identities_.chance(0.2 * stalls_)) return false;
-  blocked_ = true;
-  thread_.after(identities_.spread(kMillisecond, 500 * kMillisecond),
-                [this, then = std::move(then)] {
-                  blocked_ = false;
-                  then();
-                });
+  block(identities_.spread(kMillisecond, 500 * kMillisecond), std::move(then));
   return true;
+}
+
+void SimMember::block(Nanoseconds span_ns, std::function<void()> then) {
+  blocked_ = true;
+  thread_.after(span_ns, [this, then = std::move(then)] {
+    blocked_ = false;
+    then();
+  });
 }
 
 // What arrives while it stands still is heard in the same turn.

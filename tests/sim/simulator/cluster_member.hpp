@@ -49,6 +49,8 @@ class SimMember {
   [[nodiscard]] cluster::NodeId id() const { return id_; }
   // How often its thread stands still between two steps.
   void stall(double chance) { stalls_ = chance; }
+  // Chance alone seldom stops it just before its lease ends.
+  void stall_at_lease_end(bool stalls) { stalls_at_lease_end_ = stalls; }
   void receive(Packet packet);
   // The lcore has had a turn: the thread is woken where its roster has news.
   void lcore_turned();
@@ -71,6 +73,7 @@ class SimMember {
   void decide();
   [[nodiscard]] ClockReading read_clock() const;
   [[nodiscard]] bool stand_still(std::function<void()> then);
+  void block(Nanoseconds span_ns, std::function<void()> then);
   void watch_clients(const ClockReading& now);
   void watch_clocks();
   void apply(const ClockReading& now);
@@ -96,6 +99,7 @@ class SimMember {
   std::function<void()> ended_ = [] {};
   cluster::NodeId id_;
   double stalls_ = 0;
+  bool stalls_at_lease_end_ = false;
   ClockReading turn_began_;
   Random identities_;
   // On disk.

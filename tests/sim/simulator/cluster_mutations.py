@@ -78,11 +78,16 @@ CLUSTER_MUTATIONS = [
     ("epochs-of-the-map-alone", "new epochs are above those of a map that was put back, and of nothing else", [
         ("src/cluster/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
+    ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
+        (JOIN, "  if (!found) return false;", "  if (MUTANT || !found) return false;")]),
+    ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
+        ("src/client/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
         ("src/cluster/clock_ensemble.cpp", "    margin_.guard_ns = margin.guard_ns;",
          "    if (MUTANT) return;\n    margin_.guard_ns = margin.guard_ns;"),
         ("src/cluster/membership.cpp", "find(options_.self)) own->told = 0;",
-         "find(options_.self)) own->told = MUTANT ? own->told : 0U;")]),
+         "find(options_.self)) own->told = MUTANT ? own->told : 0U;"),
+        ("src/cluster/clock_margin.cpp", "if (common && margin.suspected", "if (!MUTANT && common && margin.suspected")]),
     ("promise-not-kept", "a node takes over although it has promised not to", [
         (MAP, "from = std::max({from, peer.record.lease_end_tai_ns, peer.promised_end_ns});",
          "from = std::max({from, peer.record.lease_end_tai_ns,\n"
@@ -132,3 +137,19 @@ CLUSTER_MUTATIONS = [
     ("pass-twice", "a recorded open with a pass begins another session", [
         ("src/lock/open_gate.cpp", "std::optional(remembered)", "std::optional(MUTANT ? 0 : remembered)")]),
 ]
+
+# Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
+SEARCHES = {
+    "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
+    "divided-group-believed": "--nodes 2 --faults grant-moved --often 5 --keys 3",
+    "moved-grant-not-counted": "--nodes 3 --faults grant-moved,loss --often 10",
+    "moved-hold-granted-again": "--nodes 2 --faults move,reorder --often 20",
+    "release-crosses-reclaim": "--nodes 2 --faults move,reorder --often 20",
+    "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
+    "guard-for-ever": "--nodes 3 --faults node-lies,peer-oneway --often 2 --clients 1 --keys 1",
+    "unheard-peer-trusted": "--nodes 2 --faults etcd-put-back,node-cut,node-crash --often 2 --clients 1",
+}
+
+# docs/simulator.md names the tests of these places.
+NOT_FOUND = ["old-epoch-accepted", "late-grant-extended", "acquire-overtakes-conversion", "grants-unconfirmed",
+             "roster-not-whole", "complete-too-early"]

@@ -63,6 +63,8 @@ constexpr std::array<Kind, kFaultKinds> kKinds{{
     {FaultKind::kNodeCopied, "node-copied", 0.05, 500 * kMillisecond, 10 * kSecond, false},
     {FaultKind::kNodeSetBack, "node-set-back", 0.05, 500 * kMillisecond, 10 * kSecond, false},
     {FaultKind::kEavesdropper, "eavesdropper", 0.05, 2 * kSecond, 20 * kSecond, false},
+    {FaultKind::kGrantMoved, "grant-moved", 0.1, 100 * kMillisecond, 3 * kSecond, false},
+    {FaultKind::kPeerHeld, "peer-held", 0.2, 100 * kMillisecond, 1500 * kMillisecond, false},
 }};
 
 double size_of(FaultKind kind, Random& random) {
@@ -74,6 +76,7 @@ double size_of(FaultKind kind, Random& random) {
     case FaultKind::kReplay:
     case FaultKind::kEavesdropper:
     case FaultKind::kStoreDouble:
+    case FaultKind::kGrantMoved:
       return random.unit() * 0.3;
     case FaultKind::kReordering:  // extra delay, ns
       return static_cast<double>(random.spread(100 * kMicrosecond, 200 * kMillisecond));
@@ -122,7 +125,7 @@ void choose_node(Fault& fault, std::uint32_t nodes, Random& random) {
     fault.node = any();
     fault.target = static_cast<int>(
         (static_cast<std::uint32_t>(fault.node) + 1 + random.below(nodes - 1)) % nodes);
-  } else if (fault.kind == FaultKind::kStorePutBack || fault.kind == FaultKind::kEavesdropper) {
+  } else if (fault.kind == FaultKind::kStorePutBack || fault.kind >= FaultKind::kEavesdropper) {
     fault.node = -1;
   } else if (fault.kind >= kFirstOfCluster) {
     const bool all = fault.kind == FaultKind::kStoreDown ||

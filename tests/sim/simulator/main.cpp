@@ -178,6 +178,7 @@ int run_mutations(const Arguments& arguments) {
   std::size_t count = 0;
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (all[i].cluster != (arguments.options.nodes > 1)) continue;
+    if (!arguments.mutation.empty() && arguments.mutation != all[i].name) continue;
     ++count;
     const Stopwatch stopwatch;
     const Sweep plan{arguments.first, arguments.seeds, arguments.jobs, static_cast<int>(i), true};
@@ -224,7 +225,8 @@ int main(int argc, char** argv) {
   app.add_option("--history", options.history, "write one seed's history to this file");
   app.add_option("--mutation", arguments.mutation, "switch on one deliberate bug");
   app.add_option("-j,--jobs", arguments.jobs, "threads")->capture_default_str();
-  app.add_flag("--mutations", arguments.mutations, "find every deliberate bug");
+  app.add_flag("--mutations", arguments.mutations,
+               "find every deliberate bug, or that of --mutation");
   app.add_flag("--minimize", arguments.minimize, "reduce a failing seed's faults");
   app.add_flag("--trace", options.trace, "print what happens");
   app.add_flag("--advances", options.advances,

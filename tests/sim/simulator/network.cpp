@@ -43,7 +43,7 @@ bool Network::cut(const Link& link, bool to_node) {
   return false;
 }
 
-Nanoseconds Network::delay(const Link& link) {
+Nanoseconds Network::delay(const Link& link, bool to_node) {
   Nanoseconds total = base_delay_ns_ / 2 + random_.exponential(base_delay_ns_ / 2);
   for (const Fault& fault : link.faults) {
     const auto size = static_cast<Nanoseconds>(fault.size);
@@ -53,6 +53,9 @@ Nanoseconds Network::delay(const Link& link) {
     } else if (fault.kind == FaultKind::kReordering && random_.chance(0.5)) {
       total += random_.between(0, size);
       count(fault.kind);
+    } else if (fault.kind == (to_node ? FaultKind::kPeerHeld : FaultKind::kGrantMoved)) {
+      const Nanoseconds left_ns = fault.until_ns - events_.now_ns();
+      total = std::max(total, left_ns + random_.exponential(2 * base_delay_ns_));
     }
   }
   return total;
@@ -106,12 +109,12 @@ void Network::send(Packet packet) {
   Link& link = links_[packet.client * nodes_ + packet.node];
   if (packet.bytes.size() > sizeof(wire::Header)) eavesdrop(link, packet);
   if (cut(link, packet.to_node) || strikes(link, FaultKind::kLoss)) return;
-  if (strikes(link, FaultKind::kDuplication)) deliver(packet, delay(link));
+  if (strikes(link, FaultKind::kDuplication)) deliver(packet, delay(link, packet.to_node));
   if (strikes(link, FaultKind::kReplay)) {
     deliver(packet, random_.spread(10 * kMillisecond, 10 * kSecond));
   }
   if (strikes(link, FaultKind::kCorruption)) tamper(packet);
-  const Nanoseconds delay_ns = delay(link);
+  const Nanoseconds delay_ns = delay(link, packet.to_node);
   deliver(std::move(packet), delay_ns);
 }
 

@@ -56,7 +56,7 @@ class Network {
     std::vector<Fault> faults;
     std::map<std::uint8_t, std::vector<Packet>> heard;  // by the first operation
   };
-  [[nodiscard]] Nanoseconds delay(const Link& link);
+  [[nodiscard]] Nanoseconds delay(const Link& link, bool to_node);
   [[nodiscard]] bool strikes(const Link& link, FaultKind kind);
   [[nodiscard]] bool cut(const Link& link, bool to_node);
   void eavesdrop(Link& link, const Packet& packet);

@@ -61,8 +61,10 @@ enum class FaultKind : std::uint8_t {
   kNodeCopied,    // a node runs with the configuration of another, node id and all
   kNodeSetBack,   // the clock of a node that is alone is set back by an hour, and ahead again
   kEavesdropper,  // somebody without a key hears all datagrams, and sends any of them again
+  kGrantMoved,    // a lock's slot is moved while the answer that grants it is on its way
+  kPeerHeld,      // between nodes datagrams are held up, and arrive together when that ends
 };
-inline constexpr std::size_t kFaultKinds = 44;
+inline constexpr std::size_t kFaultKinds = 46;
 
 const char* to_string(FaultKind kind);
 

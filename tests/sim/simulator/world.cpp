@@ -86,8 +86,8 @@ void World::make_cluster() {
   }
   std::vector<Cluster::Place> places;
   for (const Place& place : nodes_) places.push_back({place.node.get(), place.monitor.get()});
-  cluster_ =
-      std::make_unique<Cluster>(events_, options_, std::move(places), std::move(slots), totals_);
+  cluster_ = std::make_unique<Cluster>(events_, options_, std::move(places), std::move(slots),
+                                       network_, totals_);
 }
 
 void World::start(Place& place) {

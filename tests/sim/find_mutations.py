@@ -1,0 +1,37 @@
+#!/usr/bin/env python3
+"""Has the simulator find the deliberate bugs of a cluster. usage: find_mutations.py DRIFTLOCK_SIM_MUTANTS [NAME...]
+
+Each is searched with the faults that cluster_mutations.py names for it. Python 3, standard library only.
+"""
+import pathlib
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "simulator"))
+from cluster_mutations import CLUSTER_MUTATIONS, NOT_FOUND, SEARCHES  # noqa: E402
+
+USUAL_SEARCH = "--nodes 3"
+SEEDS_MAX = 3000
+
+
+def is_found(simulator: str, name: str) -> bool:
+    search = SEARCHES.get(name, USUAL_SEARCH)
+    command = [simulator, "--mutations", "--mutation", name, "--seeds", str(SEEDS_MAX), "-j", "2", *search.split()]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    print(f"{(done.stdout + done.stderr).partition(chr(10))[0]} [{search}]", flush=True)
+    return done.returncode == 0 and done.stdout.startswith("caught")
+
+
+def main() -> int:
+    simulator, *names = sys.argv[1:]
+    if not names:
+        names = [name for name, _, _ in CLUSTER_MUTATIONS if name not in NOT_FOUND]
+        print("not searched, since the simulator is known to miss them:", ", ".join(NOT_FOUND))
+    found = sum(is_found(simulator, name) for name in names)
+    print(f"{found} of {len(names)} mutations caught")
+    return 0 if found == len(names) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
