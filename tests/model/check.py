@@ -58,6 +58,8 @@ RUNS = [
     Run("one_id", "NO_NEWS"),
     Run("put_back"),
     *(Run("put_back", guard, False) for guard in ("NO_WAITING", "NO_EPOCHS_SEEN")),
+    Run("unheard"),
+    *(Run("unheard", guard, False) for guard in ("NO_GAP", "NO_TERM")),
 ]
 LONG_RUNS = [
     Run("leases", "DEATHS"),
