@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 
 namespace driftlock {
 namespace {
@@ -21,6 +22,11 @@ constexpr double kWiden = 4.0;             // times the lateness that is forecas
 constexpr double kErrorFloor = 0.015;      // of a period: below, errors tell nothing
 constexpr double kErrorOrdinary = 0.06;    // with the floor: at this the margin is as stated
 constexpr double kYouth = 16.0;            // gaps: a mean of few is not relied on
+constexpr double kLongGaps = 16.0;
+constexpr float kOnTheBeat = 0.1F;     // of a period: long gaps that end so near one are losses
+constexpr double kJitterFloor = 0.05;  // of a period
+constexpr double kRest = 8.0;          // mean gaps: a longer one ends a burst
+constexpr std::uint8_t kRestsKnown = 16;
 
 double periods_in(double gap_ns, double period_ns) {
   return std::floor(gap_ns / period_ns + kEarliest);
@@ -42,6 +48,7 @@ void AdaptiveLiveness::arrived(Nanoseconds now_ns) {
   const auto gap_ns = static_cast<double>(now_ns - before_ns);
   if (++gaps_ == 1) mean_ns_ = usual_ns_ = recent_ns_ = gap_ns;
   learn_lateness(gap_ns - expected_gap_ns());
+  learn_long_gap(gap_ns);
   learn_rule(gap_ns);
   learn_periods(gap_ns);
 }
@@ -51,7 +58,7 @@ double AdaptiveLiveness::period_ns() const {
 }
 
 double AdaptiveLiveness::expected_gap_ns() const {
-  if (rule_ == kMean) return recent_ns_;
+  if (rule_ == kMean) return usual_ns_;
   return period_ns() - (rule_ == kPlan ? behind_plan_ns_ : 0.0);
 }
 
@@ -95,6 +102,29 @@ void AdaptiveLiveness::learn_lateness(double late_ns) {
   follow(heat_, late, kHeatGaps, gaps_);
 }
 
+void AdaptiveLiveness::learn_long_gap(double gap_ns) {
+  const double late = (gap_ns - expected_gap_ns()) / period_ns();
+  if (late > 0.5) {
+    off_beat_ += static_cast<float>((std::fabs(late - std::round(late)) - off_beat_) / kLongGaps);
+  }
+  ++burst_;
+  if (gap_ns < kRest * mean_ns_) return;
+  // The first may have begun before its client was watched.
+  if (rests_ > 0) shortest_burst_ = std::min(shortest_burst_, burst_);
+  if (rests_ < kRestsKnown) ++rests_;
+  burst_ = 0;
+}
+
+// Between two beats nothing is gained by waiting. The margin is rounded to one of them, up as often
+// as keeps its mean.
+double AdaptiveLiveness::on_a_beat(double margin_ns) const {
+  const double jitter = 4.0 * static_cast<double>(errors_[rule_]) + kJitterFloor;
+  const double beats = margin_ns / period_ns() - jitter;
+  if (beats <= 0.0) return margin_ns;
+  const double share = std::fmod(gaps_ * std::numbers::phi, 1.0);
+  return (std::floor(beats + share) + jitter) * period_ns();
+}
+
 Nanoseconds AdaptiveLiveness::suspect_at(double rate) const {
   if (gaps_ < kYoungest) return kNever;
   const double slope = heat_variance_ > 0.0F ? covariance_ / heat_variance_ : 0.0F;
@@ -106,9 +136,12 @@ Nanoseconds AdaptiveLiveness::suspect_at(double rate) const {
       rule_ == kMean
           ? 1.0
           : std::sqrt((kErrorFloor + static_cast<double>(errors_[rule_])) / kErrorOrdinary);
-  const double margin_ns =
-      unrest * mean_ns * std::sqrt(1.0 / rate) / 16.0 * (1.0 + kYouth / gaps_) +
-      kWiden * forecast * period_ns();
+  double margin_ns = unrest * mean_ns * std::sqrt(1.0 / rate) / 16.0 * (1.0 + kYouth / gaps_) +
+                     kWiden * forecast * period_ns();
+  if (rule_ != kMean && off_beat_ < kOnTheBeat) margin_ns = on_a_beat(margin_ns);
+  if (rule_ == kMean && rests_ == kRestsKnown && burst_ < shortest_burst_ / 2) {
+    margin_ns = std::min(margin_ns, kRest * mean_ns_);
+  }
   const double wait_ns = expected_gap_ns() + std::max(margin_ns, floor_ns_);
   return saturating_add(last_ns_, static_cast<Nanoseconds>(std::clamp(wait_ns, 0.0, 1e18)));
 }

@@ -10,7 +10,8 @@
 //
 // The margin is not learnt. A quantile of rare silences rests on a handful of them, and its scatter
 // costs more than it gains. It widens with the root of the recent error, and after late arrivals
-// as far as these have come in runs.
+// as far as these have come in runs. Where long gaps are losses it ends just after a beat, and it
+// is short at the beginning of a burst where bursts have always been long.
 #pragma once
 
 #include <array>
@@ -41,6 +42,8 @@ class AdaptiveLiveness {
   void learn_rule(double gap_ns);
   void learn_periods(double gap_ns);
   void learn_lateness(double late_ns);
+  void learn_long_gap(double gap_ns);
+  [[nodiscard]] double on_a_beat(double margin_ns) const;
 
   Nanoseconds last_ns_ = kNever;
   double floor_ns_;
@@ -54,7 +57,11 @@ class AdaptiveLiveness {
   float mean_heat_ = 0.0F;
   float heat_variance_ = 0.0F;
   float covariance_ = 0.0F;  // of the heat and the next lateness
+  float off_beat_ = 0.25F;   // mean, of the ends of long gaps, in periods; at first as by chance
   std::uint32_t gaps_ = 0;
+  std::uint32_t burst_ = 0;  // gaps since the last rest
+  std::uint32_t shortest_burst_ = UINT32_MAX;
+  std::uint8_t rests_ = 0;
   std::uint8_t multiples_ = 0;  // gaps in a row that looked like losses
   Rule rule_ = kMean;
 };

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <set>
 #include <string>
 
 #include "src/predict/adaptive_liveness.hpp"
@@ -77,6 +78,39 @@ TEST(AdaptiveLiveness, FollowsAnotherPaceWithinAFewHeartbeats) {
   for (int i = 0; i < 12; ++i) liveness.arrived(now += 4 * kPeriod);
   EXPECT_GT(liveness.suspect_at(1e-2), now + 4 * kPeriod);
   EXPECT_LT(liveness.suspect_at(1e-2), now + 10 * kPeriod);
+}
+
+TEST(AdaptiveLiveness, UnderLossesADeadlineLiesJustAfterABeat) {
+  AdaptiveLiveness liveness;
+  Nanoseconds now = kSecond;
+  std::set<Nanoseconds> beats;
+  for (int i = 0; i < 2000; ++i) {
+    now += kPeriod;
+    if (i % 20 == 10) continue;
+    liveness.arrived(now);
+    if (i < 1000) continue;
+    const Nanoseconds wait = liveness.suspect_at(1.0 / 2000) - now;
+    EXPECT_GT(wait % kPeriod, 0);
+    EXPECT_LT(wait % kPeriod, kPeriod / 10);
+    beats.insert(wait / kPeriod);
+  }
+  EXPECT_EQ(beats, (std::set<Nanoseconds>{2, 3}));
+}
+
+TEST(AdaptiveLiveness, NoRestIsExpectedEarlyInABurst) {
+  AdaptiveLiveness liveness;
+  Nanoseconds now = kSecond;
+  const auto send = [&](int count) {
+    for (int i = 0; i < count; ++i) liveness.arrived(now += (1 + i * 7 % 13) * kMillisecond);
+  };
+  for (int burst = 0; burst < 40; ++burst) {
+    send(40);
+    liveness.arrived(now += kSecond);
+  }
+  send(5);
+  EXPECT_LT(liveness.suspect_at(1e-6), now + kSecond / 2);
+  send(30);
+  EXPECT_GT(liveness.suspect_at(1e-6), now + kSecond);
 }
 
 TEST(AdaptiveLiveness, RequestsOfOneInstantAreOneHeartbeat) {
