@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "hw/process_description.hpp"
+#include "hw/this_process.hpp"
 #include "hw/udp_transport.hpp"
 
 namespace driftlock {
@@ -67,7 +68,7 @@ class PortTransport final : public client::Transport {
   }
 
   void wake() override { callers_nap_.wake(); }
-  [[nodiscard]] bool is_ours() const override { return getpid() == process_; }
+  [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
   [[nodiscard]] client::DatagramWatch* watch() override { return &threads_nap_; }
 
   ~PortTransport() override {
@@ -90,7 +91,7 @@ class PortTransport final : public client::Transport {
     return bytes;
   }
 
-  const pid_t process_ = getpid();
+  const pid_t process_ = this_process();
   std::mutex mutex_;  // guards the port
   P& port_;
   Endpoint node_;

@@ -14,6 +14,7 @@
 #include "hw/descriptor_watch.hpp"
 #include "hw/node_path.hpp"
 #include "hw/server_names.hpp"
+#include "hw/this_process.hpp"
 #include "src/base/result.hpp"
 #include "src/client/client.hpp"
 #include "src/client/local_time.hpp"
@@ -35,7 +36,7 @@ class UdpTransport final : public client::Transport {
   [[nodiscard]] Result<std::size_t> receive(std::span<std::uint8_t> buffer, Nanoseconds timeout_ns,
                                             Endpoint& from) override;
   void wake() override;
-  [[nodiscard]] bool is_ours() const override { return getpid() == process_; }
+  [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
   [[nodiscard]] int descriptor() const override { return poll_; }
   [[nodiscard]] client::DatagramWatch* watch() override {
     if (!watch_) watch_.emplace(poll_);
@@ -48,7 +49,7 @@ class UdpTransport final : public client::Transport {
   [[nodiscard]] NodePath& path_to(const Endpoint& node);
   [[nodiscard]] Result<std::size_t> take(std::span<std::uint8_t> buffer, Endpoint& from);
 
-  const pid_t process_ = getpid();
+  const pid_t process_ = this_process();
   const int poll_;   // epoll of all sockets
   const int waker_;  // eventfd
   std::optional<DescriptorWatch> watch_;

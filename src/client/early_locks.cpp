@@ -7,14 +7,6 @@ namespace {
 
 constexpr Nanoseconds kMarginNs = 5 * kMillisecond;  // beyond the round trips to keep it
 
-std::string full_name_of(const LockName& name) {
-  wire::AcquireRequest record;
-  record.namespace_id = name.namespace_id;
-  record.key_length = name.length;
-  record.key = name.bytes;
-  return full_name(record);
-}
-
 }  // namespace
 
 bool EarlyLocks::receive(const wire::Reply& reply, const wire::AcquireRequest& named, bool wanted,
@@ -22,26 +14,26 @@ bool EarlyLocks::receive(const wire::Reply& reply, const wire::AcquireRequest& n
   const bool fresh = reply.token > newest_token_;
   const Nanoseconds until_ns = lease_.node_clock().local_when_latest_reaches(reply.lease_end_ns);
   if (!fresh || !wanted || until_ns <= now.local_ns || unused_.size() >= kUnusedMax) return false;
-  unused_[full_name(named)] = {
+  unused_[name_in(named)] = {
       named, {reply.token, reply.ticket}, reply.lease_end_ns, now.local_ns, until_ns};
   return true;
 }
 
 void EarlyLocks::expect_again(const wire::AcquireRequest& named, std::uint64_t token) {
   if (unused_.size() >= kUnusedMax) return;
-  EarlyLock& expected = unused_[full_name(named)] = {.record = {}, .grant = {}, .after = token};
+  EarlyLock& expected = unused_[name_in(named)] = {.record = {}, .grant = {}, .after = token};
   expected.record.name_lock_of(named);
 }
 
 bool EarlyLocks::expects_again(const wire::Request& release) const {
   if (unused_.empty()) return false;
-  const auto found = unused_.find(full_name(release));
+  const auto found = unused_.find(name_in(release));
   return found != unused_.end() && found->second.after == wire::token_of(release);
 }
 
 bool EarlyLocks::receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
                                const LocalTime& now) {
-  const auto found = unused_.find(full_name(release));
+  const auto found = unused_.find(name_in(release));
   if (found == unused_.end() || found->second.after != wire::token_of(release)) return false;
   if (reply.status != wire::Status::kOk || reply.token == 0 || !current) {
     unused_.erase(found);
@@ -60,7 +52,7 @@ void EarlyLocks::receive_recall(const wire::Reply& reply, const wire::AcquireReq
     if (held->releasing == 0) held->keep_at_ns = now.local_ns;  // or its release is on its way
     return;
   }
-  const auto unused = unused_.find(full_name(named));
+  const auto unused = unused_.find(name_in(named));
   if (unused != unused_.end()) {
     const EarlyLock& early = unused->second;
     const bool on_its_way = early.grant.token == 0 && early.after < reply.token;
@@ -88,7 +80,7 @@ bool EarlyLocks::is_asked_for(const wire::AcquireRequest& named, const Flights& 
 
 std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation,
                                                       const LocalTime& now) {
-  const auto found = unused_.find(full_name_of(operation.name));
+  const auto found = unused_.find(operation.name);
   if (found == unused_.end()) return std::nullopt;
   const EarlyLock early = found->second;
   unused_.erase(found);  // taken; or the request will find it at the node
@@ -103,7 +95,7 @@ std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation
 
 void EarlyLocks::make_way_for(const Operation& operation, const LocalTime& now) {
   for (const GroupMember& member : operation.group) {
-    const auto found = unused_.find(full_name_of(member.name));
+    const auto found = unused_.find(member.name);
     if (found == unused_.end()) continue;
     const EarlyLock& early = found->second;
     if (early.grant.token != 0)

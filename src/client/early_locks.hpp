@@ -7,10 +7,10 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "src/base/block_cache.hpp"
 #include "src/client/held_locks.hpp"
 #include "src/client/lock_moves.hpp"
 #include "src/client/outbox.hpp"
@@ -95,8 +95,9 @@ class EarlyLocks {
   HeldLocks& held_;
   Outbox& outbox_;
   const SessionLease& lease_;
-  std::unordered_map<std::string, EarlyLock> unused_;  // by full name
-  std::uint64_t newest_token_ = 0;                     // seen in this session
+  BlockCache memory_;
+  std::pmr::unordered_map<LockName, EarlyLock, LockNameHash> unused_{&memory_};
+  std::uint64_t newest_token_ = 0;  // seen in this session
 };
 
 }  // namespace driftlock::client

@@ -55,16 +55,6 @@ struct MovingLock {
   bool asked_before = false;                      // of one that is to be released: an owner was
 };
 
-// A lock's name as a key: namespace, then the bytes.
-template <typename Record>
-std::string full_name(const Record& record) {
-  std::string name;
-  name.push_back(static_cast<char>(record.namespace_id & 0xFF));
-  name.push_back(static_cast<char>(record.namespace_id >> 8));
-  name.append(record.key.begin(), record.key.begin() + record.key_length);
-  return name;
-}
-
 class HeldLocks {
  public:
   using Map = std::pmr::unordered_map<std::uint64_t, HeldLock>;

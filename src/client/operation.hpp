@@ -42,6 +42,12 @@ struct LockName {
   friend bool operator==(const LockName&, const LockName&) = default;
 };
 
+struct LockNameHash {
+  std::size_t operator()(const LockName& name) const {
+    return std::hash<std::string_view>{}(name.text()) ^ name.namespace_id;
+  }
+};
+
 // The lock that a record names.
 template <typename Request>
 LockName name_in(const Request& record) {

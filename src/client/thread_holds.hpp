@@ -28,9 +28,7 @@ class ThreadHolds {
  private:
   using Key = std::pair<std::thread::id, LockName>;
   struct KeyHash {
-    std::size_t operator()(const Key& key) const {
-      return std::hash<std::string_view>{}(key.second.text());
-    }
+    std::size_t operator()(const Key& key) const { return LockNameHash{}(key.second); }
   };
   struct Hold {
     Key key;
