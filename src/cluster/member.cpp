@@ -294,7 +294,7 @@ void Member::confirm(const PendingRequest& asked, const ClockReading& now) {
 }
 
 void Member::look_at_state() {
-  self_.state = drained_ || doubted_ ? NodeState::kDraining : NodeState::kUp;
+  self_.state = drained_ || doubted_ || unreached_ ? NodeState::kDraining : NodeState::kUp;
   due_ns_ = kLongAgo;
 }
 

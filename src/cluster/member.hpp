@@ -154,9 +154,10 @@ class Member {
   // may take over from it. kNever while this one has no standing.
   [[nodiscard]] Nanoseconds stops_at(NodeId node, const ClockReading& now) const;
 
-  // What an operator asks for, or the node itself where no client reaches it.
+  // What an operator asks for. To undrain ends a yield, too.
   void drain(bool draining) {
     drained_ = draining;
+    unreached_ = unreached_ && draining;
     look_at_state();
   }
   // What the cluster's clocks say of this node's: whether it may take slots over, and whether it is
@@ -170,6 +171,11 @@ class Member {
   // must have stopped (serve_until() is in the past from now on) before yielded() is called.
   void yield();
   void yielded() { yield_stopped_ = true; }
+  // It takes slots again, unless it is drained.
+  void end_yield() {
+    unreached_ = false;
+    look_at_state();
+  }
   void leave();  // after a drain: writes that this node is gone
   // Deletes the record of a node that is silent and owns nothing; of any other it does not.
   void remove(NodeId node) { removed_ = node; }
@@ -347,6 +353,7 @@ class Member {
   NodeId removed_ = 0;           // whose record is to go
   bool was_unanswered_ = false;  // by the coordinator, ever
   bool drained_ = false;
+  bool unreached_ = false;  // by clients, since a yield
   bool doubted_ = false;
   std::string trouble_;
   Counters counters_;

@@ -115,8 +115,8 @@ void Member::yield() {
   stage_ = MoveStage::kNone;  // whatever was asked for: nothing is served until the map is newer
   yielding_ = true;
   yield_stopped_ = false;
-  self_.state = NodeState::kDraining;
-  due_ns_ = kLongAgo;
+  unreached_ = true;
+  look_at_state();
 }
 
 void Member::begin_yield(const ClockReading& now) {
@@ -133,7 +133,7 @@ void Member::begin_yield(const ClockReading& now) {
       return;
     }
     yielding_ = false;
-    if (!over) look_at_state();
+    if (!over) end_yield();
     return;
   }
   SlotMap map = map_;

@@ -25,6 +25,9 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
             report.map.count_of(report.self));
   out.gauge("driftlock_cluster_serving", "1 while this node's ownership lease runs.",
             report.serving ? 1 : 0);
+  out.gauge("driftlock_cluster_unreachable",
+            "1 while this node takes no slots because clients did not reach it.",
+            report.has_yielded ? 1 : 0);
   out.gauge("driftlock_cluster_standbys", "Nodes that know all sessions of this one.",
             report.standbys);
   out.gauge("driftlock_cluster_busy_sessions",

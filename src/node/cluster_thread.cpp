@@ -314,7 +314,7 @@ void ClusterThread::watch_clients(const ClockReading& now) {
       return member_.yielded();
     }
     case cluster::ClientReach::Step::kReturn:
-      return member_.drain(false);
+      return member_.end_yield();
   }
 }
 
@@ -358,6 +358,7 @@ void ClusterThread::publish(const ClockReading& now) {
     report_.put_back_at_ns = now.tai.middle();
   report_.trouble = member_.trouble();
   report_.has_ended = member_.phase() == MemberPhase::kOusted;
+  report_.has_yielded = reach_.has_yielded();
   report_.counters = member_.counters();
   report_.standbys = roster_.standbys();
   report_.busy_sessions = roster_.busy_sessions();

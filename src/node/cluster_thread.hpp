@@ -47,7 +47,8 @@ struct ClusterReport {
   Nanoseconds put_back_at_ns = kLongAgo;    // when etcd was last found to have forgotten
   std::array<std::uint64_t, 4> arrivals{};  // datagrams from other nodes, by cluster::Arrival
   std::string trouble;
-  bool has_ended = false;  // for good: another machine has this node's id
+  bool has_ended = false;    // for good: another machine has this node's id
+  bool has_yielded = false;  // its slots, because clients do not reach it
   std::vector<NodeLine> nodes;
   cluster::SlotMap map;
   cluster::Member::Counters counters;

@@ -108,6 +108,49 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
   EXPECT_TRUE(yields(true, false));
 }
 
+// Seconds until that step, while clients report the node and none is heard.
+Nanoseconds seconds_until(ClientReach::Step wanted, ClientReach& reach, ClientReach::Facts& facts,
+                          Nanoseconds turn_ns = 10 * kMillisecond) {
+  int turns = 0;
+  for (; turns < 1'000'000; ++turns) {
+    facts.now_ns += turn_ns;
+    const ClientReach::Step step = reach.turn(facts);
+    if (step == wanted) break;
+    if (step == ClientReach::Step::kAskClients && facts.pushed == 0) ++facts.pushed;  // the last
+  }
+  return (turns + 1) * std::abs(turn_ns) / kSecond;
+}
+
+TEST(ClientReach, ANodeThatHasYieldedTriesAgainEverMoreSeldom) {
+  ClientReach reach(100 * kMillisecond);
+  ClientReach::Facts facts{.reported = true};
+  for (const Nanoseconds pause_s : {20, 80, 320, 1280, 3600, 3600}) {
+    EXPECT_EQ(seconds_until(ClientReach::Step::kYield, reach, facts), 0);
+    EXPECT_TRUE(reach.has_yielded());
+    EXPECT_EQ(seconds_until(ClientReach::Step::kReturn, reach, facts), pause_s);
+  }
+}
+
+TEST(ClientReach, AClockThatRunsBackKeepsNoNodeOut) {
+  ClientReach reach(100 * kMillisecond);
+  ClientReach::Facts facts{.reported = true};
+  ASSERT_EQ(seconds_until(ClientReach::Step::kYield, reach, facts), 0);
+  EXPECT_LE(seconds_until(ClientReach::Step::kReturn, reach, facts, -10 * kMillisecond), 20);
+}
+
+TEST_F(Peers, TheEndOfAYieldLeavesADrainInForce) {
+  world_.member(0).yield();
+  world_.member(0).yielded();
+  world_.member(0).drain(true);
+  world_.run(kSecond);
+  world_.member(0).end_yield();
+  world_.run(2 * kSecond);
+  EXPECT_EQ(world_.served(0), 0U);
+  world_.member(0).drain(false);
+  world_.run(2 * kSecond);
+  EXPECT_GT(world_.served(0), 0U);
+}
+
 // The first question at 100 s is answered at once. Whether a report at that time leads to another.
 bool asks_again(Nanoseconds heard_ns, Nanoseconds reported_ns) {
   ClientReach reach(100 * kMillisecond);

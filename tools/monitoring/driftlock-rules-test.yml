@@ -233,7 +233,17 @@ tests:
         values: '0x5 1x10'
       - series: 'driftlock_cluster_deadlocks{job="driftlock",instance="a"}'
         values: '0x5 1x10'
+      - series: 'driftlock_cluster_unreachable{job="driftlock",instance="a"}'
+        values: '0x5 1x10'
     alert_rule_test:
+      - {eval_time: 4m, alertname: DriftlockUnreachable, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: driftlock, instance: a}
+            exp_annotations:
+              summary: Clients do not reach a
+              description: It has given its slots away. Each time that it takes some on trial, their locks stand still for a moment.
       - {eval_time: 4m, alertname: DriftlockEtcdNearlyFull, exp_alerts: []}
       - eval_time: 12m
         alertname: DriftlockEtcdNearlyFull

@@ -88,6 +88,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves none of its slots"
           description: Its ownership lease has ended and is not renewed. Others take over, unless etcd is gone for all.
+      - alert: DriftlockUnreachable
+        expr: driftlock_cluster_unreachable == 1
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients do not reach {{ $labels.instance }}"
+          description: It has given its slots away. Each time that it takes some on trial, their locks stand still for a moment.
       - alert: DriftlockCoordinatorSilent
         expr: driftlock_cluster_coordinator_up == 0
         for: 5s

@@ -374,7 +374,7 @@ void SimMember::watch_clients(const ClockReading& now) {
       set_serve_until(kLongAgo);
       return member_->yielded();
     case cluster::ClientReach::Step::kReturn:
-      return member_->drain(false);
+      return member_->end_yield();
   }
 }
 
