@@ -11,7 +11,8 @@ constexpr std::size_t kAskedKept = 16;
 }  // namespace
 
 // Who serves nothing asks for nothing, but tells what map and what epochs it knows, and how far its
-// leases reach: its record may have been put back.
+// leases reach: its record may have been put back. After a restart it knows the newest map from its
+// disk alone.
 void Member::ask_peers(const ClockReading& now) {
   ask_due_ns_ = now.tai.middle() + options_.renew_ns;
   Asked asked{.sequence = ++sequence_};
@@ -28,7 +29,7 @@ void Member::ask_peers(const ClockReading& now) {
     message.to = id;
     message.incarnation = self_.incarnation;
     message.sequence = asked.sequence;
-    message.map_version = map_.version;
+    message.map_version = newest_version();
     message.highest_epoch = highest_epoch_;
     message.lease_end_tai_ns = asked.lease_end_ns;
     message.horizon_tai_ns = std::max(asked.horizon_ns, horizon_ns_);
@@ -54,7 +55,7 @@ std::optional<PeerMessage> Member::news_for(const PeerMessage& message) const {
   return PeerMessage{.op = PeerOp::kNews,
                      .from = self_.id,
                      .to = message.from,
-                     .map_version = map_.version,
+                     .map_version = newest_version(),
                      .highest_epoch = highest_epoch_};
 }
 

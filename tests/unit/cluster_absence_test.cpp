@@ -70,6 +70,16 @@ TEST_F(MissedPeer, MayHaveMissedThisNodeInTurn) {
   expect_all_served_above_what_was_lost();
 }
 
+TEST_F(MissedPeer, TellsOfTheLostStateFromItsDiskAfterARestart) {
+  lose_a_take_over();
+  world_.node(0).reaches_store = false;
+  world_.start(1);
+  world_.run(100 * kMillisecond);
+  world_.node(0).reaches_store = true;
+  ASSERT_TRUE(world_.run(20 * kSecond, [&] { return world_.served_by_all() == kSlotCount; }));
+  EXPECT_EQ(world_.member(0).counters().put_backs, 1U);
+}
+
 TEST_F(MissedPeer, CostsNoEpochsAfterAShortAbsence) {
   const std::uint32_t before = world_.member(0).highest_epoch();
   world_.node(1).running = false;
