@@ -89,7 +89,7 @@ void Client::pass_on(Held& held) {
     // In a loop of calls the next one is there in a moment. Where the client's thread wakes soon
     // anyway, and nothing urgent can come, the answer to a release need not wake it.
     constexpr std::size_t kUnwatchedMax = 4;
-    const bool can_wait = callbacks_.empty() && !options_.session.take_advances &&
+    const bool can_wait = callbacks_.empty() && !core_.expects_early_pushes() &&
                           unwatched_ <= kUnwatchedMax &&
                           sleeping_until_ns_ <= heard_at_ns_ + options_.session.retry_min_ns / 2;
     if (!can_wait) mute(false);

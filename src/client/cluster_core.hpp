@@ -40,6 +40,8 @@ class ClusterCore {
   // grants none.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
+  // About early grants: somebody may wait until this client has heard it.
+  [[nodiscard]] bool expects_early_pushes() const;
   void cancel(OperationId id, const LocalTime& now);
   // Something that has its answer already.
   OperationId answer(Completion completion) {

@@ -19,4 +19,10 @@ std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
   return taken;
 }
 
+bool ClusterCore::expects_early_pushes() const {
+  return options_.take_advances && std::ranges::any_of(links_, [](const auto& link) {
+           return link->core().expects_early_pushes();
+         });
+}
+
 }  // namespace driftlock::client

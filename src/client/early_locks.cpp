@@ -11,6 +11,7 @@ constexpr Nanoseconds kMarginNs = 5 * kMillisecond;  // beyond the round trips t
 
 bool EarlyLocks::receive(const wire::Reply& reply, const wire::AcquireRequest& named, bool wanted,
                          const LocalTime& now) {
+  was_pushed_ = true;
   const bool fresh = reply.token > newest_token_;
   const Nanoseconds until_ns = lease_.node_clock().local_when_latest_reaches(reply.lease_end_ns);
   if (!fresh || !wanted || until_ns <= now.local_ns || unused_.size() >= kUnusedMax) return false;

@@ -122,6 +122,7 @@ class SessionCore {
   // The lock that an acquire wants, where it has been granted early: taken at once.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
+  [[nodiscard]] bool expects_early_pushes() const { return early_.expects_pushes(); }
   // Gives up an acquire. It ends as kCancelled, or as what it was answered if that was earlier; a
   // grant that crossed the cancellation is released by the node.
   void cancel(OperationId id, const LocalTime& now);
