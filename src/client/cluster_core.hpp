@@ -36,8 +36,8 @@ class ClusterCore {
   void close(const LocalTime& now);
 
   OperationId submit(const Operation& operation, const LocalTime& now);
-  // The lock that an acquire wants, where it has been granted early: taken at once. A cluster
-  // grants none.
+  // The lock that an acquire wants, where it has been granted early: taken at once, without a
+  // datagram.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
   // About early grants: somebody may wait until this client has heard it.

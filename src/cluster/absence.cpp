@@ -47,4 +47,19 @@ std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& 
   return Unheard{epoch, saturating_add(now.tai.latest, term_ns)};
 }
 
+std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node, const Unheard& unheard,
+                                  std::uint32_t highest_epoch) {
+  SlotMap next = map;
+  NewEpochs epochs(map, std::max(highest_epoch, unheard.epoch));
+  for (SlotEntry& slot : next.slots) {
+    if (slot.owner.node != node || slot.epoch > unheard.epoch) continue;
+    slot.epoch = epochs.of(slot.owner);
+    slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, unheard.leases_until_ns);
+    slot.handed_over = false;
+  }
+  if (next == map) return std::nullopt;
+  ++next.version;
+  return next;
+}
+
 }  // namespace driftlock::cluster

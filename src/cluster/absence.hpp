@@ -33,4 +33,10 @@ struct Unheard {
                                                     Nanoseconds term_ns, const Peers& peers,
                                                     const SlotMap& map, const ClockReading& now);
 
+// The next map, with that node's slots above what was given unheard, and above `highest_epoch`.
+// Nothing where they are above the former already.
+[[nodiscard]] std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node,
+                                                const Unheard& unheard,
+                                                std::uint32_t highest_epoch);
+
 }  // namespace driftlock::cluster

@@ -145,6 +145,8 @@ class Member {
   [[nodiscard]] std::uint32_t highest_epoch() const { return highest_epoch_; }
   // The lease end in this node's record, as far as the coordinator has confirmed it.
   [[nodiscard]] Nanoseconds written_end() const { return written_end_ns_; }
+  // That, or the end of what all peers have promised, whichever is later.
+  [[nodiscard]] Nanoseconds lease_end() const { return std::max(written_end_ns_, carried_until()); }
   // Whether the peers' records were read no earlier than map() was written; and to have them read.
   [[nodiscard]] bool knows_records() const { return nodes_revision_ >= map_revision_; }
   void read_records();
@@ -253,14 +255,12 @@ class Member {
   void ask_peers(const ClockReading& now);
   void promise(const PeerMessage& message, const ClockReading& now);
   [[nodiscard]] Nanoseconds carried_until() const;
-  [[nodiscard]] Nanoseconds lease_end() const { return std::max(written_end_ns_, carried_until()); }
 
   // member_map.cpp: changes of the map
   void consider_take_over(const ClockReading& now);
   void begin_take_over(NodeId gone, const ClockReading& now);
   PendingRequest& begin_map_change(Purpose purpose, const SlotMap& map, const ClockReading& now);
   void begin_yield(const ClockReading& now);
-  [[nodiscard]] bool renumber_own_slots(const ClockReading& now);
 
   // member_moves.cpp: hand-overs
   void consider_move(const ClockReading& now);

@@ -46,7 +46,11 @@ bool Member::may_resume(const ClockReading& now) {
     if (!allow_for_unheard(now)) return true;
     resumption_ = Resumption::kRenumbers;
   }
-  return !renumber_own_slots(now);
+  const std::optional<SlotMap> map =
+      renumbered(map_, self_.id, {unheard_.epoch, std::max(unheard_.leases_until_ns, horizon_ns_)},
+                 highest_epoch_);
+  if (map && !open_.waits_for_a_map()) begin_map_change(Purpose::kKeep, *map, now);
+  return !map;
 }
 
 bool Member::allow_for_unheard(const ClockReading& now) {

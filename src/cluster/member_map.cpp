@@ -78,23 +78,6 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
   open.taken = map.count_of(self_.id) - map_.count_of(self_.id);
 }
 
-// False once they are all above what may have been given unheard.
-bool Member::renumber_own_slots(const ClockReading& now) {
-  SlotMap map = map_;
-  NewEpochs epochs(map_, std::max(highest_epoch_, unheard_.epoch));
-  for (SlotEntry& slot : map.slots) {
-    if (slot.owner.node != self_.id || slot.epoch > unheard_.epoch) continue;
-    slot.epoch = epochs.of(slot.owner);
-    slot.leases_until_tai_ns =
-        std::max({slot.leases_until_tai_ns, horizon_ns_, unheard_.leases_until_ns});
-    slot.handed_over = false;
-  }
-  if (map == map_) return false;
-  ++map.version;
-  if (!open_.waits_for_a_map()) begin_map_change(Purpose::kKeep, map, now);
-  return true;
-}
-
 PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
                                          const ClockReading& now) {
   CoordinatorRequest& request = ask(purpose, now);
