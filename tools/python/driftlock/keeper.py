@@ -14,6 +14,7 @@ from .wire import HELD_NO_MORE, Mode, Op, Status
 
 _PAUSE_S = 0.025
 _PATIENCE_S = 0.5
+_TELLINGS = 3
 _LATER = Status.MOVING, Status.SESSION_ENDED, Status.FULL, Status.CLOCK_LOST
 _STOP, _CLOSE = "stop", "close"
 
@@ -242,8 +243,10 @@ class Keeper:
             due, version = self._successors.take_due(self._holds.values())
             self._has_told |= bool(due)
         for endpoint in due:
-            with contextlib.suppress(DriftlockError):  # then it waits for this client's lease
-                self._nodes.session_at(endpoint).call(Op.RECLAIM_COMPLETE, timeout_s=_PATIENCE_S, argument=version)
+            for _ in range(_TELLINGS):  # then it waits for this client's lease
+                with contextlib.suppress(DriftlockError):
+                    self._nodes.session_at(endpoint).call(Op.RECLAIM_COMPLETE, timeout_s=_PATIENCE_S, argument=version)
+                    break
 
     def _release_stale_grants(self) -> bool:
         """False where an owner is to be asked again. What stays with its node is called back by that."""

@@ -13,6 +13,7 @@ from .wire import Op, Status
 
 _AVOID_NS = 2_000_000_000  # a node that did not open a session
 _ASK_S = 0.5
+_SPARE_TRIES = 3
 _FIRST_TRY_S = 0.3  # for each of several addresses, before any gets its share of the patience
 
 
@@ -117,9 +118,11 @@ class Nodes:
             return
         with self._guard:
             spares = [owner for owner in apart or owners - reached if not self._is_avoided(owner)]
-        if spares:
-            with contextlib.suppress(DriftlockError):  # tried again with the next map
-                self._session_with(random.choice(spares), _ASK_S)
+        random.shuffle(spares)
+        for spare in (spares * _SPARE_TRIES)[:_SPARE_TRIES]:  # and again with the next map
+            with contextlib.suppress(DriftlockError):
+                self._session_with(spare, _ASK_S)
+                return
 
     def check_one_owner(self, members):
         self.refresh_map()
