@@ -194,7 +194,7 @@ ClusterCore::Link* ClusterCore::owner_of(const Operation& operation, const Local
   const Endpoint owner =
       operation.at.udp_port != 0 ? operation.at : owner_endpoint(namespace_of(operation), key);
   if (owner.udp_port == 0) return nullptr;
-  return closing_ ? &link_to(owner, now) : &reach(owner, now);
+  return &reach(owner, now);
 }
 
 void ClusterCore::dispatch(OperationId id, Routed& routed, const LocalTime& now) {

@@ -83,6 +83,7 @@ void ClusterCore::move_late_grant(Link& link, const LockName& name, std::uint64_
 }
 
 void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
+  if (closing_) return lock.view->lose();
   moved_ = true;
   if (lock.view->state(now.local_ns) == HolderState::kLost) {
     has_lost_locks_ = true;

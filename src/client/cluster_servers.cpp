@@ -32,7 +32,7 @@ void ClusterCore::open_servers(const LocalTime& now) {
 
 ClusterCore::Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   Link& link = link_to(endpoint, now);
-  if (!link.core().is_closed()) return link;
+  if (closing_ || !link.core().is_closed()) return link;  // nobody would close a new session
   const auto slot = std::ranges::find(owners_, endpoint) - owners_.begin();
   // The pass of the latest link is likely the youngest.
   for (auto other = links_.rbegin(); slot < kSlotCount && other != links_.rend(); ++other) {

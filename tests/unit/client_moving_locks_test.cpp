@@ -354,6 +354,28 @@ TEST_F(ClientInCluster, ADowngradeThatIsUnheardWhenItsLockMovesIsKept) {
   EXPECT_EQ(done_[0].reply.mode, wire::Mode::kShared);
 }
 
+// A session with the next owner would stay open, and close() would wait for it.
+TEST_F(ClientInCluster, AGrantThatArrivesWhileItClosesOpensNoSession) {
+  begin(12);
+  const std::size_t owner = owners_[slot(100)];
+  nodes_[owner].unheard = [](wire::Op op) { return op == wire::Op::kAcquire; };
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(100);
+  client_->submit(operation, now());
+  run(100 * kMicrosecond);
+  const std::vector<std::uint8_t> grant = nodes_[owner].last_unheard;
+  give(slot(100), 2, 3);
+  tell_all();
+  nodes_[1 - owner].engine->ask_sessions(0, 16);
+  run(2 * kMillisecond);
+  client_->close(now());
+  client_->receive(endpoint(owner), grant, now());
+  nodes_[owner].unheard = [](wire::Op) { return false; };
+  run(5 * kSecond);
+  EXPECT_TRUE(client_->is_closed());
+}
+
 // Else it would be told that it has the lock alone, and the downgrade would let readers in.
 TEST_F(ClientInCluster, AnAcquireStaysBehindADowngradeThatIsAskedForAgain) {
   begin(1);
