@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Has the simulator find the deliberate bugs of a cluster. usage: find_mutations.py DRIFTLOCK_SIM_MUTANTS [NAME...]
 
-Each is searched with the faults that cluster_mutations.py names for it. Python 3, standard library only.
+Each is searched with the faults that cluster_mutations.py names for it. A seed counts only if it passes without the
+bug. Python 3, standard library only.
 """
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -20,7 +22,14 @@ def is_found(simulator: str, name: str) -> bool:
     command = [simulator, "--mutations", "--mutation", name, "--seeds", str(SEEDS_MAX), "-j", "2", *search.split()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     print(f"{(done.stdout + done.stderr).partition(chr(10))[0]} [{search}]", flush=True)
-    return done.returncode == 0 and done.stdout.startswith("caught")
+    caught = re.match(r"caught \S+ +by seed (\d+)", done.stdout)
+    if caught is None:
+        return False
+    sound = subprocess.run([simulator, "--seed", caught[1], *search.split()], capture_output=True, text=True,
+                           check=False)
+    if sound.returncode != 0:
+        print(f"but without it, too: {sound.stdout}", flush=True)
+    return sound.returncode == 0
 
 
 def main() -> int:

@@ -147,7 +147,7 @@ SEARCHES = {
     "release-crosses-reclaim": "--nodes 2 --faults move,reorder --often 20",
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
     "guard-for-ever": "--nodes 3 --faults node-lies,peer-oneway --often 2 --clients 1 --keys 1",
-    "unheard-peer-trusted": "--nodes 2 --faults etcd-put-back,node-cut,node-crash --often 2 --clients 1",
+    "unheard-peer-trusted": "--nodes 2 --faults etcd-put-back,node-cut,node-crash --often 3 --duration 7 --clients 1",
 }
 
 # docs/simulator.md names the tests of these places.
