@@ -120,7 +120,8 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
 }  // namespace
 
 json clients_list_answer(const NodeView& view, const json& question) {
-  if (view.lcores.front()->profiles == nullptr) {
+  const PredictorReport report = view.predictor.report();
+  if (view.lcores.front()->profiles == nullptr || report.mode == PredictionMode::kOff) {
     return {{"error", "clients are not profiled: predict.mode is \"off\""}};
   }
   ClientLines clients;
@@ -128,7 +129,6 @@ json clients_list_answer(const NodeView& view, const json& question) {
   HoldCount held(view.lcores.front()->keyring.places());
   for (const auto& lcore : view.lcores) lcore->shard->ask(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
-  const PredictorReport report = view.predictor.report();
   const std::vector<ClientFinding> findings = find_findings(view.lcores, report.worst, report.mode);
   for (const ClientFinding& finding : findings) {
     const auto found = clients.find(finding.client_id);

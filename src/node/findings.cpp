@@ -58,7 +58,7 @@ std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
                           PredictionMode mode) {
   const Conduct& conduct = score.conduct;
-  std::string done = mode == PredictionMode::kAct ? "its term stays" : "nothing done: mode shadow";
+  std::string done = mode == PredictionMode::kAct ? "nothing done" : "nothing done: mode shadow";
   if (conduct.unanswered > 0) {
     done =
         conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
@@ -90,6 +90,11 @@ ClientFinding suspect_finding(const SessionFacts& facts, const ClientScore& scor
                               PredictionMode mode) {
   ClientFinding finding = about(facts, ClientFinding::Kind::kSuspect, to_string(score.cause));
   finding.for_ns = std::max<Nanoseconds>(facts.now_ns - score.trend.since_ns, 0);
+  // Its score is that of the last step.
+  if (score.cause == Feature::kSilence && facts.heard_ns > score.trend.since_ns) {
+    finding.what = "was silent, and is heard again";
+    return finding;
+  }
   finding.what = what_is_unlike(score, finding.for_ns);
   finding.done = what_was_done(score, facts, mode);
   return finding;

@@ -88,9 +88,12 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
   if (behind_ns == kNever) behind_ns = 0;
   const bool clock_is_off = std::abs(behind_ns) > kWayNs + now.tai.half_width();
   Overlong overlong = overlong_now(engine.locks(), session, behind_ns, now_ns);
+  Nanoseconds heard_ns = kLongAgo;
   profiles_.read(index, [&](const ClientProfile& profile) {
+    if (profile.session_id != session.id) return;
+    heard_ns = profile.last_tai_ns;
     const OverlongHold& last = profile.overlong;
-    if (overlong.claim != kNil || profile.session_id != session.id) return;
+    if (overlong.claim != kNil) return;
     if (last.ended_tai_ns == 0 || now_ns - last.ended_tai_ns > kEndedToldForNs) return;
     overlong = {kNil, last.held_us * kMicrosecond, last.predicted_us * kMicrosecond,
                 last.ended_tai_ns};
@@ -103,6 +106,7 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
   facts.session_id = session.id;
   facts.client_id = session.client_id;
   facts.now_ns = now_ns;
+  facts.heard_ns = heard_ns;
   facts.lease_left_ns = std::max<Nanoseconds>(session.lease_end_ns - now.tai.earliest, 0);
   facts.clock_off_ns = clock_is_off ? -behind_ns : 0;
   facts.name.assign(engine.keyring().name_of(session.client_id));

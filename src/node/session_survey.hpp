@@ -29,6 +29,7 @@ struct SessionFacts {
   std::uint64_t session_id = 0;
   std::uint64_t client_id = 0;
   Nanoseconds now_ns = 0;
+  Nanoseconds heard_ns = kLongAgo;  // its last datagram
   Nanoseconds lease_left_ns = 0;
   Nanoseconds clock_off_ns = 0;  // 0: within what a datagram's delay explains
   ShortText name;

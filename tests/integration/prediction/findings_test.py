@@ -63,6 +63,22 @@ def case_a_silent_holder_is_named_everywhere_and_keeps_its_lock(service):
     assert "ask_normal 1 done" in service.command(1, "predict")[1]
 
 
+def case_a_holder_that_is_back_is_not_called_silent(service):
+    service.start(predict__interval_ms=2000, lease__term_default_ms=10000)
+    stopped = holder(service, "w0")
+    stopped.send_signal(signal.SIGSTOP)
+    until("it is suspect", lambda: findings(service, "silence"))
+    stopped.send_signal(signal.SIGCONT)
+    until("it is heard", lambda: "heard again" in (said := service.command(1, "clients")[1]) or "SUSPECT" not in said)
+    assert "silent for" not in service.command(1, "clients")[1]
+
+
+def case_clients_says_that_prediction_is_off(service):
+    service.start()
+    service.command(1, "predict", "off")
+    until("it says so", lambda: "clients are not profiled" in service.command(1, "clients")[1])
+
+
 def case_revoke_silent_spares_who_asked_for_a_term(service):
     service.start(predict__interval_ms=100, namespaces__rules="0: policy=fence, revoke=silent")
     holder(service, "asked", term=5).send_signal(signal.SIGSTOP)
