@@ -22,10 +22,10 @@ constexpr double kWiden = 4.0;             // times the lateness that is forecas
 constexpr double kErrorFloor = 0.015;      // of a period: below, errors tell nothing
 constexpr double kErrorOrdinary = 0.06;    // with the floor: at this the margin is as stated
 constexpr double kYouth = 16.0;            // gaps: a mean of few is not relied on
-constexpr double kLongGaps = 16.0;
-constexpr float kOnTheBeat = 0.1F;     // of a period: long gaps that end so near one are losses
-constexpr double kJitterFloor = 0.05;  // of a period
-constexpr double kRest = 8.0;          // mean gaps: a longer one ends a burst
+constexpr double kLongGaps = 16.0;         // so many tell whether they end on a beat
+constexpr float kOnTheBeat = 0.1F;         // of a period: long gaps that end so near one are losses
+constexpr double kJitterFloor = 0.05;      // of a period
+constexpr double kRest = 8.0;              // mean gaps: a longer one ends a burst
 constexpr std::uint8_t kRestsKnown = 16;
 
 double periods_in(double gap_ns, double period_ns) {
