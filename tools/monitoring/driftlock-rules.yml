@@ -90,7 +90,7 @@ groups:
           description: Its ownership lease has ended and is not renewed. Others take over, unless etcd is gone for all.
       - alert: DriftlockUnreachable
         expr: driftlock_cluster_unreachable == 1
-        for: 30s
+        for: 10s
         labels: {severity: warning}
         annotations:
           summary: "Clients do not reach {{ $labels.instance }}"

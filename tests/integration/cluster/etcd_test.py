@@ -98,11 +98,10 @@ def case_learner_first(service):
 
 
 def case_history_stays_flat(service):
-    """Without grace a node writes at every renewal: here more than twice what the quota would hold. A smaller
-    quota fills in the second or two by which a busy etcd's compaction lags."""
-    service.start_etcd("--quota-backend-bytes", "500000")
+    """Without grace a node writes at every renewal: here more than twice what the quota would hold."""
+    service.start_etcd("--quota-backend-bytes", "200000")
     service.start(cluster__grace_ms=0, cluster__renew_ms=5)
-    until("7,500 revisions", lambda: time.sleep(1) or service.etcd_status()[0] > 7500, timeout_s=180)
+    until("3,000 revisions", lambda: time.sleep(1) or service.etcd_status()[0] > 3000, timeout_s=120)
     assert "NOSPACE" not in service.etcdctl("alarm", "list")
 
 

@@ -1,5 +1,6 @@
 """What prediction tells of real client processes, and that a pause costs them no lock."""
 
+import re
 import signal
 import sys
 import time
@@ -69,8 +70,8 @@ def case_a_holder_that_is_back_is_not_called_silent(service):
     stopped.send_signal(signal.SIGSTOP)
     until("it is suspect", lambda: findings(service, "silence"))
     stopped.send_signal(signal.SIGCONT)
-    until("it is heard", lambda: "heard again" in (said := service.command(1, "clients")[1]) or "SUSPECT" not in said)
-    assert "silent for" not in service.command(1, "clients")[1]
+    said = until("it is heard", lambda: re.search(r"(?s).*heard [\d.]+ [mun]s ago.*", service.command(1, "clients")[1]))
+    assert "silent for" not in said[0], said[0]
 
 
 def case_clients_says_that_prediction_is_off(service):
