@@ -23,7 +23,7 @@ constexpr std::size_t kDataAt = 12;
 constexpr std::uint8_t kVersion2Mode6 = 0x16;
 constexpr std::uint8_t kReadVariables = 2;
 constexpr std::uint8_t kResponse = 0x80;
-constexpr std::string_view kVariables = "leap,stratum,refid,rootdelay,rootdisp,offset,reftime";
+constexpr std::string_view kVariables = "leap,stratum,refid,rootdelay,rootdisp,offset,reftime,tc";
 
 std::uint16_t u16(std::span<const std::uint8_t> bytes, std::size_t at) {
   return static_cast<std::uint16_t>(bytes[at] << 8 | bytes[at + 1]);
@@ -51,6 +51,13 @@ Nanoseconds monotonic_ns() {
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC, &now);
   return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
+}
+
+// ntpd uses the best of its last eight samples, so eight polls may pass without an update, and more
+// where some are lost. At long intervals it prefers young samples.
+std::int32_t silent_after_s(int poll_exponent) {
+  constexpr std::int32_t kPolls = 16;
+  return std::clamp(kPolls << std::clamp(poll_exponent, 0, NtpdState::kLongestPoll), 64, 4096);
 }
 
 std::uint32_t seconds_since_1900() {
@@ -101,13 +108,14 @@ std::optional<NtpdState> parse_ntpd_answer(std::span<const std::uint8_t> message
   state.leap = static_cast<int>(leap) / 10 * 2 + static_cast<int>(leap) % 10;
   state.stratum = static_cast<int>(stratum);
   state.reference = value_of(text, "refid");
+  const double poll = number("tc");
+  if (poll >= 0.0 && poll < NtpdState::kLongestPoll) state.poll_exponent = static_cast<int>(poll);
   state.updated_at = static_cast<std::uint32_t>(std::strtoull(updated.c_str(), nullptr, 16));
   return state;
 }
 
 Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now, double drift_ppb) {
   constexpr int kUnsynchronized = 3;
-  constexpr std::int32_t kFourPolls = 4 * 1024;
   constexpr double kHopeless_s = 16.0;  // NTP's own limit
   if (state.leap == kUnsynchronized || state.stratum >= 16) {
     return Error{"ntpd is not synchronized: `ntpq -p` tells what it lacks"};
@@ -116,7 +124,9 @@ Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now, double
     return Error{"ntpd follows its own clock, and so no reference"};
   }
   const std::int32_t age_s = std::max(static_cast<std::int32_t>(now - state.updated_at), 0);
-  if (age_s > kFourPolls) return Error{"ntpd's servers have fallen silent: `ntpq -p` tells more"};
+  if (age_s > silent_after_s(state.poll_exponent)) {
+    return Error{"ntpd's servers have fallen silent: `ntpq -p` tells more"};
+  }
   const double error_s = state.root_delay_s / 2 + state.root_dispersion_s +
                          std::fabs(state.offset_s) + age_s * drift_ppb * 1e-9;
   if (!(error_s >= 0.0 && error_s < kHopeless_s)) {

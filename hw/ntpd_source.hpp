@@ -19,16 +19,19 @@ namespace driftlock {
 
 // ntpd's system variables.
 struct NtpdState {
+  static constexpr int kLongestPoll = 17;
+
   int leap = 3;  // 3 = not synchronized
   int stratum = 16;
   std::string reference;  // "127.127.1.0", "LOCL": its own clock
   double root_delay_s = 0.0;
   double root_dispersion_s = 0.0;  // as of the latest update
   double offset_s = 0.0;
-  std::uint32_t updated_at = 0;  // seconds since 1900, modulo 2^32, by the system clock
+  std::uint32_t updated_at = 0;      // seconds since 1900, modulo 2^32, by the system clock
+  int poll_exponent = kLongestPoll;  // it asks its server every 2^this seconds
 };
 
-inline constexpr std::size_t kNtpdRequestBytes = 64;
+inline constexpr std::size_t kNtpdRequestBytes = 68;
 [[nodiscard]] std::array<std::uint8_t, kNtpdRequestBytes> ntpd_request(std::uint16_t sequence);
 
 // None where it is no answer to `sequence`, an error, or malformed.
@@ -36,7 +39,7 @@ inline constexpr std::size_t kNtpdRequestBytes = 64;
                                                          std::uint16_t sequence);
 
 // Root delay / 2, root dispersion, the latest offset, and the oscillator's drift since that update.
-// An Error where ntpd follows nobody, or has not heard for longer than four of its longest polls.
+// An Error where ntpd follows nobody, or has had no update for 16 polls (64 to 4,096 s).
 [[nodiscard]] Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now,
                                              double drift_ppb);
 

@@ -39,6 +39,22 @@ TEST(Ntpd, TellsItsErrors) {
   EXPECT_FALSE(judge_ntpd(*state, 0xEA002000, 50'000.0).ok());  // its servers are gone
 }
 
+TEST(Ntpd, IsSilentAfterSixteenOfItsPolls) {
+  for (const auto& [poll, silent_after_s] :
+       std::vector<std::pair<std::string, std::uint32_t>>{{", tc=0", 64},
+                                                          {", tc=3", 128},
+                                                          {", tc=6", 1024},
+                                                          {", tc=10", 4096},
+                                                          {", tc=-1", 4096},
+                                                          {", tc=1e99", 4096},
+                                                          {"", 4096}}) {
+    const auto state = parse_ntpd_answer(answer(1, kTold + poll), 1);
+    ASSERT_TRUE(state) << poll;
+    EXPECT_TRUE(judge_ntpd(*state, 0xEA000000 + silent_after_s, 50'000.0).ok()) << poll;
+    EXPECT_FALSE(judge_ntpd(*state, 0xEA000001 + silent_after_s, 50'000.0).ok()) << poll;
+  }
+}
+
 TEST(Ntpd, IsNoReferenceWhereItFollowsNone) {
   const std::string told = kTold;
   for (const auto& [from, to] : std::vector<std::pair<std::string, std::string>>{
