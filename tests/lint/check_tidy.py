@@ -4,9 +4,8 @@
 The checks are in .clang-tidy. Folders named after BUILD (hw, src/node) replace the pure rooms; --new
 takes every file that old_files.txt does not name, without the static analyzer, which takes three
 quarters of the time, and several as one; --new-deep takes each alone, with it.
-A file is checked again only when it, the
-configuration or a header of the project has changed since it passed: what passed is remembered in
-BUILD. Python 3, standard library only.
+A file is checked again only when it, the configuration or a header that it includes has changed
+since it passed: what passed is remembered in BUILD. Python 3, standard library only.
 """
 import concurrent.futures
 import fcntl
@@ -20,6 +19,7 @@ import sys
 import tempfile
 import time
 
+from included_files import included_by
 from joined_sources import flags_of, groups_of
 from new_files import list_new
 
@@ -66,6 +66,12 @@ def run_joined(tidy, top, build, paths, flags, more):
     return [run_tidy(tidy, build, path, more) for path in paths]
 
 
+def remember(passed, memory):
+    """Whole or not at all: a run that is cut off goes on where it was."""
+    memory.with_suffix(".new").write_text(json.dumps(passed))
+    memory.with_suffix(".new").replace(memory)
+
+
 def main():
     top, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:3])
     new = sys.argv[3:] in (["--new"], ["--new-deep"])
@@ -76,13 +82,12 @@ def main():
         print("skipped: clang-tidy is not installed (apt-get install clang-tidy)")
         return SKIPPED
     chosen = commands_of(build, top, folders)
-    headers = [path for room in ("src", "hw", "bpf") for path in sorted((top / room).rglob("*.hpp"))]
-    shared = digest([top / ".clang-tidy", *headers]) + " ".join(more)
-    memory = build / "tidy-passed.json"
-    one_run_at_a_time = open(build / "tidy.lock", "w", encoding="utf-8")
+    memory = build / ("tidy-passed.json" if more else "tidy-passed-deep.json")
+    one_run_at_a_time = open(memory.with_suffix(".lock"), "w", encoding="utf-8")
     fcntl.flock(one_run_at_a_time, fcntl.LOCK_EX)
     passed = json.loads(memory.read_text()) if memory.exists() else {}
-    states = {path: digest([path]) + shared + command for path, command in chosen.items()}
+    states = {path: digest([top / ".clang-tidy", *included_by(path, command, build)]) + command
+              for path, command in chosen.items()}
     todo = [path for path in chosen if passed.get(str(path)) != states[path]]
     groups = groups_of({path: chosen[path] for path in todo}) if more else [[path] for path in todo]
     failures = 0
@@ -95,7 +100,7 @@ def main():
                 print(output, flush=True)
             else:
                 passed[str(path)] = states[path]
-    memory.write_text(json.dumps(passed))
+                remember(passed, memory)
     print(f"{len(chosen)} files, {len(todo)} of them checked now, {failures} with findings")
     return 1 if failures or not chosen else 0
 
