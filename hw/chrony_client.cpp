@@ -14,14 +14,10 @@
 #include <cstring>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
+
 namespace driftlock {
 namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
 
 bool fill_address(sockaddr_un& address, const std::string& path) {
   address.sun_family = AF_UNIX;

@@ -3,18 +3,10 @@
 #include <cmath>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
 #include "hw/reference_bound.hpp"
 
 namespace driftlock {
-namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
-
-}  // namespace
 
 ChronySource::ChronySource(std::unique_ptr<ClockSource> clock, const ChronyOptions& options)
     : clock_(std::move(clock)), options_(options), client_({options.port, options.socket_path}) {}

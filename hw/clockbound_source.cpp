@@ -8,6 +8,7 @@
 #include <fstream>
 #include <vector>
 
+#include "hw/monotonic_time.hpp"
 #include "hw/tick_counter.hpp"
 
 namespace driftlock {
@@ -74,12 +75,6 @@ std::vector<std::uint8_t> contents(const std::string& path) {
   file.read(reinterpret_cast<char*>(bytes.data()), static_cast<std::streamsize>(bytes.size()));
   bytes.resize(static_cast<std::size_t>(std::max<std::streamsize>(file.gcount(), 0)));
   return bytes;
-}
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
 }
 
 }  // namespace

@@ -4,14 +4,10 @@
 #include <cmath>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
+
 namespace driftlock {
 namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
 
 // How long a keeper may leave the clock alone: systemd-timesyncd polls each 2048 s at most, and may
 // lose an answer; phc2sys sets it each second.

@@ -3,17 +3,12 @@
 #include <cmath>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
 #include "hw/reference_bound.hpp"
 #include "hw/tick_counter.hpp"
 
 namespace driftlock {
 namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
 
 std::string in_ms(Nanoseconds ns) {
   return std::to_string(std::lround(static_cast<double>(ns) / 1e6)) + " ms";

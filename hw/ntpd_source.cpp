@@ -14,6 +14,8 @@
 #include <ctime>
 #include <string_view>
 
+#include "hw/monotonic_time.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -45,12 +47,6 @@ std::string value_of(std::string_view text, std::string_view name) {
     at = end + 1;
   }
   return "";
-}
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
 }
 
 // ntpd uses the best of its last eight samples, so eight polls may pass without an update, and more

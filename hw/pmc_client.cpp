@@ -14,14 +14,10 @@
 #include <cstring>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
+
 namespace driftlock {
 namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
 
 // One name per client in this process, where a service may write (systemd.exec(5),
 // RuntimeDirectory=).

@@ -4,14 +4,10 @@
 #include <cmath>
 #include <ctime>
 
+#include "hw/monotonic_time.hpp"
+
 namespace driftlock {
 namespace {
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
 
 bool follows(const Ptp4lState& state, const Ptp4lOptions& options) {
   return state.grandmaster_present &&

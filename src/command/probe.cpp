@@ -11,6 +11,7 @@
 
 #include "hw/connect.hpp"
 #include "hw/key_file.hpp"
+#include "hw/monotonic_time.hpp"
 #include "hw/udp_transport.hpp"
 #include "src/command/hold.hpp"
 
@@ -21,12 +22,6 @@ using nlohmann::json;
 
 constexpr std::size_t kNodesMax = 64;  // whoever sends packets cannot make it open more sessions
 constexpr Nanoseconds kTryAgainNs = 10 * kSecond;
-
-Nanoseconds monotonic_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return now.tv_sec * kSecond + now.tv_nsec;
-}
 
 // writer: the clients' threads; reader: main.
 struct AnswerTimes {
