@@ -17,6 +17,7 @@ FastPath<P, C, O>::FastPath(P& port, const C& clock, Engine& engine, O& observer
 template <Port P, Clock C, Observer O>
 std::size_t FastPath<P, C, O>::poll() {
   const std::size_t received = port_.receive(burst_);
+  for (std::size_t i = 0; i < received; ++i) prefetch_payload(i);
   const std::uint64_t now_ticks = clock_.ticks();
   const auto view = clock_.view();
   const ClockReading now = view.at(now_ticks);
@@ -24,7 +25,6 @@ std::size_t FastPath<P, C, O>::poll() {
 
   // Each stage runs over the whole burst, so that one datagram's cache misses hide behind another's
   // work.
-  for (std::size_t i = 0; i < received; ++i) prefetch_payload(i);
   for (std::size_t i = 0; i < received; ++i) parse(i);
   authenticate(received);
   for (std::size_t i = 0; i < received; ++i) prefetch_locks(i);
@@ -68,7 +68,7 @@ void FastPath<P, C, O>::parse(std::size_t index) {
 }
 
 template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::authenticate(std::size_t received) {
+[[gnu::flatten]] void FastPath<P, C, O>::authenticate(std::size_t received) {
   MacBatch batch([this](std::size_t index, const Mac& mac) {
     const Datagram& datagram = burst_[index];
     const std::uint8_t* theirs = datagram.payload + datagram.length - wire::kMacBytes;
@@ -227,8 +227,9 @@ void FastPath<P, C, O>::serve_first_acquire(std::uint8_t* record, std::uint64_t 
 }
 
 template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::serve_operations(const Datagram& datagram, const Pending& pending,
-                                         const RequestContext& context) {
+[[gnu::flatten]] void FastPath<P, C, O>::serve_operations(const Datagram& datagram,
+                                                          const Pending& pending,
+                                                          const RequestContext& context) {
   const Session& session = engine_.sessions().at(pending.session);
   for (std::size_t op = 0; op < pending.op_count; ++op) {
     std::uint8_t* record = wire::record(datagram.payload, op);
@@ -368,6 +369,7 @@ void FastPath<P, C, O>::reject(std::size_t index) {
 
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::push_waiting(const ClockReading& now, std::uint64_t now_ticks) {
+  if (!engine_.has_push()) return;
   Push push;
   Datagram datagram;
   while (outgoing_count_ < kBurst && engine_.has_push() && port_.allocate(datagram)) {

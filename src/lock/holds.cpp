@@ -2,8 +2,8 @@
 
 namespace driftlock {
 
-void Holds::give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash,
-                      bool after_early) {
+[[gnu::flatten]] void Holds::give_back(std::uint32_t claim, const ClockReading& now,
+                                       std::uint64_t key_hash, bool after_early) {
   LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.lock_of(claim);
   const Claim& holder = locks.claim(claim);

@@ -15,8 +15,10 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   return lock == kNil ? kNil : ledger_.holder_of(lock, session, wire::token_of(request));
 }
 
-void LockOperations::release(std::uint32_t session_index, const wire::ReleaseRequest& request,
-                             std::uint64_t key_hash, RequestSlot& slot, const ClockReading& now) {
+[[gnu::flatten]] void LockOperations::release(std::uint32_t session_index,
+                                              const wire::ReleaseRequest& request,
+                                              std::uint64_t key_hash, RequestSlot& slot,
+                                              const ClockReading& now) {
   if (key_hash == 0) {
     slot.status = Status::kBadRequest;
     return;
