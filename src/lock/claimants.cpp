@@ -21,7 +21,12 @@ class Bodies {
   }
   void append(const void* bytes, std::size_t size) {
     const auto* from = static_cast<const std::uint8_t*>(bytes);
-    for (std::size_t i = 0; i < size; ++i, ++at_) more_[at_ / kBody].body[at_ % kBody] = from[i];
+    for (const std::size_t end = at_ + size; at_ < end;) {
+      const std::size_t part = std::min(end - at_, kBody - at_ % kBody);
+      std::memcpy(&more_[at_ / kBody].body[at_ % kBody], from, part);
+      from += part;
+      at_ += part;
+    }
   }
 
  private:

@@ -47,7 +47,8 @@ def commands_of(build, top, folders):
 def run_tidy(tidy, build, path, more):
     started = time.monotonic()
     # Compiled by gcc: clang is not told of flags that it does not know.
-    done = subprocess.run([tidy, "-p", str(build), "--quiet",
+    # The analyzer assumes that no function of a system header frees memory; libbpf's do.
+    done = subprocess.run([tidy, "-p", str(build), "--quiet", "--extra-arg=--no-system-header-prefix=bpf/libbpf.h",
                            "--extra-arg=-Wno-unknown-warning-option", *more, str(path)],
                           capture_output=True, text=True)
     return path, done.returncode, done.stdout, time.monotonic() - started
