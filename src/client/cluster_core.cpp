@@ -67,15 +67,15 @@ ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTim
 
 void ClusterCore::close(const LocalTime& now) {
   closing_ = true;
-  for (auto& [id, routed] : routed_) {
+  for (const Routed& routed : routed_) {
     if (routed.link != nullptr) continue;
     Completion completion;
     completion.op = routed.operation.op;
     completion.verdict = Verdict::kSessionLost;
-    completion.id = id;
+    completion.id = routed.id;
     completions_.push_back(completion);
   }
-  std::erase_if(routed_, [](const auto& each) { return each.second.link == nullptr; });
+  std::erase_if(routed_, [](const Routed& each) { return each.link == nullptr; });
   // What was on its way to another owner is given up like the rest.
   for (const MovingLock& lock : homeless_) lock.view->lose();
   homeless_.clear();
@@ -130,17 +130,16 @@ SessionCounters ClusterCore::counters() const {
 }
 
 OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now) {
-  const OperationId id = ++last_id_;
   if (closing_) {  // a session that ends takes nothing on, and nobody knows which will be next
     Completion completion;
     completion.op = operation.op;
     completion.verdict = Verdict::kSessionLost;
-    finish(id, std::move(completion));
-    return id;
+    return answer(std::move(completion));
   }
-  Routed& routed = routed_.try_emplace(routed_.end(), id, operation)->second;
-  routed.submitted_ns = now.local_ns;
-  dispatch(id, routed, now);
+  const OperationId id = ++last_id_;
+  const auto routed = routed_.emplace(routed_.end(), id, operation);
+  routed->submitted_ns = now.local_ns;
+  dispatch(routed, now);
   return id;
 }
 
@@ -151,24 +150,23 @@ bool ClusterCore::has_completion() const {
 }
 
 void ClusterCore::cancel(OperationId id, const LocalTime& now) {
-  const auto found = routed_.find(id);
-  if (found == routed_.end()) return;
-  Routed& routed = found->second;
-  if (routed.link == nullptr) return finish_cancelled(id, routed, now);
-  routed.operation.passes_release = false;  // nor is it asked again
-  routed.is_cancelled = changes_nothing_held(routed.operation.op);
-  routed.link->touch().cancel(routed.there, now);
+  const auto routed = std::ranges::find(routed_, id, &Routed::id);
+  if (routed == routed_.end()) return;
+  if (routed->link == nullptr) return finish_cancelled(routed, now);
+  routed->operation.passes_release = false;  // nor is it asked again
+  routed->is_cancelled = changes_nothing_held(routed->operation.op);
+  routed->link->touch().cancel(routed->there, now);
 }
 
-void ClusterCore::finish_cancelled(OperationId id, const Routed& routed, const LocalTime& now) {
+void ClusterCore::finish_cancelled(Route routed, const LocalTime& now) {
   Completion completion;
-  completion.op = routed.operation.op;
+  completion.op = routed->operation.op;
   completion.reply.op = completion.op;
   completion.reply.status = wire::Status::kCancelled;
-  completion.took_ns = now.local_ns - routed.submitted_ns;
-  completion.asked_anew = routed.asked_anew;
-  completion.tries = routed.tries;
-  finish(id, std::move(completion));
+  completion.took_ns = now.local_ns - routed->submitted_ns;
+  completion.asked_anew = routed->asked_anew;
+  completion.tries = routed->tries;
+  finish(routed, std::move(completion));
 }
 
 Endpoint ClusterCore::owner_endpoint(std::uint16_t namespace_id,
@@ -197,43 +195,42 @@ ClusterCore::Link* ClusterCore::owner_of(const Operation& operation, const Local
   return &reach(owner, now);
 }
 
-void ClusterCore::dispatch(OperationId id, Routed& routed, const LocalTime& now) {
-  routed.retry_at_ns = kNever;
-  if (routed.is_cancelled) return finish_cancelled(id, routed, now);
-  if (routed.operation.op == wire::Op::kRelease && release_homeless(id, routed)) return;
-  const bool homeless_lock = routed.operation.op == wire::Op::kConvert &&
-                             homeless(routed.operation.token) != homeless_.end();
-  if (homeless_lock || is_behind_a_conversion(routed)) {
-    routed.link = nullptr;
-    retry_at(routed, now.local_ns + kMovingNs);
+void ClusterCore::dispatch(Route routed, const LocalTime& now) {
+  routed->retry_at_ns = kNever;
+  if (routed->is_cancelled) return finish_cancelled(routed, now);
+  if (routed->operation.op == wire::Op::kRelease && release_homeless(routed)) return;
+  const bool homeless_lock = routed->operation.op == wire::Op::kConvert &&
+                             homeless(routed->operation.token) != homeless_.end();
+  if (homeless_lock || is_behind_a_conversion(*routed)) {
+    routed->link = nullptr;
+    retry_at(*routed, now.local_ns + kMovingNs);
     return;
   }
-  routed.link = owner_of(routed.operation, now);
-  if (routed.link == nullptr) {
-    const bool must_be_heard = routed.operation.op == wire::Op::kRelease;
-    if (!must_be_heard && now.local_ns >= routed.give_up_ns()) return give_up(id, routed, now);
-    retry_at(routed, now.local_ns + kNobodyNs);
+  routed->link = owner_of(routed->operation, now);
+  if (routed->link == nullptr) {
+    const bool must_be_heard = routed->operation.op == wire::Op::kRelease;
+    if (!must_be_heard && now.local_ns >= routed->give_up_ns()) return give_up(routed, now);
+    retry_at(*routed, now.local_ns + kNobodyNs);
     // Who told the map may not have known the owner yet: the same map may say more by now.
-    map_due_ns_ = std::min(map_due_ns_, routed.retry_at_ns);
+    map_due_ns_ = std::min(map_due_ns_, routed->retry_at_ns);
     return;
   }
-  Operation& operation = routed.operation;
-  const Nanoseconds spent_ns = now.local_ns - routed.submitted_ns;
+  Operation& operation = routed->operation;
+  const Nanoseconds spent_ns = now.local_ns - routed->submitted_ns;
   const Nanoseconds wait_ns = operation.wait_ns;
-  if (routed.asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
+  if (routed->asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
   if (wait_ns != kNever) operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, 0);
-  routed.there = routed.link->touch().submit(operation, now);
+  routed->there = routed->link->touch().submit(operation, now);
   operation.wait_ns = wait_ns;  // the session has what is left of it
-  routed.link->ours[routed.there] = id;
-  if (wire::may_wait(operation.op)) routed.link->was_asked_for_locks = true;
+  routed->link->ours[routed->there] = routed;
+  if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;
 }
 
 // As a session has it: an acquire does not go before a conversion of its lock that is to be asked
 // for again, or it would take what that is about to change.
 bool ClusterCore::is_behind_a_conversion(const Routed& routed) const {
   if (routed.operation.op != wire::Op::kAcquire || retry_at_ns_ == kNever) return false;
-  return std::any_of(routed_.begin(), routed_.end(), [&routed](const auto& each) {
-    const Routed& other = each.second;
+  return std::any_of(routed_.begin(), routed_.end(), [&routed](const Routed& other) {
     return other.operation.op == wire::Op::kConvert && other.link == nullptr &&
            other.retry_at_ns != kNever && other.operation.name == routed.operation.name;
   });
@@ -241,7 +238,7 @@ bool ClusterCore::is_behind_a_conversion(const Routed& routed) const {
 
 // What waits in the session behind a conversion would go first, now that this is asked for again.
 void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const LocalTime& now) {
-  for (auto& [id, routed] : routed_) {
+  for (Routed& routed : routed_) {
     const bool follows = routed.link == &link && routed.operation.op == wire::Op::kAcquire &&
                          routed.operation.name == name;
     if (!follows || !link.touch().withdraw(routed.there)) continue;
@@ -251,51 +248,48 @@ void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const Loc
   }
 }
 
-void ClusterCore::give_up(OperationId id, const Routed& routed, const LocalTime& now) {
+void ClusterCore::give_up(Route routed, const LocalTime& now) {
   Completion completion;
-  completion.op = routed.operation.op;
+  completion.op = routed->operation.op;
   completion.verdict = Verdict::kUnreachable;
-  completion.took_ns = now.local_ns - routed.submitted_ns;
-  finish(id, std::move(completion));
+  completion.took_ns = now.local_ns - routed->submitted_ns;
+  finish(routed, std::move(completion));
 }
 
-void ClusterCore::finish(OperationId id, Completion&& completion) {
-  completion.id = id;
+void ClusterCore::finish(Route routed, Completion&& completion) {
+  completion.id = routed->id;
   completions_.push_back(std::move(completion));
-  routed_.erase(id);
+  routed_.erase(routed);
 }
 
 void ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
   if (&link == map_from_ && completion.id == map_id_) return take_map(link, completion, now);
   const auto ours = link.ours.find(completion.id);
   if (ours == link.ours.end()) return;
-  const OperationId id = ours->second;
+  const Route routed = ours->second;
   link.ours.erase(ours);
-  const auto found = routed_.find(id);
-  if (found == routed_.end()) return;
-  Routed& routed = found->second;
-  if (try_again(id, routed, completion, now)) return;
+  if (try_again(routed, completion, now)) return;
   // Its lock moved meanwhile, and was not taken up where it went.
-  const bool moved = routed.operation.op == wire::Op::kRelease && routed.tries > 1;
+  const bool moved = routed->operation.op == wire::Op::kRelease && routed->tries > 1;
   if (moved && completion.reply.status == wire::Status::kNotHeld) {
     completion.reply.status = wire::Status::kOk;
     completion.unheard = true;
   }
   // An owner that was asked late had nothing left of the wait, and takes it for a try.
-  if (routed.operation.wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
+  if (routed->operation.wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
     completion.reply.status = wire::Status::kTimeout;
   }
-  completion.took_ns = now.local_ns - routed.submitted_ns;
-  completion.asked_anew = routed.asked_anew;
-  completion.tries = routed.tries;
+  completion.took_ns = now.local_ns - routed->submitted_ns;
+  completion.asked_anew = routed->asked_anew;
+  completion.tries = routed->tries;
   if (completion.lock != nullptr) {
-    move_late_grant(link, routed.operation.name, completion.reply.token, completion.reply, now);
+    move_late_grant(link, routed->operation.name, completion.reply.token, completion.reply, now);
   }
   for (std::size_t i = 0; i < completion.group.size(); ++i) {
-    move_late_grant(link, routed.operation.group[i].name, completion.group[i].token,
+    move_late_grant(link, routed->operation.group[i].name, completion.group[i].token,
                     completion.reply, now);
   }
-  finish(id, std::move(completion));
+  finish(routed, std::move(completion));
 }
 
 // No node can grant such a group: asking again would not help.
@@ -310,10 +304,9 @@ bool ClusterCore::has_several_owners(const Operation& operation) const {
 }
 
 // What another owner, or the same one a little later, can answer better.
-bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& completion,
-                            const LocalTime& now) {
+bool ClusterCore::try_again(Route routed, const Completion& completion, const LocalTime& now) {
   if (closing_) return false;
-  const Operation& operation = routed.operation;
+  const Operation& operation = routed->operation;
   const bool lost = completion.verdict == Verdict::kSessionLost;
   const wire::Status status = completion.reply.status;
   const bool elsewhere = completion.verdict == Verdict::kAnswered &&
@@ -321,17 +314,17 @@ bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& co
   // A session that ended under an operation that changes nothing it held: asked anew.
   const bool anew = lost && options_.reopen && changes_nothing_held(operation.op);
   if (completion.passed_release && operation.passes_release && is_in_the_way(status)) {
-    routed.operation.passes_release = false;
-    dispatch(id, routed, now);
+    routed->operation.passes_release = false;
+    dispatch(routed, now);
     return true;
   }
   if (!elsewhere && !anew) return false;
   const bool acquires = operation.op == wire::Op::kAcquire;
   // Granted, and some of it has moved: that stays taken at its new owner until its lease is over.
   const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
-  if (anew || divided || (acquires && completion.repeated)) ++routed.asked_anew;
+  if (anew || divided || (acquires && completion.repeated)) ++routed->asked_anew;
   if (status == wire::Status::kWrongOwner && has_several_owners(operation)) return false;
-  if (now.local_ns >= routed.give_up_ns()) {
+  if (now.local_ns >= routed->give_up_ns()) {
     // Its user is told; the owner, whoever that is, must hear of it all the same.
     Link* owner = operation.op == wire::Op::kRelease ? owner_of(operation, now) : nullptr;
     if (owner != nullptr) {
@@ -339,27 +332,27 @@ bool ClusterCore::try_again(OperationId id, Routed& routed, const Completion& co
     }
     return false;
   }
-  if (operation.op == wire::Op::kConvert) hold_back_acquires(*routed.link, operation.name, now);
-  routed.link = nullptr;
-  ++routed.tries;
+  if (operation.op == wire::Op::kConvert) hold_back_acquires(*routed->link, operation.name, now);
+  routed->link = nullptr;
+  ++routed->tries;
   const std::uint64_t word = completion.reply.token;
   // Who was away knows less than the map that is here; of a group it is not told which lock was
   // meant.
   const bool group = operation.op == wire::Op::kAcquireGroup;
   const bool knows = status == wire::Status::kWrongOwner && addresses_.knows(word) && !group &&
                      completion.reply.map_version >= std::max(map_version_, map_version_told_);
-  if (knows && routed.redirects++ < kRedirectsAtOnce) {
+  if (knows && routed->redirects++ < kRedirectsAtOnce) {
     learn_owner(slot_of({namespace_of(operation), key_of(operation)}), addresses_.endpoint(word),
                 static_cast<std::uint32_t>(completion.reply.ticket));
     map_version_ = std::max(map_version_, 1U);
     map_version_told_ = completion.reply.map_version;
     map_due_ns_ = std::min(map_due_ns_, now.local_ns);
     move_held(now);
-    dispatch(id, routed, now);
+    dispatch(routed, now);
     return true;
   }
-  routed.redirects = 0;
-  retry_at(routed, now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
+  routed->redirects = 0;
+  retry_at(*routed, now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
   map_due_ns_ = std::min(map_due_ns_, now.local_ns + kMovingNs);
   return true;
 }
@@ -404,14 +397,11 @@ void ClusterCore::turn(const LocalTime& now) {
   if (now.local_ns >= retry_at_ns_) {
     for (auto it = routed_.begin(); it != routed_.end();) {
       const auto next = std::next(it);
-      if (it->second.link == nullptr && now.local_ns >= it->second.retry_at_ns) {
-        dispatch(it->first, it->second, now);
-      }
+      if (it->link == nullptr && now.local_ns >= it->retry_at_ns) dispatch(it, now);
       it = next;
     }
     retry_at_ns_ = kNever;
-    for (const auto& [id, routed] : routed_)
-      retry_at_ns_ = std::min(retry_at_ns_, routed.retry_at_ns);
+    for (const Routed& routed : routed_) retry_at_ns_ = std::min(retry_at_ns_, routed.retry_at_ns);
   }
   if (now.local_ns >= homeless_at_ns_) {
     homeless_at_ns_ = kNever;

@@ -11,7 +11,6 @@
 #include <bitset>
 #include <deque>
 #include <list>
-#include <map>
 #include <memory>
 #include <unordered_map>
 #include <utility>
@@ -87,6 +86,9 @@ class ClusterCore {
  private:
   static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // before it is tried again
 
+  struct Routed;
+  using Route = std::pmr::list<Routed>::iterator;
+
   // A session. What changes it goes through touch(), and only that can; until then, and before the
   // core's own wake_at(), it need not be checked: a program may have many clients, each with many
   // links.
@@ -96,9 +98,9 @@ class ClusterCore {
         : endpoint(to), ours(&memory), core_(std::move(core)) {}
 
     Endpoint endpoint;
-    std::pmr::unordered_map<OperationId, OperationId> ours;  // by its id
-    bool was_owner = false;                                  // in the last map
-    bool was_asked_for_locks = false;                        // so its roster may list this client
+    std::pmr::unordered_map<OperationId, Route> ours;  // by its id
+    bool was_owner = false;                            // in the last map
+    bool was_asked_for_locks = false;                  // so its roster may list this client
 
     [[nodiscard]] const SessionCore& core() const { return *core_; }
     SessionCore& touch() {
@@ -128,11 +130,12 @@ class ClusterCore {
     Nanoseconds silent_since_ns_ = kLongAgo;  // likewise
   };
   struct Routed {
-    explicit Routed(const Operation& asked) : operation(asked) {}
+    Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
     [[nodiscard]] Nanoseconds give_up_ns() const {
       return saturating_add(submitted_ns, saturating_add(operation.wait_ns, operation.patience_ns));
     }
 
+    OperationId id;
     Operation operation;
     Link* link = nullptr;  // null: waits until retry_at_ns
     OperationId there = 0;
@@ -151,7 +154,7 @@ class ClusterCore {
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,
                                         std::span<const std::uint8_t> key) const;
-  void dispatch(OperationId id, Routed& routed, const LocalTime& now);
+  void dispatch(Route routed, const LocalTime& now);
   void retry_at(Routed& routed, Nanoseconds at_ns) {
     routed.retry_at_ns = at_ns;
     retry_at_ns_ = std::min(retry_at_ns_, at_ns);
@@ -161,16 +164,15 @@ class ClusterCore {
   void collect(Link& link, const LocalTime& now);
   void settle(Link& link, Completion& completion, const LocalTime& now);
   [[nodiscard]] bool has_several_owners(const Operation& operation) const;
-  [[nodiscard]] bool try_again(OperationId id, Routed& routed, const Completion& completion,
-                               const LocalTime& now);
-  void give_up(OperationId id, const Routed& routed, const LocalTime& now);
-  void finish(OperationId id, Completion&& completion);
-  void finish_cancelled(OperationId id, const Routed& routed, const LocalTime& now);
+  [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
+  void give_up(Route routed, const LocalTime& now);
+  void finish(Route routed, Completion&& completion);
+  void finish_cancelled(Route routed, const LocalTime& now);
   [[nodiscard]] std::deque<MovingLock>::iterator homeless(std::uint64_t token);
   [[nodiscard]] bool is_behind_a_conversion(const Routed& routed) const;
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
-  [[nodiscard]] bool release_homeless(OperationId id, Routed& routed);
+  [[nodiscard]] bool release_homeless(Route routed);
   void turn(const LocalTime& now);
   void open_servers(const LocalTime& now);
   void forget_unopened();
@@ -200,8 +202,8 @@ class ClusterCore {
   Nanoseconds next_server_at_ns_ = kNever;
   BlockCache memory_;
   std::vector<std::unique_ptr<Link>> links_;
-  std::pmr::map<OperationId, Routed> routed_{&memory_};
-  Nanoseconds retry_at_ns_ = kNever;  // none of them is due before
+  std::pmr::list<Routed> routed_{&memory_};  // oldest first
+  Nanoseconds retry_at_ns_ = kNever;         // none of them is due before
   OperationId last_id_ = 0;
   std::pmr::list<Completion> completions_{&memory_};
   std::deque<Event> events_;

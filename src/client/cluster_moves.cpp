@@ -132,19 +132,19 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
 // What is on its way to an owner that is not known yet is not taken up there; the last release goes
 // on to that owner all the same, since the one before may have named its holder. True where it is
 // done.
-bool ClusterCore::release_homeless(OperationId id, Routed& routed) {
-  const auto found = homeless(routed.operation.token);
+bool ClusterCore::release_homeless(Route routed) {
+  const auto found = homeless(routed->operation.token);
   if (found == homeless_.end()) return false;
   if (--found->depth == 0) {
     found->view->lose();
     homeless_.erase(found);
-    ++routed.tries;
+    ++routed->tries;
     return false;
   }
   Completion completion;
-  completion.op = completion.reply.op = routed.operation.op;
+  completion.op = completion.reply.op = routed->operation.op;
   completion.unheard = true;
-  finish(id, std::move(completion));
+  finish(routed, std::move(completion));
   return true;
 }
 

@@ -35,7 +35,7 @@ void ClusterCore::find_successors(const LocalTime& now) {
 // Who asks an owner that is none any more asks the new one, if the old one says nothing or its
 // grant must not be believed any more.
 void ClusterCore::leave_former_owners(const LocalTime& now) {
-  for (auto& [id, routed] : routed_) {
+  for (Routed& routed : routed_) {
     Link* link = routed.link;
     if (link == nullptr || (successors_.empty() && !link->is_mute(now))) continue;
     const Operation& operation = routed.operation;

@@ -1,11 +1,33 @@
 #include "src/client/hold_times.hpp"
 
+#define XXH_INLINE_ALL  // short keys: the call would cost more than the hash
+#include <xxhash.h>
+
 #include <algorithm>
+#include <utility>
 
 namespace driftlock::client {
+namespace {
+
+std::size_t hash_of(std::string_view name, std::uint16_t namespace_id) {
+  return XXH3_64bits(name.data(), name.size()) + namespace_id;
+}
+
+}  // namespace
+
+void HoldTimes::Entry::add(Nanoseconds latest_ns) {
+  const auto rank = [this](Nanoseconds each_ns) {
+    second_ns = std::max(second_ns, std::min(longest_ns, each_ns));
+    longest_ns = std::max(longest_ns, each_ns);
+  };
+  const Nanoseconds forgotten_ns = std::exchange(held_ns[count++ % kHoldsKept], latest_ns);
+  if (forgotten_ns < second_ns) return rank(latest_ns);
+  longest_ns = second_ns = 0;
+  std::ranges::for_each(held_ns, rank);
+}
 
 void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
-  const std::size_t key = std::hash<std::string_view>{}(name) + namespace_id;
+  const std::size_t key = hash_of(name, namespace_id);
   auto found = entries_.find(key);
   if (found == entries_.end()) {
     if (entries_.size() == kLocksMax) {
@@ -18,22 +40,16 @@ void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t
   }
   Entry& entry = found->second;
   by_age_.splice(by_age_.begin(), by_age_, entry.age);
-  entry.held_ns[entry.count % kHoldsKept] = std::max<Nanoseconds>(held_ns, 0);
-  ++entry.count;
+  entry.add(std::max<Nanoseconds>(held_ns, 0));
 }
 
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
-  const auto found = entries_.find(std::hash<std::string_view>{}(name) + namespace_id);
+  const auto found = entries_.find(hash_of(name, namespace_id));
   if (found == entries_.end()) return 0;
   // The 0.9 quantile by nearest rank: of up to 9 the longest, of up to 19 the second longest.
   static_assert(kHoldsKept < 20);
-  Nanoseconds longest = 0;
-  Nanoseconds second = 0;
-  for (const Nanoseconds each : found->second.held_ns) {
-    second = std::max(second, std::min(longest, each));
-    longest = std::max(longest, each);
-  }
-  return found->second.count < 10 ? longest : second;
+  const Entry& entry = found->second;
+  return entry.count < 10 ? entry.longest_ns : entry.second_ns;
 }
 
 }  // namespace driftlock::client

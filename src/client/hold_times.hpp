@@ -26,7 +26,11 @@ class HoldTimes {
 
  private:
   struct Entry {
+    void add(Nanoseconds latest_ns);
+
     std::array<Nanoseconds, kHoldsKept> held_ns{};
+    Nanoseconds longest_ns = 0;  // of these
+    Nanoseconds second_ns = 0;
     std::uint32_t count = 0;  // ever recorded
     std::pmr::list<std::size_t>::iterator age;
   };

@@ -60,6 +60,19 @@ TEST(HoldTimes, PredictsAHighQuantileAndStaysBounded) {
   EXPECT_EQ(holds.predict("a"), 0);
 }
 
+TEST(HoldTimes, GoesByTheLatestHoldsAlone) {
+  client::HoldTimes holds;
+  std::vector<Nanoseconds> all;
+  for (Nanoseconds i = 0; i < 2000; ++i) {
+    all.push_back(i * i * 7919 % (i % 500 < 250 ? 1009 : 5));  // with and without equal ones
+    holds.record("a", all.back());
+    const std::size_t kept = std::min(all.size(), client::HoldTimes::kHoldsKept);
+    std::vector<Nanoseconds> latest(all.rbegin(), all.rbegin() + static_cast<std::ptrdiff_t>(kept));
+    std::ranges::sort(latest, std::greater());
+    ASSERT_EQ(holds.predict("a"), latest[kept < 10 ? 0 : 1]) << i;
+  }
+}
+
 // Whatever a node answers: it is not asked thousands of times a second.
 TEST(OpeningPace, GrowsWhereSessionsEndAsSoonAsTheyAreOpen) {
   client::OpeningPace pace;
