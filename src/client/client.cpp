@@ -145,6 +145,10 @@ Status Client::wait_until_open() {
     if (refusal == wire::Status::kNotReady) {
       return Error{who + " refuses a session: not_ready; `driftlock doctor` at that node says why"};
     }
+    if (refusal == wire::Status::kBadRequest) {
+      return Error{who +
+                   " refuses a session: bad_request; is its limits.slots_per_session below 2?"};
+    }
     if (refusal == wire::Status::kBadVersion) return Error{who + " is too old to encrypt"};
     return Error{who + " refuses a session: " + wire::to_string(*refusal)};
   }

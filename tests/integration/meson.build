@@ -160,6 +160,8 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_client_test.py'), driftlockd, driftlock_exe, relay,
            meson.project_source_root() / 'docs/protocol-vectors.json'],
     kwargs: over, priority: 1)
+  test('few_slots' + suffix, python, args: [files('libraries/few_slots_test.py'), driftlockd, driftlock_exe],
+    kwargs: over, priority: 1)
   test('python_programs' + suffix, python,
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over, is_parallel: false)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],

@@ -13,7 +13,8 @@ from .seal import KeyShare, Seal
 from .wire import Kind, Status
 
 _SLOTS = 16
-_REFUSALS = {Status.DENIED: "it takes only encrypted sessions: add `encrypt = true` to the key file",
+_REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
+             Status.DENIED: "it takes only encrypted sessions: add `encrypt = true` to the key file",
              Status.BAD_VERSION: "it is too old to encrypt"}
 
 
@@ -63,6 +64,8 @@ def _attempt(path: Path, wishes: Wishes, deadline_ns: int) -> Opened | Status | 
             return Status(reply.status)
         if header.error_ns == wire.UNKNOWN_ERROR:  # no lease of its could be kept
             return Status.CLOCK_LOST
+        if reply.slots < 2:  # one is kept for renewals
+            return Status.BAD_REQUEST
         if share and not reply.features & wire.ENCRYPTS:
             return Status.BAD_VERSION
         plain = wire.session_key(key.key, nonce, reply.node_nonce, reply.session_id)

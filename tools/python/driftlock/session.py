@@ -146,8 +146,9 @@ class Session:
     def call_all(self, op, requests, timeout_s):
         """Calls with their answers, None for those without: many at a time."""
         answers = []
-        for at in range(0, len(requests), self._slots - 2):
-            some = requests[at:at + self._slots - 2]
+        at_once = max(self._slots - 2, 1)
+        for at in range(0, len(requests), at_once):
+            some = requests[at:at + at_once]
             calls = [Call(op) for _ in some]
             self._start(calls, some, timeout_s)
             give_up_ns = clocks.local_ns() + int(timeout_s * 1e9)
