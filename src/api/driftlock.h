@@ -104,7 +104,8 @@ typedef struct driftlock_lock_options {
                         DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
 } driftlock_lock_options;
 
-/* Why the last call in this thread failed, for people. Valid until the next call. */
+/* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
+ * The node's answers, such as DRIFTLOCK_BUSY, leave it as it was: see driftlock_outcome_name(). */
 const char* driftlock_last_error(void);
 const char* driftlock_outcome_name(int outcome);
 const char* driftlock_version(void);
