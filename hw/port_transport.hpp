@@ -8,9 +8,8 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "hw/futex.hpp"
 #include "hw/process_description.hpp"
-#include "hw/this_process.hpp"
+#include "hw/system_transport.hpp"
 #include "hw/udp_transport.hpp"
 
 namespace driftlock {
@@ -40,7 +39,7 @@ class NappingWatch final : public client::DatagramWatch {
 };
 
 template <Port P>
-class PortTransport final : public client::Transport {
+class PortTransport final : public SystemTransport {
  public:
   // Every frame goes to the MAC address in `node`: the node's own, or a router's.
   PortTransport(P& port, const Endpoint& node)
@@ -69,13 +68,6 @@ class PortTransport final : public client::Transport {
   }
 
   void wake() override { callers_nap_.wake(); }
-  [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
-  void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override {
-    futex_wait_for_bit(word, bit);
-  }
-  void set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) override {
-    futex_set_bits(word, bits);
-  }
   [[nodiscard]] client::DatagramWatch* watch() override { return &threads_nap_; }
 
   ~PortTransport() override {
@@ -98,7 +90,6 @@ class PortTransport final : public client::Transport {
     return bytes;
   }
 
-  const pid_t process_ = this_process();
   std::mutex mutex_;  // guards the port
   P& port_;
   Endpoint node_;

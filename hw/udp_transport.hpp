@@ -12,17 +12,16 @@
 #include <vector>
 
 #include "hw/descriptor_watch.hpp"
-#include "hw/futex.hpp"
 #include "hw/node_path.hpp"
 #include "hw/server_names.hpp"
-#include "hw/this_process.hpp"
+#include "hw/system_transport.hpp"
 #include "src/base/result.hpp"
 #include "src/client/client.hpp"
 #include "src/client/local_time.hpp"
 
 namespace driftlock {
 
-class UdpTransport final : public client::Transport {
+class UdpTransport final : public SystemTransport {
  public:
   // "host", "192.0.2.7:4780" or "[2001:db8::7]:4780"; or several of a cluster's, with commas
   // between.
@@ -37,13 +36,6 @@ class UdpTransport final : public client::Transport {
   [[nodiscard]] Result<std::size_t> receive(std::span<std::uint8_t> buffer, Nanoseconds timeout_ns,
                                             Endpoint& from) override;
   void wake() override;
-  [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
-  void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override {
-    futex_wait_for_bit(word, bit);
-  }
-  void set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) override {
-    futex_set_bits(word, bits);
-  }
   [[nodiscard]] int descriptor() const override { return poll_; }
   [[nodiscard]] client::DatagramWatch* watch() override {
     if (!watch_) watch_.emplace(poll_);
@@ -56,7 +48,6 @@ class UdpTransport final : public client::Transport {
   [[nodiscard]] NodePath& path_to(const Endpoint& node);
   [[nodiscard]] Result<std::size_t> take(std::span<std::uint8_t> buffer, Endpoint& from);
 
-  const pid_t process_ = this_process();
   const int poll_;   // epoll of all sockets
   const int waker_;  // eventfd
   std::optional<DescriptorWatch> watch_;

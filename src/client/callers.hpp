@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "src/client/brief_mutex.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
 
@@ -70,7 +71,7 @@ class Callers {
     return found == present_.end() ? nullptr : &*found;
   }
 
-  void sleep(Caller& caller, std::unique_lock<std::mutex>& held) {
+  void sleep(Caller& caller, std::unique_lock<BriefMutex>& held) {
     caller.state = Caller::State::kAsleep;
     caller.bell->rung &= ~caller.bit;
     held.unlock();
@@ -100,7 +101,7 @@ class Callers {
   [[nodiscard]] bool any_waking() const { return waking_ != 0; }
 
   // Lets go of the mutex meanwhile, which is the first thing that they need.
-  void notify(std::unique_lock<std::mutex>& held) {
+  void notify(std::unique_lock<BriefMutex>& held) {
     if (!std::exchange(any_to_be_rung_, false)) return;
     for (std::size_t i = 0; i < bells_.size(); ++i) {
       Bell& bell = bells_[i];

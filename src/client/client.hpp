@@ -223,7 +223,8 @@ class Client {
   Client(ClientOptions options, std::unique_ptr<client::Transport> transport,
          std::unique_ptr<client::LocalClock> clock);
 
-  using Held = std::unique_lock<std::mutex>;  // is let go of meanwhile, by whatever takes it
+  // Is let go of meanwhile, by whatever takes it.
+  using Held = std::unique_lock<client::BriefMutex>;
 
   // client_io.cpp: for any thread.
   void pump(Held& held, client::LocalTime now);
@@ -265,8 +266,8 @@ class Client {
   const std::unique_ptr<client::LocalClock> clock_;
   client::DatagramWatch* const watch_ = transport_->watch();
 
-  mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
+  mutable client::BriefMutex mutex_;  // guards what follows
+  std::condition_variable_any changed_;
   client::ClusterCore core_;
   client::Callers callers_{*transport_};
   BlockCache memory_;

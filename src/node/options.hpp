@@ -30,6 +30,7 @@ struct Options {
     std::int64_t cpu = 0;
     std::int64_t idle_sleep_us = 0;
     std::int64_t idle_after_us = 0;
+    bool poll_while_busy = false;
     bool interrupts = false;
     std::int64_t buffers = 0;
     std::int64_t ring_size = 0;

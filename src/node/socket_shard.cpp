@@ -1,7 +1,11 @@
 #include <net/if.h>
+#include <sched.h>
 
+#include "hw/cpu_quota.hpp"
 #include "hw/interface.hpp"
+#include "hw/monotonic_time.hpp"
 #include "hw/socket_port.hpp"
+#include "src/node/busy_spell.hpp"
 #include "src/node/quiet_spell.hpp"
 #include "src/node/shard_thread.hpp"
 #include "src/node/socket_stamps.hpp"
@@ -18,21 +22,17 @@ class SocketShard final : public Shard {
  public:
   SocketShard(std::unique_ptr<SocketPort> port, std::size_t buffers, const ShardParts& parts,
               std::int64_t cpu, const SocketAddress& address, std::shared_ptr<SocketStamps> stamps,
-              std::int64_t idle_after_us)
+              const Options::Port& options)
       : port_(std::move(port)),
         address_(address.with_port(port_->udp_port()).text()),
         stamps_(std::move(stamps)),
         thread_(*port_, buffers, parts, cpu),
-        quiet_(idle_after_us) {}
+        quiet_(options.idle_after_us),
+        // Who has used its quota up is stopped for the rest of the period.
+        polls_while_busy_(options.poll_while_busy && !has_cpu_quota()) {}
 
   [[nodiscard]] Status start() override {
-    return thread_.start(
-        [] { return done(); },
-        [this] {
-          if (!quiet_.has_lasted(port_->counters().received.read())) return;
-          static_cast<void>(port_->wait(thread_.serves_anyone() ? kSleepServingNs : kSleepAloneNs));
-        },
-        [] {});
+    return thread_.start([] { return done(); }, [this] { rest(); }, [] {});
   }
   void stop() override { thread_.stop(); }
   void ask(EngineTask& task) override { thread_.ask(task); }
@@ -68,11 +68,23 @@ class SocketShard final : public Shard {
   }
 
  private:
+  // After a poll that found nothing.
+  void rest() {
+    if (!quiet_.has_lasted(port_->counters().received.read())) return;
+    if (polls_while_busy_ && busy_.begins_or_lasts(port_->counters().sent.read(), monotonic_ns())) {
+      sched_yield();  // the client may be waiting for this very processor
+      return busy_.resume(monotonic_ns());
+    }
+    static_cast<void>(port_->wait(thread_.serves_anyone() ? kSleepServingNs : kSleepAloneNs));
+  }
+
   const std::unique_ptr<SocketPort> port_;
   const std::string address_;
   const std::shared_ptr<SocketStamps> stamps_;  // null: the kernel's
   ShardThread<SocketPort> thread_;
   QuietSpell quiet_;
+  const bool polls_while_busy_;
+  BusySpell busy_;
 };
 
 // A socket serves again by itself when its address comes back, on whichever interface.
@@ -119,7 +131,7 @@ Result<OpenPort> make_socket_shards(const Options::Port& options,
     wanted.udp_port = static_cast<std::uint16_t>((*port)->udp_port() + 1);
     open.shards.push_back(std::make_unique<SocketShard>(std::move(port).value(), wanted.buffers,
                                                         each, cpu_of(options, open.shards.size()),
-                                                        first, stamps, options.idle_after_us));
+                                                        first, stamps, options));
   }
   return open;
 }

@@ -25,6 +25,7 @@ foreach room, spec : {
     'recording': [['clock_recording_test.cpp'], [clock_workbench_dep, hw_dep]],
     'tables': [['eval_tables_test.cpp', '../../tools/eval/csv.cpp'], [text_dep, methods_dep]],
     'hardware_stamps': [['hardware_stamps_test.cpp'], [hw_dep]],
+    'polling': [['polling_test.cpp'], [hw_dep]],
     'key_file': [['key_file_test.cpp'], [hw_client_dep]],
     'port': [['flow_rules_test.cpp', 'network_test.cpp', 'port_test.cpp'], [hw_dep]],
     'node': [

@@ -113,12 +113,12 @@ class Node:
     benchmark's own, which costs little; or the C++ library, which does all that a program wants of it."""
 
     TRANSPORTS = {"memif": "memif", "af_xdp": "AF_XDP", "socket": "kernel socket",
-                  "library": "C++ library", "awake": "node polling"}
+                  "library": "C++ library", "asleep": "node sleeping"}
 
     def __init__(self, program, kind):
         self.name = f"driftlock, {self.TRANSPORTS[kind]}"
         # A datagram has 14 operations; the library's sessions have up to 64 under way.
-        self._by_library = kind in ("library", "awake")
+        self._by_library = kind in ("library", "asleep")
         self.pressures = [(1, 240)] if self._by_library else [(8, 14), (32, 14)]
         self._program = program
         self._kind = kind
@@ -132,8 +132,8 @@ class Node:
             return ['kind = "socket"', "cpu = 1"], []
         if self._kind == "library":  # as Redis, where the scheduler puts it
             return ['kind = "socket"'], ["--library"]
-        if self._kind == "awake":
-            return ['kind = "socket"', "cpu = 1", "idle_after_us = 100"], ["--library"]
+        if self._kind == "asleep":
+            return ['kind = "socket"', "poll_while_busy = false"], ["--library"]
         if self._kind == "memif":
             shared = f"id=0,socket={folder}/memif,socket-abstract=no"
             devices = [f"net_memif0,role=server,mac={MAC},{shared}", f"net_memif1,role=client,{shared}"]

@@ -3,7 +3,7 @@
 import pathlib
 from typing import Any, NamedTuple
 
-LIBRARY, AWAKE = "driftlock, C++ library", "driftlock, node polling"
+LIBRARY, ASLEEP = "driftlock, C++ library", "driftlock, node sleeping"
 TIME, RATE = "acquire_p50_us", "pairs_per_second"
 POLLS = "--spin-us 100"
 
@@ -32,9 +32,8 @@ USES = [
     Use(LIBRARY, "C++, 32 threads", "--connections 32"),
     Use(LIBRARY, "Python over C", python=""),
     Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
-    Use(AWAKE, "C++, node polling"),
-    Use(AWAKE, "C++, both polling", POLLS),
-    Use(AWAKE, "C++, pipelined, both", f"--batch 240 {POLLS}"),
+    Use(ASLEEP, "C++, node sleeping"),
+    Use(ASLEEP, "C++, pipelined, sleeping", f"--batch 240 {POLLS}"),
     Use("driftlock, AF_XDP", "C++ over AF_XDP", f"--library {POLLS}"),
     Use("driftlock, memif", "C++ over memif", f"--library {POLLS}"),
     Use("redis", "Redis, blocking", "--threads"),
@@ -47,14 +46,12 @@ RATIOS = [
     (TIME, "C++", "driftlock, kernel socket"),
     (TIME, "C++, polling", "redis"),
     (TIME, "C++", "Redis, blocking"),
-    (TIME, "C++, node polling", "Redis, blocking"),
-    (TIME, "C++, both polling", "redis"),
+    (TIME, "C++, node sleeping", "Redis, blocking"),
     (RATE, "C++, nowait, polling", "redis"),
     (RATE, "C++, nowait", "Redis, blocking"),
     (RATE, "C++, pipelined", "driftlock, kernel socket, saturated"),
     (RATE, "C++, pipelined", "redis, saturated"),
-    (RATE, "C++, pipelined, both", "driftlock, kernel socket, saturated"),
-    (RATE, "C++, pipelined, both", "redis, saturated"),
+    (RATE, "C++, pipelined, sleeping", "redis, saturated"),
     (RATE, "C++, 32 threads", "Redis, 32 threads"),
     (TIME, "Python over C", "C++"),
     (TIME, "Python over C", "redis-py"),

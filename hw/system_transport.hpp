@@ -1,0 +1,29 @@
+// SystemTransport: what the transports of a real machine share: the process that they belong to,
+// and how callers wait while another one receives. Any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "hw/this_process.hpp"
+#include "src/base/poll_budget.hpp"
+#include "src/client/local_time.hpp"
+
+namespace driftlock {
+
+class SystemTransport : public client::Transport {
+ public:
+  [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
+  // On a futex, of which one system call wakes any number of bits.
+  void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override;
+  void set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) override;
+
+ private:
+  void yield_for_bit(const std::atomic<std::uint32_t>& word, std::uint32_t bit);
+
+  const pid_t process_ = this_process();
+  PollBudget budget_;
+  std::atomic<std::uint32_t> asleep_ = 0;  // callers that may be in the futex
+};
+
+}  // namespace driftlock

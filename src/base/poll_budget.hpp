@@ -1,0 +1,46 @@
+// PollBudget: whether a thread that expects something soon may poll for it instead of sleeping.
+// Polling that succeeds saves a wake-up. Polling that fails, or that loses the processor to another
+// program, wastes time. Invariant: no more is wasted than was saved, plus a 500th of all time.
+// Any thread: two that count at once may lose one count.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+
+#include "src/base/time.hpp"
+
+namespace driftlock {
+
+class PollBudget {
+ public:
+  static constexpr Nanoseconds kWakeUpNs = 20 * kMicrosecond;  // what a success is worth
+  static constexpr Nanoseconds kShare = 500;
+  // Of savings, and of debts: a processor that is taken away once does not end polling for long.
+  static constexpr Nanoseconds kBalanceMaxNs = 10 * kMillisecond;
+
+  // Times are those of a clock that never steps.
+  [[nodiscard]] bool allows(Nanoseconds now_ns) const {
+    return now_ns >= even_at_ns_.load(std::memory_order_relaxed);
+  }
+  void note_success(Nanoseconds now_ns) { spend(-kWakeUpNs, now_ns); }
+  // It has just ended. What several threads have lost at the same time counts once.
+  void note_waste(Nanoseconds wasted_ns, Nanoseconds now_ns) {
+    const Nanoseconds counted_ns = counted_until_ns_.exchange(now_ns, std::memory_order_relaxed);
+    const Nanoseconds new_ns = now_ns - std::max(now_ns - wasted_ns, counted_ns);
+    spend(std::clamp<Nanoseconds>(new_ns, 0, 2 * kBalanceMaxNs), now_ns);
+  }
+
+ private:
+  void spend(Nanoseconds amount_ns, Nanoseconds now_ns) {
+    constexpr Nanoseconds kReachNs = kShare * kBalanceMaxNs;
+    const Nanoseconds before_ns =
+        std::max(even_at_ns_.load(std::memory_order_relaxed), now_ns - kReachNs);
+    even_at_ns_.store(std::min(before_ns + kShare * amount_ns, now_ns + kReachNs),
+                      std::memory_order_relaxed);
+  }
+
+  std::atomic<Nanoseconds> even_at_ns_ = kLongAgo;  // when the balance is, or was, zero
+  std::atomic<Nanoseconds> counted_until_ns_ = kLongAgo;
+};
+
+}  // namespace driftlock

@@ -1,0 +1,132 @@
+// When a thread polls instead of sleeping.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "hw/cpu_quota.hpp"
+#include "src/base/poll_budget.hpp"
+#include "src/node/busy_spell.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr Nanoseconds kBegin = 1000 * kSecond;
+
+TEST(PollBudget, SavingsPayForAStall) {
+  PollBudget budget;
+  budget.note_waste(3 * kMillisecond, kBegin);
+  EXPECT_TRUE(budget.allows(kBegin));
+}
+
+TEST(PollBudget, ADebtIsPaidByTimeOrBySuccesses) {
+  PollBudget budget;
+  budget.note_waste(PollBudget::kBalanceMaxNs + 100 * kMicrosecond, kBegin);
+  EXPECT_FALSE(budget.allows(kBegin + 49 * kMillisecond));
+  EXPECT_TRUE(budget.allows(kBegin + 50 * kMillisecond));
+  for (int i = 0; i < 5; ++i) {
+    EXPECT_FALSE(budget.allows(kBegin));
+    budget.note_success(kBegin);
+  }
+  EXPECT_TRUE(budget.allows(kBegin));
+}
+
+TEST(PollBudget, AStallOfManyThreadsCountsOnce) {
+  PollBudget budget;
+  for (int i = 0; i < 32; ++i) budget.note_waste(3 * kMillisecond, kBegin + i * kMicrosecond);
+  EXPECT_TRUE(budget.allows(kBegin + kMillisecond));
+}
+
+TEST(PollBudget, ALongPauseEndsPollingForSecondsOnly) {
+  PollBudget budget;
+  budget.note_waste(100 * kSecond, kBegin);
+  EXPECT_FALSE(budget.allows(kBegin + 4 * kSecond));
+  EXPECT_TRUE(budget.allows(kBegin + 5 * kSecond));
+}
+
+// An lcore that answers a request after each of `gaps`, over and over.
+class Lcore {
+ public:
+  // The share of the time in which it polled.
+  double run(const std::vector<Nanoseconds>& gaps, Nanoseconds for_ns, bool answers = true) {
+    constexpr Nanoseconds kTurn = 10 * kMicrosecond;
+    const Nanoseconds begin = now_;
+    Nanoseconds polled = 0;
+    for (std::size_t i = 0; now_ < begin + for_ns; ++i) {
+      const Nanoseconds next = now_ + gaps[i % gaps.size()];
+      while (now_ < next && spell_.begins_or_lasts(sent_, now_)) {
+        polled += kTurn;
+        spell_.resume(now_ += kTurn);
+      }
+      now_ = next;
+      sent_ += answers ? 1 : 0;
+    }
+    return static_cast<double>(polled) / static_cast<double>(now_ - begin);
+  }
+
+ private:
+  BusySpell spell_;
+  Nanoseconds now_ = kBegin;
+  std::uint64_t sent_ = 0;
+};
+
+TEST(BusySpell, PollsWhileRequestsFollowEachOther) {
+  EXPECT_GT(Lcore().run({30 * kMicrosecond}, kSecond), 0.99);
+}
+
+TEST(BusySpell, SleepsWhereTheyComeSeldom) {
+  EXPECT_LT(Lcore().run({kMillisecond}, 20 * kSecond), 0.003);
+  EXPECT_LT(Lcore().run({150 * kMicrosecond}, 20 * kSecond), 0.003);
+  EXPECT_LT(Lcore().run({30 * kMicrosecond, kMillisecond}, 20 * kSecond), 0.005);
+}
+
+TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
+  Lcore lcore;
+  lcore.run({kMillisecond}, 20 * kSecond);
+  EXPECT_GT(lcore.run({30 * kMicrosecond}, kSecond), 0.9);
+}
+
+TEST(BusySpell, AFloodWithoutAnswersBeginsNone) {
+  EXPECT_EQ(Lcore().run({10 * kMicrosecond}, kSecond, false), 0.0);
+}
+
+bool has_quota(const std::string& groups, const std::map<std::string, std::string>& files) {
+  std::string folder = testing::TempDir() + "quota-XXXXXX";
+  const std::filesystem::path root = mkdtemp(folder.data());
+  const auto write = [&](const std::string& name, const std::string& text) {
+    std::filesystem::create_directories((root / name).parent_path());
+    std::ofstream(root / name) << text;
+  };
+  write("proc/self/cgroup", groups);
+  for (const auto& [name, text] : files) write("sys/fs/cgroup/" + name, text);
+  const bool found = has_cpu_quota(root);
+  std::filesystem::remove_all(root);
+  return found;
+}
+
+TEST(CpuQuota, OfVersion2) {
+  const std::string groups = "0::/system.slice/a:b.service\n";
+  EXPECT_FALSE(has_quota(groups, {{"system.slice/a:b.service/cpu.max", "max 100000\n"},
+                                  {"user.slice/cpu.max", "50000 100000\n"}}));
+  EXPECT_TRUE(has_quota(groups, {{"system.slice/a:b.service/cpu.max", "50000 100000\n"}}));
+  EXPECT_TRUE(has_quota(groups, {{"system.slice/cpu.max", "50000 100000\n"}}));
+  EXPECT_TRUE(has_quota("0::/\n", {{"cpu.max", "50000 100000\n"}}));  // in a container
+}
+
+TEST(CpuQuota, OfVersion1) {
+  const std::string groups = "4:cpuset:/other\n3:cpu,cpuacct:/docker/1\n0::/\n";
+  EXPECT_FALSE(has_quota(groups, {{"cpu/docker/1/cpu.cfs_quota_us", "-1\n"},
+                                  {"cpu/other/cpu.cfs_quota_us", "50000\n"}}));
+  EXPECT_TRUE(has_quota(groups, {{"cpu/docker/1/cpu.cfs_quota_us", "50000\n"}}));
+  EXPECT_TRUE(has_quota(groups, {{"cpu/cpu.cfs_quota_us", "50000\n"}}));  // in a container
+}
+
+TEST(CpuQuota, NoneWithoutControlGroups) {
+  EXPECT_FALSE(has_quota("", {}));
+}
+
+}  // namespace
+}  // namespace driftlock
