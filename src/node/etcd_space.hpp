@@ -42,7 +42,8 @@ struct EtcdSpace {
   // Up to where to compact now, if at all. In whole steps, so that all nodes ask for the same.
   [[nodiscard]] std::optional<std::int64_t> compaction(std::int64_t revision,
                                                        std::int64_t last) const {
-    const std::int64_t step = revisions_kept() / 16;
+    // Each compaction makes etcd commit, and the pages that a commit frees count for a while.
+    const std::int64_t step = std::max<std::int64_t>(revisions_kept() / 16, 32);
     const std::int64_t up_to = (revision - revisions_kept()) / step * step;
     return up_to > 0 && up_to != last ? std::optional(up_to) : std::nullopt;
   }
