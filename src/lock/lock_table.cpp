@@ -29,7 +29,7 @@ LockTable::LockTable(const Limits& limits, std::uint32_t sessions_max,
   }
 }
 
-std::uint64_t LockTable::hash_under(std::uint64_t hash_seed, const LockKey& name) {
+[[gnu::flatten]] std::uint64_t LockTable::hash_under(std::uint64_t hash_seed, const LockKey& name) {
   // The namespace enters by the seed, times an odd constant so that it does not only touch low
   // bits.
   const std::uint64_t seed = hash_seed ^ (name.namespace_id * 0x9E3779B97F4A7C15ULL);
@@ -52,13 +52,13 @@ std::uint32_t LockTable::prefetch_lock(std::uint64_t hash, const ClaimList& of_s
   return found;
 }
 
-std::uint32_t LockTable::find(std::uint64_t hash, const LockKey& name) const {
+[[gnu::flatten]] std::uint32_t LockTable::find(std::uint64_t hash, const LockKey& name) const {
   return index_.find(hash,
                      [&](std::uint32_t index) { return keys_.equals(locks_[index].name, name); });
 }
 
-std::uint32_t LockTable::create(std::uint64_t hash, const LockKey& name,
-                                std::uint16_t permits_max) {
+[[gnu::flatten]] std::uint32_t LockTable::create(std::uint64_t hash, const LockKey& name,
+                                                 std::uint16_t permits_max) {
   if (free_lock_ == kNil) return kNil;
   const std::uint32_t index = free_lock_;
   LockRecord& lock = locks_[index];
