@@ -67,9 +67,10 @@ bool is_settled(const ClusterReport& report, const ClockReading& now, bool rebal
   };
   std::uint32_t lcores = 0;
   for (const ClusterReport::NodeLine& node : report.nodes) lcores += lcores_of(node);
+  const std::size_t share = kSlotCount / std::max(lcores, 1U);
   return std::ranges::all_of(report.nodes, [&](const ClusterReport::NodeLine& node) {
     if (lcores_of(node) == 0) return node.slots == 0;
-    return !rebalances || node.slots >= kSlotCount / lcores * lcores_of(node);
+    return !rebalances || node.slots >= share * lcores_of(node);
   });
 }
 
