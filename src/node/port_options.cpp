@@ -59,8 +59,9 @@ std::vector<OptionRow> port_tuning_rows() {
        "socket, and dpdk with idle_sleep_us: poll without pause until nothing has come for so "
        "long. A busy node then has the latency of one that never sleeps."},
       {"port.poll_while_busy", DRIFTLOCK_FLAG(port.poll_while_busy, true),
-       "socket: poll for up to 100 us after an answer, as long as the next request mostly comes "
-       "within that time. Other programs get the processor first. Not done under a CPU quota."},
+       "socket: poll for up to 100 us after an answer, as long as five of six requests come within "
+       "that time. Other programs get the processor first. Not done where the node starts under a "
+       "CPU quota."},
       {"port.interrupts", DRIFTLOCK_FLAG(port.interrupts, true),
        "dpdk, with idle_sleep_us: let the NIC wake the node when something comes, where its driver "
        "can; the log tells where it cannot."},
