@@ -229,7 +229,7 @@ client::OperationId Client::start(const Operation& operation, Callback done) {
 
 client::OperationId Client::start(Held& held, const Operation& operation, Callback done) {
   const client::OperationId id = core_.submit(operation, clock_->read());
-  if (done) callbacks_.emplace(id, std::move(done));
+  if (done) callbacks_[id] = std::move(done);
   ++unsent_;
   ++unwatched_;
   // What callbacks begin leaves together, in as few datagrams as will hold it: see call_back().
