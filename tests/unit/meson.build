@@ -88,3 +88,7 @@ test('encryption_vectors_python', find_program('/usr/bin/python3'),
   args: [files('../protocol/check_encryption.py'), encryption_vectors],
   env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
   suite: 'unit')
+
+test('python_nodes', find_program('python3'), args: files('python_nodes_test.py'),
+  env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
+  suite: 'unit')

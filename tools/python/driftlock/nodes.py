@@ -175,6 +175,9 @@ class Nodes:
             return
         if fetched is not None:
             with self._guard:
+                # Who has got slots again is back: the locks in them cannot wait until it is no longer avoided.
+                for endpoint in fetched.serving() - (self._map or fetched).serving():
+                    self._avoided.pop(endpoint, None)
                 self._map, self._lacks_owner = fetched, False
                 self._told.clear()
         # The map may have been here before the silence was noticed.
