@@ -1,6 +1,7 @@
 // PollBudget: whether a thread that expects something soon may poll for it instead of sleeping.
 // Polling that succeeds saves a wake-up. Polling that fails, or that loses the processor to another
-// program, wastes time. Invariant: no more is wasted than was saved, plus a 500th of all time.
+// program, wastes time. Polling is allowed while the savings, plus a 500th of all time, cover the
+// waste; the balance begins at kBalanceMaxNs, and stays within that either way.
 // Any thread: two that count at once may lose one count.
 #pragma once
 

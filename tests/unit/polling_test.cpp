@@ -5,6 +5,7 @@
 #include <fstream>
 #include <map>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "hw/cpu_quota.hpp"
@@ -95,7 +96,8 @@ TEST(BusySpell, AFloodWithoutAnswersBeginsNone) {
 
 bool has_quota(const std::string& groups, const std::map<std::string, std::string>& files) {
   std::string folder = testing::TempDir() + "quota-XXXXXX";
-  const std::filesystem::path root = mkdtemp(folder.data());
+  if (mkdtemp(folder.data()) == nullptr) throw std::system_error(errno, std::generic_category());
+  const std::filesystem::path root = folder;
   const auto write = [&](const std::string& name, const std::string& text) {
     std::filesystem::create_directories((root / name).parent_path());
     std::ofstream(root / name) << text;
