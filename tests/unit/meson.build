@@ -89,6 +89,8 @@ test('encryption_vectors_python', find_program('/usr/bin/python3'),
   env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
   suite: 'unit')
 
-test('python_nodes', find_program('python3'), args: files('python_nodes_test.py'),
-  env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
-  suite: 'unit')
+foreach name : ['python_nodes', 'python_session']
+  test(name, find_program('python3'), args: files(name + '_test.py'),
+    env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
+    suite: 'unit')
+endforeach

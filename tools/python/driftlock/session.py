@@ -24,6 +24,7 @@ from .wire import Kind, Op, Status
 _LOG = logging.getLogger("driftlock")
 _RENEWALS_A_TERM = 3
 _SILENT_NS = 600_000_000  # without an answer to what was sent: the node may be gone
+_DOUBT_NS = 50_000_000
 
 
 class Session:
@@ -70,6 +71,7 @@ class Session:
     def _open(self, wishes, within_s):
         header, reply, self._session_key, sent_ns = open_session(self._path, text_of(self.address), wishes, within_s)
         self._bound.learn(sent_ns, clocks.local_ns(), header.time_ns, header.error_ns, header.residence_ns)
+        self._round_trip_ns = clocks.local_ns() - sent_ns
         self.session_id, self.term_ns = reply.session_id, reply.term_ns
         self.separates_holds = reply.features & wire.SEPARATE_HOLDS != 0
         self.names_clients = reply.features & wire.NAMES_CLIENTS != 0
@@ -144,19 +146,30 @@ class Session:
         return call
 
     def call_all(self, op, requests, timeout_s):
-        """Calls with their answers, None for those without: many at a time."""
+        """For what another node may have to answer instead: calls with their answers, None for those without. Many
+        go at a time, and no more once one of them has had no answer."""
         answers = []
         at_once = max(self._slots - 2, 1)
         for at in range(0, len(requests), at_once):
             some = requests[at:at + at_once]
             calls = [Call(op) for _ in some]
             self._start(calls, some, timeout_s)
-            give_up_ns = clocks.local_ns() + int(timeout_s * 1e9)
+            self._await_unless_doubted(calls, timeout_s)
             for call in calls:
-                if not call.done.wait(max(give_up_ns - clocks.local_ns(), 0) / 1e9):
+                if not call.done.is_set():
                     self.give_up(call)
                 answers.append(call if call.done.is_set() else None)
-        return answers
+            if None in answers[at:]:
+                break
+        return answers + [None] * (len(requests) - len(answers))
+
+    # The doubt is not signed: a real answer has the time of a round trip to come all the same.
+    def _await_unless_doubted(self, calls: list[Call], timeout_s: float) -> None:
+        give_up_ns = clocks.local_ns() + int(timeout_s * 1e9)
+        for call in calls:
+            while not call.done.wait(min(give_up_ns - clocks.local_ns(), _DOUBT_NS + self._round_trip_ns) / 1e9):
+                if self._doubted or clocks.local_ns() >= give_up_ns:
+                    return
 
     def start(self, call, fields, when_free):
         """Sends it, without waiting; its `done` says when it has its answer. False where all slots are taken:
