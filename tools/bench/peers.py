@@ -119,7 +119,7 @@ class Node:
         self.name = f"driftlock, {self.TRANSPORTS[kind]}"
         # A datagram has 14 operations; the library's sessions have up to 64 under way.
         self._by_library = kind in ("library", "asleep")
-        self.pressures = [(1, 240)] if self._by_library else [(8, 14), (32, 14)]
+        self.pressures = [(1, 240)] if self._by_library else [(5, 12), (8, 14), (32, 14)]
         self._program = program
         self._kind = kind
 

@@ -77,6 +77,7 @@ int run(int argc, char** argv) {
     if (pressure.batch > wire::kOpsMax) give_up("--batch: a datagram has 14 operations at most");
     print(run_node_peer(node, pressure));
   });
+  static_cast<void>(nominal_ns_per_tick());  // its first call sleeps: not within a measurement
   CLI11_PARSE(app, argc, argv);
   return 0;
 }
