@@ -271,7 +271,7 @@ class Client {
   client::ClusterCore core_;
   client::Callers callers_{*transport_};
   BlockCache memory_;
-  std::pmr::unordered_map<client::OperationId, Callback> callbacks_{&memory_};
+  CachedMap<client::OperationId, Callback> callbacks_{memory_};
   std::vector<Completion> to_call_back_;
   std::vector<client::Event> to_tell_;
   client::ThreadHolds holds_;

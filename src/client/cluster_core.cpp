@@ -58,7 +58,7 @@ ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTim
   std::memcpy(seed.words.data(), a.data(), a.size());
   std::memcpy(seed.words.data() + 2, b.data(), b.size());
   auto link =
-      std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed), memory_);
+      std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed, &memory_));
   link->touch().know_map(map_version_, now);
   link->was_owner = map_version_ != 0 && std::ranges::find(owners_, endpoint) != owners_.end();
   links_.push_back(std::move(link));
@@ -222,7 +222,7 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now) {
   if (wait_ns != kNever) operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, 0);
   routed->there = routed->link->touch().submit(operation, now);
   operation.wait_ns = wait_ns;  // the session has what is left of it
-  routed->link->ours[routed->there] = routed;
+  routed->link->ours.set(routed->there, routed);
   if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;
 }
 
@@ -262,13 +262,17 @@ void ClusterCore::finish(Route routed, Completion&& completion) {
   routed_.erase(routed);
 }
 
-void ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
-  if (&link == map_from_ && completion.id == map_id_) return take_map(link, completion, now);
-  const auto ours = link.ours.find(completion.id);
-  if (ours == link.ours.end()) return;
-  const Route routed = ours->second;
-  link.ours.erase(ours);
-  if (try_again(routed, completion, now)) return;
+// True where it is the program's answer now.
+bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
+  if (&link == map_from_ && completion.id == map_id_) {
+    take_map(link, completion, now);
+    return false;
+  }
+  const Route* ours = link.ours.find(completion.id);
+  if (ours == nullptr) return false;
+  const Route routed = *ours;
+  link.ours.erase(completion.id);
+  if (try_again(routed, completion, now)) return false;
   // Its lock moved meanwhile, and was not taken up where it went.
   const bool moved = routed->operation.op == wire::Op::kRelease && routed->tries > 1;
   if (moved && completion.reply.status == wire::Status::kNotHeld) {
@@ -289,7 +293,9 @@ void ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
     move_late_grant(link, routed->operation.group[i].name, completion.group[i].token,
                     completion.reply, now);
   }
-  finish(routed, std::move(completion));
+  completion.id = routed->id;
+  routed_.erase(routed);
+  return true;
 }
 
 // No node can grant such a group: asking again would not help.
@@ -427,14 +433,14 @@ Nanoseconds ClusterCore::wake_at() const {
   if (closing_) return at;  // nothing else is looked after any more
   at = std::min({at, next_server_at_ns_, homeless_at_ns_});
   if (map_from_ == nullptr) at = std::min(at, map_due_ns_);  // else its answer comes first
+  at = std::min(at, retry_at_ns_);
+  if (map_version_ == 0 || links_.size() < 2) return at;
   for (const auto& link : links_) {
     // Later looks at who is silent are map_due_ns_.
     const Nanoseconds silent_at_ns = saturating_add(link->silent_since(), kSilenceNs);
-    if (map_version_ != 0 && links_.size() > 1 && silent_at_ns > turned_at_ns_) {
-      at = std::min(at, silent_at_ns);
-    }
+    if (silent_at_ns > turned_at_ns_) at = std::min(at, silent_at_ns);
   }
-  return std::min(at, retry_at_ns_);
+  return at;
 }
 
 }  // namespace driftlock::client

@@ -12,10 +12,11 @@
 #include <deque>
 #include <list>
 #include <memory>
-#include <unordered_map>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "src/base/id_index.hpp"
 #include "src/client/owner_addresses.hpp"
 #include "src/client/session_core.hpp"
 #include "src/lock/port.hpp"
@@ -87,37 +88,39 @@ class ClusterCore {
   static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // before it is tried again
 
   struct Routed;
-  using Route = std::pmr::list<Routed>::iterator;
+  using Route = CachedList<Routed>::iterator;
 
   // A session. What changes it goes through touch(), and only that can; until then, and before the
   // core's own wake_at(), it need not be checked: a program may have many clients, each with many
   // links.
   class Link {
    public:
-    Link(const Endpoint& to, std::unique_ptr<SessionCore> core, BlockCache& memory)
-        : endpoint(to), ours(&memory), core_(std::move(core)) {}
+    Link(const Endpoint& to, std::unique_ptr<SessionCore> core)
+        : endpoint(to), core_(std::move(core)) {}
 
     Endpoint endpoint;
-    std::pmr::unordered_map<OperationId, Route> ours;  // by its id
-    bool was_owner = false;                            // in the last map
-    bool was_asked_for_locks = false;                  // so its roster may list this client
+    IdIndex<Route> ours;               // by its id
+    bool was_owner = false;            // in the last map
+    bool was_asked_for_locks = false;  // so its roster may list this client
 
     [[nodiscard]] const SessionCore& core() const { return *core_; }
     SessionCore& touch() {
       settled_ = false;
+      silent_since_ns_.reset();
       return *core_;
     }
     // What it has to say is taken out, by which nothing falls due.
     SessionCore& drain() { return *core_; }
     [[nodiscard]] bool settled() const { return settled_; }
-    void settle() {
-      settled_ = true;
-      wake_at_ns_ = core_->wake_at();
-      silent_since_ns_ = core_->silent_since();
+    // It has just had no datagram to send.
+    void settle() { settled_ = true; }
+    [[nodiscard]] Nanoseconds wake_at() const {
+      return settled_ ? core_->promised_wake_at() : core_->wake_at();
     }
-    [[nodiscard]] Nanoseconds wake_at() const { return settled_ ? wake_at_ns_ : core_->wake_at(); }
     [[nodiscard]] Nanoseconds silent_since() const {
-      return settled_ ? silent_since_ns_ : core_->silent_since();
+      if (!settled_) return core_->silent_since();
+      if (!silent_since_ns_) silent_since_ns_ = core_->silent_since();
+      return *silent_since_ns_;
     }
     [[nodiscard]] bool is_mute(const LocalTime& now) const {
       return saturating_add(silent_since(), kSilenceNs) <= now.local_ns;
@@ -126,14 +129,11 @@ class ClusterCore {
    private:
     std::unique_ptr<SessionCore> core_;
     bool settled_ = false;
-    Nanoseconds wake_at_ns_ = kLongAgo;       // of the core, where it is settled
-    Nanoseconds silent_since_ns_ = kLongAgo;  // likewise
+    mutable std::optional<Nanoseconds> silent_since_ns_;  // of the core, where it is settled
   };
   struct Routed {
     Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
-    [[nodiscard]] Nanoseconds give_up_ns() const {
-      return saturating_add(submitted_ns, saturating_add(operation.wait_ns, operation.patience_ns));
-    }
+    [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
 
     OperationId id;
     Operation operation;
@@ -162,7 +162,7 @@ class ClusterCore {
   void collect(const LocalTime& now);
   void collect_locks(Link& link, const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
-  void settle(Link& link, Completion& completion, const LocalTime& now);
+  [[nodiscard]] bool settle(Link& link, Completion& completion, const LocalTime& now);
   [[nodiscard]] bool has_several_owners(const Operation& operation) const;
   [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
   void give_up(Route routed, const LocalTime& now);
@@ -202,10 +202,10 @@ class ClusterCore {
   Nanoseconds next_server_at_ns_ = kNever;
   BlockCache memory_;
   std::vector<std::unique_ptr<Link>> links_;
-  std::pmr::list<Routed> routed_{&memory_};  // oldest first
-  Nanoseconds retry_at_ns_ = kNever;         // none of them is due before
+  CachedList<Routed> routed_{memory_};  // oldest first
+  Nanoseconds retry_at_ns_ = kNever;    // none of them is due before
   OperationId last_id_ = 0;
-  std::pmr::list<Completion> completions_{&memory_};
+  CachedList<Completion> completions_{memory_};
   std::deque<Event> events_;
   bool told_open_ = false;
   bool closing_ = false;

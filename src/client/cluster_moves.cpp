@@ -133,6 +133,7 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
 // on to that owner all the same, since the one before may have named its holder. True where it is
 // done.
 bool ClusterCore::release_homeless(Route routed) {
+  if (homeless_.empty()) return false;
   const auto found = homeless(routed->operation.token);
   if (found == homeless_.end()) return false;
   if (--found->depth == 0) {

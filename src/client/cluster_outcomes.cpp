@@ -28,7 +28,8 @@ void ClusterCore::collect_locks(Link& link, const LocalTime& now) {
 }
 
 void ClusterCore::collect(Link& link, const LocalTime& now) {
-  link.drain().take_completions([&](Completion& completion) { settle(link, completion, now); });
+  link.drain().pass_completions(
+      completions_, [&](Completion& completion) { return settle(link, completion, now); });
   if (link.core().has_locks_to_pass_on()) collect_locks(link, now);
   Event event;
   while (link.drain().next_event(event)) {

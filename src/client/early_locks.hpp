@@ -78,10 +78,9 @@ class EarlyLocks {
   [[nodiscard]] bool is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const;
 
   [[nodiscard]] bool empty() const { return unused_.empty(); }
+  [[nodiscard]] bool has_any() const { return !empty() || held_.any_early(); }  // or in use
   // A recall may come, or another grant that was not asked for.
-  [[nodiscard]] bool expects_pushes() const {
-    return was_pushed_ || !unused_.empty() || held_.any_early();
-  }
+  [[nodiscard]] bool expects_pushes() const { return was_pushed_ || has_any(); }
   // What the acquire wants, where it can still be held by that. In any case it is unused no more.
   [[nodiscard]] std::optional<EarlyLock> take(const Operation& operation, const LocalTime& now);
   // What is about to be asked for in another way is not to be taken early any more; and what is in
@@ -100,7 +99,7 @@ class EarlyLocks {
   Outbox& outbox_;
   const SessionLease& lease_;
   BlockCache memory_;
-  std::pmr::unordered_map<LockName, EarlyLock, LockNameHash> unused_{&memory_};
+  CachedMap<LockName, EarlyLock, LockNameHash> unused_{memory_};
   bool was_pushed_ = false;
   std::uint64_t newest_token_ = 0;  // seen in this session
 };

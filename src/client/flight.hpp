@@ -55,15 +55,14 @@ enum class Asker : std::uint8_t {
   kNobody,  // any more: whoever asked has been told that no answer came, or that it is of no use
 };
 
-struct Flight {
-  OperationId id = 0;  // 0 = free
+// What every flight has.
+struct PlainFlight {
+  OperationId id = 0;  // 0 = over
   FlightState state = FlightState::kAsked;
   Asker asker = Asker::kProgram;
   bool passed_release = false;
   bool deadlocked = false;  // the node has seen it in a cycle of waits
   wire::Request record;
-  std::vector<wire::More> more;    // the records that follow
-  std::vector<GroupMember> group;  // acquire group
   Nanoseconds wait_ns = 0;
   Nanoseconds hold_ns = 0;
   Nanoseconds waited_ns = 0;  // before, in a session that is over
@@ -74,15 +73,31 @@ struct Flight {
   Nanoseconds next_send_ns = 0;
   Nanoseconds give_up_ns = kNever;
   std::uint32_t times_sent = 0;
-  std::uint32_t tries = 0;            // the same, since the node was last heard after a silence
+  std::uint32_t tries = 0;  // the same, since the node was last heard after a silence
+  bool is_counted = false;  // a release: its lock has left with one hold fewer
+};
+
+struct Flight : PlainFlight {
+  std::vector<wire::More> more;       // the records that follow
+  std::vector<GroupMember> group;     // acquire group
   std::optional<wire::Reply> answer;  // kCrossed, kDivided: what it was answered
   std::vector<wire::Grant> grants;    // acquire group
   std::vector<std::uint8_t> page;     // what the further records of the answer say
   // Holds that have left for another owner meanwhile, and that this may have taken again or
   // converted.
   std::vector<std::uint64_t> moved_tokens;
-  bool is_counted = false;  // a release: its lock has left with one hold fewer
 
+  // As new, but it keeps its memory.
+  void clear() {
+    static constexpr PlainFlight kNew;
+    PlainFlight::operator=(kNew);
+    more.clear();
+    group.clear();
+    answer.reset();
+    grants.clear();
+    page.clear();
+    moved_tokens.clear();
+  }
   [[nodiscard]] bool asks_for(const LockName& name) const {
     if (record.op == wire::Op::kAcquire) return name_in(record) == name;
     return std::ranges::find(group, name, &GroupMember::name) != group.end();

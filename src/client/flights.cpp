@@ -12,12 +12,11 @@ Flight* Flights::find(OperationId id) {
 
 std::size_t Flights::free_slot(const Operation& operation, bool renewing) const {
   const wire::Op op = operation.op;
-  const auto free = [this](std::size_t slot) { return slots_[slot].flight.id == 0; };
-  if (op == wire::Op::kRenew) return free(0) ? 0 : kNoSlot;
+  if (op == wire::Op::kRenew) return is_busy(0) ? kNoSlot : 0;
   const std::uint64_t others =
       ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
   const auto found = static_cast<std::size_t>(std::countr_zero(others));  // none: kNoSlot
-  if (!wire::may_wait(op)) return others == 0 && !renewing && free(0) ? 0 : found;
+  if (!wire::may_wait(op)) return others == 0 && !renewing && !is_busy(0) ? 0 : found;
   if (operation.wait_ns == 0 || others == 0) return found;
   const auto count = static_cast<std::size_t>(std::popcount(others));
   if (count >= std::max<std::size_t>(slots_.size() / 2, 2)) return found;
@@ -29,29 +28,37 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   return count >= needed ? found : kNoSlot;
 }
 
-void Flights::place(Flight&& flight, std::size_t slot) {
+void Flights::place(std::size_t slot) {
+  Flight& flight = slots_[slot].flight;
   const std::uint64_t bit = std::uint64_t{1} << slot;
   const wire::Op op = flight.record.op;
   const bool acquires = op == wire::Op::kAcquire || op == wire::Op::kAcquireGroup;
   busy_ |= bit;
+  unsent_ |= bit;
   if (op == wire::Op::kRelease) releasing_ |= bit;
   if (op == wire::Op::kConvert) converting_ |= bit;
   if (acquires && (flight.record.flags & wire::kOwnHold) == 0) taking_again_ |= bit;
   give_up_ns_ = std::min(give_up_ns_, flight.give_up_ns);
-  Slot& at = slots_[slot];
-  at.flight = std::move(flight);
-  at.flight.record.slot = static_cast<std::uint8_t>(slot);
-  at.flight.record.sequence = ++at.sequence;
+  flight.record.slot = static_cast<std::uint8_t>(slot);
+  flight.record.sequence = ++slots_[slot].sequence;
 }
 
 OperationId Flights::end(Flight& flight) {
   if (const std::size_t slot = flight.record.slot; in_slot(slot) == &flight) {
     busy_ &= ~(std::uint64_t{1} << slot);
+    unsent_ &= busy_;
     releasing_ &= busy_;
     converting_ &= busy_;
     taking_again_ &= busy_;
   }
   return std::exchange(flight.id, 0);
+}
+
+bool Flights::take_back(Flight& flight) {
+  if (flight.times_sent != 0 || flight.asker != Asker::kProgram || flight.is_counted) return false;
+  if (flight.record.slot != wire::kNoSlot) --slots_[flight.record.slot].sequence;
+  end(flight);
+  return true;
 }
 
 bool Flights::place_beside(const Flight& flight) {
@@ -65,14 +72,15 @@ bool Flights::place_beside(const Flight& flight) {
     return false;
   }
   give_up_ns_ = std::min(give_up_ns_, flight.give_up_ns);
+  due_ns_ = std::min(due_ns_, flight.next_send_ns);
   return true;
 }
 
 void Flights::ask_again(Nanoseconds local_ns) {
-  for_each([local_ns](Flight& flight) {
+  for_each([&](Flight& flight) {
     if (!flight.is_unanswered() || flight.tries < 2) return;
     flight.tries = 1;
-    flight.next_send_ns = std::min(flight.next_send_ns, local_ns);
+    send_at(flight, std::min(flight.next_send_ns, local_ns));
   });
 }
 

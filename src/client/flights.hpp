@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "src/client/flight.hpp"
@@ -25,7 +26,7 @@ class Flights {
   void begin(std::size_t slots) {
     slots_.assign(slots, {});
     beside_.clear();
-    busy_ = releasing_ = converting_ = taking_again_ = 0;
+    busy_ = unsent_ = releasing_ = converting_ = taking_again_ = 0;
   }
   // The node has granted no more than so many. None of the others is in use.
   void limit_slots(std::size_t slots) { slots_.resize(slots); }
@@ -60,18 +61,46 @@ class Flights {
   [[nodiscard]] Flight* find(OperationId id);
   // Null where nothing is under way in that slot.
   [[nodiscard]] Flight* in_slot(std::size_t slot) {
-    return slot < slots_.size() && slots_[slot].flight.id != 0 ? &slots_[slot].flight : nullptr;
+    return slot < wire::kSlotsMax && is_busy(slot) ? &slots_[slot].flight : nullptr;
   }
 
   // A free slot for the operation. Who waits may occupy one for long: what does not wait always
   // finds one, and threads that wait for one lock leave half of them to others. `renewing`: slot 0
   // is wanted for a renewal.
   [[nodiscard]] std::size_t free_slot(const Operation& operation, bool renewing) const;
-  void place(Flight&& flight, std::size_t slot);
-  // Frees its place, and returns its id. The rest of it can be read until another is placed.
+  // An empty flight to be filled in, for a free slot or kNoSlot. It counts once it is placed.
+  [[nodiscard]] Flight& draft(std::size_t slot) {
+    Flight& flight = slot == kNoSlot ? draft_ : slots_[slot].flight;
+    flight.clear();
+    return flight;
+  }
+  void place(std::size_t slot);
+  // Frees its place, and returns its id. The rest of it can be read until the next draft().
   OperationId end(Flight& flight);
+  // As if it had never been placed. False where it has been sent, or has had an effect here.
+  [[nodiscard]] bool take_back(Flight& flight);
   // False where too many are there.
   [[nodiscard]] bool place_beside(const Flight& flight);
+
+  // The only way in which the next_send_ns of a placed flight changes.
+  void send_at(Flight& flight, Nanoseconds local_ns) {
+    flight.next_send_ns = local_ns;
+    due_ns_ = std::min(due_ns_, local_ns);
+  }
+  // Calls visit(flight) for each that is to be sent by now. It stays due until send_at().
+  template <typename Visit>
+  void for_each_due(Nanoseconds local_ns, Visit&& visit) {
+    const auto check = [&](Flight& flight) {
+      if (flight.next_send_ns <= local_ns) visit(flight);
+      due_ns_ = std::min(due_ns_, flight.next_send_ns);
+    };
+    std::uint64_t left = std::exchange(unsent_, 0);
+    if (local_ns >= due_ns_) {
+      due_ns_ = kNever;
+      return for_each(check);
+    }
+    for (; left != 0; left &= left - 1) check(slots_[std::countr_zero(left)].flight);
+  }
 
   // Calls visit(flight) for each whose asker has waited long enough.
   template <typename Visit>
@@ -105,6 +134,8 @@ class Flights {
   };
   static constexpr std::size_t kBesideMax = 16;
 
+  [[nodiscard]] bool is_busy(std::size_t slot) const { return (busy_ >> slot & 1U) != 0; }
+
   template <typename Self, typename Visit>
   static void visit_all(Self& self, Visit& visit) {
     for (std::uint64_t left = self.busy_; left != 0; left &= (left - 1) & self.busy_) {
@@ -125,11 +156,14 @@ class Flights {
 
   std::vector<Slot> slots_;
   std::uint64_t busy_ = 0;  // a bit for each slot; and some of these:
+  std::uint64_t unsent_ = 0;
   std::uint64_t releasing_ = 0;
   std::uint64_t converting_ = 0;
   std::uint64_t taking_again_ = 0;   // acquires that the node counts with a hold that is there
   Nanoseconds give_up_ns_ = kNever;  // none is overdue before
+  Nanoseconds due_ns_ = kNever;      // none is due before, but for unsent_
   std::vector<Flight> beside_;
+  Flight draft_;  // of one without a slot
 };
 
 }  // namespace driftlock::client

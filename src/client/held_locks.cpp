@@ -42,7 +42,8 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
   }
   HeldLock& held = held_[grant.token];
   held.record = record;
-  if (std::erase(ended_exclusive_, grant.token) != 0) held.record.mode = wire::Mode::kExclusive;
+  if (!ended_exclusive_.empty() && std::erase(ended_exclusive_, grant.token) != 0)
+    held.record.mode = wire::Mode::kExclusive;
   held.ticket = grant.ticket;
   held.since_local_ns = now.local_ns;
   held.view = new_view(lease);
@@ -97,13 +98,6 @@ void HeldLocks::lose_all() {
   early_ = 0;
 }
 
-std::uint64_t HeldLocks::newest(std::uint64_t token) const {
-  for (const auto& [before, later] : reissued_) {
-    if (before == token) token = later;
-  }
-  return token;
-}
-
 void HeldLocks::note_reissued(std::uint64_t token, std::uint64_t later) {
   if (token == later) return;
   reissued_.emplace_back(token, later);
@@ -140,7 +134,7 @@ void HeldLocks::note_lowered(const wire::Request& record, bool asked) {
 }
 
 bool HeldLocks::release_here(const Operation& operation) {
-  HeldLock* held = operation.op == wire::Op::kRelease ? find(newest(operation.token)) : nullptr;
+  HeldLock* held = find(newest(operation.token));
   if (held == nullptr || held->depth_here == 0 || name_in(held->record) != operation.name) {
     return false;
   }
@@ -182,9 +176,9 @@ void HeldLocks::note_early_use(std::uint64_t token, Nanoseconds keep_at_ns,
 }
 
 bool HeldLocks::keeps_first(const Operation& operation) const {
-  return early_ > 0 && std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
-           return each.second.early != EarlyUse::kNone && asks_for(operation, each.second.record);
-         });
+  return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
+    return each.second.early != EarlyUse::kNone && asks_for(operation, each.second.record);
+  });
 }
 
 bool HeldLocks::takes_up_first(const Operation& operation) const {
@@ -196,8 +190,7 @@ bool HeldLocks::takes_up_first(const Operation& operation) const {
 void HeldLocks::note_release_sent(const wire::Request& record, const LocalTime& now) {
   const HeldLock* held = find(wire::token_of(record));
   if (held == nullptr || held->depth > 1) return;
-  hold_times_.record(name_in(record).text(), now.local_ns - held->since_local_ns,
-                     record.namespace_id);
+  hold_times_.record(key_text(record), now.local_ns - held->since_local_ns, record.namespace_id);
 }
 
 }  // namespace driftlock::client

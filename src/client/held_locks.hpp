@@ -57,7 +57,7 @@ struct MovingLock {
 
 class HeldLocks {
  public:
-  using Map = std::pmr::unordered_map<std::uint64_t, HeldLock>;
+  using Map = CachedMap<std::uint64_t, HeldLock>;
 
   explicit HeldLocks(Outcomes& outcomes) : outcomes_(outcomes) {}
 
@@ -99,7 +99,12 @@ class HeldLocks {
   void lose_all();
 
   // The current token of what was granted under `token`.
-  [[nodiscard]] std::uint64_t newest(std::uint64_t token) const;
+  [[nodiscard]] std::uint64_t newest(std::uint64_t token) const {
+    for (const auto& [before, later] : reissued_) {
+      if (before == token) token = later;
+    }
+    return token;
+  }
   // A conversion was granted: the same lock under another token, and perhaps in another mode.
   std::shared_ptr<LockView> convert(std::uint64_t token, wire::Mode mode, const wire::Grant& to);
   [[nodiscard]] MovingLock moving(std::uint64_t token, const HeldLock& held) const;
@@ -108,7 +113,7 @@ class HeldLocks {
   // this client has heard must not be asked for more than is left of it. A refusal leaves it as it
   // was.
   void note_lowered(const wire::Request& record, bool asked);
-  // A release of a lock whose depth the node has forgotten: only the last is for the node.
+  // For a release of a lock whose depth the node has forgotten: only the last is for the node.
   [[nodiscard]] bool release_here(const Operation& operation);
 
   void revoke(std::uint64_t token);
@@ -137,7 +142,7 @@ class HeldLocks {
   void note_release_sent(const wire::Request& record, const LocalTime& now);
   // 0 = not known.
   [[nodiscard]] Nanoseconds predicted_hold(const wire::Request& record) const {
-    return hold_times_.predict(name_in(record).text(), record.namespace_id);
+    return hold_times_.predict(key_text(record), record.namespace_id);
   }
   [[nodiscard]] HoldTimes& hold_times() { return hold_times_; }
 
@@ -145,15 +150,17 @@ class HeldLocks {
   static constexpr std::size_t kReissuedMax = 64;
   static constexpr std::size_t kSpareViewsMax = 256;
 
+  static std::string_view key_text(const wire::Request& record) {
+    return {reinterpret_cast<const char*>(record.key.data()), record.key_length};
+  }
   [[nodiscard]] std::shared_ptr<LockView> new_view(const std::shared_ptr<LeaseView>& lease);
   void note_reissued(std::uint64_t token, std::uint64_t later);
 
   Outcomes& outcomes_;
   HoldTimes hold_times_;
   BlockCache memory_;
-  Map held_{&memory_};
-  std::pmr::list<std::shared_ptr<LockView>> spare_views_{
-      &memory_};                                                  // of released locks, oldest first
+  Map held_{memory_};
+  CachedList<std::shared_ptr<LockView>> spare_views_{memory_};    // of released locks, oldest first
   std::size_t early_ = 0;                                         // of these, with an early use
   std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;  // token to token, oldest first
   std::deque<std::uint64_t> revoked_before_grant_;  // tokens whose grant was not known here yet

@@ -9,7 +9,7 @@
 namespace driftlock::client {
 namespace {
 
-std::size_t hash_of(std::string_view name, std::uint16_t namespace_id) {
+std::uint64_t hash_of(std::string_view name, std::uint16_t namespace_id) {
   return XXH3_64bits(name.data(), name.size()) + namespace_id;
 }
 
@@ -27,28 +27,28 @@ void HoldTimes::Entry::add(Nanoseconds latest_ns) {
 }
 
 void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
-  const std::size_t key = hash_of(name, namespace_id);
-  auto found = entries_.find(key);
-  if (found == entries_.end()) {
-    if (entries_.size() == kLocksMax) {
-      entries_.erase(by_age_.back());
-      by_age_.pop_back();
+  const std::uint64_t hash = hash_of(name, namespace_id);
+  if (const auto* known = by_hash_.find(hash)) {
+    entries_.splice(entries_.begin(), entries_, *known);
+  } else {
+    if (entries_.size() < kLocksMax) {
+      entries_.emplace_front();
+    } else {
+      by_hash_.erase(entries_.back().hash);
+      entries_.splice(entries_.begin(), entries_, std::prev(entries_.end()));
     }
-    by_age_.push_front(key);
-    found = entries_.emplace(key, Entry{}).first;
-    found->second.age = by_age_.begin();
+    entries_.front() = {.hash = hash};
+    by_hash_.set(hash, entries_.begin());
   }
-  Entry& entry = found->second;
-  by_age_.splice(by_age_.begin(), by_age_, entry.age);
-  entry.add(std::max<Nanoseconds>(held_ns, 0));
+  entries_.front().add(std::max<Nanoseconds>(held_ns, 0));
 }
 
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
-  const auto found = entries_.find(hash_of(name, namespace_id));
-  if (found == entries_.end()) return 0;
+  const auto* known = by_hash_.find(hash_of(name, namespace_id));
+  if (known == nullptr) return 0;
   // The 0.9 quantile by nearest rank: of up to 9 the longest, of up to 19 the second longest.
   static_assert(kHoldsKept < 20);
-  const Entry& entry = found->second;
+  const Entry& entry = **known;
   return entry.count < 10 ? entry.longest_ns : entry.second_ns;
 }
 

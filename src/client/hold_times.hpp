@@ -7,15 +7,18 @@
 #include <cstdint>
 #include <list>
 #include <string_view>
-#include <unordered_map>
 
-#include "src/base/block_cache.hpp"
+#include "src/base/id_index.hpp"
 #include "src/base/time.hpp"
 
 namespace driftlock::client {
 
 class HoldTimes {
  public:
+  HoldTimes() = default;
+  HoldTimes(const HoldTimes&) = delete;
+  HoldTimes& operator=(const HoldTimes&) = delete;
+
   static constexpr std::size_t kHoldsKept = 16;
   static constexpr std::size_t kLocksMax = 1024;
 
@@ -28,17 +31,16 @@ class HoldTimes {
   struct Entry {
     void add(Nanoseconds latest_ns);
 
-    std::array<Nanoseconds, kHoldsKept> held_ns{};
-    Nanoseconds longest_ns = 0;  // of these
+    // Of its name: two that share one only blur a guess.
+    std::uint64_t hash = 0;
+    Nanoseconds longest_ns = 0;  // of held_ns
     Nanoseconds second_ns = 0;
     std::uint32_t count = 0;  // ever recorded
-    std::pmr::list<std::size_t>::iterator age;
+    std::array<Nanoseconds, kHoldsKept> held_ns{};
   };
 
-  BlockCache memory_;
-  // By the hash of a name: two that share one only blur a guess.
-  std::pmr::unordered_map<std::size_t, Entry> entries_{&memory_};
-  std::pmr::list<std::size_t> by_age_{&memory_};  // most recently used first
+  std::list<Entry> entries_;  // most recently used first
+  IdIndex<std::list<Entry>::iterator> by_hash_;
 };
 
 }  // namespace driftlock::client

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,10 +31,15 @@ struct LockName {
   // Of a name that is longer than a key what all clients send in its place: see key_of_name().
   LockName(std::uint16_t id, std::string_view name) : namespace_id(id) {
     DRIFTLOCK_ASSERT(!name.empty() && name.size() <= kNameBytesMax);
-    const std::string shortened = name.size() > bytes.size() ? key_of_name(name) : std::string();
-    const std::string_view key = shortened.empty() ? name : shortened;
-    length = static_cast<std::uint8_t>(key.size());
-    std::copy(key.begin(), key.end(), bytes.begin());
+    const auto set = [this](std::string_view key) {
+      length = static_cast<std::uint8_t>(key.size());
+      std::memcpy(bytes.data(), key.data(), key.size());
+    };
+    if (name.size() > bytes.size()) {
+      set(key_of_name(name));
+    } else {
+      set(name);
+    }
   }
   [[nodiscard]] std::string key() const { return {bytes.begin(), bytes.begin() + length}; }
   [[nodiscard]] std::string_view text() const {
@@ -98,7 +104,8 @@ struct Operation {
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
-    full_name = lock.size() > wire::kKeyBytesMax ? lock : std::string_view();
+    full_name.clear();
+    if (lock.size() > wire::kKeyBytesMax) full_name = lock;
   }
   [[nodiscard]] std::string lock_name() const { return full_name.empty() ? name.key() : full_name; }
 };

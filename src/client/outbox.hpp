@@ -12,35 +12,36 @@
 
 namespace driftlock::client {
 
-struct PendingOperation {
-  PendingOperation() = default;
-  PendingOperation(OperationId number, const Operation& asked) : id(number), operation(asked) {}
-
+// Who has asked for an operation, and when.
+struct Submission {
   OperationId id = 0;
-  Operation operation;
   Asker asker = Asker::kProgram;
   Nanoseconds submitted_ns = 0;
   OperationId cancels = 0;
-  std::optional<wire::Request> ready;  // a record made beforehand
   Nanoseconds not_before_ns = kLongAgo;
-
-  // When the program is told that no answer came.
-  [[nodiscard]] Nanoseconds give_up_ns() const {
-    return saturating_add(submitted_ns, saturating_add(operation.wait_ns, operation.patience_ns));
-  }
 };
 
-using PendingList = std::pmr::list<PendingOperation>;
+// When the program is told that no answer came.
+inline Nanoseconds give_up_at(const Operation& operation, Nanoseconds submitted_ns) {
+  return saturating_add(submitted_ns, saturating_add(operation.wait_ns, operation.patience_ns));
+}
+
+struct PendingOperation : Submission {
+  Operation operation;
+  std::optional<wire::Request> ready;  // a record made beforehand
+
+  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+};
+
+using PendingList = CachedList<PendingOperation>;
 
 class Outbox {
  public:
   // Counts on, whatever becomes of the operation.
   [[nodiscard]] OperationId new_id() { return ++last_id_; }
 
-  OperationId add(const Operation& operation, const LocalTime& now) {
-    PendingOperation& added = pending_.emplace_back(new_id(), operation);
-    added.submitted_ns = now.local_ns;
-    return added.id;
+  void add(const Submission& submission, const Operation& operation) {
+    pending_.push_back({submission, operation, std::nullopt});
   }
   // The library's own go first: they keep or end what is held.
   PendingOperation& add_own(wire::Op op, const LocalTime& now) {
@@ -88,7 +89,7 @@ class Outbox {
   }
 
   BlockCache memory_;
-  PendingList pending_{&memory_};
+  PendingList pending_{memory_};
   OperationId last_id_ = 0;
 };
 

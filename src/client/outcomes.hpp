@@ -12,8 +12,10 @@ namespace driftlock::client {
 
 class Outcomes {
  public:
+  explicit Outcomes(BlockCache& memory) : completions_(memory), events_(memory) {}
+
   void add(Completion&& completion) { completions_.push_back(std::move(completion)); }
-  // One without an answer of the node; the caller fills in the rest.
+  // The caller fills in the rest.
   Completion& add(OperationId id, wire::Op op, Verdict verdict, Nanoseconds took_ns) {
     Completion& completion = completions_.emplace_back();
     completion.id = id;
@@ -30,25 +32,31 @@ class Outcomes {
 
   [[nodiscard]] bool has_completion() const { return !completions_.empty(); }
   [[nodiscard]] bool next(Completion& completion) { return take(completions_, completion); }
-  // The oldest where it lies, or null; and its end. Others may be added in between.
-  [[nodiscard]] Completion* oldest() {
-    return completions_.empty() ? nullptr : &completions_.front();
+  // Without a copy: each of which keep(completion) is true goes to the end of a list with the same
+  // memory. It may add others.
+  template <typename Keep>
+  void pass_on(CachedList<Completion>& to, Keep&& keep) {
+    while (!completions_.empty()) {
+      if (keep(completions_.front())) {
+        to.splice(to.end(), completions_, completions_.begin());
+      } else {
+        completions_.pop_front();
+      }
+    }
   }
-  void drop_oldest() { completions_.pop_front(); }
   [[nodiscard]] bool next(Event& event) { return take(events_, event); }
 
  private:
   template <typename Outcome>
-  [[nodiscard]] static bool take(std::pmr::list<Outcome>& from, Outcome& outcome) {
+  [[nodiscard]] static bool take(CachedList<Outcome>& from, Outcome& outcome) {
     if (from.empty()) return false;
     outcome = std::move(from.front());
     from.pop_front();
     return true;
   }
 
-  BlockCache memory_;
-  std::pmr::list<Completion> completions_{&memory_};
-  std::pmr::list<Event> events_{&memory_};
+  CachedList<Completion> completions_;
+  CachedList<Event> events_;
 };
 
 }  // namespace driftlock::client

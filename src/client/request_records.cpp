@@ -29,13 +29,8 @@ bool fill_cancel(OperationId given_up, Flights& flights, wire::CancelRequest& re
 
 }  // namespace
 
-bool fill_record(const PendingOperation& pending, const HeldLocks& held, Flights& flights,
-                 wire::Request& record) {
-  const Operation& operation = pending.operation;
-  if (pending.ready) {
-    record = *pending.ready;
-    return true;
-  }
+bool fill_record(const Operation& operation, OperationId cancels, const HeldLocks& held,
+                 Flights& flights, wire::Request& record) {
   if (operation.op == wire::Op::kProbeReport) {
     record = std::bit_cast<wire::Request>(operation.report);
     return true;
@@ -71,7 +66,7 @@ bool fill_record(const PendingOperation& pending, const HeldLocks& held, Flights
       wire::as<wire::ReclaimCompleteRequest>(record).map_version = operation.map_version;
       break;
     case wire::Op::kCancel:
-      return fill_cancel(pending.cancels, flights, wire::as<wire::CancelRequest>(record));
+      return fill_cancel(cancels, flights, wire::as<wire::CancelRequest>(record));
     default:
       if (!wire::uses_slot(operation.op) && wire::takes_more(operation.op)) {
         if (operation.op == wire::Op::kQuery && !operation.asks_who) break;

@@ -12,8 +12,8 @@
 namespace driftlock::client {
 
 // False where there is nothing to send: what a cancel names has ended meanwhile.
-[[nodiscard]] bool fill_record(const PendingOperation& pending, const HeldLocks& held,
-                               Flights& flights, wire::Request& record);
+[[nodiscard]] bool fill_record(const Operation& operation, OperationId cancels,
+                               const HeldLocks& held, Flights& flights, wire::Request& record);
 // Puts the names of a group's locks into the records that follow its request; false where there are
 // none, or too many.
 [[nodiscard]] bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight);

@@ -236,7 +236,7 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
     // Whose it is, the cancel's answer tells. What it was granted before it was divided may come
     // late.
     if (!flight.answer || news != FlightNews::kGranted) flight.answer = reply;
-    flight.next_send_ns = kNever;
+    flights_.send_at(flight, kNever);
     return;
   }
   if (before == FlightState::kCancelled && news != FlightNews::kAnswered) {
@@ -319,7 +319,9 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     renew_at_ns_ = done.first_sent_ns +
                    nonces_.jittered(lease_.renewal_gap(done.first_sent_ns, part), kRenewalSpread);
   }
-  Completion completion;
+  Completion* const told = done.asker == Asker::kProgram
+                               ? &outcomes_.add(id, op, verdict, now.local_ns - done.submitted_ns)
+                               : nullptr;
   if (answered && op == wire::Op::kRelease) {
     if (!early_.empty() &&
         early_.receive_again(done.record, reply, lease_.is_current(reply.map_version), now)) {
@@ -329,17 +331,15 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   } else if (answered && op == wire::Op::kRecall && is_elsewhere(reply.status)) {
     early_.give_back_elsewhere(done.record, reply.status, moves_, now);
   } else if (answered && reply.status == wire::Status::kOk) {
-    note_grants(done, reply, completion, now);
+    note_grants(done, reply, told, now);
   } else if (answered && op == wire::Op::kConvert) {
     if (reply.status == wire::Status::kNotHeld) held_.revoke(wire::token_of(done.record));
     // Sent elsewhere it may have been granted before, unheard.
     if (!is_elsewhere(reply.status)) held_.note_lowered(done.record, false);
   }
   held_.revoke_heard_before();
-  if (done.asker != Asker::kProgram) return;
-  completion.id = id;
-  completion.op = op;
-  completion.verdict = verdict;
+  if (told == nullptr) return;
+  Completion& completion = *told;
   completion.reply = reply;
   if (wire::may_wait(op)) completion.reply.token = held_.newest(reply.token);
   if (done.deadlocked && reply.status == wire::Status::kTimeout) completion.reply.holders = 1;
@@ -347,22 +347,20 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   completion.passed_release = done.passed_release;
   completion.repeated = done.times_sent > 1;
   completion.unheard = op == wire::Op::kRelease && done.times_sent == 0;
-  completion.took_ns = now.local_ns - done.submitted_ns;
-  outcomes_.add(std::move(completion));
 }
 
-void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply,
-                              Completion& completion, const LocalTime& now) {
+void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Completion* told,
+                              const LocalTime& now) {
   const wire::Request& record = flight.record;
   // Granted after its program was told that no answer came: nobody else would give it back.
   const bool unwanted = flight.asker == Asker::kNobody;
+  std::shared_ptr<LockView> lock;
   if (record.op == wire::Op::kAcquire) {
-    completion.lock = held_.grant(wire::as<wire::AcquireRequest>(record),
-                                  {reply.token, reply.ticket}, lease_.view(), now);
+    lock = held_.grant(wire::as<wire::AcquireRequest>(record), {reply.token, reply.ticket},
+                       lease_.view(), now);
     if (unwanted) outbox_.release(name_in(record), reply.token, 0, now);
   } else if (record.op == wire::Op::kConvert) {
-    completion.lock =
-        held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
+    lock = held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
     early_.confirm(reply.token, now);
   } else if (record.op == wire::Op::kAcquireGroup) {
     for (std::size_t i = 0; i < flight.grants.size(); ++i) {
@@ -372,11 +370,12 @@ void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply,
       member.namespace_id = name.namespace_id;
       member.key_length = name.length;
       member.key = name.bytes;
-      completion.group.push_back(
-          {flight.grants[i].token, held_.grant(member, flight.grants[i], lease_.view(), now)});
+      auto view = held_.grant(member, flight.grants[i], lease_.view(), now);
+      if (told != nullptr) told->group.push_back({flight.grants[i].token, std::move(view)});
       if (unwanted) outbox_.release(name, flight.grants[i].token, 0, now);
     }
   }
+  if (told != nullptr) told->lock = std::move(lock);
 }
 
 void SessionCore::note_release(const Flight& flight, wire::Status status, const LocalTime& now) {

@@ -6,9 +6,10 @@
 
 namespace driftlock::client {
 
-SessionCore::SessionCore(const SessionOptions& options, const SecretKey& seed)
+SessionCore::SessionCore(const SessionOptions& options, const SecretKey& seed, BlockCache* memory)
     : options_(options),
       nonces_(seed),
+      outcomes_(memory != nullptr ? *memory : memory_),
       lease_(options.drift_bound),
       held_(outcomes_),
       early_(held_, outbox_, lease_),
@@ -72,12 +73,14 @@ void SessionCore::close(const LocalTime& now) {
 
 OperationId SessionCore::submit(const Operation& operation, const LocalTime& now) {
   if (now.local_ns != observed_local_ns_) observe(now);
-  if (std::optional<Completion> taken = take_advance(operation, now)) {
-    const OperationId id = taken->id;
-    outcomes_.add(*std::move(taken));
-    return id;
+  if (early_.has_any()) {
+    if (std::optional<Completion> taken = take_advance(operation, now)) {
+      const OperationId id = taken->id;
+      outcomes_.add(*std::move(taken));
+      return id;
+    }
+    early_.make_way_for(operation, now);
   }
-  early_.make_way_for(operation, now);
   if (operation.op == wire::Op::kRelease) {
     HeldLock* held = held_.find(held_.newest(operation.token));
     if (held != nullptr) ++held->releasing;
@@ -90,7 +93,12 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   if (operation.op == wire::Op::kAcquire && !operation.full_name.empty()) {
     introductions_.name_lock(operation, phase_ == Phase::kOpen, now);
   }
-  return outbox_.add(operation, now);
+  static constexpr std::optional<wire::Request> kNoRecord;
+  const Submission submission{.id = outbox_.new_id(), .submitted_ns = now.local_ns};
+  const bool is_next = phase_ == Phase::kOpen && outbox_.pending().empty();
+  if (!is_next || !assign(submission, operation, kNoRecord, now))
+    outbox_.add(submission, operation);
+  return submission.id;
 }
 
 std::optional<Completion> SessionCore::take_advance(const Operation& operation,
@@ -157,7 +165,7 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
   if (bytes == 0 && (phase_ == Phase::kOpen || phase_ == Phase::kClosing)) {
     PendingList& pending = outbox_.pending();
     for (auto it = pending.begin(); it != pending.end();) {
-      it = assign(*it, now) ? pending.erase(it) : std::next(it);
+      it = assign(*it, it->operation, it->ready, now) ? pending.erase(it) : std::next(it);
     }
     bytes = write_due(now, out);
   }
@@ -201,6 +209,8 @@ bool SessionCore::idle() const {
 }
 
 bool SessionCore::withdraw(OperationId id) {
+  Flight* flight = flights_.find(id);
+  if (flight != nullptr) return flights_.take_back(*flight);
   return std::erase_if(outbox_.pending(), [id](const auto& each) { return each.id == id; }) != 0;
 }
 

@@ -103,7 +103,8 @@ struct SessionCounters {
 
 class SessionCore {
  public:
-  SessionCore(const SessionOptions& options, const SecretKey& seed);
+  // `memory`: for its completions; null: its own.
+  SessionCore(const SessionOptions& options, const SecretKey& seed, BlockCache* memory = nullptr);
   SessionCore(const SessionCore&) = delete;
   SessionCore& operator=(const SessionCore&) = delete;
 
@@ -132,14 +133,16 @@ class SessionCore {
   void receive(std::span<const std::uint8_t> datagram, const LocalTime& now);
   // Local time by which next_datagram() wants to be called again.
   [[nodiscard]] Nanoseconds wake_at() const;
+  // What that was when next_datagram() last had nothing; kNever once it has observed again.
+  [[nodiscard]] Nanoseconds promised_wake_at() const { return promised_wake_ns_; }
   // To be called on every wake-up, before anything else is believed.
   void observe(const LocalTime& now);
 
   [[nodiscard]] bool next_completion(Completion& completion) { return outcomes_.next(completion); }
-  // The same without a copy: take(completion) for each. It must not ask for completions itself.
-  template <typename Take>
-  void take_completions(Take&& take) {
-    for (; Completion* oldest = outcomes_.oldest(); outcomes_.drop_oldest()) take(*oldest);
+  // See Outcomes::pass_on(). `keep` must not ask for completions itself.
+  template <typename Keep>
+  void pass_completions(CachedList<Completion>& to, Keep&& keep) {
+    outcomes_.pass_on(to, keep);
   }
   [[nodiscard]] bool has_completion() const { return outcomes_.has_completion(); }
   [[nodiscard]] bool next_event(Event& event) { return outcomes_.next(event); }
@@ -256,9 +259,10 @@ class SessionCore {
   // session_sending.cpp: what is sent when.
   void plan_renewal(const LocalTime& now);
   void renew_at_once(const LocalTime& now);
-  [[nodiscard]] bool assign(const PendingOperation& pending, const LocalTime& now);
-  [[nodiscard]] std::size_t free_slot(const PendingOperation& pending) const;
-  [[nodiscard]] bool is_kept_out(const PendingOperation& pending) const;
+  [[nodiscard]] bool assign(const Submission& asked, const Operation& operation,
+                            const std::optional<wire::Request>& ready, const LocalTime& now);
+  [[nodiscard]] bool must_wait(const Flight& flight, const Operation& operation) const;
+  [[nodiscard]] bool is_kept_out(OperationId id, const Operation& wanted) const;
   std::size_t write_due(const LocalTime& now, std::span<std::uint8_t> out);
   void mark_sent(Flight& flight, const LocalTime& now);
   void repeat_while_queued(Flight& flight, const LocalTime& now);
@@ -288,13 +292,14 @@ class SessionCore {
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
-  void note_grants(const Flight& flight, const wire::Reply& reply, Completion& completion,
+  void note_grants(const Flight& flight, const wire::Reply& reply, Completion* told,
                    const LocalTime& now);
   void note_release(const Flight& flight, wire::Status status, const LocalTime& now);
   void announce(HolderState state);
 
   SessionOptions options_;
   NonceSource nonces_;
+  BlockCache memory_;
   Outcomes outcomes_;
   Outbox outbox_;
   Flights flights_;

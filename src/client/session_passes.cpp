@@ -45,7 +45,8 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
       may_go_with_open(pending.front().operation, options_)) {
     features_ = pass.features;
     flights_.begin(options_.slots);
-    if (assign(pending.front(), now)) pending.pop_front();
+    const PendingOperation& first = pending.front();
+    if (assign(first, first.operation, first.ready, now)) pending.pop_front();
   }
   Flight* acquire = flights_.in_slot(kFirstSlot);
   if (acquire == nullptr) return 1;

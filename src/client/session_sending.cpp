@@ -42,47 +42,44 @@ void SessionCore::renew_at_once(const LocalTime& now) {
   if (flight == nullptr || flight->record.op != wire::Op::kRenew) return;
   const bool sent_lately =
       now.local_ns < saturating_add(flight->last_sent_ns, options_.retry_min_ns);  // if it ever was
-  if (!sent_lately) flight->next_send_ns = now.local_ns;
+  if (!sent_lately) flights_.send_at(*flight, now.local_ns);
 }
 
 // By what the program has itself: a node without separate holds would count the two as one.
-bool SessionCore::is_kept_out(const PendingOperation& pending) const {
-  const Operation& wanted = pending.operation;
+bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
   if (!wanted.own_hold || (features_ & wire::kSeparateHolds) != 0) return false;
   if (held_.keeps_out(wanted) || flights_.must_end_before(wanted)) return true;
   for (const PendingOperation& earlier : outbox_.pending()) {
-    if (earlier.id == pending.id) return false;
+    if (earlier.id == id) return false;
     if (earlier.operation.own_hold && have_a_lock_in_common(earlier.operation, wanted)) return true;
   }
   return false;
 }
 
-std::size_t SessionCore::free_slot(const PendingOperation& pending) const {
-  const Operation& operation = pending.operation;
+// Although a request slot is free.
+bool SessionCore::must_wait(const Flight& flight, const Operation& operation) const {
   const wire::Op op = operation.op;
+  if (op == wire::Op::kRenew) return false;
   // What is held comes before what is wanted.
-  if (op != wire::Op::kReclaim && op != wire::Op::kRenew && reclaiming_ > 0) {
-    return Flights::kNoSlot;
+  if (op != wire::Op::kReclaim && reclaiming_ > 0) return true;
+  if (op == wire::Op::kReclaim) {
+    const LockName name = name_in(flight.record);
+    if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
   }
-  const std::size_t slot = flights_.free_slot(operation, renewing_);
-  if (slot == Flights::kNoSlot || op == wire::Op::kRenew) return slot;
-  if (op == wire::Op::kReclaim && pending.ready) {
-    const LockName name = name_in(*pending.ready);
-    if (flights_.may_take_again(name) || flights_.may_change(name)) return Flights::kNoSlot;
-  }
-  const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
-  const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
   for (const PendingOperation& earlier : outbox_.pending()) {
-    if (earlier.id == pending.id) break;
+    if (earlier.id == flight.id) break;
     const bool first = goes_first(earlier.operation.op, op);
-    if (first && earlier.operation.name == operation.name) return Flights::kNoSlot;
+    if (first && earlier.operation.name == operation.name) return true;
+  }
+  if (moves_.adopting() > 0) {
+    const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
+    const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
+    if (held_.takes_up_first(operation) || (named != nullptr && named->adopting)) return true;
   }
   const bool passes = operation.own_hold && operation.passes_release;
-  const bool not_yet = held_.keeps_first(operation) ||
-                       flights_.must_end_before(operation, passes) ||
-                       (moves_.adopting() > 0 && held_.takes_up_first(operation)) ||
-                       (named != nullptr && named->adopting) || is_kept_out(pending);
-  return not_yet ? Flights::kNoSlot : slot;
+  return (held_.any_early() && held_.keeps_first(operation)) ||
+         flights_.must_end_before(operation, passes) ||
+         (operation.own_hold && is_kept_out(flight.id, operation));
 }
 
 namespace {
@@ -99,34 +96,39 @@ void bound_by_term(const HeldLock* moving, const SessionLease& lease, double dri
 
 }  // namespace
 
-// False where it has to wait.
-bool SessionCore::assign(const PendingOperation& pending, const LocalTime& now) {
-  if (now.local_ns < pending.not_before_ns) return false;
-  const Operation& operation = pending.operation;
+// False where it has to wait. `ready`: its record, where that was made beforehand.
+bool SessionCore::assign(const Submission& asked, const Operation& operation,
+                         const std::optional<wire::Request>& ready, const LocalTime& now) {
+  if (now.local_ns < asked.not_before_ns) return false;
   const bool plain = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kRelease;
-  if (plain && flights_.free_slot(operation, renewing_) == Flights::kNoSlot) return false;
-  Flight flight;
-  flight.id = pending.id;
-  flight.asker = pending.asker;
-  flight.cancels = pending.cancels;
-  flight.submitted_ns = pending.submitted_ns;
+  const std::size_t slot = flights_.free_slot(operation, renewing_);
+  if (plain && slot == Flights::kNoSlot) return false;
+  Flight& flight = flights_.draft(slot);
+  flight.id = asked.id;
+  flight.asker = asked.asker;
+  flight.cancels = asked.cancels;
+  flight.submitted_ns = asked.submitted_ns;
   flight.next_send_ns = now.local_ns;
   flight.wait_ns = operation.wait_ns;
   flight.hold_ns = operation.hold_ns;
   flight.waited_ns = operation.waited_ns;
   if (operation.op == wire::Op::kClose) {
-    flight.give_up_ns = saturating_add(pending.submitted_ns, kClosePatienceNs);
-  } else if (pending.asker == Asker::kProgram) {
-    flight.give_up_ns = pending.give_up_ns();
+    flight.give_up_ns = saturating_add(asked.submitted_ns, kClosePatienceNs);
+  } else if (asked.asker == Asker::kProgram) {
+    flight.give_up_ns = give_up_at(operation, asked.submitted_ns);
   }
-  if (!fill_record(pending, held_, flights_, flight.record)) return true;
+  if (ready) {
+    flight.record = *ready;
+  } else if (!fill_record(operation, asked.cancels, held_, flights_, flight.record)) {
+    return true;
+  }
   if (operation.op == wire::Op::kAcquireGroup &&
       !fill_group(operation.group, (features_ & wire::kPacksGroups) != 0, flight)) {
     const wire::Reply refusal = answer_to(flight.record, wire::Status::kBadRequest);
     finish(flight, Verdict::kAnswered, refusal, now);
     return true;
   }
-  if (held_.release_here(operation)) {
+  if (operation.op == wire::Op::kRelease && held_.release_here(operation)) {
     const wire::Reply released = answer_to(flight.record, wire::Status::kOk);
     finish(flight, Verdict::kAnswered, released, now);
     return true;
@@ -146,13 +148,12 @@ bool SessionCore::assign(const PendingOperation& pending, const LocalTime& now) 
   if (operation.own_hold && (features_ & wire::kSeparateHolds) != 0) {
     flight.record.flags |= wire::kOwnHold;
   }
-  const std::size_t slot = free_slot(pending);
-  if (slot == Flights::kNoSlot) return false;
-  if (pending.asker == Asker::kMove) {
+  if (slot == Flights::kNoSlot || must_wait(flight, operation)) return false;
+  if (asked.asker == Asker::kMove) {
     bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
-  flights_.place(std::move(flight), slot);
+  flights_.place(slot);
   return true;
 }
 
@@ -187,7 +188,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
   if (flight.state == FlightState::kQueued || flight.state == FlightState::kCancelling) {
     repeat_while_queued(flight, now);
   } else {
-    flight.next_send_ns = now.local_ns + retry_ns(flight.tries);
+    flights_.send_at(flight, now.local_ns + retry_ns(flight.tries));
   }
   ++flight.times_sent;
   ++flight.tries;
@@ -199,16 +200,15 @@ void SessionCore::repeat_while_queued(Flight& flight, const LocalTime& now) {
   const Nanoseconds deadline =
       saturating_add(flight.first_sent_ns, saturating_add(flight.wait_ns, retry_ns(0)));
   const Nanoseconds again = now.local_ns + nonces_.jittered(options_.queued_repeat_ns, kSpread);
-  flight.next_send_ns = now.local_ns < deadline ? std::min(again, deadline) : again;
+  flights_.send_at(flight, now.local_ns < deadline ? std::min(again, deadline) : again);
 }
 
 std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
   std::array<OperationId, wire::kOpsMax> ids{};
   std::size_t count = 0;
   bool full = false;
-  flights_.for_each([&](Flight& flight) {
-    if (full || flight.next_send_ns > now.local_ns) return;
-    full = count > 0 && count + 1 + flight.more.size() > wire::kOpsSentMax;
+  flights_.for_each_due(now.local_ns, [&](Flight& flight) {
+    full = full || (count > 0 && count + 1 + flight.more.size() > wire::kOpsSentMax);
     if (full) return;
     mark_sent(flight, now);
     ids[count] = flight.id;

@@ -42,8 +42,8 @@ class ThreadHolds {
   void forget_lost();
 
   BlockCache memory_;
-  std::pmr::unordered_map<std::uint64_t, Hold> holds_{&memory_};  // by token
-  std::pmr::unordered_map<Key, std::uint64_t, KeyHash> tokens_{&memory_};
+  CachedMap<std::uint64_t, Hold> holds_{memory_};  // by token
+  CachedMap<Key, std::uint64_t, KeyHash> tokens_{memory_};
   std::size_t swept_at_ = 64;  // so many holds: those that were lost are looked for
 };
 

@@ -192,6 +192,17 @@ TEST_F(ClientSession, ACancelledWaitLeavesNothingBehind) {
   EXPECT_EQ(world.engine().gauges().locks_in_use.read(), 0U);
 }
 
+TEST_F(ClientSession, AWaitThatIsCancelledBeforeItIsSentNeedsNoNode) {
+  SessionCore& core = open();
+  world.node_up = false;
+  const OperationId waiting = core.submit(acquire("a", 20 * kSecond), world.now());
+  core.cancel(waiting, world.now());
+  EXPECT_TRUE(core.idle());
+  EXPECT_EQ(finish(core, waiting).reply.status, wire::Status::kCancelled);
+  world.node_up = true;
+  EXPECT_EQ(perform(core, acquire("b")).reply.status, wire::Status::kOk);
+}
+
 TEST_F(ClientSession, ACancelThatCrossesTheGrantGivesItBack) {
   SessionCore& first = open();
   SessionCore& second = open();

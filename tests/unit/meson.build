@@ -1,6 +1,6 @@
 # One executable per room: a failing room does not hide another, and each links only what it tests.
 foreach room, spec : {
-    'base': [['base_test.cpp'], [base_dep]],
+    'base': [['base_test.cpp', 'containers_test.cpp'], [base_dep]],
     'mac': [['mac_portable_test.cpp'], [lock_dep]],
     'frame': [['frame_test.cpp'], [lock_dep]],
     'lock': [['deadlock_test.cpp', 'engine_held_test.cpp', 'engine_parts_test.cpp', 'lock_table_test.cpp', 'engine_access_test.cpp', 'engine_advance_test.cpp',
@@ -36,7 +36,7 @@ foreach room, spec : {
     ],
     'who': [['engine_who_test.cpp'], [client_dep]],
     'client': [['client_advance_test.cpp', 'client_moving_locks_test.cpp', 'client_cluster_test.cpp',
-       'client_lost_answers_test.cpp', 'client_opening_test.cpp', 'client_parts_test.cpp', 'client_passes_test.cpp',
+       'client_lost_answers_test.cpp', 'client_opening_test.cpp', 'client_flights_test.cpp', 'client_parts_test.cpp', 'client_passes_test.cpp',
        'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
     'check': [['check_history_test.cpp'], [check_dep]],
     'cluster': [['cluster_absence_test.cpp', 'cluster_hand_over_test.cpp', 'cluster_member_test.cpp', 'cluster_owner_test.cpp',

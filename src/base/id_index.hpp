@@ -1,0 +1,77 @@
+// IdIndex: small values by 64-bit numbers that no stranger chooses. One array with linear probing:
+// a lookup touches one cache line and divides nothing. It grows as needed, and never shrinks.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace driftlock {
+
+template <typename Value>
+class IdIndex {
+ public:
+  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] bool empty() const { return size_ == 0; }
+
+  // Null where it is not there. Valid until the next change.
+  [[nodiscard]] const Value* find(std::uint64_t id) const {
+    const Place& place = places_[place_of(id)];
+    return place.used ? &place.value : nullptr;
+  }
+  void set(std::uint64_t id, Value value) {
+    if (4 * size_ >= places_.size()) grow();
+    Place& place = places_[place_of(id)];
+    if (!place.used) ++size_;
+    place.id = id;
+    place.value = std::move(value);
+    place.used = true;
+  }
+  void erase(std::uint64_t id) {
+    std::size_t gap = place_of(id);
+    if (!places_[gap].used) return;
+    --size_;
+    // Whatever was pushed past the gap moves up, so that no search ends too early.
+    for (std::size_t at = wrap(gap + 1); places_[at].used; at = wrap(at + 1)) {
+      if (wrap(at - home_of(places_[at].id)) < wrap(at - gap)) continue;
+      places_[gap] = std::move(places_[at]);
+      gap = at;
+    }
+    places_[gap].used = false;
+  }
+
+ private:
+  struct Place {
+    std::uint64_t id = 0;
+    Value value{};
+    bool used = false;
+  };
+
+  [[nodiscard]] std::size_t wrap(std::size_t at) const { return at & mask_; }
+  // Fibonacci hashing: numbers that follow each other lie far apart.
+  [[nodiscard]] std::size_t home_of(std::uint64_t id) const {
+    return static_cast<std::size_t>(id * 0x9E3779B97F4A7C15U >> std::countl_zero(mask_));
+  }
+  // Where it is, or would be put.
+  [[nodiscard]] std::size_t place_of(std::uint64_t id) const {
+    std::size_t at = home_of(id);
+    while (places_[at].used && places_[at].id != id) at = wrap(at + 1);
+    return at;
+  }
+  void grow() {
+    std::vector<Place> before = std::exchange(places_, std::vector<Place>(2 * places_.size()));
+    mask_ = places_.size() - 1;
+    for (Place& each : before) {
+      if (each.used) places_[place_of(each.id)] = std::move(each);
+    }
+  }
+
+  std::vector<Place> places_ =
+      std::vector<Place>(16);  // a power of two, a quarter of them used at most
+  std::uint64_t mask_ = places_.size() - 1;
+  std::size_t size_ = 0;
+};
+
+}  // namespace driftlock

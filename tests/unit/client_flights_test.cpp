@@ -1,0 +1,73 @@
+// Flights: which of the operations under way are due to be sent.
+#include <gtest/gtest.h>
+
+#include "src/client/flights.hpp"
+
+namespace driftlock::client {
+namespace {
+
+using Ids = std::vector<OperationId>;
+
+class DueFlights : public ::testing::Test {
+ protected:
+  DueFlights() { flights.begin(8); }
+
+  Flight& place(std::size_t slot, Nanoseconds now_ns) {
+    Flight& flight = flights.draft(slot);
+    flight.id = slot;
+    flight.next_send_ns = now_ns;
+    flights.place(slot);
+    return flight;
+  }
+  // Each that is sent is to be repeated 100 ns later.
+  Ids send(Nanoseconds now_ns, std::size_t at_most = 8) {
+    Ids sent;
+    flights.for_each_due(now_ns, [&](Flight& flight) {
+      if (sent.size() == at_most) return;
+      sent.push_back(flight.id);
+      ++flight.times_sent;
+      flights.send_at(flight, now_ns + 100);
+    });
+    return sent;
+  }
+
+  Flights flights;
+};
+
+TEST_F(DueFlights, AreTheNewOnesAndThoseWhoseRepeatHasCome) {
+  place(2, 0);
+  EXPECT_EQ(send(0), Ids{2});
+  place(1, 50);
+  EXPECT_EQ(send(50), Ids{1});
+  EXPECT_EQ(send(99), Ids{});
+  place(3, 100);
+  EXPECT_EQ(send(100), (Ids{2, 3}));
+  EXPECT_EQ(send(150), Ids{1});
+}
+
+TEST_F(DueFlights, StayDueWhereTheDatagramIsFull) {
+  for (const std::size_t slot : {1, 2, 3}) place(slot, 0);
+  EXPECT_EQ(send(0, 2), (Ids{1, 2}));
+  EXPECT_EQ(send(0), Ids{3});
+}
+
+TEST_F(DueFlights, IncludeOneThatIsHurriedAndNoneThatHasEnded) {
+  Flight& hurried = place(1, 0);
+  EXPECT_EQ(send(0), Ids{1});
+  flights.end(place(2, 10));
+  EXPECT_EQ(send(10), Ids{});
+  flights.send_at(hurried, 20);
+  EXPECT_EQ(send(20), Ids{1});
+}
+
+TEST_F(DueFlights, OneThatIsTakenBackLeavesItsNumberToTheNext) {
+  EXPECT_TRUE(flights.take_back(place(1, 0)));
+  EXPECT_EQ(send(0), Ids{});
+  Flight& next = place(1, 0);
+  EXPECT_EQ(std::uint32_t{next.record.sequence}, 1U);
+  EXPECT_EQ(send(0), Ids{1});
+  EXPECT_FALSE(flights.take_back(next));
+}
+
+}  // namespace
+}  // namespace driftlock::client
