@@ -59,6 +59,7 @@ class Callers {
   }
   void leave(Place caller) { spare_.splice(spare_.begin(), present_, caller); }
   [[nodiscard]] std::size_t count() const { return present_.size(); }
+  [[nodiscard]] std::size_t asleep() const { return asleep_; }
   [[nodiscard]] bool any_of_another_thread() const {
     return std::ranges::any_of(
         present_, [](const Caller& each) { return each.thread != std::this_thread::get_id(); });
@@ -73,6 +74,7 @@ class Callers {
 
   void sleep(Caller& caller, std::unique_lock<BriefMutex>& held) {
     caller.state = Caller::State::kAsleep;
+    ++asleep_;
     caller.bell->rung &= ~caller.bit;
     held.unlock();
     transport_.wait_for_bit(caller.bell->rung, caller.bit);
@@ -86,6 +88,7 @@ class Callers {
     caller.state = Caller::State::kWoken;
     caller.bell->to_be_rung |= caller.bit;
     any_to_be_rung_ = true;
+    --asleep_;
     ++waking_;
     return true;
   }
@@ -128,6 +131,7 @@ class Callers {
   std::list<Caller> spare_;
   std::deque<Bell> bells_;  // none moves
   bool any_to_be_rung_ = false;
+  std::size_t asleep_ = 0;
   std::size_t waking_ = 0;  // woken, and have not run yet
 };
 

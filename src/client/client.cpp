@@ -179,8 +179,13 @@ Result<Completion> Client::resolve(const Completion& completion) const {
 Result<Completion> Client::acquire(Operation operation, bool reentrant,
                                    const std::stop_token& stop) {
   if (!is_ours()) return usable().error();
-  const std::thread::id thread = std::this_thread::get_id();
   Held held(mutex_);
+  return acquire(held, operation, reentrant, stop);
+}
+
+Result<Completion> Client::acquire(Held& held, Operation& operation, bool reentrant,
+                                   const std::stop_token& stop) {
+  const std::thread::id thread = std::this_thread::get_id();
   if (reentrant && !stopping_) {
     if (auto again = holds_.take_again(thread, operation)) return *std::move(again);
   }
@@ -245,8 +250,7 @@ void Client::cancel(client::OperationId id) {
   pass_on(held);
 }
 
-Result<Operation> Client::name(wire::Op op, std::string_view key) const {
-  if (const Status named = check_lock_name(key); !named.ok()) return named.error();
+Operation Client::named(wire::Op op, std::string_view key) const {
   Operation operation;
   operation.op = op;
   operation.name_lock(options_.namespace_id, key);
@@ -255,33 +259,38 @@ Result<Operation> Client::name(wire::Op op, std::string_view key) const {
 }
 
 Result<LockAnswer> Client::lock(std::string_view key, const LockOptions& options) {
-  Result<Operation> operation = name(wire::Op::kAcquire, key);
-  if (!operation.ok()) return operation.error();
-  operation->mode = options.mode;
+  if (const Status name = check_lock_name(key); !name.ok()) return name.error();
+  if (!is_ours()) return usable().error();
+  Operation operation = named(wire::Op::kAcquire, key);
+  operation.mode = options.mode;
   if (options.mode == wire::Mode::kSemaphore) {
-    operation->permits = options.permits;
-    operation->permits_max = options.permits_max;
+    operation.permits = options.permits;
+    operation.permits_max = options.permits_max;
   }
-  operation->wait_ns = options.wait_ns;
-  operation->hold_ns = options.hold_ns;
-  Result<Completion> completion = acquire(*operation, options.reentrant, options.stop);
+  operation.wait_ns = options.wait_ns;
+  operation.hold_ns = options.hold_ns;
+  Held held(mutex_);
+  const Result<Completion> completion = acquire(held, operation, options.reentrant, options.stop);
   if (!completion.ok()) return completion.error();
-  LockAnswer answer;
-  answer.status = completion->reply.status;
-  if (answer.status == wire::Status::kOk) answer.lock = adopt(*operation, *completion);
-  return answer;
+  if (completion->reply.status != wire::Status::kOk)
+    return LockAnswer{completion->reply.status, {}};
+  return LockAnswer{wire::Status::kOk, adopt(held, operation, completion.value())};
 }
 
 Lock Client::adopt(const Operation& operation, const Completion& granted) {
+  Held held(mutex_);
+  return adopt(held, operation, granted);
+}
+
+Lock Client::adopt(Held& /*held*/, const Operation& operation, const Completion& granted) {
   Lock lock;
   if (granted.lock == nullptr) return lock;
+  granted.lock->set_name(operation.full_name.empty() ? operation.name.text() : operation.full_name);
   lock.client_ = this;
   lock.namespace_id_ = operation.name.namespace_id;
   lock.token_ = granted.reply.token;
   lock.lease_end_ns_ = granted.reply.lease_end_ns;
   lock.view_ = granted.lock;
-  const std::lock_guard held(mutex_);
-  lock.view_->set_name(operation.full_name.empty() ? operation.name.text() : operation.full_name);
   return lock;
 }
 
@@ -293,13 +302,13 @@ Result<wire::Status> Client::unlock(Lock& lock) {
 }
 
 Result<wire::Status> Client::unlock(std::string_view key, std::uint64_t token) {
-  Result<Operation> operation = name(wire::Op::kRelease, key);
-  if (!operation.ok()) return operation.error();
-  operation->token = token;
+  if (const Status name = check_lock_name(key); !name.ok()) return name.error();
+  Operation operation = named(wire::Op::kRelease, key);
+  operation.token = token;
   if (!is_ours()) return usable().error();
   Held held(mutex_);
   if (!stopping_ && !holds_.release(token)) return wire::Status::kOk;
-  Result<Completion> completion = call(held, *operation, {});
+  Result<Completion> completion = call(held, operation, {});
   if (!completion.ok()) return completion.error();
   return completion->reply.status;
 }
@@ -312,24 +321,24 @@ void Client::release_later(const Lock& lock) {
   if (lock.view_->lost() || !is_ours()) return;
   Held held(mutex_);
   if (stopping_ || !holds_.release(lock.token_)) return;
-  Result<Operation> operation = name(wire::Op::kRelease, lock.key());
-  operation->token = lock.token_;
-  start(held, *operation, nullptr);
+  Operation operation = named(wire::Op::kRelease, lock.key());
+  operation.token = lock.token_;
+  start(held, operation, nullptr);
 }
 
 Result<wire::Reply> Client::query(std::string_view key) {
-  Result<Operation> operation = name(wire::Op::kQuery, key);
-  if (!operation.ok()) return operation.error();
-  Result<Completion> completion = call(*operation);
+  if (const Status name = check_lock_name(key); !name.ok()) return name.error();
+  Operation operation = named(wire::Op::kQuery, key);
+  Result<Completion> completion = call(operation);
   if (!completion.ok()) return completion.error();
   return completion->reply;
 }
 
 Result<LockClaims> Client::who(std::string_view key) {
-  Result<Operation> operation = name(wire::Op::kQuery, key);
-  if (!operation.ok()) return operation.error();
-  operation->asks_who = true;
-  Result<Completion> completion = call(*operation);
+  if (const Status name = check_lock_name(key); !name.ok()) return name.error();
+  Operation operation = named(wire::Op::kQuery, key);
+  operation.asks_who = true;
+  Result<Completion> completion = call(operation);
   if (!completion.ok()) return completion.error();
   if (completion->reply.status != wire::Status::kOk) {
     return Error{options_.node_name + " does not say who has " + printable(key) + ": " +

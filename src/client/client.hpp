@@ -229,7 +229,7 @@ class Client {
   // client_io.cpp: for any thread.
   void pump(Held& held, client::LocalTime now);
   void hand_out(Held& held);
-  bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now);
+  bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries = 1);
   void pass_on(Held& held);
   void keep_timers();
   void mute(bool muted);
@@ -255,11 +255,16 @@ class Client {
   void stop();
 
   client::OperationId start(Held& held, const client::Operation& operation, Callback done);
+  [[nodiscard]] Result<Completion> acquire(Held& held, client::Operation& operation, bool reentrant,
+                                           const std::stop_token& stop);
+  [[nodiscard]] Lock adopt(Held& held, const client::Operation& operation,
+                           const Completion& granted);
   [[nodiscard]] Status wait_until_open();
   [[nodiscard]] Error unanswered(const Completion& completion) const;
   [[nodiscard]] Result<Completion> resolve(const Completion& completion) const;
   void release_later(const Lock& lock);
-  [[nodiscard]] Result<client::Operation> name(wire::Op op, std::string_view key) const;
+  // The key is a valid name.
+  [[nodiscard]] client::Operation named(wire::Op op, std::string_view key) const;
 
   const ClientOptions options_;
   const std::unique_ptr<client::Transport> transport_;
@@ -280,7 +285,7 @@ class Client {
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // a caller, which sees to the timers then
-  std::size_t unsent_ = 0;                    // operations begun since the last pump()
+  std::size_t unsent_ = 0;                    // operations begun or answered since pump()
   std::size_t unwatched_ = 0;                 // begun without blocking since anybody received
   bool receiving_ = false;                    // a caller has that role
   bool muted_ = false;                        // the watch

@@ -49,6 +49,7 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
       const std::size_t count = std::min(kPart, operations.size() - at);
       under_way[next % under_way.size()] =
           begin_calls(operations.subspan(at, count), answers.subspan(at, count), now);
+      if (oldest == 0 && next + 1 < parts) pump(held, clock_->read());  // await() sends the others
     }
     const auto caller = under_way[oldest % under_way.size()];
     await(held, *caller, now, stop);
@@ -155,6 +156,7 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
 // Until its own answers have come.
 void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
                              Nanoseconds until_ns) {
+  constexpr int kPolls = 8;  // between two readings of the clock
   receiving_ = true;
   mute(true);
   const Nanoseconds spins_until_ns = saturating_add(now.local_ns, options_.spin_ns);
@@ -166,13 +168,19 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
     const auto spins = [&] {
       return now.local_ns < std::min(spins_until_ns, receiving_until_ns_) && !callers_.any_waking();
     };
-    while (!heard && caller.missing != 0 && spins()) heard = receive(held, 0, now);
+    while (!heard && caller.missing != 0 && spins()) heard = receive(held, 0, now, kPolls);
     if (!heard)
       heard = receive(held, std::max<Nanoseconds>(receiving_until_ns_ - now.local_ns, 0), now);
     // All that is there: callers who are woken together ask again in one datagram.
-    for (std::size_t more = heard ? callers_.count() - 1 : 0; more > 0 && receive(held, 0, now);)
+    for (std::size_t more = heard ? callers_.asleep() : 0; more > 0 && receive(held, 0, now);)
       --more;
     caller.state = Caller::State::kRunning;
+    if (callers_.count() > 1) {
+      ++unsent_;  // what waited for these answers leaves with whatever is begun next
+      hand_out(held);
+      if (caller.missing == 0) break;
+      now = clock_->read();
+    }
     pump(held, now);
     if (!heard) keep_timers();
   }

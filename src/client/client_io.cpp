@@ -11,30 +11,15 @@ namespace driftlock {
 
 // Sends what is due, without the mutex: the answer may be there before send() returns.
 void Client::pump(Held& held, client::LocalTime now) {
-  struct Outgoing {
-    Endpoint to;
-    std::size_t length = 0;
-    std::array<std::uint8_t, wire::kDatagramBytesMax> bytes;
-  };
-  std::array<Outgoing, 2> ready;
-  for (;; now = clock_->read()) {
+  std::array<std::uint8_t, wire::kDatagramBytesMax> bytes;
+  for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
-    std::size_t count = 0;
-    for (Outgoing& next : ready) {
-      next.length = core_.next_datagram(now, next.bytes, next.to);
-      if (next.length == 0) break;
-      ++count;
-    }
-    if (count == 0) break;
+    const std::size_t length = core_.next_datagram(now, bytes, to);
+    if (length == 0) break;
     held.unlock();
-    Status outcome = done();
-    for (const Outgoing& each : std::span(ready).first(count)) {
-      Status sent = transport_->send(each.to, {each.bytes.data(), each.length});
-      if (!sent.ok()) outcome = std::move(sent);
-    }
+    const Status sent = transport_->send(to, {bytes.data(), length});
     held.lock();
-    if (!outcome.ok()) transport_error_ = outcome.error().message;
-    if (count < ready.size()) break;
+    if (!sent.ok()) transport_error_ = sent.error().message;
   }
   hand_out(held);
 }
@@ -62,12 +47,14 @@ void Client::hand_out(Held& held) {
 }
 
 // One datagram. False where none came. Sets `now`.
-bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now) {
+bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
   std::array<std::uint8_t, wire::kDatagramBytesMax + 64> buffer;
   Endpoint from;
   unwatched_ = 0;
   held.unlock();
-  const Result<std::size_t> received = transport_->receive(buffer, timeout_ns, from);
+  Result<std::size_t> received = transport_->receive(buffer, timeout_ns, from);
+  while (--tries > 0 && received.ok() && received.value() == 0)
+    received = transport_->receive(buffer, timeout_ns, from);
   held.lock();
   now = clock_->read();
   if (!received.ok()) transport_error_ = received.error().message;
