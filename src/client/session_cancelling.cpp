@@ -13,21 +13,18 @@ void SessionCore::cancel(OperationId id, const LocalTime& now) {
   const auto waiting = std::find_if(pending.begin(), pending.end(), [id](const auto& each) {
     return each.id == id && each.asker == Asker::kProgram;
   });
-  const auto answer = [&](wire::Op op, wire::Mode mode, Nanoseconds submitted_ns) {
-    wire::Reply& reply =
-        outcomes_.add(id, op, Verdict::kAnswered, now.local_ns - submitted_ns).reply;
-    reply.mode = mode;
-    reply.status = wire::Status::kCancelled;
-  };
   if (waiting != pending.end()) {
-    answer(waiting->operation.op, waiting->operation.mode, waiting->submitted_ns);
+    const Operation& operation = waiting->operation;
+    wire::Reply& reply =
+        outcomes_.add(id, operation.op, Verdict::kAnswered, now.local_ns - waiting->submitted_ns)
+            .reply;
+    reply.mode = operation.mode;
+    reply.status = wire::Status::kCancelled;
     pending.erase(waiting);
     return;
   }
   Flight* flight = id == 0 ? nullptr : flights_.find(id);
-  if (flight == nullptr) return;
-  if (!flights_.take_back(*flight)) return start_cancel(*flight, now);
-  answer(flight->record.op, flight->record.mode, flight->submitted_ns);
+  if (flight != nullptr) start_cancel(*flight, now);
 }
 
 void SessionCore::start_cancel(Flight& flight, const LocalTime& now) {
@@ -46,7 +43,7 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);
   if (given_up->state != FlightState::kOver) {  // it is asked for its own last word
-    flights_.send_at(*given_up, now.local_ns);
+    given_up->next_send_ns = now.local_ns;
     return;
   }
   const bool cancelled = done && before == FlightState::kCrossed;
@@ -65,8 +62,7 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
-  if (operation.wait_ns == 0 && !is_kept_out(pending.id, operation))
-    return false;  // it has its slot in a moment
+  if (operation.wait_ns == 0 && !is_kept_out(pending)) return false;  // it has its slot in a moment
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
   outcomes_.add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
       .reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;

@@ -23,7 +23,8 @@ class AvoidedNode(unittest.TestCase):
 
     def tell_map(self, version, owners):
         self.first.map_version = version
-        told = types.SimpleNamespace(version=version, serving=lambda: set(owners), owner_of=owners.__getitem__)
+        told = types.SimpleNamespace(version=version, endpoints=owners, serving=lambda: set(owners),
+                                     owner_of=owners.__getitem__)
         with mock.patch.object(self.nodes, "_fetch_map", return_value=told):
             self.nodes.refresh_map()
 
@@ -35,6 +36,16 @@ class AvoidedNode(unittest.TestCase):
     def test_stays_avoided_where_it_has_had_them_all_along(self):
         self.tell_map(2, [FIRST, SECOND])
         self.assertFalse(self.nodes.owner_answers(1))
+
+    def test_a_map_that_is_not_told_ends_no_session(self):
+        self.tell_map(2, [SECOND, SECOND])
+        self.first.map_version = 3  # by which it may have slots again
+        self.first.is_silent.return_value = True
+        self.first.call_all.return_value = [None]
+        self.open.side_effect = None
+        self.nodes.refresh_map()
+        self.first.call_all.assert_called_once()
+        self.first.forget.assert_not_called()
 
 
 if __name__ == "__main__":

@@ -238,13 +238,13 @@ class Nodes:
             session.leave_to_parent()
 
     def _fetch_map(self, session, silent):
-        """None where it is the one that is here, changes while it is read, or is not told."""
+        """None where it is the one that is here, or changes while it is read."""
         text, version = b"", None
         while True:
             asked = {"start": len(text), "silent_owner": self._addresses.word(silent.address) if silent else 0}
             call, = session.call_all(Op.SLOT_MAP, [asked], _ASK_S)
             if call is None:
-                return None
+                raise NodeSilent("the map was not told")
             reply = call.reply
             if reply.status == Status.OK and reply.map_version == 0 and reply.holders == 1:  # it has left its cluster
                 with self._guard:

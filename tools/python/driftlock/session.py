@@ -24,7 +24,7 @@ from .wire import Kind, Op, Status
 _LOG = logging.getLogger("driftlock")
 _RENEWALS_A_TERM = 3
 _SILENT_NS = 600_000_000  # without an answer to what was sent: the node may be gone
-_DOUBT_NS = 50_000_000
+_DOUBT_NS = 25_000_000
 
 
 class Session:
@@ -167,9 +167,11 @@ class Session:
     def _await_unless_doubted(self, calls: list[Call], timeout_s: float) -> None:
         give_up_ns = clocks.local_ns() + int(timeout_s * 1e9)
         for call in calls:
+            doubted = self._doubted
             while not call.done.wait(min(give_up_ns - clocks.local_ns(), _DOUBT_NS + self._round_trip_ns) / 1e9):
-                if self._doubted or clocks.local_ns() >= give_up_ns:
+                if (doubted and self._doubted) or clocks.local_ns() >= give_up_ns:
                     return
+                doubted = self._doubted
 
     def start(self, call, fields, when_free):
         """Sends it, without waiting; its `done` says when it has its answer. False where all slots are taken:
