@@ -239,7 +239,8 @@ class Client {
                                         const std::stop_token& stop);
   [[nodiscard]] client::Callers::Place begin_calls(std::span<const client::Operation> operations,
                                                    std::span<Completion> answers,
-                                                   const client::LocalTime& now);
+                                                   const client::LocalTime& now,
+                                                   client::Sending sending);
   void await(Held& held, client::Caller& caller, const client::LocalTime& now,
              const std::stop_token& stop);
   void leave(Held& held, client::Callers::Place caller);

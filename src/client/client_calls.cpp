@@ -7,6 +7,7 @@ namespace driftlock {
 
 using client::Caller;
 using client::Operation;
+using client::Sending;
 
 Result<client::Completion> Client::call(const Operation& operation, const std::stop_token& stop) {
   if (!is_ours()) return usable().error();
@@ -25,7 +26,9 @@ Result<client::Completion> Client::call(Held& held, const Operation& operation,
   }
   Completion answer;
   const client::LocalTime now = clock_->read();
-  const auto caller = begin_calls({&operation, 1}, {&answer, 1}, now);
+  const bool later = callers_.any_waking() || stop.stop_possible();  // see await()
+  const auto caller =
+      begin_calls({&operation, 1}, {&answer, 1}, now, later ? Sending::kLater : Sending::kAtOnce);
   await(held, *caller, now, stop);
   leave(held, caller);
   if (answer.verdict != client::Verdict::kAnswered) return unanswered(answer);
@@ -43,16 +46,18 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
   std::array<client::Callers::Place, kCallsAtOnce / kPart> under_way;
   std::size_t parts = (operations.size() + kPart - 1) / kPart;
   for (std::size_t oldest = 0, next = 0; oldest < parts; ++oldest) {
-    const client::LocalTime now = clock_->read();
     for (; next < std::min(parts, oldest + under_way.size()); ++next) {
       const std::size_t at = next * kPart;
       const std::size_t count = std::min(kPart, operations.size() - at);
+      const client::LocalTime now = clock_->read();
+      const bool later = (count < kPart && callers_.any_waking()) || stop.stop_requested();
       under_way[next % under_way.size()] =
-          begin_calls(operations.subspan(at, count), answers.subspan(at, count), now);
-      if (oldest == 0 && next + 1 < parts) pump(held, clock_->read());  // await() sends the others
+          begin_calls(operations.subspan(at, count), answers.subspan(at, count), now,
+                      later ? Sending::kLater : Sending::kAtOnce);
+      if (!later) pump(held, now);
     }
     const auto caller = under_way[oldest % under_way.size()];
-    await(held, *caller, now, stop);
+    await(held, *caller, clock_->read(), stop);
     const auto unreachable = client::Verdict::kUnreachable;
     if (next < parts &&
         std::ranges::count(caller->answers, unreachable, &Completion::verdict) > 0) {
@@ -92,7 +97,8 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
       return *std::move(taken);
     }
   }
-  id = core_.submit(operation, now);
+  id = core_.submit(operation, now, Sending::kAtOnce);
+  ++unsent_;
   Completion answer;
   const auto caller = callers_.enter(id, {&answer, 1});
   receive_for_all(held, *caller, now, saturating_add(now.local_ns, within_ns));
@@ -106,9 +112,9 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
 
 client::Callers::Place Client::begin_calls(std::span<const Operation> operations,
                                            std::span<Completion> answers,
-                                           const client::LocalTime& now) {
+                                           const client::LocalTime& now, Sending sending) {
   client::OperationId end = 0;
-  for (const Operation& each : operations) end = core_.submit(each, now) + 1;
+  for (const Operation& each : operations) end = core_.submit(each, now, sending) + 1;
   for (Completion& each : answers)
     each.verdict = client::Verdict::kSessionLost;  // if the client ends first
   unsent_ += operations.size();
@@ -160,7 +166,7 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
   receiving_ = true;
   mute(true);
   const Nanoseconds spins_until_ns = saturating_add(now.local_ns, options_.spin_ns);
-  pump(held, now);
+  if (unsent_ != 0) pump(held, now);
   while (caller.missing != 0 && !stopping_ && now.local_ns < until_ns) {
     receiving_until_ns_ = std::min({core_.wake_at(), now.local_ns + kSecond, until_ns});
     caller.state = Caller::State::kReceiving;

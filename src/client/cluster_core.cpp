@@ -129,7 +129,7 @@ SessionCounters ClusterCore::counters() const {
   return sum;
 }
 
-OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now) {
+OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
   if (closing_) {  // a session that ends takes nothing on, and nobody knows which will be next
     Completion completion;
     completion.op = operation.op;
@@ -139,7 +139,7 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
   const OperationId id = ++last_id_;
   const auto routed = routed_.emplace(routed_.end(), id, operation);
   routed->submitted_ns = now.local_ns;
-  dispatch(routed, now);
+  dispatch(routed, now, sending);
   return id;
 }
 
@@ -195,7 +195,7 @@ ClusterCore::Link* ClusterCore::owner_of(const Operation& operation, const Local
   return &reach(owner, now);
 }
 
-void ClusterCore::dispatch(Route routed, const LocalTime& now) {
+void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) {
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
   if (routed->operation.op == wire::Op::kRelease && release_homeless(routed)) return;
@@ -220,7 +220,7 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now) {
   const Nanoseconds wait_ns = operation.wait_ns;
   if (routed->asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
   if (wait_ns != kNever) operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, 0);
-  routed->there = routed->link->touch().submit(operation, now);
+  routed->there = routed->link->touch().submit(operation, now, sending);
   operation.wait_ns = wait_ns;  // the session has what is left of it
   routed->link->ours.set(routed->there, routed);
   if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;

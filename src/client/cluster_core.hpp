@@ -35,7 +35,8 @@ class ClusterCore {
   [[nodiscard]] SavedSession save() const;
   void close(const LocalTime& now);
 
-  OperationId submit(const Operation& operation, const LocalTime& now);
+  OperationId submit(const Operation& operation, const LocalTime& now,
+                     Sending sending = Sending::kLater);
   // The lock that an acquire wants, where it has been granted early: taken at once, without a
   // datagram.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
@@ -154,7 +155,7 @@ class ClusterCore {
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,
                                         std::span<const std::uint8_t> key) const;
-  void dispatch(Route routed, const LocalTime& now);
+  void dispatch(Route routed, const LocalTime& now, Sending sending = Sending::kLater);
   void retry_at(Routed& routed, Nanoseconds at_ns) {
     routed.retry_at_ns = at_ns;
     retry_at_ns_ = std::min(retry_at_ns_, at_ns);

@@ -54,13 +54,6 @@ OperationId Flights::end(Flight& flight) {
   return std::exchange(flight.id, 0);
 }
 
-bool Flights::take_back(Flight& flight) {
-  if (flight.times_sent != 0 || flight.asker != Asker::kProgram || flight.is_counted) return false;
-  if (flight.record.slot != wire::kNoSlot) --slots_[flight.record.slot].sequence;
-  end(flight);
-  return true;
-}
-
 bool Flights::place_beside(const Flight& flight) {
   const auto free =
       std::find_if(beside_.begin(), beside_.end(), [](const Flight& each) { return each.id == 0; });

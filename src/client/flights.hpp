@@ -77,8 +77,6 @@ class Flights {
   void place(std::size_t slot);
   // Frees its place, and returns its id. The rest of it can be read until the next draft().
   OperationId end(Flight& flight);
-  // As if it had never been placed. False where it has been sent, or has had an effect here.
-  [[nodiscard]] bool take_back(Flight& flight);
   // False where too many are there.
   [[nodiscard]] bool place_beside(const Flight& flight);
 

@@ -43,7 +43,7 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);
   if (given_up->state != FlightState::kOver) {  // it is asked for its own last word
-    given_up->next_send_ns = now.local_ns;
+    flights_.send_at(*given_up, now.local_ns);
     return;
   }
   const bool cancelled = done && before == FlightState::kCrossed;
@@ -62,7 +62,8 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
-  if (operation.wait_ns == 0 && !is_kept_out(pending)) return false;  // it has its slot in a moment
+  if (operation.wait_ns == 0 && !is_kept_out(pending.id, operation))
+    return false;  // it has its slot in a moment
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
   outcomes_.add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
       .reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;

@@ -71,7 +71,7 @@ void SessionCore::close(const LocalTime& now) {
   outbox_.add_own(wire::Op::kClose, now);
 }
 
-OperationId SessionCore::submit(const Operation& operation, const LocalTime& now) {
+OperationId SessionCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
   if (now.local_ns != observed_local_ns_) observe(now);
   if (early_.has_any()) {
     if (std::optional<Completion> taken = take_advance(operation, now)) {
@@ -95,7 +95,8 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   }
   static constexpr std::optional<wire::Request> kNoRecord;
   const Submission submission{.id = outbox_.new_id(), .submitted_ns = now.local_ns};
-  const bool is_next = phase_ == Phase::kOpen && outbox_.pending().empty();
+  const bool is_next =
+      sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.pending().empty();
   if (!is_next || !assign(submission, operation, kNoRecord, now))
     outbox_.add(submission, operation);
   return submission.id;
@@ -209,8 +210,6 @@ bool SessionCore::idle() const {
 }
 
 bool SessionCore::withdraw(OperationId id) {
-  Flight* flight = flights_.find(id);
-  if (flight != nullptr) return flights_.take_back(*flight);
   return std::erase_if(outbox_.pending(), [id](const auto& each) { return each.id == id; }) != 0;
 }
 

@@ -101,6 +101,12 @@ struct SessionCounters {
   std::uint64_t advances_used = 0;   // of these, taken without asking
 };
 
+// When the next call of next_datagram() comes, after a submit().
+enum class Sending : std::uint8_t {
+  kLater,   // until then the operation may be cancelled, or put behind others, unsent
+  kAtOnce,  // before anything but further submits: it need not wait in the outbox
+};
+
 class SessionCore {
  public:
   // `memory`: for its completions; null: its own.
@@ -119,7 +125,8 @@ class SessionCore {
   // Ends the session; every lock is released. kClosed follows.
   void close(const LocalTime& now);
 
-  OperationId submit(const Operation& operation, const LocalTime& now);
+  OperationId submit(const Operation& operation, const LocalTime& now,
+                     Sending sending = Sending::kLater);
   // The lock that an acquire wants, where it has been granted early: taken at once.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);

@@ -25,7 +25,6 @@ class DueFlights : public ::testing::Test {
     flights.for_each_due(now_ns, [&](Flight& flight) {
       if (sent.size() == at_most) return;
       sent.push_back(flight.id);
-      ++flight.times_sent;
       flights.send_at(flight, now_ns + 100);
     });
     return sent;
@@ -58,15 +57,6 @@ TEST_F(DueFlights, IncludeOneThatIsHurriedAndNoneThatHasEnded) {
   EXPECT_EQ(send(10), Ids{});
   flights.send_at(hurried, 20);
   EXPECT_EQ(send(20), Ids{1});
-}
-
-TEST_F(DueFlights, OneThatIsTakenBackLeavesItsNumberToTheNext) {
-  EXPECT_TRUE(flights.take_back(place(1, 0)));
-  EXPECT_EQ(send(0), Ids{});
-  Flight& next = place(1, 0);
-  EXPECT_EQ(std::uint32_t{next.record.sequence}, 1U);
-  EXPECT_EQ(send(0), Ids{1});
-  EXPECT_FALSE(flights.take_back(next));
 }
 
 }  // namespace

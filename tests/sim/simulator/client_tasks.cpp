@@ -143,7 +143,8 @@ void SimClient::submit(Task& task, const Operation& operation) {
   task.called_ns = events_.now_ns();
   task.named_token = operation.token;
   record(task, operation, task.called_ns);
-  task.id = core_->submit(operation, read());
+  task.id = core_->submit(
+      operation, read(), plan_.index % 3 == 0 ? client::Sending::kLater : client::Sending::kAtOnce);
   if (!events_.tracing()) return;
   std::string line = std::string(wire::to_string(operation.op)) + " ";
   for (const GroupMember& member : operation.group) {
