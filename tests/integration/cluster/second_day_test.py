@@ -148,6 +148,7 @@ def case_etcd(service):
         tool = shutil.which("etcdutl") or "etcdctl"
         run([tool, "snapshot", "restore", service.folder / "snapshot", "--data-dir", service.folder / "restored"])
         service.etcd.send_signal(signal.SIGKILL)
+        service.etcd.wait()  # until then it has its ports
         service.start_etcd("--heartbeat-interval=20", "--election-timeout=200", data="restored")
         service.nodes[1].wait_for("were deleted, or put back")
         service.settled()
