@@ -1,5 +1,6 @@
-// IdIndex: small values by 64-bit numbers that no stranger chooses. One array with linear probing:
-// a lookup touches one cache line and divides nothing. It grows as needed, and never shrinks.
+// IdIndex: small values by 64-bit numbers. One array with linear probing: a lookup follows no
+// pointer and divides nothing. Numbers that are chosen to collide make it take linear time.
+// It grows as needed, and never shrinks.
 #pragma once
 
 #include <bit>

@@ -151,7 +151,8 @@ class HeldLocks {
   static constexpr std::size_t kSpareViewsMax = 256;
 
   static std::string_view key_text(const wire::Request& record) {
-    return {reinterpret_cast<const char*>(record.key.data()), record.key_length};
+    const std::span<const std::uint8_t> key = record.key_bytes();
+    return {reinterpret_cast<const char*>(key.data()), key.size()};
   }
   [[nodiscard]] std::shared_ptr<LockView> new_view(const std::shared_ptr<LeaseView>& lease);
   void note_reissued(std::uint64_t token, std::uint64_t later);

@@ -104,8 +104,7 @@ struct Operation {
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
-    full_name.clear();
-    if (lock.size() > wire::kKeyBytesMax) full_name = lock;
+    full_name = lock.size() > wire::kKeyBytesMax ? lock : std::string_view();
   }
   [[nodiscard]] std::string lock_name() const { return full_name.empty() ? name.key() : full_name; }
 };

@@ -8,6 +8,7 @@
 #include "src/client/hold_times.hpp"
 #include "src/client/node_clock.hpp"
 #include "src/client/opening_pace.hpp"
+#include "src/client/operation.hpp"
 
 namespace driftlock {
 namespace {
@@ -48,6 +49,14 @@ TEST(FenceGate, RefusesWhatIsOlderThanItHasSeen) {
   EXPECT_TRUE(gate.admit(9));
   EXPECT_FALSE(gate.admit(8));
   EXPECT_EQ(gate.seen(), 9U);
+}
+
+TEST(Operation, MayBeNamedAgainByItsOwnFullName) {
+  const std::string name(100, 'n');
+  client::Operation operation;
+  operation.name_lock(0, name);
+  operation.name_lock(1, operation.full_name);
+  EXPECT_EQ(operation.full_name, name);
 }
 
 TEST(HoldTimes, PredictsAHighQuantileAndStaysBounded) {

@@ -43,6 +43,9 @@ TEST(BlockCache, GivesAFreedBlockToTheNextOfItsSize) {
   const auto address = reinterpret_cast<std::uintptr_t>(&first.emplace_back(1));
   second.splice(second.end(), first);
   second.clear();
+  BlockCache other_memory;  // would be given the block if the allocator had it back
+  CachedList<int> other(other_memory);
+  EXPECT_NE(reinterpret_cast<std::uintptr_t>(&other.emplace_back(3)), address);
   EXPECT_EQ(reinterpret_cast<std::uintptr_t>(&first.emplace_back(2)), address);
 }
 
