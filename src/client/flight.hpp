@@ -89,7 +89,7 @@ struct Flight : PlainFlight {
 
   // As new, but it keeps its memory.
   void clear() {
-    static constexpr PlainFlight kNew;
+    static const PlainFlight kNew;
     PlainFlight::operator=(kNew);
     more.clear();
     group.clear();

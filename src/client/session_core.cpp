@@ -93,7 +93,7 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   if (operation.op == wire::Op::kAcquire && !operation.full_name.empty()) {
     introductions_.name_lock(operation, phase_ == Phase::kOpen, now);
   }
-  static constexpr std::optional<wire::Request> kNoRecord;
+  static const std::optional<wire::Request> kNoRecord;
   const Submission submission{.id = outbox_.new_id(), .submitted_ns = now.local_ns};
   const bool is_next =
       sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.pending().empty();

@@ -34,7 +34,7 @@ struct [[gnu::packed, gnu::may_alias]] RequestFor : RequestHead, Fields, Request
   static constexpr Op kOp = kOperation;
   static_assert(sizeof(Fields) == kFieldBytes && std::is_trivially_copyable_v<Fields>);
 
-  constexpr RequestFor() {
+  RequestFor() {
     op = kOperation;
   }
 
