@@ -237,6 +237,24 @@ void LockTable::move_to_end(std::uint32_t waiter) {
   link_waiter(waiter, false);
 }
 
+void LockTable::move_before(std::uint32_t waiter, std::uint32_t other) {
+  DRIFTLOCK_ASSERT(waiter != other && !claim(waiter).holds() && !claim(other).holds());
+  unlink_waiter(waiter);
+  PooledClaim& moved = pooled(waiter);
+  moved.token = pooled(other).token - 1;
+  moved.lock_next = other;
+  moved.lock_previous = pooled(other).lock_previous;
+  pooled(other).lock_previous = waiter;
+  if (moved.lock_previous != kNil) {
+    pooled(moved.lock_previous).lock_next = waiter;
+  } else {
+    crowd_at(moved.lock).waiters_head = waiter;
+  }
+  for (std::uint32_t i = moved.lock_previous; i != kNil; i = pooled(i).lock_previous) {
+    --pooled(i).token;
+  }
+}
+
 void LockTable::unlink_holder(std::uint32_t index) {
   const Claim& holder = claim(index);
   LockRecord& lock = locks_[lock_of(index)];

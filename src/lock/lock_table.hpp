@@ -188,6 +188,8 @@ class LockTable {
   [[nodiscard]] const ClaimReserve& reserve() const { return reserve_; }
   // A waiter goes to the end of its lock's queue.
   void move_to_end(std::uint32_t waiter);
+  // Or right before another waiter. Costs as much as there are waiters before that one.
+  void move_before(std::uint32_t waiter, std::uint32_t other);
   // Unlinks and frees; a holder's permits go back to the lock. Does not erase the lock.
   void remove_claim(std::uint32_t claim, ClaimList& of_session);
 

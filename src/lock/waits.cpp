@@ -28,16 +28,16 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   return claim;
 }
 
+// The others keep their order, whatever their times say: the clock may have been set between them.
 void Waits::put_before_later(std::uint32_t claim) {
   LockTable& locks = ledger_.locks;
   const std::uint32_t since_us = locks.claim(claim).since_us;
   std::uint32_t budget = kPassedMax;
-  for (std::uint32_t i = locks.first_waiter(locks.lock_of(claim)); i != claim && budget-- > 0;) {
-    const std::uint32_t next = locks.next_waiter(i);
+  for (std::uint32_t i = locks.first_waiter(locks.lock_of(claim)); i != claim && budget-- > 0;
+       i = locks.next_waiter(i)) {
     const Claim& other = locks.claim(i);
     const bool later = static_cast<std::int32_t>(other.since_us - since_us) > 0;
-    if (later && other.wait_kind != WaitKind::kUpgrade) locks.move_to_end(i);
-    i = next;
+    if (later && other.wait_kind != WaitKind::kUpgrade) return locks.move_before(claim, i);
   }
 }
 

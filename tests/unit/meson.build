@@ -5,7 +5,7 @@ foreach room, spec : {
     'frame': [['frame_test.cpp'], [lock_dep]],
     'lock': [['deadlock_test.cpp', 'engine_held_test.cpp', 'engine_parts_test.cpp', 'lock_table_test.cpp', 'engine_access_test.cpp', 'engine_advance_test.cpp',
               'engine_cluster_test.cpp', 'engine_roles_test.cpp', 'engine_roster_test.cpp',
-              'engine_sticky_test.cpp',
+              'engine_comeback_test.cpp', 'engine_sticky_test.cpp',
               'engine_ended_requests_test.cpp', 'engine_modes_test.cpp',
               'engine_orders_test.cpp', 'engine_reports_test.cpp', 'engine_restart_test.cpp', 'engine_test.cpp',
               'backlog_test.cpp', 'fast_path_test.cpp', 'keyring_test.cpp',
