@@ -227,6 +227,10 @@ class Client {
   using Held = std::unique_lock<client::BriefMutex>;
 
   // client_io.cpp: for any thread.
+  // Threads that are about to wake will mostly ask again: the last of them sends for all.
+  [[nodiscard]] bool is_gathering() const {
+    return callers_.any_waking() && unsent_ < wire::kOpsSentMax;
+  }
   void pump(Held& held, client::LocalTime now);
   void hand_out(Held& held);
   bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries = 1);

@@ -146,8 +146,7 @@ void Client::leave(Held& held, client::Callers::Place caller) {
 void Client::await(Held& held, Caller& caller, client::LocalTime now) {
   for (bool first = true; caller.missing != 0 && !stopping_; first = false) {
     if (!first) now = clock_->read();
-    // Threads that are about to wake will mostly ask again: the last of them sends for all.
-    const bool gathers = callers_.any_waking() && unsent_ < wire::kOpsSentMax;
+    const bool gathers = is_gathering();
     if (!gathers && watch_ != nullptr && !receiving_) {
       receive_for_all(held, caller, now);
     } else if (!gathers && unsent_ != 0) {
@@ -159,7 +158,7 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
   }
 }
 
-// Until its own answers have come.
+// Until its own answers have come, or it has woken others: the last of those goes on.
 void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
                              Nanoseconds until_ns) {
   constexpr int kPolls = 8;  // between two readings of the clock
@@ -184,7 +183,7 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
     if (callers_.count() > 1) {
       ++unsent_;  // what waited for these answers leaves with whatever is begun next
       hand_out(held);
-      if (caller.missing == 0) break;
+      if (caller.missing == 0 || (heard && is_gathering())) break;
       now = clock_->read();
     }
     pump(held, now);

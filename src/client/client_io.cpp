@@ -12,6 +12,7 @@ namespace driftlock {
 // Sends what is due, without the mutex: the answer may be there before send() returns.
 void Client::pump(Held& held, client::LocalTime now) {
   std::array<std::uint8_t, wire::kDatagramBytesMax> bytes;
+  std::size_t count = 0;
   for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
     const std::size_t length = core_.next_datagram(now, bytes, to);
@@ -20,6 +21,11 @@ void Client::pump(Held& held, client::LocalTime now) {
     const Status sent = transport_->send(to, {bytes.data(), length});
     held.lock();
     if (!sent.ok()) transport_error_ = sent.error().message;
+    // Else it would send what others begin meanwhile one by one, for as long as they go on.
+    if (++count >= core_.sessions() && is_gathering()) {
+      ++unsent_;
+      break;
+    }
   }
   hand_out(held);
 }
