@@ -26,8 +26,11 @@ namespace {
 // TAI minus UTC since 2017-01-01, where the kernel has not been told.
 constexpr Nanoseconds kTaiOffsetNs = 37 * kSecond;
 constexpr Nanoseconds kRefreshNs = kSecond;
-// The kernel lets its own maximum error grow at this rate.
-constexpr Nanoseconds kErrorGrowthPpm = 500;
+
+// The kernel lets its own maximum error grow by 500 ppm.
+constexpr Nanoseconds error_growth(Nanoseconds duration_ns) {
+  return duration_ns / 2000;
+}
 
 Nanoseconds read_clock_ns(clockid_t id) {
   timespec now{};
@@ -107,7 +110,7 @@ NodePath& UdpTransport::path_to(const Endpoint& node) {
 Status UdpTransport::send(const Endpoint& to, std::span<const std::uint8_t> datagram) {
   const NotCancellable meanwhile;
   std::unique_lock held(mutex_);
-  return path_to(to).send(datagram, read_clock_ns(CLOCK_BOOTTIME), held);
+  return path_to(to).send(datagram, read_clock_ns(CLOCK_MONOTONIC_COARSE), held);
 }
 
 // 0: none of them has anything.
@@ -147,25 +150,30 @@ Nanoseconds SystemClock::local_ns() const {
   return read_clock_ns(CLOCK_BOOTTIME);
 }
 
-void SystemClock::refresh(Nanoseconds local_ns) {
-  if (refreshed_local_ns_ != kLongAgo && local_ns - refreshed_local_ns_ < kRefreshNs) return;
+// Returns error_at_zero_ns_.
+Nanoseconds SystemClock::refresh(Nanoseconds local_ns) {
   timex state{};
   const int clock_state = adjtimex(&state);
-  synchronized_ = clock_state >= 0 && clock_state != TIME_ERROR && (state.status & STA_UNSYNC) == 0;
-  max_error_ns_ = Nanoseconds{state.maxerror} * kMicrosecond;
+  const bool synchronized =
+      clock_state >= 0 && clock_state != TIME_ERROR && (state.status & STA_UNSYNC) == 0;
+  const Nanoseconds error_ns =
+      synchronized ? Nanoseconds{state.maxerror} * kMicrosecond - error_growth(local_ns) : kNever;
+  error_at_zero_ns_ = error_ns;
   tai_offset_ns_ = state.tai != 0 ? Nanoseconds{state.tai} * kSecond : kTaiOffsetNs;
-  refreshed_local_ns_ = local_ns;
+  refresh_at_ns_ = local_ns + kRefreshNs;
+  return error_ns;
 }
 
 client::LocalTime SystemClock::read() {
-  const std::lock_guard held(mutex_);
   client::LocalTime now;
+  // In this order: an error is older than the time for which it grows, and as new as its expiry.
+  const Nanoseconds refresh_at_ns = refresh_at_ns_;
+  Nanoseconds error_ns = error_at_zero_ns_;
   now.local_ns = local_ns();
-  refresh(now.local_ns);
+  if (now.local_ns >= refresh_at_ns) error_ns = refresh(now.local_ns);
   now.tai_ns = read_clock_ns(CLOCK_REALTIME) + tai_offset_ns_;
-  if (synchronized_) {
-    const Nanoseconds age = now.local_ns - refreshed_local_ns_;
-    now.tai = Interval::around(now.tai_ns, max_error_ns_ + age * kErrorGrowthPpm / 1'000'000 + 1);
+  if (error_ns != kNever) {
+    now.tai = Interval::around(now.tai_ns, error_ns + error_growth(now.local_ns) + 1);
     now.state = ClockState::kSync;
   }
   return now;

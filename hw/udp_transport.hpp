@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -64,13 +65,13 @@ class SystemClock final : public client::LocalClock {
   [[nodiscard]] Nanoseconds local_ns() const override;
 
  private:
-  void refresh(Nanoseconds local_ns);
+  Nanoseconds refresh(Nanoseconds local_ns);
 
-  std::mutex mutex_;
-  Nanoseconds refreshed_local_ns_ = kLongAgo;
-  Nanoseconds tai_offset_ns_ = 0;
-  Nanoseconds max_error_ns_ = 0;
-  bool synchronized_ = false;
+  // Each is true by itself, so that any thread may read and refresh them without a mutex.
+  std::atomic<Nanoseconds> refresh_at_ns_ = kLongAgo;
+  std::atomic<Nanoseconds> tai_offset_ns_ = 0;
+  // The kernel's maximum error, less its growth since local time 0. kNever: not synchronized.
+  std::atomic<Nanoseconds> error_at_zero_ns_ = kNever;
 };
 
 // 256 bits from the kernel.

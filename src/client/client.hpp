@@ -9,7 +9,6 @@
 // node might grant the lock to another, whatever this program was doing then.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -25,6 +24,7 @@
 #include "src/base/result.hpp"
 #include "src/client/callers.hpp"
 #include "src/client/cluster_core.hpp"
+#include "src/client/condition.hpp"
 #include "src/client/thread_holds.hpp"
 #include "src/lock/client_description.hpp"
 
@@ -277,7 +277,7 @@ class Client {
   client::DatagramWatch* const watch_ = transport_->watch();
 
   mutable client::BriefMutex mutex_;  // guards what follows
-  std::condition_variable_any changed_;
+  client::Condition changed_;
   client::ClusterCore core_;
   client::Callers callers_{*transport_};
   BlockCache memory_;
