@@ -20,7 +20,9 @@ namespace driftlock::bench {
 inline constexpr SecretKey kClientKey{{1, 2, 3, 4}};
 inline constexpr std::uint64_t kClientId = 1;
 
-enum class Mode : int { kEcho, kLock, kUnprofiled, kStop };
+// kEchoWithMacs: the least that any node does. It computes a MAC of the request and one of the
+// answer.
+enum class Mode : int { kEcho, kEchoWithMacs, kLock, kUnprofiled, kStop };
 
 // Ticks that the server spent in turns that found something, and on how much. writer: server.
 struct Busy {
@@ -94,9 +96,23 @@ class BenchServer {
   Busy busy;
 
  private:
-  std::size_t echo() {
+  void sign(std::size_t count) {
+    MacBatch batch([this](std::size_t index, const Mac& mac) {
+      wire::store(burst_[index].payload + burst_[index].length - wire::kMacBytes, mac);
+    });
+    for (std::size_t i = 0; i < count; ++i) {
+      batch.add(i, kClientKey, burst_[i].payload, burst_[i].length);
+    }
+    batch.flush();
+  }
+  std::size_t echo(bool with_macs) {
     const std::size_t count = port_.receive(burst_);
-    if (count > 0) port_.send({burst_.data(), count});
+    if (count == 0) return 0;
+    if (with_macs) {
+      sign(count);
+      sign(count);
+    }
+    port_.send({burst_.data(), count});
     return count;
   }
 
@@ -106,7 +122,8 @@ class BenchServer {
     while (mode_.load(std::memory_order_relaxed) != Mode::kStop) {
       const Mode now = mode_.load(std::memory_order_relaxed);
       const std::uint64_t begin = read_ticks();
-      const std::size_t count = now == Mode::kEcho ? echo() : node_.path.poll();
+      const bool echoes = now == Mode::kEcho || now == Mode::kEchoWithMacs;
+      const std::size_t count = echoes ? echo(now == Mode::kEchoWithMacs) : node_.path.poll();
       if (node_.engine.options().has_standby) node_.confirm_roster();
       idling.found(port_, count);
       if (count == 0) continue;

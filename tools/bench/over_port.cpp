@@ -2,7 +2,7 @@
 // and a server lcore, the server echoing and serving in turn by slices of 10 ms. The client does
 // the same work in both (it builds and signs every request). A ratio of two neighbouring slices
 // says what the lock path costs, whatever the machine was doing in that second. A third slice has
-// the lock path with the profiles of the clients off.
+// the lock path with the profiles of the clients off, a fourth the echo with the protocol's MACs.
 //
 //   bench_over_port [--outstanding N ...] [--batch N] [--json FILE] PORTS
 #include <sodium.h>
@@ -57,6 +57,7 @@ struct Comparison {
   std::vector<Slice> echo;
   std::vector<Slice> lock;
   std::vector<Slice> unprofiled;
+  std::vector<Slice> echo_with_macs;
 };
 
 std::vector<double> each(const std::vector<Slice>& slices, double Slice::*figure) {
@@ -98,6 +99,7 @@ nlohmann::json summary(const Options& options, std::size_t outstanding, const Co
           {"unprofiled_per_second", spread(each(found.unprofiled, &Slice::answers_per_second))},
           {"lock_over_echo", spread(ratios(found.lock, found.echo))},
           {"lock_over_unprofiled", spread(ratios(found.lock, found.unprofiled))},
+          {"macs_over_echo", spread(ratios(found.echo_with_macs, found.echo))},
           {"echo_cycles", spread(each(found.echo, &Slice::server_ticks_per_datagram))},
           {"lock_cycles_added", spread(added_ticks(found.lock, found.echo))},
           {"profile_cycles_added", spread(added_ticks(found.lock, found.unprofiled))},
@@ -128,6 +130,7 @@ void print(const nlohmann::json& line) {
   std::printf("\n ");
   print_spread("lock/echo", line["lock_over_echo"], 3);
   print_spread("lock/unprofiled", line["lock_over_unprofiled"], 3);
+  print_spread("echo with MACs/echo", line["macs_over_echo"], 3);
   std::printf("\n  server cycles per datagram: echo %.0f",
               line["echo_cycles"]["p50"].get<double>());
   print_spread("added by the lock path", line["lock_cycles_added"], 0);
@@ -156,6 +159,7 @@ nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t o
   }
   Comparison found;
   for (int i = 0; i < options.slices; ++i) {
+    found.echo_with_macs.push_back(run_slice(server, client, Mode::kEchoWithMacs));
     found.echo.push_back(run_slice(server, client, Mode::kEcho));
     found.lock.push_back(run_slice(server, client, Mode::kLock));
     found.unprofiled.push_back(run_slice(server, client, Mode::kUnprofiled));
