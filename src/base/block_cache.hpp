@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <list>
+#include <map>
 #include <new>
 #include <unordered_map>
 #include <utility>
@@ -86,6 +87,13 @@ template <typename Key, typename Value, typename Hash = std::hash<Key>,
 class CachedMap : public std::unordered_map<Key, Value, Hash, std::equal_to<>, Allocator> {
  public:
   explicit CachedMap(BlockCache& cache) : CachedMap::unordered_map(Allocator(cache)) {}
+};
+
+template <typename Key, typename Value,
+          typename Allocator = CacheAllocator<std::pair<const Key, Value>>>
+class CachedOrderedMap : public std::map<Key, Value, std::less<>, Allocator> {
+ public:
+  explicit CachedOrderedMap(BlockCache& cache) : CachedOrderedMap::map(Allocator(cache)) {}
 };
 
 }  // namespace driftlock

@@ -69,14 +69,11 @@ void EarlyLocks::give_back_elsewhere(const wire::Request& recall, wire::Status s
   named.name_lock_of(recall);
   const std::uint64_t token = wire::token_of(recall);
   if (status == wire::Status::kWrongOwner) return moves.forsake(named, token, true);
-  outbox_.say(wire::Op::kRecall, named, token, now);
-  outbox_.pending().front().not_before_ns = now.local_ns + kAgainNs;
+  outbox_.say(wire::Op::kRecall, named, token, now, kAgainNs);
 }
 
 bool EarlyLocks::is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const {
-  return flights.ask_for(named) || std::ranges::any_of(outbox_.pending(), [&](const auto& each) {
-           return asks_for(each.operation, named);
-         });
+  return flights.ask_for(named) || outbox_.asks_for(named);
 }
 
 std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation,

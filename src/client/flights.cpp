@@ -13,8 +13,7 @@ Flight* Flights::find(OperationId id) {
 std::size_t Flights::free_slot(const Operation& operation, bool renewing) const {
   const wire::Op op = operation.op;
   if (op == wire::Op::kRenew) return is_busy(0) ? kNoSlot : 0;
-  const std::uint64_t others =
-      ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
+  const std::uint64_t others = free_others();
   const auto found = static_cast<std::size_t>(std::countr_zero(others));  // none: kNoSlot
   if (!wire::may_wait(op)) return others == 0 && !renewing && !is_busy(0) ? 0 : found;
   if (operation.wait_ns == 0 || others == 0) return found;
@@ -24,8 +23,32 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
     return flight.wait_ns > 0 && flight.record.op == wire::Op::kAcquire &&
            name_in(flight.record) == operation.name;
   });
-  const std::size_t needed = same ? slots_.size() / 2 : std::min<std::size_t>(2, slots_.size() - 1);
+  const std::size_t needed = std::max(same ? slots_.size() / 2 : 0, free_to_wait());
   return count >= needed ? found : kNoSlot;
+}
+
+Need need_of(const Operation& operation) {
+  const wire::Op op = operation.op;
+  if (!wire::uses_slot(op)) return Need::kBeside;
+  if (op == wire::Op::kRenew || op == wire::Op::kConvert) return Need::kOwnRule;
+  if (!wire::may_wait(op)) return Need::kAnySlot;
+  return operation.wait_ns == 0 ? Need::kSlotToTry : Need::kSlotToWait;
+}
+
+bool Flights::has_room(Need need, bool renewing) const {
+  switch (need) {
+    case Need::kBeside:
+      return beside_.size() < kBesideMax || std::ranges::count(beside_, 0U, &Flight::id) != 0;
+    case Need::kAnySlot:
+      return free_others() != 0 || (!renewing && !is_busy(0));
+    case Need::kSlotToTry:
+      return free_others() != 0;
+    case Need::kSlotToWait:
+      return static_cast<std::size_t>(std::popcount(free_others())) >= free_to_wait();
+    case Need::kOwnRule:
+      break;
+  }
+  return true;
 }
 
 void Flights::place(std::size_t slot) {

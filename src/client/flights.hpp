@@ -18,6 +18,17 @@ namespace driftlock::client {
 // has, and perhaps the token.
 [[nodiscard]] bool goes_first(wire::Op earlier, wire::Op later);
 
+// The room that an operation takes while it is under way.
+enum class Need : std::uint8_t {
+  kBeside,
+  kAnySlot,     // it is answered at once
+  kSlotToTry,   // not slot 0
+  kSlotToWait,  // nor the last of the others
+  kOwnRule,     // a renewal or a conversion; they are few
+};
+inline constexpr std::size_t kNeeds = 5;
+[[nodiscard]] Need need_of(const Operation& operation);
+
 class Flights {
  public:
   static constexpr std::size_t kNoSlot = wire::kSlotsMax;
@@ -68,6 +79,8 @@ class Flights {
   // finds one, and threads that wait for one lock leave half of them to others. `renewing`: slot 0
   // is wanted for a renewal.
   [[nodiscard]] std::size_t free_slot(const Operation& operation, bool renewing) const;
+  // False where no operation with that need would find a place now.
+  [[nodiscard]] bool has_room(Need need, bool renewing) const;
   // An empty flight to be filled in, for a free slot or kNoSlot. It counts once it is placed.
   [[nodiscard]] Flight& draft(std::size_t slot) {
     Flight& flight = slot == kNoSlot ? draft_ : slots_[slot].flight;
@@ -133,6 +146,14 @@ class Flights {
   static constexpr std::size_t kBesideMax = 16;
 
   [[nodiscard]] bool is_busy(std::size_t slot) const { return (busy_ >> slot & 1U) != 0; }
+  // A bit for each, but for slot 0.
+  [[nodiscard]] std::uint64_t free_others() const {
+    return ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
+  }
+  // So many must be free for a wait to get one.
+  [[nodiscard]] std::size_t free_to_wait() const {
+    return std::min<std::size_t>(2, slots_.size() - 1);
+  }
 
   template <typename Self, typename Visit>
   static void visit_all(Self& self, Visit& visit) {

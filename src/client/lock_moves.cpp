@@ -123,8 +123,8 @@ void LockMoves::forget_adoption(std::uint64_t token) {
   const auto reclaims = [token](const wire::Request& record) {
     return record.op == wire::Op::kReclaim && wire::token_of(record) == token;
   };
-  std::erase_if(outbox_.pending(),
-                [&](const PendingOperation& each) { return each.ready && reclaims(*each.ready); });
+  outbox_.erase_if(
+      [&](const PendingOperation& each) { return each.ready && reclaims(*each.ready); });
   flights_.for_each([&](Flight& flight) {
     if (reclaims(flight.record)) flight.asker = Asker::kNobody;
   });
@@ -132,7 +132,7 @@ void LockMoves::forget_adoption(std::uint64_t token) {
 
 // What was to be released here once it had come. False where some of it is held on.
 bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const LocalTime& now) {
-  PendingList& pending = outbox_.pending();
+  const Outbox::List& pending = outbox_.pending();
   for (auto it = pending.begin(); it != pending.end() && held.depth > 0;) {
     const wire::Op op = it->operation.op;
     const Nanoseconds took_ns = now.local_ns - it->submitted_ns;
@@ -146,7 +146,7 @@ bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const L
       ++it;
       continue;
     }
-    it = pending.erase(it);
+    it = outbox_.erase(it);
   }
   if (held.depth == 0) held.view->lose();
   return held.depth == 0;

@@ -1,12 +1,20 @@
 // Outbox: operations that wait for a request slot, the program's and the library's own, in the
-// order in which they are to have one. Owned by one thread.
+// order in which they are to have one. There may be very many: all that a program has begun, or a
+// reclaim for each lock that it holds. So they are also kept in a line for each kind of room that
+// they need, and by when they are due; who cannot move is not visited. Owned by one thread.
 #pragma once
 
-#include <list>
+#include <algorithm>
+#include <array>
+#include <limits>
 #include <optional>
+#include <string_view>
+#include <tuple>
+#include <utility>
 
 #include "src/base/block_cache.hpp"
 #include "src/client/flight.hpp"
+#include "src/client/flights.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
 
@@ -19,6 +27,12 @@ struct Submission {
   Nanoseconds submitted_ns = 0;
   OperationId cancels = 0;
   Nanoseconds not_before_ns = kLongAgo;
+  bool is_urgent = false;  // it goes before all that is there
+
+  // Rises along the outbox.
+  [[nodiscard]] std::int64_t rank() const {
+    return (is_urgent ? -1 : 1) * static_cast<std::int64_t>(id);
+  }
 };
 
 // When the program is told that no answer came.
@@ -27,69 +41,117 @@ inline Nanoseconds give_up_at(const Operation& operation, Nanoseconds submitted_
 }
 
 struct PendingOperation : Submission {
+  PendingOperation(const Submission& submission, const Operation& asked)
+      : Submission(submission), operation(asked) {}
+  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+
   Operation operation;
   std::optional<wire::Request> ready;  // a record made beforehand
-
-  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+  Nanoseconds due_ns = kNever;         // see Outbox::due_ns()
 };
-
-using PendingList = CachedList<PendingOperation>;
 
 class Outbox {
  public:
+  using List = CachedList<PendingOperation>;
+
   // Counts on, whatever becomes of the operation.
   [[nodiscard]] OperationId new_id() { return ++last_id_; }
 
-  void add(const Submission& submission, const Operation& operation) {
-    pending_.push_back({submission, operation, std::nullopt});
-  }
-  // The library's own go first: they keep or end what is held.
-  PendingOperation& add_own(wire::Op op, const LocalTime& now) {
-    return make_own(pending_.emplace_front(), op, now);
-  }
-  PendingOperation& add_own_last(wire::Op op, const LocalTime& now) {
-    return make_own(pending_.emplace_back(), op, now);
-  }
-  // Gives a lock back that nobody waits to be rid of, until it is; not before `delay_ns` from now.
+  PendingOperation& add(const Submission& submission, const Operation& operation);
+  // The library's own go first: they keep or end what is held. The caller fills in what they name.
+  // Not before `delay_ns` from now.
+  PendingOperation& add_own(wire::Op op, const LocalTime& now, Nanoseconds delay_ns = 0);
+  PendingOperation& add_own_last(wire::Op op, const LocalTime& now);
+  // Gives a lock back that nobody waits to be rid of, until it is.
   void release(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
-               const LocalTime& now) {
-    // Before whoever takes the lock again: the node would count that with what it has to be rid of.
-    PendingOperation& release = add_own(wire::Op::kRelease, now);
-    release.operation.name = name;
-    release.operation.token = token;
-    if (delay_ns > 0) release.not_before_ns = saturating_add(now.local_ns, delay_ns);
-  }
+               const LocalTime& now);
   void cancel(OperationId id, Nanoseconds delay_ns, const LocalTime& now) {
-    PendingOperation& cancel = add_own(wire::Op::kCancel, now);
-    cancel.cancels = id;
-    if (delay_ns > 0) cancel.not_before_ns = saturating_add(now.local_ns, delay_ns);
+    add_own(wire::Op::kCancel, now, delay_ns).cancels = id;
   }
   // Says something of a hold: that it is kept, or released, or given back unused.
   wire::KeepRequest& say(wire::Op op, const wire::AcquireRequest& named, std::uint64_t token,
-                         const LocalTime& now) {
-    wire::KeepRequest record;  // the others have the same fields
-    record.op = op;
-    record.name_lock_of(named);
-    record.token = token;
-    std::optional<wire::Request>& ready = add_own(op, now).ready;
-    ready = wire::as<wire::Request>(record);
-    return wire::as<wire::KeepRequest>(*ready);
-  }
+                         const LocalTime& now, Nanoseconds delay_ns = 0);
+  void close(Nanoseconds patience_ns, const LocalTime& now);
 
-  [[nodiscard]] PendingList& pending() { return pending_; }
-  [[nodiscard]] const PendingList& pending() const { return pending_; }
+  [[nodiscard]] const List& pending() const { return pending_; }
+  [[nodiscard]] bool empty() const { return pending_.empty(); }
+  // Linear in those before it; end() where it is not there.
+  [[nodiscard]] List::const_iterator find(OperationId id) const {
+    return std::ranges::find(pending_, id, &PendingOperation::id);
+  }
+  // Returns the next.
+  List::const_iterator erase(List::const_iterator pending);
+  template <typename Leaves>
+  void erase_if(Leaves&& leaves) {
+    for (auto it = pending_.cbegin(); it != pending_.end();) {
+      it = leaves(*it) ? erase(it) : std::next(it);
+    }
+  }
+  void clear();
+
+  // In order, offer(pending) for each of which has_room(its need) is true. True: it leaves.
+  template <typename HasRoom, typename Offer>
+  void offer_room(HasRoom&& has_room, Offer&& offer) {
+    for (Rank after = std::numeric_limits<Rank>::min(); !empty();) {
+      const Line::value_type* next = nullptr;
+      for (std::size_t need = 0; need < kNeeds; ++need) {
+        const Line& line = lines_[need];
+        if (line.empty() || !has_room(static_cast<Need>(need))) continue;
+        const auto first = line.upper_bound(after);
+        if (first != line.end() && (next == nullptr || first->first < next->first)) next = &*first;
+      }
+      if (next == nullptr) return;
+      after = next->first;
+      if (const List::iterator pending = next->second; offer(*pending)) erase(pending);
+    }
+  }
+  // Whether a release or conversion of the lock must leave first: see goes_first().
+  [[nodiscard]] bool has_earlier_change(const Submission& asked, const Operation& operation) const;
+  [[nodiscard]] bool asks_for(const wire::AcquireRequest& named) const;
+
+  // The next time at which a delay, a wait or somebody's patience ends.
+  [[nodiscard]] Nanoseconds due_ns() const {
+    return by_due_.empty() ? kNever : by_due_.begin()->first.first;
+  }
+  // is_over(pending) for each that is due, which may change its asker. True: it leaves.
+  template <typename IsOver>
+  void visit_due(Nanoseconds local_ns, IsOver&& is_over) {
+    while (!by_due_.empty() && due_ns() <= local_ns) {
+      const List::iterator pending = by_due_.begin()->second;
+      if (is_over(*pending)) {
+        erase(pending);
+      } else {
+        by_due_.erase(by_due_.begin());
+        plan(pending, local_ns);
+      }
+    }
+  }
 
  private:
-  PendingOperation& make_own(PendingOperation& own, wire::Op op, const LocalTime& now) {
-    own.id = new_id();
-    own.operation.op = op;
-    own.asker = Asker::kLibrary;
-    own.submitted_ns = now.local_ns;
-    return own;
+  using Rank = std::int64_t;
+  using Line = CachedOrderedMap<Rank, List::iterator>;
+  // Acquires that wait for one lock, and in the same way: none of them can pass another.
+  using Queue = std::tuple<std::string_view, std::uint16_t, bool>;
+
+  [[nodiscard]] static std::optional<Queue> queue_of(const Operation& operation);
+  [[nodiscard]] Line& line_of(const Operation& operation) {
+    return lines_[static_cast<std::size_t>(need_of(operation))];
   }
+  [[nodiscard]] Submission own_submission(const LocalTime& now, bool is_urgent) {
+    return {.id = new_id(),
+            .asker = Asker::kLibrary,
+            .submitted_ns = now.local_ns,
+            .is_urgent = is_urgent};
+  }
+  void plan(List::iterator pending, Nanoseconds after_ns);
 
   BlockCache memory_;
-  PendingList pending_{memory_};
+  List pending_{memory_};
+  // By Need. Of a queue only the first stands in a line.
+  std::array<Line, kNeeds> lines_{Line(memory_), Line(memory_), Line(memory_), Line(memory_),
+                                  Line(memory_)};
+  CachedOrderedMap<std::pair<Queue, Rank>, List::iterator> queues_{memory_};
+  CachedOrderedMap<std::pair<Nanoseconds, Rank>, List::iterator> by_due_{memory_};
   OperationId last_id_ = 0;
 };
 

@@ -9,18 +9,15 @@ namespace driftlock::client {
 void SessionCore::cancel(OperationId id, const LocalTime& now) {
   observe(now);
   // What is the session's own by now has been answered: a release that was given up.
-  PendingList& pending = outbox_.pending();
-  const auto waiting = std::find_if(pending.begin(), pending.end(), [id](const auto& each) {
-    return each.id == id && each.asker == Asker::kProgram;
-  });
-  if (waiting != pending.end()) {
+  const auto waiting = outbox_.find(id);
+  if (waiting != outbox_.pending().end() && waiting->asker == Asker::kProgram) {
     const Operation& operation = waiting->operation;
     wire::Reply& reply =
         outcomes_.add(id, operation.op, Verdict::kAnswered, now.local_ns - waiting->submitted_ns)
             .reply;
     reply.mode = operation.mode;
     reply.status = wire::Status::kCancelled;
-    pending.erase(waiting);
+    outbox_.erase(waiting);
     return;
   }
   Flight* flight = id == 0 ? nullptr : flights_.find(id);
@@ -71,30 +68,28 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
 }
 
 void SessionCore::give_up(const LocalTime& now) {
-  PendingList& pending = outbox_.pending();
-  const auto close = std::find_if(pending.begin(), pending.end(), [](const auto& each) {
-    return each.operation.op == wire::Op::kClose;
+  bool is_closed_in_vain = false;  // every slot is taken by what is not answered
+  outbox_.visit_due(now.local_ns, [&](PendingOperation& pending) {
+    const wire::Op op = pending.operation.op;
+    if (op == wire::Op::kClose) is_closed_in_vain = true;
+    if (pending.asker != Asker::kProgram) return false;
+    if (answer_here(pending, now)) return true;
+    if (now.local_ns < pending.give_up_ns()) {
+      has_late_waits_ = true;
+      return false;
+    }
+    outcomes_.add(pending.id, op, Verdict::kUnreachable, now.local_ns - pending.submitted_ns);
+    // Its program has given the lock up: the node must hear of it all the same.
+    if (op == wire::Op::kRelease) pending.asker = Asker::kLibrary;
+    return op != wire::Op::kRelease;
   });
-  if (close != pending.end() && now.local_ns >= close->submitted_ns + kClosePatienceNs) {
-    return lose(now);  // every slot is taken by what is not answered
-  }
-  for (auto it = pending.begin(); it != pending.end();) {
-    if (answer_here(*it, now)) {
-      it = pending.erase(it);
-      continue;
-    }
-    if (it->asker != Asker::kProgram || now.local_ns < it->give_up_ns()) {
-      ++it;
-      continue;
-    }
-    outcomes_.add(it->id, it->operation.op, Verdict::kUnreachable, now.local_ns - it->submitted_ns);
-    if (it->operation.op == wire::Op::kRelease) {
-      // Its program has given the lock up: the node must hear of it all the same.
-      it->asker = Asker::kLibrary;
-      ++it;
-    } else {
-      it = pending.erase(it);
-    }
+  if (is_closed_in_vain) return lose(now);
+  // A node without separate holds: a try may be kept out at any time.
+  const bool may_be_answered = has_late_waits_ || (features_ & wire::kSeparateHolds) == 0;
+  if (may_be_answered && phase_ == Phase::kOpen &&
+      saturating_add(silent_since(), kSilenceNs) > now.local_ns) {
+    has_late_waits_ = false;
+    outbox_.erase_if([&](const PendingOperation& pending) { return answer_here(pending, now); });
   }
   flights_.for_each_overdue(now.local_ns, [&](Flight& flight) { give_up(flight, now); });
 }

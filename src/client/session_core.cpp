@@ -61,14 +61,14 @@ void SessionCore::close(const LocalTime& now) {
     if (pending.asker != Asker::kProgram) continue;
     outcomes_.add(pending.id, pending.operation.op, Verdict::kSessionLost, 0);
   }
-  outbox_.pending().clear();
+  outbox_.clear();
   // A renewal that was dropped with the rest must not keep slot 0 from the close.
   const Flight* first = flights_.in_slot(0);
   renewing_ = first != nullptr && first->record.op == wire::Op::kRenew;
   flights_.for_each([&](Flight& flight) {  // nor a grant that waits for a cancel dropped as well
     if (flight.answer) finish(flight, Verdict::kSessionLost, {}, now);
   });
-  outbox_.add_own(wire::Op::kClose, now);
+  outbox_.close(kClosePatienceNs, now);
 }
 
 OperationId SessionCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
@@ -95,8 +95,7 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   }
   static const std::optional<wire::Request> kNoRecord;
   const Submission submission{.id = outbox_.new_id(), .submitted_ns = now.local_ns};
-  const bool is_next =
-      sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.pending().empty();
+  const bool is_next = sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.empty();
   if (!is_next || !assign(submission, operation, kNoRecord, now))
     outbox_.add(submission, operation);
   return submission.id;
@@ -164,10 +163,10 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
   std::size_t bytes = 0;
   if (opening_.active && now.local_ns >= opening_.next_send_ns) bytes = write_open(now, out);
   if (bytes == 0 && (phase_ == Phase::kOpen || phase_ == Phase::kClosing)) {
-    PendingList& pending = outbox_.pending();
-    for (auto it = pending.begin(); it != pending.end();) {
-      it = assign(*it, it->operation, it->ready, now) ? pending.erase(it) : std::next(it);
-    }
+    outbox_.offer_room([this](Need need) { return flights_.has_room(need, renewing_); },
+                       [&](const PendingOperation& each) {
+                         return assign(each, each.operation, each.ready, now);
+                       });
     bytes = write_due(now, out);
   }
   if (bytes != 0) {
@@ -184,17 +183,7 @@ Nanoseconds SessionCore::wake_at() const {
     if (phase_ != Phase::kOpening) at = std::min(at, flight.next_send_ns);  // else with the open
     if (flight.asker != Asker::kNobody) at = std::min(at, flight.give_up_ns);
   });
-  for (const PendingOperation& pending : outbox_.pending()) {
-    if (pending.operation.op == wire::Op::kClose) {
-      at = std::min(at, saturating_add(pending.submitted_ns, kClosePatienceNs));
-    }
-    if (pending.not_before_ns > observed_local_ns_) at = std::min(at, pending.not_before_ns);
-    if (pending.asker != Asker::kProgram) continue;
-    at = std::min(at, pending.give_up_ns());
-    const Nanoseconds wait_over_ns =
-        saturating_add(pending.submitted_ns, pending.operation.wait_ns);
-    if (wait_over_ns > observed_local_ns_) at = std::min(at, wait_over_ns);
-  }
+  at = std::min(at, outbox_.due_ns());
   if (phase_ != Phase::kOpen) return at;
   at = std::min(at, early_.wake_at());
   if (!renewing_) at = std::min(at, renew_at_ns_);
@@ -204,13 +193,16 @@ Nanoseconds SessionCore::wake_at() const {
 }
 
 bool SessionCore::idle() const {
-  return outbox_.pending().empty() && !flights_.any([](const Flight& flight) {
+  return outbox_.empty() && !flights_.any([](const Flight& flight) {
     return flight.asker == Asker::kProgram || flight.asker == Asker::kNobody;
   });
 }
 
 bool SessionCore::withdraw(OperationId id) {
-  return std::erase_if(outbox_.pending(), [id](const auto& each) { return each.id == id; }) != 0;
+  const auto pending = outbox_.find(id);
+  if (pending == outbox_.pending().end()) return false;
+  outbox_.erase(pending);
+  return true;
 }
 
 void SessionCore::abandon(OperationId id, const LocalTime& now) {

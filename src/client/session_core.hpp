@@ -268,7 +268,8 @@ class SessionCore {
   void renew_at_once(const LocalTime& now);
   [[nodiscard]] bool assign(const Submission& asked, const Operation& operation,
                             const std::optional<wire::Request>& ready, const LocalTime& now);
-  [[nodiscard]] bool must_wait(const Flight& flight, const Operation& operation) const;
+  [[nodiscard]] bool must_wait(const Submission& asked, const Flight& flight,
+                               const Operation& operation) const;
   [[nodiscard]] bool is_kept_out(OperationId id, const Operation& wanted) const;
   std::size_t write_due(const LocalTime& now, std::span<std::uint8_t> out);
   void mark_sent(Flight& flight, const LocalTime& now);
@@ -331,8 +332,9 @@ class SessionCore {
   std::uint64_t heard_loss_ = 0;  // the last hold of which a renewal said that it was taken away
   Nanoseconds renew_at_ns_ = kNever;
   bool renewing_ = false;
-  std::size_t reclaiming_ = 0;  // unanswered
-  std::uint32_t hints_ = 0;     // "no such session", since the last authentic answer
+  bool has_late_waits_ = false;  // in the outbox: over while the node was not heard
+  std::size_t reclaiming_ = 0;   // unanswered
+  std::uint32_t hints_ = 0;      // "no such session", since the last authentic answer
   HolderState announced_ = HolderState::kLost;
   bool unproven_ = false;  // resumed, and the node has not answered yet
   Nanoseconds promised_wake_ns_ = kNever;

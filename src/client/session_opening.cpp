@@ -247,7 +247,7 @@ void SessionCore::fail_everything(const LocalTime& now) {
     outcomes_.add(each.id, each.operation.op, Verdict::kSessionLost,
                   now.local_ns - each.submitted_ns);
   }
-  outbox_.pending().clear();
+  outbox_.clear();
 }
 
 }  // namespace driftlock::client

@@ -40,13 +40,13 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
   request.pass_slot = pass.slot;
   request.pass_epoch = pass.epoch;
   request.pass_time_ns = pass.time_ns;
-  PendingList& pending = outbox_.pending();
+  const Outbox::List& pending = outbox_.pending();
   if (flights_.empty() && !pending.empty() &&
       may_go_with_open(pending.front().operation, options_)) {
     features_ = pass.features;
     flights_.begin(options_.slots);
     const PendingOperation& first = pending.front();
-    if (assign(first, first.operation, first.ready, now)) pending.pop_front();
+    if (assign(first, first.operation, first.ready, now)) outbox_.erase(pending.begin());
   }
   Flight* acquire = flights_.in_slot(kFirstSlot);
   if (acquire == nullptr) return 1;

@@ -57,7 +57,8 @@ bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
 }
 
 // Although a request slot is free.
-bool SessionCore::must_wait(const Flight& flight, const Operation& operation) const {
+bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
+                            const Operation& operation) const {
   const wire::Op op = operation.op;
   if (op == wire::Op::kRenew) return false;
   // What is held comes before what is wanted.
@@ -66,11 +67,7 @@ bool SessionCore::must_wait(const Flight& flight, const Operation& operation) co
     const LockName name = name_in(flight.record);
     if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
   }
-  for (const PendingOperation& earlier : outbox_.pending()) {
-    if (earlier.id == flight.id) break;
-    const bool first = goes_first(earlier.operation.op, op);
-    if (first && earlier.operation.name == operation.name) return true;
-  }
+  if (!outbox_.empty() && outbox_.has_earlier_change(asked, operation)) return true;
   if (moves_.adopting() > 0) {
     const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
     const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
@@ -148,7 +145,7 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
   if (operation.own_hold && (features_ & wire::kSeparateHolds) != 0) {
     flight.record.flags |= wire::kOwnHold;
   }
-  if (slot == Flights::kNoSlot || must_wait(flight, operation)) return false;
+  if (slot == Flights::kNoSlot || must_wait(asked, flight, operation)) return false;
   if (asked.asker == Asker::kMove) {
     bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
   }

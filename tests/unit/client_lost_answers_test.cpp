@@ -41,6 +41,33 @@ TEST(LostAnswers, ALockTakenOverBeforeItsGrantIsHeardIsLost) {
   EXPECT_FALSE(granted.lock->lost());
 }
 
+TEST(LostAnswers, AWaitWithoutASlotThatEndsInASilenceTimesOutOnceTheNodeIsHeard) {
+  ClientWorld world;
+  client::SessionOptions options;
+  options.slots = 2;
+  client::SessionCore& core = world.add_client(options);
+  core.open(world.now());
+  ASSERT_TRUE(world.run(kSecond, [&] { return core.is_open(); }));
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = client::LockName(0, "a");
+  operation.own_hold = true;
+  operation.wait_ns = kNever;
+  Completion told;
+  core.submit(operation, world.now());
+  ASSERT_TRUE(world.run(kSecond, [&] { return core.next_completion(told); }));
+  world.node_up = false;
+  core.submit(operation, world.now());  // takes the only slot for acquires, and keeps it
+  operation.wait_ns = 500 * kMillisecond;
+  const client::OperationId behind = core.submit(operation, world.now());
+  EXPECT_FALSE(world.run(kSecond, [&] { return core.has_completion(); }));
+  world.node_up = true;
+  ASSERT_TRUE(world.run(2 * kSecond, [&] { return core.next_completion(told); }));
+  EXPECT_EQ(told.id, behind);
+  EXPECT_EQ(told.verdict, client::Verdict::kAnswered);
+  EXPECT_EQ(told.reply.status, wire::Status::kTimeout);
+}
+
 // Found by fuzz_client. Its user had been told that the node is not reachable, and was told again.
 TEST(LostAnswers, AReleaseThatWasGivenUpIsNotCancelled) {
   ClientWorld world;

@@ -37,7 +37,7 @@ foreach room, spec : {
     'who': [['engine_who_test.cpp'], [client_dep]],
     'client': [['client_advance_test.cpp', 'client_moving_locks_test.cpp', 'client_cluster_test.cpp',
        'client_lost_answers_test.cpp', 'client_opening_test.cpp', 'client_flights_test.cpp', 'client_parts_test.cpp', 'client_passes_test.cpp',
-       'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
+       'client_outbox_test.cpp', 'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
     'check': [['check_history_test.cpp'], [check_dep]],
     'cluster': [['cluster_absence_test.cpp', 'cluster_hand_over_test.cpp', 'cluster_member_test.cpp', 'cluster_owner_test.cpp',
        'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_standby_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],

@@ -30,6 +30,8 @@ USES = [
     Use(LIBRARY, "C++, nowait, polling", f"--nowait {POLLS}"),
     Use(LIBRARY, "C++, pipelined", f"--batch 240 {POLLS}"),
     Use(LIBRARY, "C++, 32 threads", "--connections 32"),
+    Use(LIBRARY, "C++, 240 begun", "--batch 240 --callbacks"),
+    Use(LIBRARY, "C++, 16,000 begun", "--batch 16000 --callbacks"),
     Use(LIBRARY, "Python over C", python=""),
     Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
     Use(ASLEEP, "C++, node sleeping"),
@@ -55,6 +57,7 @@ RATIOS = [
     (RATE, "C++, pipelined", "redis, saturated"),
     (RATE, "C++, pipelined, sleeping", "redis, saturated"),
     (RATE, "C++, 32 threads", "Redis, 32 threads"),
+    (RATE, "C++, 16,000 begun", "C++, 240 begun"),
     (TIME, "Python over C", "C++"),
     (TIME, "Python over C", "redis-py"),
 ]

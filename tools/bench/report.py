@@ -51,7 +51,7 @@ def plots(name: str, out: pathlib.Path) -> str:
         return ""
     uses = {use: each for line in json.loads((out / "peers.json").read_text())
             for use, each in line["programs"].items()}
-    alone = {use: each for use, each in uses.items() if "threads" not in use and "pipelined" not in use}
+    alone = {use: each for use, each in uses.items() if not re.search("threads|pipelined|begun|under way", use)}
     return (bars("One acquire, microseconds", {use: each["acquire_p50_us"] for use, each in alone.items()})
             + bars("Thousand pairs a second", {use: each["pairs_per_second"] / 1e3 for use, each in uses.items()}))
 

@@ -220,11 +220,18 @@ class FaultyTransport final : public client::Transport {
   }
   void wake() override { udp_->wake(); }
   client::DatagramWatch* watch() override { return udp_->watch(); }
+  void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override {
+    Transport::wait_for_bit(word, bit);
+    if (!woken.exchange(true)) woken_goes_on.wait(false);
+  }
 
   std::atomic<bool> cut_off = false;
   // The first receiver that waits is held up until `go_on`, as by a signal handler or a debugger.
   std::atomic<bool> held_up = false;
   std::atomic<bool> go_on = false;
+  // The same for the first caller that another one wakes.
+  std::atomic<bool> woken = false;
+  std::atomic<bool> woken_goes_on = true;
 
  private:
   std::unique_ptr<UdpTransport> udp_ = UdpTransport::open(client_environment()->server).value();
@@ -242,6 +249,26 @@ TEST(BlockingCall, ThatIsHeldUpWhileItReceivesHoldsUpNoOther) {
   EXPECT_TRUE(client->time().ok());
   transport.go_on = true;
   transport.go_on.notify_one();
+}
+
+// The others leave sending and receiving to it.
+TEST(BlockingCall, ThatIsHeldUpAsItWakesHoldsUpNoOther) {
+  auto owned = std::make_unique<FaultyTransport>();
+  FaultyTransport& transport = *owned;
+  transport.go_on = true;
+  transport.woken_goes_on = false;
+  const auto client =
+      Client::connect(patient_options(), std::move(owned), std::make_unique<SystemClock>()).value();
+  std::array<std::jthread, 3> threads;
+  for (std::jthread& each : threads) {
+    each = std::jthread([&] {
+      while (!transport.woken) EXPECT_TRUE(client->time().ok());
+    });
+  }
+  while (!transport.woken) std::this_thread::yield();
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(client->time().ok());
+  transport.woken_goes_on = true;
+  transport.woken_goes_on.notify_one();
 }
 
 TEST(PipelinedReleases, GoOnInTheBackgroundOnceTheNodeIsSilent) {

@@ -1,6 +1,7 @@
 #include "tools/bench/peers/library_peer.hpp"
 
 #include <algorithm>
+#include <latch>
 
 #include "hw/connect.hpp"
 #include "hw/key_file.hpp"
@@ -42,7 +43,21 @@ Pairs run_blocking(Client& client, const std::string& name, const Pressure& pres
   });
 }
 
-Pairs run_pipelined(Client& client, const std::string& name, const Pressure& pressure) {
+// Begins them all, without regard to how many the client can have under way.
+void start_each(Client& client, std::span<const client::Operation> operations,
+                std::span<client::Completion> answers) {
+  std::latch left(static_cast<std::ptrdiff_t>(operations.size()));
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    client.start(operations[i], [&left, &answer = answers[i]](auto, auto told) {
+      answer = or_give_up(std::move(told));
+      left.count_down();
+    });
+  }
+  left.wait();
+}
+
+Pairs run_pipelined(Client& client, const std::string& name, const Pressure& pressure,
+                    bool callbacks) {
   std::vector<client::Operation> operations(pressure.batch);
   std::vector<client::Completion> answers(pressure.batch);
   for (std::size_t i = 0; i < operations.size(); ++i)
@@ -52,8 +67,11 @@ Pairs run_pipelined(Client& client, const std::string& name, const Pressure& pre
       operations[i].op = op;
       operations[i].token = answers[i].reply.token;
     }
-    if (const Status asked = client.call_each(operations, answers); !asked.ok())
+    if (callbacks) {
+      start_each(client, operations, answers);
+    } else if (const Status asked = client.call_each(operations, answers); !asked.ok()) {
       give_up(asked.error().message);
+    }
     for (const client::Completion& each : answers) {
       if (each.verdict != client::Verdict::kAnswered) give_up("driftlock: no answer");
       expect_ok(each.reply.status);
@@ -80,7 +98,7 @@ Pairs run_library_peer(const NodeAddress& address, const Pressure& pressure,
     if (use.spin_us != 0) beside_the_node.emplace(kClientCpu);
     const std::string name = "library/" + std::to_string(number);
     return pressure.batch == 1 ? run_blocking(*client, name, pressure, use.nowait)
-                               : run_pipelined(*client, name, pressure);
+                               : run_pipelined(*client, name, pressure, use.callbacks);
   });
 }
 

@@ -7,7 +7,8 @@ namespace driftlock::bench {
 
 struct LibraryUse {
   std::int64_t spin_us = 0;
-  bool nowait = false;  // releases do not wait for their answers
+  bool nowait = false;     // releases do not wait for their answers
+  bool callbacks = false;  // a batch is begun by start(), not by call_each()
 };
 
 // A thread for each connection; a batch of more than one is pipelined.

@@ -41,7 +41,7 @@ int run(int argc, char** argv) {
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
   app.add_option("--batch", pressure.batch, "operations sent together; driftlock: in a datagram")
-      ->check(CLI::Range(1, 1024))
+      ->check(CLI::Range(1, 65536))
       ->capture_default_str();
   app.add_option("--seconds", pressure.seconds)->check(CLI::PositiveNumber)->capture_default_str();
   app.add_flag("--threads", pressure.threads, "a blocking thread for each connection");
@@ -72,6 +72,7 @@ int run(int argc, char** argv) {
   LibraryUse use;
   driftlock->add_option("--spin-us", use.spin_us, "the library polls for so long before it sleeps");
   driftlock->add_flag("--nowait", use.nowait, "the library's releases do not wait");
+  driftlock->add_flag("--callbacks", use.callbacks, "the library begins a batch without blocking");
   driftlock->callback([&] {
     if (library) return print(run_library_peer(node, pressure, use));
     if (pressure.batch > wire::kOpsMax) give_up("--batch: a datagram has 14 operations at most");
