@@ -89,7 +89,7 @@ test('encryption_vectors_python', find_program('/usr/bin/python3'),
   env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
   suite: 'unit')
 
-foreach name : ['python_nodes', 'python_session']
+foreach name : ['python_nodes', 'python_outbox', 'python_session']
   test(name, find_program('python3'), args: files(name + '_test.py'),
     env: {'PYTHONPATH': meson.project_source_root() / 'tools/python'},
     suite: 'unit')

@@ -115,6 +115,25 @@ def check_event_loop(client):
     assert len(inside) == 30 and max(inside) <= before + 1, (before, inside)
 
 
+def check_more_tasks_than_slots(server, keys):
+    """Each gets its own answer, also behind others that wait without end."""
+    async def outcomes(client, names, wait):
+        async def take(name):
+            async with client.lock_async(name, wait=wait):
+                pass
+        return {type(each) for each in await asyncio.gather(*map(take, names), return_exceptions=True)}
+
+    async def all_of_them(client):
+        with client.lock("crowded"):
+            endless = asyncio.create_task(outcomes(client, ["crowded"] * 100, None))
+            assert await outcomes(client, [f"own {i}" for i in range(1000)], 0) == {type(None)}
+            assert await outcomes(client, ["crowded"] * 1000, 0.1) == {driftlock.WaitTimeout}
+        assert await endless == {type(None)}
+
+    with driftlock.Client(server, key_file=keys, patience=30) as client:
+        asyncio.run(all_of_them(client))
+
+
 def check_decorator(client, other):
     @client.locked("decorated")
     def plain():
@@ -211,6 +230,7 @@ def main():
                 check_interrupt(client, other)
                 check_cancelled_task(client, other)
                 check_event_loop(client)
+                check_more_tasks_than_slots(server, keys)
                 check_decorator(client, other)
                 check_names(client, other, bench)
                 check_watch(client, other)

@@ -6,7 +6,7 @@ from typing import Any
 
 from . import wire
 from .errors import DriftlockError
-from .wire import Op
+from .wire import Op, Status
 
 FIRST_RETRY_NS = 100_000_000
 LAST_RETRY_NS = 500_000_000
@@ -59,6 +59,11 @@ class Call:
         self.deadlocked = False  # the node has seen it in a cycle of waits
         self.abandoned = False
         self.returned = False  # what it was granted is given back
+
+    def answer_here(self, status: Status) -> None:
+        """In the place of the node."""
+        self.reply = wire.Reply._make([self.op, status, *[0] * 16])
+        self.done.set()
 
     def count(self) -> int:
         """Records, those that follow included."""

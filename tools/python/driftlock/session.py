@@ -13,11 +13,13 @@ import threading
 
 from . import clocks, wire
 from .addresses import text_of
+from .arguments import FOREVER_NS
 from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
 from .early import EarlyGrants, names_in
 from .errors import NodeSilent
 from .held import Lease
 from .opening import open_session
+from .outbox import Fields, Outbox
 from .path import Path
 from .wire import Kind, Op, Status
 
@@ -37,14 +39,13 @@ class Session:
         self._patience_s = patience_s
         self._path = Path(address)
         self._lock = threading.Lock()
-        self._free = threading.Condition(self._lock)
         self._bound = clocks.NodeBound()
         self._calls = {}  # by slot
         self._sequences = {}  # last one answered, by slot
         self._unwanted = collections.deque()  # grants that nobody waits for any more, to be released
         self._cancels = collections.deque()   # calls that nobody waits for, to be cancelled
         self._texts = collections.deque()     # fields of describe requests that nobody waits for
-        self._wanting = collections.deque()   # who waits for a free slot in an event loop
+        self._outbox = Outbox()
         self._named = set()                   # keys whose full names the node has been told
         self._revoked = set()
         self._early = EarlyGrants() if wishes.early_grants else None
@@ -135,7 +136,7 @@ class Session:
         if pending is not None:
             pending.watch(self, call)
         try:
-            self._start([call], [fields], timeout_s)
+            self.start([call], [fields])
             call.done.wait(timeout_s)
         except BaseException:  # an interrupt: nothing may be granted to nobody
             self.give_up(call)
@@ -153,7 +154,7 @@ class Session:
         for at in range(0, len(requests), at_once):
             some = requests[at:at + at_once]
             calls = [Call(op) for _ in some]
-            self._start(calls, some, timeout_s)
+            self.start(calls, some)
             self._await_unless_doubted(calls, timeout_s)
             for call in calls:
                 if not call.done.is_set():
@@ -173,16 +174,16 @@ class Session:
                     return
                 doubted = self._doubted
 
-    def start(self, call, fields, when_free):
-        """Sends it, without waiting; its `done` says when it has its answer. False where all slots are taken:
-        when_free() is called once when there may be one."""
-        with self._free:
-            started = self._put(call, fields)
-            if not started:
-                self._wanting.append(when_free)
-        if started or self._early:
-            self._wake()
-        return started
+    def start(self, calls: list[Call], requests: list[Fields]) -> None:
+        """Sends them as slots come free, without waiting; the `done` of each says when it has its answer."""
+        with self._lock:
+            for call, fields in zip(calls, requests, strict=True):
+                call.key = wire.name_of(fields)
+                has_turn = not self._outbox or call.op in (*UNNUMBERED, Op.CLOSE)
+                if not (has_turn and self._put(call, fields)):
+                    request_records(call.op, 1, 1, fields, self._packs_groups)  # what it raises is for this thread
+                    self._outbox.add(call, fields, clocks.local_ns())
+        self._wake()
 
     def tell_name(self, fields, full_name):
         """What a lock is called whose name is longer than its key: for people, once."""
@@ -195,33 +196,16 @@ class Session:
 
     def cancel(self, call):
         """Gives back what a call was granted that was answered otherwise."""
-        self._start([Call(Op.CANCEL)], [{"other_slot": call.slot, "argument": call.sequence}], self._patience_s)
-
-    def _start(self, calls, requests, timeout_s):
-        give_up_ns = None if timeout_s is None else clocks.local_ns() + int(timeout_s * 1e9)
-        left = collections.deque(zip(calls, requests, strict=True))
-        while left:
-            with self._free:
-                while left and self._put(left[0][0], left[0][1]):
-                    left.popleft()
-            self._wake()
-            if not left:
-                return
-            with self._free:
-                self._free.wait(0.05)
-            if give_up_ns is not None and clocks.local_ns() >= give_up_ns:
-                return  # it finds no answer
+        self.start([Call(Op.CANCEL)], [{"other_slot": call.slot, "argument": call.sequence}])
 
     def _put(self, call, fields):
         """False where it must wait for a slot. What is counted is counted by the thread that hears the answer: an
         interrupt leaves no gap."""
         if self._ending:
-            call.reply = _ended_reply(call.op)
-            call.done.set()
+            call.answer_here(Status.SESSION_ENDED)
             return True
         if call.done.is_set():  # stopped meanwhile
             return True
-        call.key = wire.name_of(fields)
         if self._early and call.op in (Op.ACQUIRE, Op.ACQUIRE_GROUP) and not self._early.make_way(names_in(fields)):
             return False
         slot = free_slot(self._calls, self._slots, call)
@@ -246,6 +230,8 @@ class Session:
         released then."""
         with self._lock:
             call.abandoned = True
+            if call.op != Op.RELEASE:  # the node must hear of that all the same
+                self._outbox.remove(call)
             if call.slot is None or self._ending:
                 return
             if call.op not in MAY_GRANT:
@@ -297,7 +283,7 @@ class Session:
         while True:
             if self._path.is_silent():
                 self._path.move_to(self._next_address(self))
-            with self._free:
+            with self._lock:
                 if self._ending:
                     break
                 wait_ns = self._send_due()
@@ -322,8 +308,9 @@ class Session:
             self._renew_asked = False
             self._put_own(RENEWAL_SLOT, Op.RENEW, {"predicted_release_ns": wire.signed(self._heard_loss)})
         check_in_ns = self._early and self._early.check(now_ns)
-        self._put_due()
         self._notice_silence(now_ns)
+        self._put_due()
+        ends_ns = self._put_waiting(now_ns)
         due = [call for call in self._calls.values() if call.due_ns <= now_ns]
         while due:
             some, count = [], 0
@@ -332,7 +319,8 @@ class Session:
                 some.append(due.pop())
             self._transmit(some, now_ns)
         next_ns = min((call.due_ns for call in self._calls.values()), default=now_ns + 1_000_000_000)
-        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
+        return max(min(next_ns - now_ns, ends_ns - now_ns,
+                       max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
 
     # Cancels and releases that nobody waits for; any slot but the renewal's will do.
     def _put_due(self):
@@ -349,6 +337,18 @@ class Session:
             call = self._cancels.popleft()
             if self._calls.get(call.slot) is call:  # not answered meanwhile
                 self._put_own(slot, Op.CANCEL, {"other_slot": call.slot, "argument": call.sequence})
+
+    def _put_waiting(self, now_ns: int) -> int:
+        """The local time at which it is to be called again."""
+        if not self._outbox:
+            return FOREVER_NS
+        self._outbox.offer(self._put, self._slots, now_ns)
+        self._put_due()  # what has to be said of an early grant before one of them can go
+        if self._silent:  # it is not known whose turn it would have been
+            return FOREVER_NS
+        for call in self._outbox.take_ended(now_ns):
+            call.answer_here(Status.TIMEOUT)
+        return self._outbox.next_end_ns()
 
     def _put_own(self, slot, op, fields):
         call = Call(op)
@@ -382,7 +382,7 @@ class Session:
             parsed = wire.parse(data, self._session_key)
             if parsed is None or parsed[0].session_id != self.session_id:
                 continue
-            with self._free:
+            with self._lock:
                 self._take(*parsed)
 
     def _take(self, header, records):
@@ -402,7 +402,6 @@ class Session:
             return  # its lease end cannot be judged: the answer to the next repeat can
         for record, more in wire.replies(records):
             self._take_reply(header, wire.parse_reply(record), more, asked)
-        self._free.notify_all()
 
     def _take_reply(self, header, reply, more, asked):
         if header.kind == Kind.PUSH and reply.slot == wire.NO_SLOT:
@@ -460,8 +459,6 @@ class Session:
         del self._calls[call.slot]
         if self._early and call.op in (Op.RELEASE, Op.CONVERT, Op.ADVANCE, Op.RECALL):
             self._early.settle(wire.parse_request(call.records), reply, self.map_version)
-        if self._wanting:
-            self._wanting.popleft()()
         call.more, call.lease = more, self.lease
         if reply.map_version != self.map_version:  # late: its slot may have moved since
             call.lease = self.lease.fork(reply.lease_end_ns)
@@ -489,12 +486,7 @@ class Session:
              "predicted_release_ns": clocks.tai_ns()} for lock, token in granted)
 
     def _finish_all(self, status):
-        for call in self._calls.values():
-            call.reply = _ended_reply(call.op)._replace(status=status)
-            call.done.set()
+        for call in [*self._calls.values(), *self._outbox.take_all()]:
+            call.answer_here(status)
         self._calls.clear()
         self._changed = True
-
-
-def _ended_reply(op):
-    return wire.Reply(op, Status.SESSION_ENDED, *([0] * 16))

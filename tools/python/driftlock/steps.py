@@ -15,8 +15,6 @@ from .wire import Op
 if TYPE_CHECKING:
     from .session import Session
 
-_SLOT_FREE_S = 0.5  # from one look to the next where nobody says that a request slot is free
-
 
 class Ask(NamedTuple):
     """A request to a node; yields the Call with its answer."""
@@ -100,17 +98,14 @@ async def _call(session: "Session", op: Op, *, timeout_s: float | None, pending:
     """Session.call() for an event loop: the session's own thread says when the answer is there."""
     del stop  # who is cancelled is not stopped by another thread
     loop = asyncio.get_running_loop()
-    free, answered = asyncio.Event(), asyncio.Event()
+    answered = asyncio.Event()
     call = Call(op, waits)
     if pending is not None:
         pending.watch(session, call)
     call.done.then(_waker(loop, answered))
     try:
         async with asyncio.timeout(timeout_s):
-            while not session.start(call, fields, _waker(loop, free)):
-                with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(free.wait(), _SLOT_FREE_S)
-                free.clear()
+            session.start([call], [fields])
             await answered.wait()
     except TimeoutError:
         pass
