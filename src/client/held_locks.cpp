@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace driftlock::client {
+namespace {
+
+bool acquires(const Operation& operation) {
+  return operation.op == wire::Op::kAcquire || operation.op == wire::Op::kAcquireGroup;
+}
+
+}  // namespace
 
 bool asks_for(const Operation& operation, const wire::AcquireRequest& named) {
   const LockName name = name_in(named);
@@ -176,12 +183,14 @@ void HeldLocks::note_early_use(std::uint64_t token, Nanoseconds keep_at_ns,
 }
 
 bool HeldLocks::keeps_first(const Operation& operation) const {
+  if (!acquires(operation)) return false;
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     return each.second.early != EarlyUse::kNone && asks_for(operation, each.second.record);
   });
 }
 
 bool HeldLocks::takes_up_first(const Operation& operation) const {
+  if (!acquires(operation)) return false;  // else each reclaim would go through all locks
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     return each.second.adopting && asks_for(operation, each.second.record);
   });

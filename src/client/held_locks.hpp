@@ -36,8 +36,9 @@ struct HeldLock {
   std::uint32_t releasing = 0;   // releases asked for and not answered
   Nanoseconds since_local_ns = 0;
   std::shared_ptr<LockView> view;
-  bool adopting = false;  // reclaimed from an owner before; under that one's lease
-  bool lowered = false;   // to shared, and no answer says that it was not
+  OperationId adopted_by = 0;  // the reclaim, while `adopting`
+  bool adopting = false;       // reclaimed from an owner before; under that one's lease
+  bool lowered = false;        // to shared, and no answer says that it was not
   EarlyUse early = EarlyUse::kNone;
   Nanoseconds keep_at_ns = kNever;
   std::uint32_t used_after_us = 0;

@@ -24,8 +24,10 @@ void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
     outcomes_.tell_revoked(lock.token);
     return;
   }
-  held_.add(lock).adopting = true;
   PendingOperation& reclaim = outbox_.add_own_last(wire::Op::kReclaim, now);
+  HeldLock& held = held_.add(lock);
+  held.adopting = true;
+  held.adopted_by = reclaim.id;
   reclaim.asker = Asker::kMove;
   reclaim.ready = reclaim_record(lock);
   ++adopting_;
@@ -93,7 +95,7 @@ void LockMoves::return_adoptions(const LocalTime& now) {
 // as it was.
 std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& held,
                                               const LocalTime& now) {
-  if (held.adopting) forget_adoption(token);
+  if (held.adopting) forget_adoption(token, held.adopted_by);
   const LockName name = name_in(held.record);
   flights_.for_each([&](Flight& flight) {
     const bool converts =
@@ -118,36 +120,31 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
 }
 
 // Its slot has moved on: whatever this node answers yet is nobody's any more.
-void LockMoves::forget_adoption(std::uint64_t token) {
+void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
   --adopting_;
-  const auto reclaims = [token](const wire::Request& record) {
-    return record.op == wire::Op::kReclaim && wire::token_of(record) == token;
-  };
-  outbox_.erase_if(
-      [&](const PendingOperation& each) { return each.ready && reclaims(*each.ready); });
+  outbox_.erase_reclaim(reclaim);
   flights_.for_each([&](Flight& flight) {
-    if (reclaims(flight.record)) flight.asker = Asker::kNobody;
+    if (flight.record.op == wire::Op::kReclaim && wire::token_of(flight.record) == token) {
+      flight.asker = Asker::kNobody;
+    }
   });
 }
 
 // What was to be released here once it had come. False where some of it is held on.
 bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const LocalTime& now) {
-  const Outbox::List& pending = outbox_.pending();
-  for (auto it = pending.begin(); it != pending.end() && held.depth > 0;) {
-    const wire::Op op = it->operation.op;
-    const Nanoseconds took_ns = now.local_ns - it->submitted_ns;
-    const bool names = held_.newest(it->operation.token) == token;
-    if (names && op == wire::Op::kConvert) {  // asks again where the lock goes
-      outcomes_.add(it->id, op, Verdict::kAnswered, took_ns).reply.status = wire::Status::kMoving;
-    } else if (names && op == wire::Op::kRelease) {
-      if (held.releasing > 0) --held.releasing;
-      release_on_its_way(token, held, it->id, it->asker, took_ns);
+  outbox_.erase_changes_if(name_in(held.record), [&](const PendingOperation& change) {
+    if (held.depth == 0 || held_.newest(change.operation.token) != token) return false;
+    const wire::Op op = change.operation.op;
+    const Nanoseconds took_ns = now.local_ns - change.submitted_ns;
+    if (op == wire::Op::kConvert) {  // asks again where the lock goes
+      outcomes_.add(change.id, op, Verdict::kAnswered, took_ns).reply.status =
+          wire::Status::kMoving;
     } else {
-      ++it;
-      continue;
+      if (held.releasing > 0) --held.releasing;
+      release_on_its_way(token, held, change.id, change.asker, took_ns);
     }
-    it = outbox_.erase(it);
-  }
+    return true;
+  });
   if (held.depth == 0) held.view->lose();
   return held.depth == 0;
 }

@@ -14,9 +14,7 @@ Operation plain(wire::Op op) {
 }  // namespace
 
 PendingOperation& Outbox::add_own(wire::Op op, const LocalTime& now, Nanoseconds delay_ns) {
-  Submission own = own_submission(now, true);
-  if (delay_ns > 0) own.not_before_ns = saturating_add(now.local_ns, delay_ns);
-  return add(own, plain(op));
+  return add(own_submission(now, true, delay_ns), plain(op));
 }
 
 PendingOperation& Outbox::add_own_last(wire::Op op, const LocalTime& now) {
@@ -25,10 +23,11 @@ PendingOperation& Outbox::add_own_last(wire::Op op, const LocalTime& now) {
 
 void Outbox::release(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
                      const LocalTime& now) {
-  // Before whoever takes the lock again: the node would count that with what it has to be rid of.
-  Operation& release = add_own(wire::Op::kRelease, now, delay_ns).operation;
+  Operation release = plain(wire::Op::kRelease);
   release.name = name;
   release.token = token;
+  // Before whoever takes the lock again: the node would count that with what it has to be rid of.
+  add(own_submission(now, true, delay_ns), release);
 }
 
 wire::KeepRequest& Outbox::say(wire::Op op, const wire::AcquireRequest& named, std::uint64_t token,
@@ -48,9 +47,20 @@ void Outbox::close(Nanoseconds patience_ns, const LocalTime& now) {
   add(own_submission(now, true), close);
 }
 
-std::optional<Outbox::Queue> Outbox::queue_of(const Operation& operation) {
+Submission Outbox::own_submission(const LocalTime& now, bool is_urgent, Nanoseconds delay_ns) {
+  return {.id = new_id(),
+          .asker = Asker::kLibrary,
+          .submitted_ns = now.local_ns,
+          .not_before_ns = delay_ns > 0 ? saturating_add(now.local_ns, delay_ns) : kLongAgo,
+          .is_urgent = is_urgent};
+}
+
+std::optional<Outbox::Group> Outbox::group_of(const Operation& operation) {
+  if (operation.op == wire::Op::kRelease || operation.op == wire::Op::kConvert) {
+    return group_of(operation.name, Kind::kChange);
+  }
   if (operation.op != wire::Op::kAcquire || operation.wait_ns == 0) return std::nullopt;
-  return Queue{operation.name.text(), operation.name.namespace_id, operation.own_hold};
+  return group_of(operation.name, operation.own_hold ? Kind::kWaitForOwnHold : Kind::kWait);
 }
 
 PendingOperation& Outbox::add(const Submission& submission, const Operation& operation) {
@@ -59,9 +69,10 @@ PendingOperation& Outbox::add(const Submission& submission, const Operation& ope
   const auto pending =
       pending_.emplace(last ? pending_.end() : pending_.begin(), submission, operation);
   plan(pending, kLongAgo);
-  if (const std::optional<Queue> queue = queue_of(pending->operation)) {
-    const auto queued = queues_.emplace(std::pair(*queue, rank), pending).first;
-    if (queued != queues_.begin() && std::prev(queued)->first.first == *queue) return *pending;
+  if (const std::optional<Group> group = group_of(pending->operation)) {
+    const auto member = groups_.emplace(std::pair(*group, rank), pending).first;
+    const bool follows = member != groups_.begin() && std::prev(member)->first.first == *group;
+    if (follows && operation.op == wire::Op::kAcquire) return *pending;
   }
   Line& line = line_of(operation);
   line.emplace_hint(last ? line.end() : line.begin(), rank, pending);
@@ -87,29 +98,34 @@ Outbox::List::const_iterator Outbox::erase(List::const_iterator pending) {
   by_due_.erase({pending->due_ns, pending->rank()});
   Line& line = line_of(pending->operation);
   const bool stood_in_line = line.erase(pending->rank()) != 0;
-  if (const std::optional<Queue> queue = queue_of(pending->operation)) {
-    const auto next = queues_.erase(queues_.find({*queue, pending->rank()}));
-    if (stood_in_line && next != queues_.end() && next->first.first == *queue) {
+  if (const std::optional<Group> group = group_of(pending->operation)) {
+    const auto next = groups_.erase(groups_.find({*group, pending->rank()}));
+    const bool led_waits = stood_in_line && pending->operation.op == wire::Op::kAcquire;
+    if (led_waits && next != groups_.end() && next->first.first == *group) {
       line.emplace(next->second->rank(), next->second);
     }
   }
   return pending_.erase(pending);
 }
 
+void Outbox::erase_reclaim(OperationId id) {
+  const Line& line = line_of(plain(wire::Op::kReclaim));
+  const auto found = line.find(Submission{.id = id}.rank());
+  if (found != line.end()) erase(found->second);
+}
+
 void Outbox::clear() {
   by_due_.clear();
-  queues_.clear();
+  groups_.clear();
   for (Line& line : lines_) line.clear();
   pending_.clear();
 }
 
 bool Outbox::has_earlier_change(const Submission& asked, const Operation& operation) const {
-  for (const Need need : {Need::kAnySlot, Need::kOwnRule}) {
-    for (const auto& [rank, earlier] : lines_[static_cast<std::size_t>(need)]) {
-      if (rank >= asked.rank()) break;
-      const Operation& first = earlier->operation;
-      if (goes_first(first.op, operation.op) && first.name == operation.name) return true;
-    }
+  const Group changes = group_of(operation.name, Kind::kChange);
+  for (auto it = first_of(changes); it != groups_.end(); ++it) {
+    if (it->first >= std::pair(changes, asked.rank())) break;
+    if (goes_first(it->second->operation.op, operation.op)) return true;
   }
   return false;
 }

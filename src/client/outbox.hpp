@@ -1,7 +1,8 @@
 // Outbox: operations that wait for a request slot, the program's and the library's own, in the
 // order in which they are to have one. There may be very many: all that a program has begun, or a
 // reclaim for each lock that it holds. So they are also kept in a line for each kind of room that
-// they need, and by when they are due; who cannot move is not visited. Owned by one thread.
+// they need, by lock, and by when they are due; who cannot move is not visited. Owned by one
+// thread.
 #pragma once
 
 #include <algorithm>
@@ -58,7 +59,7 @@ class Outbox {
   [[nodiscard]] OperationId new_id() { return ++last_id_; }
 
   PendingOperation& add(const Submission& submission, const Operation& operation);
-  // The library's own go first: they keep or end what is held. The caller fills in what they name.
+  // The library's own go first: they keep or end what is held.
   // Not before `delay_ns` from now.
   PendingOperation& add_own(wire::Op op, const LocalTime& now, Nanoseconds delay_ns = 0);
   PendingOperation& add_own_last(wire::Op op, const LocalTime& now);
@@ -87,6 +88,16 @@ class Outbox {
       it = leaves(*it) ? erase(it) : std::next(it);
     }
   }
+  // The same for the releases and conversions of one lock alone.
+  template <typename Leaves>
+  void erase_changes_if(const LockName& name, Leaves&& leaves) {
+    const Group changes = group_of(name, Kind::kChange);
+    for (auto it = first_of(changes); it != groups_.end() && it->first.first == changes;) {
+      if (const List::iterator pending = (it++)->second; leaves(*pending)) erase(pending);
+    }
+  }
+  // One of add_own_last(), if it is there still.
+  void erase_reclaim(OperationId id);
   void clear();
 
   // In order, offer(pending) for each of which has_room(its need) is true. True: it leaves.
@@ -130,27 +141,31 @@ class Outbox {
  private:
   using Rank = std::int64_t;
   using Line = CachedOrderedMap<Rank, List::iterator>;
-  // Acquires that wait for one lock, and in the same way: none of them can pass another.
-  using Queue = std::tuple<std::string_view, std::uint16_t, bool>;
+  // Operations of one kind with one lock. Waits of one kind cannot pass each other.
+  enum class Kind : std::uint8_t { kChange, kWait, kWaitForOwnHold };
+  using Group = std::tuple<std::string_view, std::uint16_t, Kind>;
+  using Groups = CachedOrderedMap<std::pair<Group, Rank>, List::iterator>;
 
-  [[nodiscard]] static std::optional<Queue> queue_of(const Operation& operation);
+  [[nodiscard]] static Group group_of(const LockName& name, Kind kind) {
+    return {name.text(), name.namespace_id, kind};
+  }
+  [[nodiscard]] static std::optional<Group> group_of(const Operation& operation);
+  [[nodiscard]] Groups::const_iterator first_of(const Group& group) const {
+    return groups_.lower_bound(std::pair(group, std::numeric_limits<Rank>::min()));
+  }
   [[nodiscard]] Line& line_of(const Operation& operation) {
     return lines_[static_cast<std::size_t>(need_of(operation))];
   }
-  [[nodiscard]] Submission own_submission(const LocalTime& now, bool is_urgent) {
-    return {.id = new_id(),
-            .asker = Asker::kLibrary,
-            .submitted_ns = now.local_ns,
-            .is_urgent = is_urgent};
-  }
+  [[nodiscard]] Submission own_submission(const LocalTime& now, bool is_urgent,
+                                          Nanoseconds delay_ns = 0);
   void plan(List::iterator pending, Nanoseconds after_ns);
 
   BlockCache memory_;
   List pending_{memory_};
-  // By Need. Of a queue only the first stands in a line.
+  // By Need. Of a group of waits only the first stands in a line.
   std::array<Line, kNeeds> lines_{Line(memory_), Line(memory_), Line(memory_), Line(memory_),
                                   Line(memory_)};
-  CachedOrderedMap<std::pair<Queue, Rank>, List::iterator> queues_{memory_};
+  Groups groups_{memory_};
   CachedOrderedMap<std::pair<Nanoseconds, Rank>, List::iterator> by_due_{memory_};
   OperationId last_id_ = 0;
 };

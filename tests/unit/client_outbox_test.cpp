@@ -90,7 +90,24 @@ TEST_F(OutboxTest, EachIsDueWhenItsDelayItsWaitAndItsPatienceEnd) {
   EXPECT_EQ(outbox.due_ns(), kNever);
 }
 
-// Whatever is added and erased, its lines and queues say what a look at all of it says.
+TEST_F(OutboxTest, WhatBelongsToAMovingLockIsFoundWithoutTheRest) {
+  for (int i = 0; i < kMany; ++i) add(Op::kRelease, std::to_string(i));
+  const OperationId reclaim = outbox.add_own_last(Op::kReclaim, {}).id;
+  const Ids changes{add(Op::kConvert, "a"), add(Op::kRelease, "a"), add(Op::kRelease, "a")};
+  const OperationId waits = add(Op::kAcquire, "a", kNever);
+  Ids visited;
+  outbox.erase_changes_if({0, "a"}, [&](const PendingOperation& each) {
+    visited.push_back(each.id);
+    return each.id != changes[1];
+  });
+  EXPECT_EQ(visited, changes);
+  outbox.erase_reclaim(reclaim);
+  outbox.erase_reclaim(reclaim);
+  const Ids left = offered(0);
+  EXPECT_EQ(Ids(left.begin() + kMany, left.end()), (Ids{changes[1], waits}));
+}
+
+// Whatever is added and erased, its lines and groups say what a look at all of it says.
 TEST_F(OutboxTest, AgreesWithItsList) {
   std::mt19937 random(1);
   constexpr std::array kOps{Op::kAcquire, Op::kAcquire, Op::kRelease, Op::kConvert, Op::kQuery};
