@@ -133,6 +133,8 @@ hold_many = executable('hold_many', 'programs/hold_many.c', include_directories:
   dependencies: [libdriftlock_dep])
 test('many_locks', python, args: [files('restart/many_locks_test.py'), driftlockd, driftlock_exe, hold_many],
   suite: 'integration', is_parallel: false, timeout: 180)
+test('large_holder', python, args: [files('cluster/large_holder_test.py'), driftlockd, driftlock_exe],
+  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'integration', is_parallel: false, timeout: 300)
 test('long_lease', python, args: [files('restart/long_lease_test.py'), driftlockd, driftlock_exe],
   kwargs: mostly_waits, timeout: 180)
 interrupted = executable('interrupted', 'programs/interrupted.c', include_directories: root_include,

@@ -1,16 +1,16 @@
 // Holds COUNT locks through the C library, and says after each line that it reads how many are held
-// still. usage: hold_many SERVER KEY_FILE COUNT
+// still. usage: hold_many SERVER KEY_FILE COUNT [default-term]
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "src/client/driftlock.h"
 
 int main(int count, char** arguments) {
-  if (count != 4) return 2;
+  if (count != 4 && count != 5) return 2;
   const driftlock_options options = {.size = sizeof options,
                                      .server = arguments[1],
                                      .key_file = arguments[2],
-                                     .term_ns = INT64_C(30000000000)};
+                                     .term_ns = count == 5 ? 0 : INT64_C(30000000000)};
   driftlock_client* client = NULL;
   if (driftlock_connect(&options, &client) != DRIFTLOCK_OK) {
     fprintf(stderr, "connect: %s\n", driftlock_last_error());
