@@ -52,13 +52,19 @@ class OutboxTest(unittest.TestCase):
         self.assertEqual(self.outbox.take_all(), crowd)
         self.assertFalse(self.outbox)
 
-    def test_waits_end_in_their_order_unless_they_have_left(self):
+    def test_the_locks_take_turns(self):
+        calls = [[self.add(Op.ACQUIRE, b"%d" % lock, FOREVER_NS) for _ in range(3)] for lock in range(2 * SLOTS)]
+        self.assertEqual([call for call, _ in self.offered(lambda _: True)],
+                         [line[turn] for turn in range(3) for line in calls])
+
+    def test_a_wait_that_ends_here_becomes_a_try_unless_it_has_left(self):
         calls = [self.add(Op.ACQUIRE, wait_ns=1000 - i) for i in range(500)]
         for call in calls[1::2]:
-            self.assertTrue(self.outbox.remove(call))
-        self.assertEqual(list(self.outbox.take_ended(900)), calls[498:99:-2])
-        self.assertEqual(list(self.outbox.take_ended(1000)), calls[98::-2])
-        self.assertFalse(self.outbox)
+            self.outbox.remove(call)
+        self.assertEqual(self.offered(lambda call: not call.waits, now_ns=900),
+                         [(calls[0], 100), *((call, 0) for call in calls[498:99:-2])])
+        self.assertEqual(self.outbox.next_end_ns(), 901)
+        self.assertEqual(self.outbox.take_all(), calls[:100:2])
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"))
 
@@ -134,6 +135,15 @@ def check_more_tasks_than_slots(server, keys):
         asyncio.run(all_of_them(client))
 
 
+def check_close_ends_groups_without_a_slot(server, keys, other):
+    with other.lock("part"), driftlock.Client(server, key_file=keys) as client, ThreadPoolExecutor(20) as pool:
+        waits = [pool.submit(client.lock_all, ["part", "rest"], wait=None) for _ in range(20)]
+        while other.query("part").waiters < 7 or not all(each.running() for each in waits):
+            time.sleep(0.01)
+        client.close()
+        assert all(isinstance(each.exception(), driftlock.DriftlockError) for each in waits), waits
+
+
 def check_decorator(client, other):
     @client.locked("decorated")
     def plain():
@@ -231,6 +241,7 @@ def main():
                 check_cancelled_task(client, other)
                 check_event_loop(client)
                 check_more_tasks_than_slots(server, keys)
+                check_close_ends_groups_without_a_slot(server, keys, other)
                 check_decorator(client, other)
                 check_names(client, other, bench)
                 check_watch(client, other)

@@ -305,6 +305,8 @@ class Client:
                         raise
                 yield Pause(pause_s)  # old leases may still live
                 pause_s = min(pause_s * _LONGER, _LATEST_S)
+            if call.reply.status == Status.BUSY and wait_ns > 0:  # nothing was left of the wait when it was sent
+                raise refusal(what, Status.TIMEOUT, False)
             if call.reply.status != Status.OK:
                 raise refusal(what, call.reply.status, call.deadlocked)
         except BaseException:
@@ -361,7 +363,7 @@ class Client:
                 return session, call
             if reply.op == Op.ACQUIRE_GROUP and reply.holders:
                 yield Work(lambda asked=session, gone=call: asked.cancel(gone))  # granted before some of it moved
-            if reply.op == Op.ACQUIRE_GROUP:
+            if reply.op == Op.ACQUIRE_GROUP and call.records:
                 yield Work(lambda group=wire.parse_group(call.records): self._nodes.check_one_owner(group))
             now_ns = clocks.local_ns()
             if give_up_ns is None or now_ns - asked_ns > _WAITED_NS:

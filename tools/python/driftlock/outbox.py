@@ -4,7 +4,7 @@ loop, so only those at the head of a line are ever looked at. Guarded by the ses
 import heapq
 import itertools
 from collections import OrderedDict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from .arguments import FOREVER_NS
@@ -30,9 +30,10 @@ class Outbox:
 
     def add(self, call: Call, fields: Fields, now_ns: int) -> None:
         end_ns = min(now_ns + fields["argument"], FOREVER_NS) if call.waits else FOREVER_NS
-        if call.waits:
-            self._waits.setdefault(call.key, OrderedDict())
-        self._line_of(call)[call] = fields, end_ns
+        if call.waits and call.key not in self._waits:
+            self._waits[call.key] = OrderedDict({call: (fields, end_ns)})
+        else:
+            self._line_of(call)[call] = fields, end_ns
         if end_ns == FOREVER_NS:
             return
         if len(self._ends) >= self._tidy_at:
@@ -40,33 +41,25 @@ class Outbox:
             self._tidy_at = 2 * len(self._ends) + 64
         heapq.heappush(self._ends, (end_ns, next(self._numbers), call))
 
-    def remove(self, call: Call) -> bool:
-        """False where it is not there."""
+    def remove(self, call: Call) -> None:
         line = self._line_of(call)
-        found = line.pop(call, None) is not None
+        line.pop(call, None)
         if call.waits and not line:
             self._waits.pop(call.key, None)
-        return found
 
     def offer(self, put: Put, slots: int, now_ns: int) -> None:
         """What keeps or ends a hold goes first. Waits go before tries, for which they leave a slot."""
-        self._offer_line(self._upkeep, put, now_ns)
-        # A lock's line stands still while too many wait for it in slots: that holds for fewer locks than there are
-        # slots, so the first that can move is among these.
-        while self._waits and any(self._offer_line(line, put, now_ns)
-                                  for line in list(itertools.islice(self._waits.values(), slots))):
+        self._end_waits(now_ns)
+        while self._upkeep and self._offer_head(self._upkeep, put, now_ns):
             pass
-        self._offer_line(self._tries, put, now_ns)
+        while self._offer_to_a_wait(put, slots, now_ns):
+            pass
+        while self._tries and self._offer_head(self._tries, put, now_ns):
+            pass
 
     def next_end_ns(self) -> int:
         """No wait ends before this local time."""
-        return self._ends[0][0] if self._ends else FOREVER_NS
-
-    def take_ended(self, now_ns: int) -> Iterator[Call]:
-        while self.next_end_ns() <= now_ns:
-            call = heapq.heappop(self._ends)[2]
-            if self.remove(call):
-                yield call
+        return self._ends[0][0] if self._ends and self._waits else FOREVER_NS
 
     def take_all(self) -> list[Call]:
         calls = list(itertools.chain(self._upkeep, self._tries, *self._waits.values()))
@@ -78,13 +71,28 @@ class Outbox:
             return self._waits.get(call.key, OrderedDict())
         return self._tries if call.op in (Op.ACQUIRE, Op.ACQUIRE_GROUP) else self._upkeep
 
-    def _offer_line(self, line: _Line, put: Put, now_ns: int) -> bool:
-        """Whether any has left it."""
-        before = len(line)
-        while line:
-            call, (fields, end_ns) = next(iter(line.items()))
-            # The node waits for what is left; 0 would be a try.
-            if not put(call, fields if end_ns == FOREVER_NS else {**fields, "argument": max(end_ns - now_ns, 1)}):
-                break
+    def _end_waits(self, now_ns: int) -> None:
+        """Its lock may have been free all the while: it gets a try."""
+        while self.next_end_ns() <= now_ns:
+            call = heapq.heappop(self._ends)[2]
+            if (entry := self._line_of(call).get(call)) is not None:
+                self.remove(call)
+                call.waits = False
+                self.add(call, {**entry[0], "argument": 0}, now_ns)
+
+    def _offer_to_a_wait(self, put: Put, slots: int, now_ns: int) -> bool:
+        """The locks take turns. A line stands still while too many wait for its lock in slots. That holds for fewer
+        locks than there are slots, so the first line that can move is among so many."""
+        for key, line in list(itertools.islice(self._waits.items(), slots)):
+            if self._offer_head(line, put, now_ns):
+                if line:
+                    self._waits.move_to_end(key)
+                return True
+        return False
+
+    def _offer_head(self, line: _Line, put: Put, now_ns: int) -> bool:
+        call, (fields, end_ns) = next(iter(line.items()))
+        taken = put(call, fields if end_ns == FOREVER_NS else {**fields, "argument": end_ns - now_ns})
+        if taken:
             self.remove(call)
-        return len(line) < before
+        return taken

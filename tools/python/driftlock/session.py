@@ -13,7 +13,6 @@ import threading
 
 from . import clocks, wire
 from .addresses import text_of
-from .arguments import FOREVER_NS
 from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
 from .early import EarlyGrants, names_in
 from .errors import NodeSilent
@@ -308,9 +307,11 @@ class Session:
             self._renew_asked = False
             self._put_own(RENEWAL_SLOT, Op.RENEW, {"predicted_release_ns": wire.signed(self._heard_loss)})
         check_in_ns = self._early and self._early.check(now_ns)
-        self._notice_silence(now_ns)
         self._put_due()
-        ends_ns = self._put_waiting(now_ns)
+        if self._outbox:
+            self._outbox.offer(self._put, self._slots, now_ns)
+            self._put_due()  # what has to be said of an early grant before one of them can go
+        self._notice_silence(now_ns)
         due = [call for call in self._calls.values() if call.due_ns <= now_ns]
         while due:
             some, count = [], 0
@@ -319,8 +320,8 @@ class Session:
                 some.append(due.pop())
             self._transmit(some, now_ns)
         next_ns = min((call.due_ns for call in self._calls.values()), default=now_ns + 1_000_000_000)
-        return max(min(next_ns - now_ns, ends_ns - now_ns,
-                       max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
+        next_ns = min(next_ns, self._outbox.next_end_ns())
+        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
 
     # Cancels and releases that nobody waits for; any slot but the renewal's will do.
     def _put_due(self):
@@ -337,18 +338,6 @@ class Session:
             call = self._cancels.popleft()
             if self._calls.get(call.slot) is call:  # not answered meanwhile
                 self._put_own(slot, Op.CANCEL, {"other_slot": call.slot, "argument": call.sequence})
-
-    def _put_waiting(self, now_ns: int) -> int:
-        """The local time at which it is to be called again."""
-        if not self._outbox:
-            return FOREVER_NS
-        self._outbox.offer(self._put, self._slots, now_ns)
-        self._put_due()  # what has to be said of an early grant before one of them can go
-        if self._silent:  # it is not known whose turn it would have been
-            return FOREVER_NS
-        for call in self._outbox.take_ended(now_ns):
-            call.answer_here(Status.TIMEOUT)
-        return self._outbox.next_end_ns()
 
     def _put_own(self, slot, op, fields):
         call = Call(op)
