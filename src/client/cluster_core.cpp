@@ -220,6 +220,7 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   const Nanoseconds wait_ns = operation.wait_ns;
   if (routed->asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
   if (wait_ns != kNever) operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, 0);
+  routed->sessions_lost = routed->link->core().counters().sessions_lost;
   routed->there = routed->link->touch().submit(operation, now, sending);
   operation.wait_ns = wait_ns;  // the session has what is left of it
   routed->link->ours.set(routed->there, routed);
@@ -278,6 +279,14 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   if (moved && completion.reply.status == wire::Status::kNotHeld) {
     completion.reply.status = wire::Status::kOk;
     completion.unheard = true;
+  }
+  // Or its node has restarted, and the session has reclaimed all but this lock.
+  if (completion.verdict == Verdict::kSessionLost && completion.op == wire::Op::kRelease &&
+      !closing_ && link.core().counters().sessions_lost == routed->sessions_lost) {
+    completion.verdict = Verdict::kAnswered;
+    completion.reply.status = wire::Status::kOk;
+    completion.unheard = true;
+    ++routed->tries;
   }
   // An owner that was asked late had nothing left of the wait, and takes it for a try.
   if (routed->operation.wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {

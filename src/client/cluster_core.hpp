@@ -142,6 +142,7 @@ class ClusterCore {
     OperationId there = 0;
     Nanoseconds submitted_ns = 0;
     Nanoseconds retry_at_ns = kNever;
+    std::uint64_t sessions_lost = 0;  // by its link, before it was asked there
     std::uint32_t redirects = 0;
     std::uint32_t asked_anew = 0;
     std::uint32_t tries = 1;

@@ -125,9 +125,9 @@ struct Completion {
   // So often it was asked anew, the session having ended in which it was asked before, or its slot
   // having moved before an answer was heard: it may have been granted there, too, to nobody's use.
   std::uint32_t asked_anew = 0;
-  // Release: no node has answered it. The lock was between two owners, and is free by not being
-  // taken up; or it is held on, taken more than once. Whether another had taken it over before, by
-  // policy `fence`, is not known.
+  // Release: no node has answered it. The lock was between two owners, or two lives of one, and is
+  // free by not being taken up; or it is held on, taken more than once. Whether another had taken
+  // it over before, by policy `fence`, is not known.
   bool unheard = false;
   bool repeated = false;           // asked more than once: an answer may have been lost
   std::shared_ptr<LockView> lock;  // acquire, convert: granted

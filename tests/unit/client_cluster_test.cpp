@@ -91,6 +91,44 @@ TEST_F(ClientInCluster, ANodeThatComesBackWithoutItsSlotsKeepsNoLock) {
   for (const Completion& each : done_) EXPECT_EQ(each.lock->state(now_ns_), HolderState::kSafe);
 }
 
+class ReleaseAtANodeThatIsDown : public ClientInCluster {
+ protected:
+  // Of one of 12 locks. The node comes back after `away_ns`.
+  Completion release_over(Nanoseconds away_ns) {
+    begin(12);
+    Operation release;
+    release.op = wire::Op::kRelease;
+    release.name = name(0);
+    release.token = std::ranges::min(done_, {}, &Completion::id).reply.token;
+    const std::size_t owner = slot(0) % 2;
+    nodes_[owner].up = false;
+    client_->submit(release, now());
+    run(away_ns);
+    start(owner, 5);
+    for (std::uint32_t each = slot(0) % 2; each < kSlotCount; each += 2) give(each, owner, 5);
+    ++version_;
+    tell(owner);
+    tell(1 - owner);
+    nodes_[owner].up = true;
+    run(2 * kSecond);
+    EXPECT_EQ(done_.back().op, wire::Op::kRelease);
+    return done_.back();
+  }
+};
+
+TEST_F(ReleaseAtANodeThatIsDown, SucceedsWhereTheOtherLocksAreReclaimed) {
+  const Completion released = release_over(50 * kMillisecond);
+  EXPECT_EQ(released.verdict, client::Verdict::kAnswered);
+  EXPECT_EQ(released.reply.status, wire::Status::kOk);
+  EXPECT_TRUE(released.unheard);
+  EXPECT_EQ(client_->locks_held(), 11U);
+  EXPECT_EQ(held_at_nodes(), 11U);
+}
+
+TEST_F(ReleaseAtANodeThatIsDown, FailsWhereTheLeaseEndsFirst) {
+  EXPECT_EQ(release_over(2 * kSecond).verdict, client::Verdict::kSessionLost);
+}
+
 // Two owners that count under one epoch give two locks the same token: so Member never has it so
 // (NewEpochs). Were it so all the same, the client must not believe in both when they meet at a
 // third. This is how a cluster lost locks when a frozen node was given its slots back.
