@@ -144,7 +144,7 @@ void SessionCore::learn_clock(const wire::Header& header, const Moment& sent,
 
 void SessionCore::receive_record(const std::uint8_t* record, std::size_t records,
                                  OperationId expected, const LocalTime& now) {
-  const auto reply = wire::load<wire::Reply>(record);
+  auto reply = wire::load<wire::Reply>(record);
   if (reply.op == wire::Op::kMore) return;  // seen with the record before
   if (reply.slot == wire::kNoSlot) {
     // The place in the datagram says which question this answers.
@@ -168,6 +168,12 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   if (reply.op == wire::Op::kAcquireGroup && reply.status == wire::Status::kOk) {
     if (records < 1 + wire::more_records(flight->group.size())) return;
     read_grants(record, *flight, early_);
+  }
+  // Under a map that is not known here its slot may have been away and back: the node has the hold
+  // then, but in no session until it is reclaimed.
+  if (reply.op == wire::Op::kRelease && reply.status == wire::Status::kNotHeld &&
+      !lease_.knows(reply.map_version) && held_.contains(wire::token_of(flight->record))) {
+    reply.status = wire::Status::kMoving;
   }
   settle(*flight, grants_what_has_moved(*flight, reply, held_) ? as_moved(*flight) : reply, now);
 }

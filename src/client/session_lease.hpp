@@ -57,6 +57,7 @@ class SessionLease {
   [[nodiscard]] Nanoseconds renewal_gap(Nanoseconds since_ns, int part) const;
   void note_map(std::uint32_t version) { map_seen_ = std::max(map_seen_, version); }
   [[nodiscard]] bool is_current(std::uint32_t version) const { return version >= map_known_; }
+  [[nodiscard]] bool knows(std::uint32_t version) const { return version <= map_known_; }
   void know_map(std::uint32_t version);
   [[nodiscard]] std::uint32_t map_version_seen() const { return map_seen_; }
 
