@@ -217,27 +217,12 @@ void Monitor::pushed(std::span<const std::uint8_t> push) {
   see(header.session_id, found->second, push.subspan(wire::record(push.data(), 0) - push.data()));
 }
 
-bool Monitor::has_any_lock(std::uint64_t session) const {
-  return std::ranges::any_of(keys_, [session](const auto& each) {
-    const Key& key = each.second;
-    const auto is_its = [session](const auto& stake) { return stake.second.session == session; };
-    return key.unspoken.first == session || key.lasting_advance == session ||
-           std::ranges::any_of(key.stakes, is_its);
-  });
-}
-
 void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint8_t> records) {
   const auto reply = wire::load<Reply>(records.data());
   if (refuses_number(reply.status)) return;
   if (reply.lease_end_ns != 0) {
+    promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{reply.lease_end_ns});
     Life& life = lives_[session];
-    // The horizon may fall below the lease of a session without locks. To say that lease again
-    // promises nothing; with a grant it does.
-    const bool restated =
-        (asked.final || reply.op == Op::kRenew) && reply.lease_end_ns <= life.lease_end_ns;
-    Nanoseconds& said_ns =
-        restated && !has_any_lock(session) ? restated_this_turn_ns_ : promised_this_turn_ns_;
-    said_ns = std::max(said_ns, Nanoseconds{reply.lease_end_ns});
     life.lease_end_ns = std::max(life.lease_end_ns, Nanoseconds{reply.lease_end_ns});
   }
   if (reply.op == Op::kRelease && reply.status == Status::kOk && reply.token != 0) {

@@ -145,7 +145,6 @@ class Monitor {
   };
 
   // `records`: of the answer, from its own on.
-  [[nodiscard]] bool has_any_lock(std::uint64_t session) const;
   void see(std::uint64_t session, Asked& asked, std::span<const std::uint8_t> records);
   void see_final(std::uint64_t session, Asked& asked, const wire::Reply& reply);
   void see_open(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply);
@@ -190,7 +189,6 @@ class Monitor {
   bool clock_set_ = false;                     // in this life of the node
   Nanoseconds newest_earliest_ns_ = kLongAgo;  // of this life's turns
   Nanoseconds promised_this_turn_ns_ = kLongAgo;
-  Nanoseconds restated_this_turn_ns_ = kLongAgo;  // to sessions without locks
   Nanoseconds promised_last_turn_ns_ = kLongAgo;
   NodeMoment last_;
 };

@@ -103,9 +103,8 @@ void Monitor::turn_over(const NodeMoment& moment) {
                                    std::to_string(promised_this_turn_ns_ - moment.horizon.last()) +
                                    " ns past the horizon on disk");
   }
-  promised_last_turn_ns_ = std::max(std::exchange(promised_this_turn_ns_, kLongAgo),
-                                    std::exchange(restated_this_turn_ns_, kLongAgo));
-  promised_tai_ns_ = std::max(promised_tai_ns_, promised_last_turn_ns_);
+  promised_tai_ns_ = std::max(promised_tai_ns_, promised_this_turn_ns_);
+  promised_last_turn_ns_ = std::exchange(promised_this_turn_ns_, kLongAgo);
   newest_earliest_ns_ = std::max(newest_earliest_ns_, moment.now.tai.earliest);
   if (granted_.empty()) {
     revoked_now_.clear();
