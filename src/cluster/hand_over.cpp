@@ -81,8 +81,8 @@ bool HolderSender::next(TableMessage& message, const ClockReading& now) {
 }
 
 void HolderSender::received(const TableMessage& message, const ClockReading& now) {
-  const bool ours = phase_ != Phase::kIdle && message.from == head_.to &&
-                    message.hand_over == head_.hand_over &&
+  const bool ours = phase_ != Phase::kIdle && !is_from_giver(message.op) &&
+                    message.from == head_.to && message.hand_over == head_.hand_over &&
                     message.incarnation == head_.incarnation;
   if (!ours) return;
   refused_ = refused_ || message.op == TableOp::kRefused;
@@ -131,6 +131,7 @@ void HolderReceiver::look(const Member& member, const ClockReading& now) {
 
 void HolderReceiver::received(const TableMessage& message, const Member& member,
                               const ClockReading& now) {
+  if (!is_from_giver(message.op)) return;
   if (!is_current(message)) {
     if (message.op != TableOp::kBegin) return;
     if (!may_begin(message, member, now)) return;

@@ -21,6 +21,12 @@ enum class TableOp : std::uint8_t {
   kRefused = 7,  // not all of them can be held here
 };
 
+// Two nodes that hand over to each other may use the same incarnation and number. The direction of
+// a message says whose hand-over it belongs to.
+[[nodiscard]] constexpr bool is_from_giver(TableOp op) {
+  return op == TableOp::kBegin || op == TableOp::kHolders;
+}
+
 struct TableMessage {
   TableOp op = TableOp::kBegin;
   NodeId from = 0;

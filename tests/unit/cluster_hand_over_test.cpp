@@ -137,6 +137,23 @@ TEST_F(HandOverTest, AnEarlierOneThatComesAgainChangesNothing) {
 }
 
 // While another node's hand-over is under way.
+// Node 2 gives slots to node 1 under the same incarnation and number, and node 1 acknowledges.
+TEST_F(HandOverTest, AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders) {
+  HolderSender sender;
+  HolderReceiver receiver;
+  sender.begin(order_, giver(), now());
+  TableMessage message;
+  ASSERT_TRUE(sender.next(message, now()));
+  receiver.received(message, taker(), now());
+  ASSERT_EQ(receiver.answer(true, taker())->sequence, 1U);
+  for (const TableOp op : {TableOp::kTaken, TableOp::kRefused}) {
+    message.op = op;
+    message.sequence = 1;
+    receiver.received(message, taker(), now());
+    EXPECT_FALSE(receiver.has_work());
+  }
+}
+
 TEST_F(HandOverTest, OneAtATime) {
   EXPECT_EQ(run(10, 0), HandOver::kWithLocks);
   TableMessage other;
