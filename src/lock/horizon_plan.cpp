@@ -5,7 +5,9 @@ namespace driftlock {
 std::optional<LeaseHorizon> HorizonPlan::look(const LeaseHorizon& needed, std::uint64_t surveys) {
   const LeaseHorizon least = needed.later_by(steps_.least_ns);
   LeaseHorizon due = needed.later_by(steps_.ahead_ns);
-  if (!disk_.covers(least)) {
+  // Leases of earlier incarnations do not grow. A margin on them would add up with every restart.
+  const bool is_inherited = falls_ && inherited_.covers(needed);
+  if (!disk_.covers(least) && !is_inherited) {
     lowered_by_.reset();
     promised_ = disk_;
     due.raise(disk_);

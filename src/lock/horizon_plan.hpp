@@ -24,11 +24,14 @@ class HorizonPlan {
   };
   // falls: not in a cluster, where others go by what they were told.
   HorizonPlan(const Steps& steps, const LeaseHorizon& on_disk, bool falls)
-      : steps_(steps), falls_(falls), disk_(on_disk), promised_(on_disk) {}
+      : steps_(steps), falls_(falls), disk_(on_disk), promised_(on_disk), inherited_(on_disk) {}
 
   // What is to be written now, if anything. `surveys`: how many each engine has made.
   [[nodiscard]] std::optional<LeaseHorizon> look(const LeaseHorizon& needed, std::uint64_t surveys);
-  void written(const LeaseHorizon& horizon) { disk_ = promised_ = horizon; }
+  void written(const LeaseHorizon& horizon) {
+    disk_ = promised_ = horizon;
+    inherited_ = inherited_.capped_by(horizon);
+  }
   [[nodiscard]] const LeaseHorizon& on_disk() const { return disk_; }
   // To be told to the engines after each look() and written().
   [[nodiscard]] const LeaseHorizon& promised() const { return promised_; }
@@ -41,6 +44,7 @@ class HorizonPlan {
   bool falls_;
   LeaseHorizon disk_;
   LeaseHorizon promised_;
+  LeaseHorizon inherited_;                   // from earlier incarnations; never past disk_
   std::optional<std::uint64_t> lowered_by_;  // the survey that tells what was promised before
 };
 

@@ -97,5 +97,13 @@ TEST_F(HorizonPlanTest, AClustersNeverFalls) {
   EXPECT_EQ(plan.promised().of_all(), 9040);
 }
 
+TEST(HorizonPlan, RestartsDoNotAddUpTheirMargins) {
+  const LeaseHorizon before(100 * kSecond);
+  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, before,
+                   true);
+  EXPECT_FALSE(plan.look(before, 1));
+  EXPECT_EQ(plan.look(before.later_by(1), 2), before.later_by(4 * kSecond + 1));
+}
+
 }  // namespace
 }  // namespace driftlock::test
