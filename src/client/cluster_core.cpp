@@ -333,10 +333,11 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
     dispatch(routed, now);
     return true;
   }
+  // Granted, and some of it has moved: that stays taken until its new owner hears the release.
+  const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
+  if (divided && status == wire::Status::kCancelled) ++routed->asked_anew;
   if (!elsewhere && !anew) return false;
   const bool acquires = operation.op == wire::Op::kAcquire;
-  // Granted, and some of it has moved: that stays taken at its new owner until its lease is over.
-  const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
   if (anew || divided || (acquires && completion.repeated)) ++routed->asked_anew;
   if (status == wire::Status::kWrongOwner && has_several_owners(operation)) return false;
   if (now.local_ns >= routed->give_up_ns()) {

@@ -61,6 +61,7 @@ struct PlainFlight {
   FlightState state = FlightState::kAsked;
   Asker asker = Asker::kProgram;
   bool passed_release = false;
+  bool is_divided = false;  // a group of which some locks went to another owner, who holds them
   bool deadlocked = false;  // the node has seen it in a cycle of waits
   wire::Request record;
   Nanoseconds wait_ns = 0;

@@ -12,14 +12,35 @@ bool is_elsewhere(wire::Status status) {
   return status == wire::Status::kWrongOwner || status == wire::Status::kMoving;
 }
 
+wire::Grant grant_in(const std::uint8_t* record, std::size_t member) {
+  const auto more =
+      wire::load<wire::More>(record + (1 + member / wire::kGrantsPerRecord) * wire::kRecordBytes);
+  return wire::load<wire::Grant>(more.body.data() +
+                                 (member % wire::kGrantsPerRecord) * sizeof(wire::Grant));
+}
+
 void read_grants(const std::uint8_t* record, Flight& flight, EarlyLocks& early) {
   flight.grants.clear();
   for (std::size_t i = 0; i < flight.group.size(); ++i) {
-    const auto more =
-        wire::load<wire::More>(record + (1 + i / wire::kGrantsPerRecord) * wire::kRecordBytes);
-    flight.grants.push_back(wire::load<wire::Grant>(
-        more.body.data() + (i % wire::kGrantsPerRecord) * sizeof(wire::Grant)));
+    flight.grants.push_back(grant_in(record, i));
     early.note_token(flight.grants.back().token);
+  }
+}
+
+// The group was granted, but the program will not get it. Locks that have moved since are released
+// at their new owners.
+void forsake_moved_members(const std::uint8_t* record, Flight& flight, LockMoves& moves) {
+  if (wire::load<wire::Op>(record + wire::kRecordBytes) != wire::Op::kMore) return;  // a push
+  for (std::size_t i = 0; i < flight.group.size(); ++i) {
+    const std::uint64_t token = grant_in(record, i).token;
+    if (token == 0) continue;
+    const LockName& name = flight.group[i].name;
+    wire::AcquireRequest named;
+    named.namespace_id = name.namespace_id;
+    named.key_length = name.length;
+    std::copy_n(name.bytes.begin(), name.length, named.key.begin());
+    moves.forsake(named, token, false);
+    flight.is_divided = true;
   }
 }
 
@@ -47,6 +68,12 @@ bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const
 wire::Reply as_moved(const Flight& flight) {
   wire::Reply reply = answer_to(flight.record, wire::Status::kWrongOwner);
   reply.holders = static_cast<std::uint32_t>(flight.group.size());
+  return reply;
+}
+
+wire::Reply as_cancelled(const Flight& flight) {
+  wire::Reply reply = answer_to(flight.record, wire::Status::kCancelled);
+  reply.holders = flight.is_divided ? 1 : 0;
   return reply;
 }
 
@@ -168,6 +195,9 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   if (reply.op == wire::Op::kAcquireGroup && reply.status == wire::Status::kOk) {
     if (records < 1 + wire::more_records(flight->group.size())) return;
     read_grants(record, *flight, early_);
+  } else if (reply.op == wire::Op::kAcquireGroup &&
+             records > wire::more_records(flight->group.size())) {
+    forsake_moved_members(record, *flight, moves_);
   }
   // Under a map that is not known here its slot may have been away and back: the node has the hold
   // then, but in no session until it is reclaimed.
@@ -246,9 +276,10 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
     return;
   }
   if (before == FlightState::kCancelled && news != FlightNews::kAnswered) {
-    const wire::Reply cancelled = answer_to(flight.record, wire::Status::kCancelled);
-    return finish(flight, Verdict::kAnswered, cancelled, now);
+    return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
   }
+  if (reply.status == wire::Status::kCancelled && flight.is_divided)
+    return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
   // It had been granted, and went to another owner before that was heard.
   if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && reply.token == 0 &&
       reply.ticket != 0) {

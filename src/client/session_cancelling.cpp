@@ -39,6 +39,10 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const bool done = reply.status == wire::Status::kOk;
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);
+  // Its last word names the locks that have moved.
+  given_up->is_divided = given_up->is_divided || (done && reply.holders != 0);
+  if (given_up->is_divided && done && before == FlightState::kCrossed)
+    given_up->state = FlightState::kCancelled;
   if (given_up->state != FlightState::kOver) {  // it is asked for its own last word
     flights_.send_at(*given_up, now.local_ns);
     return;

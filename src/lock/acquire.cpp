@@ -151,7 +151,10 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
     events_.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
   } else if (asked.request.wait_ns == 0 && !free &&
              (early_.on(lock) == kNil || ledger_.locks.has_waiters(lock))) {
-    slot.status = Status::kBusy;
+    // Behind waiters for a lock that nobody is known to hold, the outcome is open: they may give
+    // up, or an early grant may be in use. The client asks again in a moment.
+    const bool is_held = state.permits_used != 0 && early_.on(lock) == kNil;
+    slot.status = is_held ? Status::kBusy : Status::kMoving;
   } else {
     wait(lock, asked, slot, now);
     if (free) vacancies_.put_off(lock);

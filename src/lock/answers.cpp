@@ -1,5 +1,7 @@
 #include "src/lock/answers.hpp"
 
+#include <algorithm>
+
 namespace driftlock {
 
 using wire::Op;
@@ -42,10 +44,15 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
       } else if (slot.status == Status::kOk) {
         reply.token = slot.granted.token;
         reply.ticket = slot.granted.ticket;
-        reply.lease_end_ns = ledger_.sessions.at(session).lease_end_ns;
+        const Session& told = ledger_.sessions.at(session);
+        reply.lease_end_ns = told.lease_end_ns;
+        // The horizon on disk may have fallen below the lease of a session that holds nothing.
+        if (told.claims.empty())
+          reply.lease_end_ns = std::min(told.lease_end_ns, leases_.horizon());
       }
       break;
     case Op::kCancel:
+      reply.holders = static_cast<std::uint32_t>(slot.granted.ticket);  // 1: of a divided group
       reply.token = slot.granted.token;
       break;
     case Op::kRelease:

@@ -13,9 +13,9 @@ namespace driftlock {
 
 class Answers {
  public:
-  Answers(const Ledger& ledger, const SlotOwnership& ownership, const EarlyGrants& early,
-          const Groups& groups)
-      : ledger_(ledger), ownership_(ownership), early_(early), groups_(groups) {}
+  Answers(const Ledger& ledger, const Leases& leases, const SlotOwnership& ownership,
+          const EarlyGrants& early, const Groups& groups)
+      : ledger_(ledger), leases_(leases), ownership_(ownership), early_(early), groups_(groups) {}
 
   // Into a reply that is empty.
   void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
@@ -27,6 +27,7 @@ class Answers {
   [[nodiscard]] bool write_late_answer(const PushRef& ref, Push& push) const;
 
   const Ledger& ledger_;
+  const Leases& leases_;
   const SlotOwnership& ownership_;
   const EarlyGrants& early_;
   const Groups& groups_;

@@ -49,6 +49,9 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
     }
     give_back_granted(session, other, now);
     slot.granted.token = other.granted.token;  // no lower one may be taken early after this
+    const bool is_divided =
+        other.op == wire::Op::kAcquireGroup && group_table_.at(other.group).is_divided();
+    slot.granted.ticket = is_divided ? 1 : 0;
     other.status = Status::kCancelled;
     other.granted = {};
   } else if (went_with_its_slot(other)) {

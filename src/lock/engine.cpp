@@ -78,7 +78,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       rights_(options_, keyring, ledger_, group_table_, groups_, queues_, sessions_, gauges_),
       locking_(options_, ledger_, leases_, ownership_, group_table_, holds_, early_, waits_,
                groups_, queues_, suspects_, suspect_set_, transfers_, events_, vacancies_, gauges_),
-      answers_(ledger_, ownership_, early_, groups_) {
+      answers_(ledger_, leases_, ownership_, early_, groups_) {
   DRIFTLOCK_ASSERT(options.epoch > 0 && options.epoch < (1U << 23));
   DRIFTLOCK_ASSERT(options.term_min_ns > 0 && options.term_min_ns <= options.term_default_ns &&
                    options.term_default_ns <= options.term_max_ns);
@@ -293,8 +293,10 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     answers_.write(session, request.slot, slot, reply);
   }
   // What is repeated may pass for the group's by its digest, and be another operation.
-  const bool granted = reply.status == Status::kOk && reply.op == Op::kAcquireGroup;
-  if (granted) groups_.write_grants(ledger_.sessions.slot(session, request.slot), more);
+  const bool has_tokens = reply.status == Status::kOk || reply.status == Status::kWrongOwner ||
+                          reply.status == Status::kCancelled;
+  if (has_tokens && reply.op == Op::kAcquireGroup)
+    groups_.write_grants(ledger_.sessions.slot(session, request.slot), more);
 }
 
 void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,

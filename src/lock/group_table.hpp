@@ -24,7 +24,9 @@ struct LockGroup {
   std::array<std::uint32_t, wire::kGroupKeysMax> claims{};
   std::array<wire::Grant, wire::kGroupKeysMax> grants{};
   std::array<std::uint64_t, wire::kGroupKeysMax> reissued{};  // tokens since an upgrade; 0: none
+  std::array<std::uint64_t, wire::kGroupKeysMax> moved{};     // tokens that went to another owner
 
+  [[nodiscard]] bool is_divided() const { return moved != decltype(moved){}; }
   // The token under which the session holds that member now.
   [[nodiscard]] std::uint64_t token_of(std::size_t member) const {
     return reissued[member] != 0 ? reissued[member] : std::uint64_t{grants[member].token};

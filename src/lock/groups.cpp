@@ -207,7 +207,7 @@ std::size_t Groups::write_grants(const RequestSlot& slot, std::span<wire::More> 
   for (std::size_t i = 0; i < group.count; ++i) {
     wire::store(more[i / wire::kGrantsPerRecord].body.data() +
                     (i % wire::kGrantsPerRecord) * sizeof(wire::Grant),
-                group.grants[i]);
+                slot.status == Status::kOk ? group.grants[i] : wire::Grant{group.moved[i], 0});
   }
   return wire::more_records(group.count);
 }

@@ -55,7 +55,8 @@ class Groups {
   // Whose holder of depth 0 that is.
   [[nodiscard]] std::uint32_t group_of(std::uint32_t holder) const;
 
-  // The answer's further records; returns how many there are.
+  // The answer's further records: the grants, or, if it is not `ok`, the tokens that went to
+  // another owner. Returns how many records there are.
   std::size_t write_grants(const RequestSlot& slot, std::span<wire::More> more) const;
 
  private:

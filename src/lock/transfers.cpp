@@ -124,6 +124,7 @@ void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
       for (std::size_t member = 0; member < group.count; ++member) {
         if (group.grants[member].token != token && group.reissued[member] != token) continue;
         if (slot.status == Status::kOk) slot.status = Status::kWrongOwner;
+        group.moved[member] = token;
         group.grants[member] = {};
         group.reissued[member] = 0;
       }
