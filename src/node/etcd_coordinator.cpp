@@ -22,7 +22,7 @@ namespace {
 using cluster::CoordinatorAnswer;
 using cluster::CoordinatorRequest;
 
-constexpr std::size_t kUnderWayMax = 32;
+constexpr std::size_t kUnderWayMax = 64;
 constexpr Nanoseconds kSlowCallNs = 2 * kSecond;  // a password is hashed slowly on purpose
 constexpr auto kPause = std::chrono::milliseconds(500);
 constexpr auto kMeasuredEach = std::chrono::seconds(15);
@@ -99,6 +99,7 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
   etcd.cert_file = options.etcd_cert_file;
   etcd.key_file = options.etcd_key_file;
   etcd.timeout_ns = options.etcd_timeout_ms * kMillisecond;
+  etcd.patience_ns = std::max(options.etcd_timeout_ms, options.grace_ms) * kMillisecond;
   etcd.watch_prefix = "/driftlock/" + options.name + "/";
   etcd.compacts = options.etcd_compact;
   return etcd;
@@ -109,8 +110,10 @@ EtcdCoordinator::EtcdCoordinator(EtcdOptions options)
       http_({options_.ca_file, options_.cert_file, options_.key_file}),
       needs_token_(!options_.user.empty()) {}
 
-HttpCall EtcdCoordinator::make_call(const Method& method, std::string body) const {
-  HttpCall call{.url = endpoint() + (grpc_ ? method.grpc : method.gateway),
+HttpCall EtcdCoordinator::make_call(const Method& method, std::string body,
+                                    std::size_t ahead) const {
+  HttpCall call{.url = options_.endpoints[(endpoint_ + ahead) % options_.endpoints.size()] +
+                       (grpc_ ? method.grpc : method.gateway),
                 .body = std::move(body),
                 .grpc = grpc_,
                 .timeout_ns = options_.timeout_ns};
@@ -121,20 +124,30 @@ HttpCall EtcdCoordinator::make_call(const Method& method, std::string body) cons
   return call;
 }
 
-void EtcdCoordinator::send(HttpCall call, const Then& then) {
+void EtcdCoordinator::send(HttpCall call, const Then& then, std::size_t ahead) {
   call.on_end = [this, then, grpc = grpc_, route = route_,
-                 asked = endpoint()](const HttpResponse& response) {
+                 asked = (endpoint_ + ahead) %
+                         options_.endpoints.size()](const HttpResponse& response) {
     const std::string trouble = trouble_of(response, grpc);
-    if (!trouble.empty() && route == route_) react(response, trouble);
-    then(response, trouble.empty() ? "" : asked + ": " + with_advice(trouble));
+    if (!trouble.empty() && route == route_ && asked == endpoint_) react(response, trouble);
+    const std::size_t open = transactions_.size();
+    then(response, trouble.empty() ? "" : options_.endpoints[asked] + ": " + with_advice(trouble));
+    const bool has_won = trouble.empty() && transactions_.size() < open;
+    if (!has_won || asked == endpoint_) return;
+    change_route();
+    endpoint_ = asked;
   };
   http_.start(std::move(call));
 }
 
-void EtcdCoordinator::react(const HttpResponse& response, const std::string& trouble) {
+void EtcdCoordinator::change_route() {
   ++route_;
   http_.end_streams();
   watch_at_ = {};
+}
+
+void EtcdCoordinator::react(const HttpResponse& response, const std::string& trouble) {
+  change_route();
   if (is_old_token(trouble)) {
     token_.clear();
     needs_token_ = !options_.user.empty();
@@ -149,38 +162,78 @@ void EtcdCoordinator::react(const HttpResponse& response, const std::string& tro
 }
 
 void EtcdCoordinator::begin(const CoordinatorRequest& request) {
-  if (http_.under_way() >= kUnderWayMax) return fail(request, "etcd is too slow");
-  transact(request, options_.endpoints.size());
+  transactions_[request.id] = {
+      .request = request,
+      .given_up_at = Steady::now() + std::chrono::nanoseconds(options_.patience_ns),
+      .tries_left = options_.endpoints.size()};
+  if (http_.under_way() >= kUnderWayMax) return fail(request.id, "etcd is too slow");
+  transact(request.id);
 }
 
-void EtcdCoordinator::transact(const CoordinatorRequest& request, std::size_t tries_left) {
+void EtcdCoordinator::transact(std::uint64_t id, std::size_t ahead) {
+  const auto found = transactions_.find(id);
+  if (found == transactions_.end()) return;
+  Transaction& open = found->second;
+  open.copy_at = Steady::time_point::max();
   if (needs_token_) {
-    if (Steady::now() < authenticate_at_) return fail(request, why_no_token_);
-    held_back_.emplace_back(request, tries_left);
+    if (Steady::now() < authenticate_at_) return fail(id, why_no_token_);
+    held_back_.push_back(id);
     if (held_back_.size() == 1) authenticate(options_.endpoints.size());
     return;
   }
-  const auto then = [this, request, tries_left, grpc = grpc_](const HttpResponse& response,
-                                                              const std::string& trouble) {
-    answering_ = trouble.empty();
-    if (answering_) {
-      answers_.push_back(grpc ? etcd_grpc::answer(request, response.body)
-                              : etcd_answer(request, response.status, response.body));
-      revision_ = answers_.back().revision;
-      return;
-    }
-    const bool reads = request.puts.empty() && request.deletes.empty();
-    const bool again = was_not_applied(response, trouble) || (reads && grpc_ && !grpc);
-    return again && tries_left > 0 ? transact(request, tries_left - 1) : fail(request, trouble);
-  };
-  send(make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
-                 (grpc_ ? etcd_grpc::transaction : etcd_transaction)(request)),
-       then);
+  const Steady::time_point now = Steady::now();
+  const auto timeout = std::chrono::nanoseconds(options_.timeout_ns);
+  if (now + timeout < open.given_up_at) open.copy_at = now + timeout;
+  ++open.calls;
+  HttpCall call =
+      make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
+                (grpc_ ? etcd_grpc::transaction : etcd_transaction)(open.request), ahead);
+  call.timeout_ns = std::max<std::chrono::nanoseconds>(timeout, open.given_up_at - now).count();
+  send(
+      std::move(call),
+      [this, id, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
+        call_ended(id, grpc, response, trouble);
+      },
+      ahead);
 }
 
-void EtcdCoordinator::fail(const CoordinatorRequest& request, const std::string& trouble) {
+// If a copy is refused because an earlier one was applied, the answer reads what that one wrote.
+void EtcdCoordinator::call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
+                                 const std::string& trouble) {
+  const auto found = transactions_.find(id);
+  if (found == transactions_.end()) return;
+  Transaction& open = found->second;
+  const CoordinatorRequest& request = open.request;
+  if (trouble.empty()) {
+    answering_ = true;
+    answers_.push_back(grpc ? etcd_grpc::answer(request, response.body)
+                            : etcd_answer(request, response.status, response.body));
+    revision_ = answers_.back().revision;
+    transactions_.erase(found);
+    return;
+  }
+  if (--open.calls != 0) return;
+  const bool reads = request.puts.empty() && request.deletes.empty();
+  const bool again = was_not_applied(response, trouble) || (reads && grpc_ && !grpc);
+  if (!again || open.tries_left == 0) return fail(id, trouble);
+  --open.tries_left;
+  transact(id);
+}
+
+void EtcdCoordinator::send_copies() {
+  std::vector<std::pair<std::uint64_t, std::size_t>> due;
+  for (auto& [id, open] : transactions_) {
+    if (Steady::now() >= open.copy_at && http_.under_way() < kUnderWayMax)
+      due.emplace_back(id, ++open.copies);
+  }
+  for (const auto& [id, ahead] : due) transact(id, ahead);
+}
+
+void EtcdCoordinator::fail(std::uint64_t id, const std::string& trouble) {
+  transactions_.erase(id);
+  answering_ = false;
   CoordinatorAnswer& answer = answers_.emplace_back();
-  answer.id = request.id;
+  answer.id = id;
   answer.trouble = trouble;
 }
 
@@ -199,8 +252,7 @@ void EtcdCoordinator::authenticate(std::size_t tries_left) {
          if (needs_token_)
            authenticate_at_ =
                Steady::now() + (says(trouble, {"authentication failed"}) ? 10 : 1) * kPause;
-         for (const auto& [request, tries] : std::exchange(held_back_, {}))
-           transact(request, tries);
+         for (const std::uint64_t id : std::exchange(held_back_, {})) transact(id);
        });
 }
 
@@ -225,7 +277,7 @@ void EtcdCoordinator::keep_watching() {
 void EtcdCoordinator::keep_space() {
   if (Steady::now() >= measure_at_) {
     measure_at_ = Steady::now() + kMeasuredEach;
-    if (!why_not_compacted_.empty()) compacted_ = 0;
+    if (!why_not_compacted_.empty()) compacted_.reset();
     http_.start({.url = endpoint() + "/metrics",
                  .timeout_ns = kSlowCallNs,
                  .on_end = [this](const HttpResponse& response) {
@@ -234,15 +286,23 @@ void EtcdCoordinator::keep_space() {
                    measured_ = true;
                  }});
   }
-  const std::optional<std::int64_t> up_to = space_.compaction(revision_, compacted_);
-  if (!options_.compacts || !measured_ || !up_to) return;
-  compacted_ = *up_to;
+  if (!options_.compacts || !measured_) return;
+  // The first one removes nothing. It tells at once whether etcd allows it, not when etcd is full.
+  const std::optional<std::int64_t> up_to = space_.compaction(revision_, compacted_.value_or(0));
+  if (up_to || !compacted_) compact(up_to.value_or(kNoRevision));
+}
+
+void EtcdCoordinator::compact(std::int64_t revision) {
+  compacted_ = revision;
   HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
-                            (grpc_ ? etcd_grpc::compact : etcd_compact)(*up_to));
+                            (grpc_ ? etcd_grpc::compact : etcd_compact)(revision));
   call.timeout_ns = kSlowCallNs;
   call.on_end = [this, grpc = grpc_](const HttpResponse& response) {
     why_not_compacted_ = trouble_of(response, grpc);
+    // Only a refusal is worth a warning: after silence or a stale token the next try may succeed.
     if (says(why_not_compacted_, {"has been compacted"})) why_not_compacted_.clear();
+    if (!response.failure.empty() || is_old_token(why_not_compacted_)) why_not_compacted_.clear();
+    has_tried_compaction_ = true;
   };
   http_.start(std::move(call));
 }
@@ -253,7 +313,9 @@ std::string EtcdCoordinator::warning() const {
            "% of its quota, at which it refuses all writes: " + kEtcdFullAdvice;
   }
   if (why_not_compacted_.empty()) return "";
-  return "etcd's history cannot be compacted (" + why_not_compacted_ +
+  const bool needs_root = says(why_not_compacted_, {"permission denied"});
+  return "etcd's history cannot be compacted, so etcd will fill up (" + why_not_compacted_ +
+         (needs_root ? "; since 3.4.42, 3.5.28 and 3.6.9 only the role root may compact" : "") +
          "): start etcd with --auto-compaction-retention=1h, and set cluster.etcd_compact = false";
 }
 
@@ -265,6 +327,7 @@ bool EtcdCoordinator::next(CoordinatorAnswer& answer) {
 }
 
 void EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
+  send_copies();
   if (answering_) {
     keep_watching();
     keep_space();

@@ -3,13 +3,15 @@
 // password, several endpoints, compaction. Owned by the cluster thread, whose waiting it does.
 // Nothing blocks but wait().
 //
-// A request goes to one endpoint. Where that refuses the connection the next is asked at once,
-// since nothing can have been applied; after silence the answer is "not reached", and the next
-// request goes elsewhere.
+// A request goes to one endpoint. If that refuses the connection, the next is asked at once. If it
+// is silent, a copy goes to the next endpoint after each `timeout`, and the first answer counts: a
+// slow etcd is heard, and a hanging member is left. Every write is conditional, so at most one copy
+// is applied.
 #pragma once
 
 #include <chrono>
 #include <deque>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -30,8 +32,9 @@ struct EtcdOptions {
   std::string ca_file;    // empty: the system's
   std::string cert_file;  // this client's, where etcd asks for one
   std::string key_file;
-  Nanoseconds timeout_ns = 500 * kMillisecond;
-  std::string watch_prefix;  // empty: nothing is watched
+  Nanoseconds timeout_ns = 500 * kMillisecond;   // until the next copy of a request
+  Nanoseconds patience_ns = 500 * kMillisecond;  // until the request is given up
+  std::string watch_prefix;                      // empty: nothing is watched
   bool compacts = false;
 };
 [[nodiscard]] Result<EtcdOptions> etcd_options(const Options::Cluster& options);
@@ -52,26 +55,48 @@ class EtcdCoordinator final : public cluster::Coordinator {
   [[nodiscard]] bool has_measured() const { return measured_; }
   // What will stop the cluster if nobody sees to it; empty: nothing.
   [[nodiscard]] std::string warning() const;
+  // Asks for a compaction that removes nothing. warning() tells the outcome once
+  // has_tried_compaction().
+  void try_compaction() { compact(kNoRevision); }
+  [[nodiscard]] bool has_tried_compaction() const { return has_tried_compaction_; }
 
  private:
   using Steady = std::chrono::steady_clock;
+  static constexpr std::int64_t kNoRevision = -1;  // etcd counts it as compacted already
   struct Method;
   // `trouble` is empty where etcd has done what was asked.
   using Then = std::function<void(const HttpResponse& response, const std::string& trouble)>;
 
-  [[nodiscard]] HttpCall make_call(const Method& method, std::string body) const;
-  void send(HttpCall call, const Then& then);
+  struct Transaction {
+    cluster::CoordinatorRequest request;
+    Steady::time_point given_up_at;
+    Steady::time_point copy_at = Steady::time_point::max();
+    std::size_t copies = 0;  // sent after the first
+    std::size_t calls = 0;   // under way
+    std::size_t tries_left = 0;
+  };
+
+  // `ahead`: how many endpoints after the current one the call goes to.
+  [[nodiscard]] HttpCall make_call(const Method& method, std::string body,
+                                   std::size_t ahead = 0) const;
+  void send(HttpCall call, const Then& then, std::size_t ahead = 0);
+  void change_route();
   // Another endpoint, interface or token, where that may help.
   void react(const HttpResponse& response, const std::string& trouble);
-  void transact(const cluster::CoordinatorRequest& request, std::size_t tries_left);
-  void fail(const cluster::CoordinatorRequest& request, const std::string& trouble);
+  void transact(std::uint64_t id, std::size_t ahead = 0);
+  void call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
+                  const std::string& trouble);
+  void send_copies();
+  void fail(std::uint64_t id, const std::string& trouble);
   void authenticate(std::size_t tries_left);
   void keep_watching();
   void keep_space();
+  void compact(std::int64_t revision);
 
   EtcdOptions options_;
   HttpClient http_;
   std::deque<cluster::CoordinatorAnswer> answers_;
+  std::map<std::uint64_t, Transaction> transactions_;  // without an answer
   std::size_t endpoint_ = 0;
   bool grpc_ = false;
   bool answering_ = false;   // the last transaction was answered
@@ -79,8 +104,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
 
   std::string token_;
   bool needs_token_;
-  std::vector<std::pair<cluster::CoordinatorRequest, std::size_t>>
-      held_back_;  // until there is one
+  std::vector<std::uint64_t> held_back_;  // transactions, until there is a token
   std::string why_no_token_;
   Steady::time_point authenticate_at_;
 
@@ -89,7 +113,8 @@ class EtcdCoordinator final : public cluster::Coordinator {
   EtcdSpace space_;
   bool measured_ = false;  // or tried to
   std::int64_t revision_ = 0;
-  std::int64_t compacted_ = 0;
+  std::optional<std::int64_t> compacted_;  // the revision that was last asked for
+  bool has_tried_compaction_ = false;
   std::string why_not_compacted_;
 };
 

@@ -182,8 +182,9 @@ std::vector<OptionRow> cluster_rows() {
        DRIFTLOCK_TEXT(cluster.etcd_key_file, "", "a path, or nothing", any_text),
        "https: the certificate's key."},
       {"cluster.etcd_timeout_ms", DRIFTLOCK_NUMBER(cluster.etcd_timeout_ms, 500, 10, 60'000),
-       "A request that is not answered for so long is given up, and the next goes to another "
-       "member."},
+       "If a request is not answered within this time, a copy goes to the next member. It is given "
+       "up "
+       "after `cluster.grace_ms`."},
       {"cluster.etcd_compact", Flag{DRIFTLOCK_FIELD(bool, cluster.etcd_compact), true},
        "Whether nodes compact etcd's history, that of its other users too, to one revision for "
        "each 4 KiB of its quota."},

@@ -39,6 +39,7 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   }
   cluster.etcd_compact = false;
   cluster.etcd_timeout_ms = std::max<std::int64_t>(cluster.etcd_timeout_ms, 2000);
+  cluster.grace_ms = 0;  // no copies of a request
   Result<EtcdOptions> options = etcd_options(cluster);
   if (!options.ok())
     return {kName, Level::kError, options.error().message, "driftlockd does not start"};
@@ -56,6 +57,12 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   while (!etcd.has_measured()) etcd.wait({}, kSecond);
   if (!etcd.warning().empty())
     return {kName, Level::kWarning, endpoint + " is nearly full", etcd.warning(), {command}};
+  if (site.options.cluster.etcd_compact) {
+    etcd.try_compaction();
+    while (!etcd.has_tried_compaction()) etcd.wait({}, kSecond);
+    if (!etcd.warning().empty())
+      return {kName, Level::kWarning, endpoint + " does not let the node compact", etcd.warning()};
+  }
   return {kName, Level::kGood,
           endpoint + " is healthy, and lets the node write by " +
               (etcd.speaks_grpc() ? "gRPC" : "its JSON gateway"),

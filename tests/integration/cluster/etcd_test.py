@@ -84,6 +84,19 @@ def case_tokens(service):
     service.restart().wait_for("invalid user ID or password")
 
 
+def case_compaction_by_the_documented_user(service):
+    """Newer versions of etcd let only root compact. The node and doctor must say what this one does."""
+    service.start_etcd()
+    enable_users(service)
+    said = run(["etcdctl", "--endpoints", service.etcd_url, "--user", "locks:p", "compact", "1"], check=False)
+    node = service.start(cluster__etcd_user="locks", cluster__etcd_password_file=service.write("password", "p\n"))
+    if "permission denied" in said:
+        node.wait_for("only the role root may compact.*auto-compaction-retention")
+        doctor_finds(service, 1, "etcd", 1, "auto-compaction-retention")
+    else:
+        doctor_finds(service, 1, "etcd", 0, "is healthy")
+
+
 def case_learner_first(service):
     service.start_etcd()
     peer, url = "http://127.0.0.2:2380", "http://127.0.0.2:2379"
