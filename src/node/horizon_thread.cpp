@@ -17,6 +17,7 @@ constexpr HorizonPlan::Steps kSteps{
 // A client that asks for a longer term than anybody before gets it at its next renewal.
 constexpr auto kInterval = std::chrono::milliseconds(20);
 constexpr auto kDiskSeenEach = std::chrono::seconds(1);
+constexpr auto kWriteHangsAfter = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -64,7 +65,12 @@ void HorizonThread::run(const std::stop_token& stopping) {
 
 std::string HorizonThread::trouble() const {
   const std::lock_guard lock(mutex_);
-  return trouble_;
+  if (!writing_since_) return trouble_;
+  const auto waited = std::chrono::duration_cast<std::chrono::seconds>(
+      std::chrono::steady_clock::now() - *writing_since_);
+  if (waited < kWriteHangsAfter) return trouble_;
+  return "the disk of " + life_.directory() + " has not finished a write for " +
+         std::to_string(waited.count()) + " s: leases cannot be extended";
 }
 
 void HorizonThread::turn() {
@@ -94,6 +100,11 @@ void HorizonThread::turn() {
   }
 }
 
+void HorizonThread::note_writing(std::optional<std::chrono::steady_clock::time_point> since) {
+  const std::lock_guard lock(mutex_);
+  writing_since_ = since;
+}
+
 void HorizonThread::publish() {
   if (plan_.promised() == published_) return;
   published_ = plan_.promised();
@@ -101,7 +112,14 @@ void HorizonThread::publish() {
 }
 
 void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now) {
+  const auto began = std::chrono::steady_clock::now();
+  note_writing(began);
   const Status recorded = life_.record_horizon(horizon, now.tai.earliest);
+  note_writing(std::nullopt);
+  if (const auto took = std::chrono::steady_clock::now() - began; took >= kWriteHangsAfter) {
+    log_line(LogLevel::kWarning, "the disk of the state directory is slow",
+             {{"write_ms", std::to_string(took / std::chrono::milliseconds(1))}});
+  }
   const bool failed_before = std::exchange(standing_by_, !recorded.ok());
   if (recorded.ok()) {
     plan_.written(horizon);

@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -36,6 +37,7 @@ class HorizonThread {
   void run(const std::stop_token& stopping);
   void turn();
   void record(const LeaseHorizon& horizon, const ClockReading& now);
+  void note_writing(std::optional<std::chrono::steady_clock::time_point> since);
   void publish();
   void look_at_disk();
 
@@ -52,6 +54,7 @@ class HorizonThread {
   std::chrono::steady_clock::time_point disk_seen_at_;
   mutable std::mutex mutex_;  // guards what follows
   std::string trouble_;
+  std::optional<std::chrono::steady_clock::time_point> writing_since_;
   std::condition_variable_any wake_;
   std::jthread thread_;
 };
