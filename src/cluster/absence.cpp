@@ -62,4 +62,34 @@ std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node, const Unheard
   return next;
 }
 
+void Resumption::begin_absence(const Absence& absence) {
+  absence_ = absence;
+  listens_until_ns_ = kNever;
+}
+
+void Resumption::renewed(Nanoseconds confirmed_at_ns, const MemberOptions& options, Peers& peers,
+                         const ClockReading& now) {
+  const Nanoseconds absent_after_ns = std::max(options.grace_ns, 2 * options.ownership_ns);
+  if (now.tai.earliest > saturating_add(confirmed_at_ns, absent_after_ns))
+    listens_until_ns_ = kNever;
+  if (listens_until_ns_ == kNever) {
+    renumbers_ = false;
+    for (auto& [id, peer] : peers) peer.heard = false;
+  }
+  listens_until_ns_ =
+      std::min(listens_until_ns_, saturating_add(now.tai.latest, options.ownership_ns));
+}
+
+bool Resumption::listens(const Peers& peers, const ClockReading& now) const {
+  if (listens_until_ns_ == kNever) return true;
+  return !renumbers_ && now.tai.earliest <= listens_until_ns_ && misses_a_peer(peers, now);
+}
+
+bool Resumption::allow_for_unheard(const NodeRecord& self, Nanoseconds term_ns, const Peers& peers,
+                                   const SlotMap& map, const ClockReading& now) {
+  const std::optional<Unheard> found = unheard_during(absence_, self, term_ns, peers, map, now);
+  if (found) unheard_.raise(*found);
+  return found.has_value();
+}
+
 }  // namespace driftlock::cluster

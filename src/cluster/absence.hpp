@@ -5,8 +5,10 @@
 // peer that has died, so the node goes by the worse of the two.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
+#include "src/cluster/member_options.hpp"
 #include "src/cluster/peers.hpp"
 
 namespace driftlock::cluster {
@@ -20,10 +22,15 @@ struct Absence {
   std::uint32_t epoch = 0;          // the highest that the node knew then
 };
 
-// What the missing peers may have given.
+// The epochs and leases that nodes may have given which cannot be asked.
 struct Unheard {
   std::uint32_t epoch = 0;
   Nanoseconds leases_until_ns = kLongAgo;
+
+  void raise(const Unheard& other) {
+    epoch = std::max(epoch, other.epoch);
+    leases_until_ns = std::max(leases_until_ns, other.leases_until_ns);
+  }
 };
 
 // Nothing after an absence shorter than `grace`, for which a coordinator is away when it is put
@@ -38,5 +45,33 @@ struct Unheard {
 [[nodiscard]] std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node,
                                                 const Unheard& unheard,
                                                 std::uint32_t highest_epoch);
+
+// The way back into service after a lapse: a renewal, a time of listening to the peers, and new
+// epochs if a peer stays silent. Owned by the Member.
+class Resumption {
+ public:
+  explicit Resumption(const Absence& absence) : absence_(absence) {}
+
+  void begin_absence(const Absence& absence);
+  void absent_since(Nanoseconds since_ns) { absence_.since_ns = since_ns; }
+  // The coordinator has confirmed a renewal. `confirmed_at_ns`: of the renewal before.
+  void renewed(Nanoseconds confirmed_at_ns, const MemberOptions& options, Peers& peers,
+               const ClockReading& now);
+  // True before that renewal, and while a silent peer has time left to be heard.
+  [[nodiscard]] bool listens(const Peers& peers, const ClockReading& now) const;
+  // Adds unheard_during() to unheard(). False if there is nothing to add.
+  [[nodiscard]] bool allow_for_unheard(const NodeRecord& self, Nanoseconds term_ns,
+                                       const Peers& peers, const SlotMap& map,
+                                       const ClockReading& now);
+  [[nodiscard]] const Unheard& unheard() const { return unheard_; }
+  void renumber() { renumbers_ = true; }
+  [[nodiscard]] bool must_renumber() const { return renumbers_; }
+
+ private:
+  Absence absence_;
+  Unheard unheard_;
+  Nanoseconds listens_until_ns_ = kNever;
+  bool renumbers_ = false;
+};
 
 }  // namespace driftlock::cluster

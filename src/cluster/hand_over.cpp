@@ -16,6 +16,10 @@ constexpr Nanoseconds kPatienceNs = 150 * kMillisecond;
 // While it is only asked whether it is ready, nothing stands still: it may have to finish with
 // every lcore of the others first.
 constexpr Nanoseconds kAskingNs = 600 * kMillisecond;
+// A slow coordinator adds its round trips: to one swap, which may be refused, and to the swaps of
+// other givers that go first.
+constexpr Nanoseconds kRoundTripsPerSwap = 3;
+constexpr Nanoseconds kRoundTripsAsking = 4 * kRoundTripsPerSwap;
 
 }  // namespace
 
@@ -31,7 +35,8 @@ void HolderSender::begin(const MoveOrder& order, const Member& member, const Clo
   phase_ = Phase::kAsking;
   refused_ = false;
   confirmed_ = sent_ = seen_version_ = 0;
-  progress_ns_ = again_ns_ = now.tai.middle();
+  again_ns_ = now.tai.middle();
+  progress_ns_ = again_ns_ + kRoundTripsAsking * member.round_trip();
 }
 
 bool HolderSender::is_late(const ClockReading& now) const {
@@ -108,7 +113,8 @@ bool HolderReceiver::may_begin(const TableMessage& message, const Member& member
                                const ClockReading& now) const {
   if (message.map_version > member.map().version) return false;  // it may tell of the one before
   if (!known_ || message.from == head_.from) return true;
-  return !is_under_way(member) || now.tai.middle() - heard_ns_ >= kPatienceNs;
+  return !is_under_way(member) ||
+         now.tai.middle() - heard_ns_ >= kPatienceNs + kRoundTripsPerSwap * member.round_trip();
 }
 
 // Its slots are still those of who gives them.

@@ -1,4 +1,4 @@
-// Member: its ownership lease, renewed at the coordinator, and what is answered there.
+// Member: its requests to the coordinator, and their answers.
 #include "src/cluster/member.hpp"
 
 #include <algorithm>
@@ -6,7 +6,15 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr Nanoseconds kIdleNs = kSecond;  // step() is wanted so often, whatever happens
+constexpr Nanoseconds kIdleNs = kSecond;  // between two steps, at most
+
+template <typename T>
+bool take(std::deque<T>& from, T& to) {
+  if (from.empty()) return false;
+  to = std::move(from.front());
+  from.pop_front();
+  return true;
+}
 
 }  // namespace
 
@@ -14,18 +22,16 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
     : options_(options),
       keys_{options.prefix},
       clock_(std::move(clock)),
-      self_(self.record),
       identity_(self.identity),
-      own_leases_ns_(self.record.horizon_tai_ns),
-      unknown_epoch_(self.unknown_epoch),
-      unknown_leases_ns_(self.unknown_leases_ns),
-      version_before_(self.map_version),
-      highest_epoch_(self.epoch_seen),
-      absence_{.epoch = self.epoch_seen} {
+      self_(self.record),
+      past_{.highest_epoch = self.epoch_seen, .map_version = self.map_version},
+      joining_(options_, self),
+      lease_(options_, peers_),
+      resumption_({.epoch = self.epoch_seen}),
+      moves_(options_, notes_) {
   DRIFTLOCK_ASSERT(self_.id != 0 && self_.shards != 0 && identity_.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self_.grace_ns = options.grace_ns;
-  self_.standing_ns = std::min(options.quiet_ns, options.grace_ns / 3);
   self_.start = identity_.start;
 }
 
@@ -33,12 +39,12 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
   const ClockReading now = clock_();
   const Nanoseconds middle = now.tai.middle();
   lease_end_wanted_ns_ = lease_end_wanted_tai_ns;
-  wake_at_ns_ = saturating_add(middle, kIdleNs);
-  check_lapse(now);
+  check_lease(now);
+  due_.step_ns = saturating_add(middle, kIdleNs);
   if (now.state == ClockState::kLost) return;  // no lease can be judged: what there is runs out
   switch (phase_) {
     case MemberPhase::kReading:
-      if (!open_.waits_for(Purpose::kRead) && middle >= due_ns_) begin_read(now);
+      if (!open_.waits_for(Purpose::kRead) && middle >= due_.request_ns) begin_read(now);
       break;
     case MemberPhase::kJoining:
       consider_join(now);
@@ -54,75 +60,57 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
     case MemberPhase::kOusted:
       return;
   }
-  // What is due and not done waits for an answer, which wakes it.
-  for (const Nanoseconds due_ns : {due_ns_, ask_due_ns_}) {
+  // An overdue request waits for an answer, which wakes the member.
+  for (const Nanoseconds due_ns : {due_.request_ns, due_.question_ns}) {
     if (due_ns > middle) wake(due_ns);
   }
 }
 
 void Member::act_as_member(const ClockReading& now) {
-  want_horizon(now);
-  raise_horizon();
-  const Nanoseconds due_ns = renewal_due(now);
+  lease_.want_horizon(lease_end_wanted_ns_, now);
+  if (lease_.lapsed()) consider_resuming(now);
+  if (may_serve()) lease_.raise_horizon();
+  const bool is_urgent = due_.renewal || !may_serve() || lease_.has_news(self_);
+  const Nanoseconds due_ns =
+      is_urgent ? due_.request_ns : std::max(due_.request_ns, lease_.renewal_due(now));
   if (now.tai.middle() < due_ns) {
     wake(due_ns);
-  } else if (!open_.waits_for(Purpose::kRenew)) {
-    begin_renewal(now);
+  } else if (!open_.waits_for_a_renewal(revisions_.map)) {
+    write_record(Purpose::kRenew, now);
   }
-  if (now.tai.middle() >= ask_due_ns_) ask_peers(now);
-  if (yielding_) begin_yield(now);
+  if (now.tai.middle() >= due_.question_ns) ask_peers(now);
+  if (yielding_ != Yielding::kNo) begin_yield(now);
   consider_take_over(now);
   consider_move(now);
   consider_removal(now);
 }
 
-// Until the next renewal is confirmed no more can be promised than what is published now.
-void Member::want_horizon(const ClockReading& now) {
-  const Nanoseconds default_end = saturating_add(now.tai.latest, options_.term_default_ns);
-  const Nanoseconds wanted_ns =
-      saturating_add(std::max(lease_end_wanted_ns_, default_end), 2 * options_.renew_ns);
-  horizon_wanted_ns_ = std::max(horizon_wanted_ns_, std::min(horizon_cap_ns_, wanted_ns));
-}
-
-// What was in force once stays so: who promised it then keeps to it, and who was not asked then
-// does not take over before it has heard more.
-void Member::raise_horizon() {
-  if (written_horizon_ns_ == kLongAgo || lapsed_ || yielding_) return;
-  const Nanoseconds promised =
-      std::min({promised_by_all(peers_, &PeerState::got_horizon_ns), horizon_wanted_ns_,
-                saturating_add(written_horizon_ns_, options_.grace_ns)});
-  horizon_ns_ =
-      std::max(horizon_ns_, std::min(horizon_cap_ns_, std::max(written_horizon_ns_, promised)));
-}
-
-Nanoseconds Member::carried_until() const {
-  return std::min(promised_by_all(peers_, &PeerState::got_end_ns),
-                  saturating_add(confirmed_at_ns_, options_.grace_ns));
-}
-
 Nanoseconds Member::serve_until() const {
-  const bool in = phase_ == MemberPhase::kMember || phase_ == MemberPhase::kLeaving ||
-                  phase_ == MemberPhase::kPutBack;
-  const bool may = in && !lapsed_ && !yielding_;
-  return may ? lease_end() : kLongAgo;
+  const bool may = (is_member() || phase_ == MemberPhase::kPutBack) && may_serve();
+  return may ? lease_.end() : kLongAgo;
 }
 
-void Member::check_lapse(const ClockReading& now) {
-  if (lapsed_ || now.tai.latest < lease_end()) return;
-  lapsed_ = true;
-  ++counters_.lapses;
-  listens_until_ns_ = kNever;
-  absence_ = {confirmed_at_ns_, highest_epoch_};
-  asked_.clear();
-  for (auto& [id, peer] : peers_) peer.got_end_ns = peer.got_horizon_ns = kLongAgo;
-  if (map_.count_of(self_.id) != 0) {
+// Called before and after everything that may change the lease.
+void Member::check_lease(const ClockReading& now) {
+  const bool has_stalled = now.tai.middle() > saturating_add(due_.step_ns, options_.renew_ns);
+  if (has_stalled || now.tai.latest < running_since_ns_) running_since_ns_ = now.tai.latest;
+  if (lease_.check_lapse(now)) {
+    ++counters_.absences;
+    resumption_.begin_absence({confirmed_at(), past_.highest_epoch});
+  }
+  const OwnershipLease::Change change = lease_.check(now);
+  if (change == OwnershipLease::Change::kEnded) ++counters_.lapses;
+  if (counters_.lapses == 0 || change == OwnershipLease::Change::kNone) return;
+  if (change == OwnershipLease::Change::kRestored) {
+    notes_.add("the ownership lease is renewed again");
+  } else if (map_.count_of(self_.id) != 0) {
     notes_.add("the ownership lease has ended and is not renewed: nothing is served until it is",
                true);
   }
 }
 
-// Whatever is written is bound to the map as it is known, and to nobody's having joined under this
-// id since: so what a node asked for before it was replaced comes to nothing.
+// Every write is bound to the map as it is known, and to this node's identity. So the late request
+// of a node that was replaced fails.
 CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   CoordinatorRequest& request = requests_.emplace_back();
   request.id = ++last_id_;
@@ -130,61 +118,47 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   open.purpose = purpose;
   open.begun_earliest_ns = now.tai.earliest;
   open.begun_latest_ns = now.tai.latest;
-  open.revision = revision_;
-  open.known = {{keys_.map(), map_revision_},
-                {keys_.node(self_.id), self_revision_},
-                {keys_.identity(self_.id), identity_revision_}};
-  for (const auto& [id, peer] : peers_) open.known.push_back({keys_.node(id), peer.mod_revision});
-  open.map_version = version_before_;
-  open.outdated = version_before_ > map_.version && !has_waited_;
+  open.revision = revisions_.newest;
   const std::string identity = keys_.identity(self_.id);
+  open.known = {{keys_.map(), revisions_.map},
+                {keys_.node(self_.id), revisions_.self},
+                {identity, revisions_.identity}};
+  for (const auto& [id, peer] : peers_) open.known.push_back({keys_.node(id), peer.mod_revision});
+  open.map_version = past_.map_version;
+  open.outdated = past_.is_ahead_of(map_.version);
   request.then = request.otherwise = {keys_.map(), keys_.nodes(), identity};
   if (purpose == Purpose::kRead) return request;
   request.then.erase(request.then.begin());  // the map is what it was, or what this makes it
-  request.expected = {{keys_.map(), map_revision_}, {identity, identity_revision_}};
+  request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};
   return request;
 }
 
 void Member::begin_read(const ClockReading& now) {
   ask(Purpose::kRead, now);
-  due_ns_ = now.tai.middle() + options_.renew_ns;
-}
-
-// Put off for as long as the peers' answers are on time, and the record says all that they cannot.
-Nanoseconds Member::renewal_due(const ClockReading& now) const {
-  const bool has_news =
-      self_.state != written_state_ || self_.lease_end_tai_ns != written_end_ns_ ||
-      horizon_wanted_ns_ > saturating_add(written_horizon_ns_, options_.grace_ns / 2);
-  if (lapsed_ || yielding_ || has_news || renews_soon_) return due_ns_;
-  const Nanoseconds patience_ns =
-      options_.renew_ns + (options_.ownership_ns - options_.renew_ns) / 6;
-  const Nanoseconds end_ns =
-      std::min(saturating_add(carried_until(), patience_ns), self_.stands_until());
-  return std::max(due_ns_, saturating_add(end_ns, -options_.ownership_ns - now.tai.half_width()));
+  due_.request_ns = now.tai.middle() + options_.renew_ns;
 }
 
 void Member::renew_soon() {
-  if (!std::exchange(renews_soon_, true)) wake(due_ns_);
+  if (!std::exchange(due_.renewal, true)) wake(due_.request_ns);
 }
 
-void Member::begin_renewal(const ClockReading& now) {
-  renews_soon_ = false;
-  self_.lease_end_tai_ns =
-      std::max(self_.lease_end_tai_ns, saturating_add(now.tai.latest, options_.ownership_ns));
-  self_.horizon_tai_ns = std::max(self_.horizon_tai_ns, horizon_wanted_ns_);
-  written_state_ = self_.state;
-  CoordinatorRequest& request = ask(Purpose::kRenew, now);
-  request.expected.push_back({keys_.node(self_.id), self_revision_});
+CoordinatorRequest& Member::write_record(Purpose purpose, const ClockReading& now) {
+  lease_.extend(self_, round_trip_ns_, now);
+  CoordinatorRequest& request = ask(purpose, now);
+  request.expected.push_back({keys_.node(self_.id), revisions_.self});
   request.puts = {{keys_.node(self_.id), encode(self_), 0}};
   PendingRequest& open = open_.begin(request.id);
   open.lease_end_ns = self_.lease_end_tai_ns;
+  open.stands_until_ns = self_.stands_until();
   open.horizon_ns = self_.horizon_tai_ns;
-  due_ns_ = now.tai.middle() + options_.renew_ns;
+  due_.renewal = false;
+  due_.request_ns = now.tai.middle() + options_.renew_ns;
+  return request;
 }
 
 void Member::answered(const CoordinatorAnswer& answer) {
   const ClockReading now = clock_();
-  check_lapse(now);
+  check_lease(now);
   if (answer.id == 0) {
     if (phase_ != MemberPhase::kPutBack) absorb(answer);
     return;
@@ -193,74 +167,84 @@ void Member::answered(const CoordinatorAnswer& answer) {
   if (!asked) return;
   wake(now.tai.middle());
   if (!answer.reached) {
-    was_unanswered_ = true;
-    if (map_revision_ == 0 && highest_epoch_ == 0) read_at_ns_ = kNever;  // see joins_after()
-    if (trouble_.empty()) notes_.add("the coordinator does not answer: " + answer.trouble, true);
-    trouble_ = answer.trouble.empty() ? "no answer" : answer.trouble;
+    joining_.unanswered(revisions_.map == 0 && past_.highest_epoch == 0);
+    notes_.unanswered(answer.trouble);
     if (asked->purpose == Purpose::kRenew) ++counters_.renewals_failed;
     return;
   }
-  if (!trouble_.empty()) notes_.add("the coordinator answers again");
-  trouble_.clear();
+  notes_.answered();
+  if (now.state != ClockState::kLost) {
+    round_trip_ns_ = std::clamp<Nanoseconds>(
+        saturating_add(now.tai.latest, -asked->begun_latest_ns), 0, options_.grace_ns);
+  }
+  // Promises tell this version, even if the answer is set aside below.
+  if (answer.succeeded) past_.map_version = std::max(past_.map_version, asked->map.version);
   if (phase_ == MemberPhase::kPutBack || phase_ == MemberPhase::kOusted) return;
   if (has_gone_back(*asked, answer)) return was_put_back();
   settle(*asked, answer, now);
+  check_lease(now);
 }
 
 void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer,
                     const ClockReading& now) {
-  // Where a newer map was known, what is bound to this one can only be applied in an earlier state.
+  // If a newer map was known, only a restored coordinator can apply what is bound to this one.
   if (answer.succeeded && asked.outdated && asked.purpose != Purpose::kRead) {
     return was_put_back();
   }
   const bool joins = asked.purpose == Purpose::kJoin;
-  // A renewal is bound to the map as it was known: anything newer that is read counts afterwards.
-  if (answer.succeeded && (joins || asked.purpose == Purpose::kRenew)) {
-    self_revision_ = std::max(self_revision_, answer.revision);
+  const bool renews = asked.purpose == Purpose::kRenew;
+  if (answer.succeeded && (joins || renews)) {
+    revisions_.self = std::max(revisions_.self, answer.revision);
   }
   if (answer.succeeded && joins) {
-    identity_revision_ = answer.revision;
+    revisions_.identity = answer.revision;
     phase_ = MemberPhase::kMember;
     notes_.joined();
   }
-  // A watch may have told of a newer one already: the answer to an older swap is no step back.
-  if (answer.succeeded && asked.map.version != 0 && answer.revision > map_revision_) {
+  // A watch may have told of a newer map already.
+  if (answer.succeeded && asked.map.version != 0 && answer.revision > revisions_.map) {
     take_map(asked.map, answer.revision);
   }
   absorb(answer);
   if (phase_ == MemberPhase::kPutBack || phase_ == MemberPhase::kOusted) return;
-  // A newer map than there is was known, to others or to this node before it was restarted.
+  // A peer, or this node before its restart, knew a newer map than the coordinator has.
   const bool reads_map = asked.purpose == Purpose::kRead || !answer.succeeded;
   const bool knows = phase_ == MemberPhase::kJoining || phase_ == MemberPhase::kMember;
-  if (reads_map && knows && !has_waited_ && map_.version < asked.map_version) {
+  if (reads_map && knows && !past_.restore_is_waited_out && map_.version < asked.map_version) {
     return was_put_back();
   }
-  if (!answer.succeeded) {
-    if (asked.purpose == Purpose::kRenew) ++counters_.renewals_failed;
-    if (asked.purpose == Purpose::kRenew || joins) due_ns_ = kLongAgo;
-    return;
-  }
-  applied(asked, now);
+  if (answer.succeeded) return applied(asked, answer.revision, now);
+  if (renews) ++counters_.renewals_failed;
+  if (renews || joins) due_.request_ns = kLongAgo;
 }
 
-void Member::applied(const PendingRequest& asked, const ClockReading& now) {
+void Member::applied(const PendingRequest& asked, std::int64_t revision, const ClockReading& now) {
   switch (asked.purpose) {
     case Purpose::kRead:
-      if (phase_ == MemberPhase::kReading) due_ns_ = kLongAgo;
-      if (phase_ == MemberPhase::kReading) phase_ = MemberPhase::kJoining;
+      if (phase_ != MemberPhase::kReading) return;
+      due_.request_ns = kLongAgo;
+      phase_ = MemberPhase::kJoining;
       return;
     case Purpose::kJoin:
-      confirm(asked, now);
-      return notes_.add("joined as node " + std::to_string(self_.id) + ", " +
-                        std::to_string(map_.count_of(self_.id)) + " slots");
+      lease_.resume();
+      notes_.add("joined as node " + std::to_string(self_.id) + ", " +
+                 std::to_string(map_.count_of(self_.id)) + " slots");
+      [[fallthrough]];
     case Purpose::kRenew:
-      return confirm(asked, now);
+      ++counters_.renewals;
+      if (lease_.lapsed()) resumption_.renewed(confirmed_at(), options_, peers_, now);
+      lease_.confirm({asked.begun_earliest_ns, asked.lease_end_ns, asked.stands_until_ns,
+                      asked.horizon_ns, revision},
+                     now);
+      self_.confirmed_revision = lease_.written().revision;
+      if (may_serve()) lease_.raise_horizon();
+      return;
     case Purpose::kTakeOver:
       counters_.take_overs += asked.taken;
       return notes_.add("node " + std::to_string(asked.gone) +
                         "'s lease has ended: its slots have new owners");
     case Purpose::kYield:
-      yielding_ = false;
+      yielding_ = Yielding::kNo;
       ++counters_.yields;
       return;
     case Purpose::kLeave:
@@ -273,36 +257,29 @@ void Member::applied(const PendingRequest& asked, const ClockReading& now) {
   }
 }
 
-void Member::confirm(const PendingRequest& asked, const ClockReading& now) {
-  ++counters_.renewals;
-  if (now.tai.latest >= saturating_add(written_end_ns_, self_.standing_ns)) {
-    continuous_since_ns_ = now.tai.latest;
-    joined_revision_ = self_revision_;
-  }
-  if (lapsed_ && (asked.purpose == Purpose::kJoin || may_resume(now))) {
-    lapsed_ = false;
-    if (counters_.lapses != 0) notes_.add("the ownership lease is renewed again");
-  }
-  written_end_ns_ = std::max(written_end_ns_, asked.lease_end_ns);
-  written_horizon_ns_ = std::max(written_horizon_ns_, asked.horizon_ns);
-  confirmed_at_ns_ = std::max(confirmed_at_ns_, asked.begun_earliest_ns);
-  self_.confirmed_revision = self_revision_;
-  raise_horizon();
-  for (auto& [id, peer] : peers_) {
-    peer.lapsed = asked.begun_earliest_ns > peer.record.stands_until();
-  }
+void Member::set_unfit(Unfit reason, bool holds) {
+  unfit_[reason] = holds;
+  const NodeState state = unfit_.any() ? NodeState::kDraining : NodeState::kUp;
+  if (std::exchange(self_.state, state) == state) return;
+  due_.renewal = true;
+  due_.request_ns = kLongAgo;
 }
 
-void Member::look_at_state() {
-  self_.state = drained_ || doubted_ || unreached_ ? NodeState::kDraining : NodeState::kUp;
-  due_ns_ = kLongAgo;
+void Member::drain(bool draining) {
+  set_unfit(kIsDrained, draining);
+  if (!draining) end_yield();
+}
+
+void Member::judge_clock(bool may_take_over, bool hands_over) {
+  may_take_over_ = may_take_over;
+  set_unfit(kClockIsOff, hands_over);
 }
 
 void Member::leave() {
   if (phase_ == MemberPhase::kMember) phase_ = MemberPhase::kLeaving;
 }
 
-// Not while it has standing: it would no longer be asked for promises.
+// Not while that node has standing: it would no longer be asked for promises.
 void Member::consider_removal(const ClockReading& now) {
   const auto peer = peers_.find(removed_);
   if (peer == peers_.end() || seems_alive(peer->second, now) || map_.count_of(removed_) != 0) {
@@ -314,18 +291,6 @@ void Member::consider_removal(const ClockReading& now) {
   }
 }
 
-namespace {
-
-template <typename T>
-bool take(std::deque<T>& from, T& to) {
-  if (from.empty()) return false;
-  to = std::move(from.front());
-  from.pop_front();
-  return true;
-}
-
-}  // namespace
-
 bool Member::next_request(CoordinatorRequest& request) {
   if (!take(requests_, request)) return false;
   open_.sent(request);
@@ -334,13 +299,6 @@ bool Member::next_request(CoordinatorRequest& request) {
 
 bool Member::next_message(PeerMessage& message) {
   return take(messages_, message);
-}
-
-bool Member::next_move(MoveOrder& order) {
-  if (stage_ != MoveStage::kChosen) return false;
-  advance_move(MoveEvent::kOffer);
-  order = move_;
-  return true;
 }
 
 }  // namespace driftlock::cluster

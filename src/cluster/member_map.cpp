@@ -1,11 +1,14 @@
-// Member: changes of the map: taking over from a node whose lease has ended, and giving away at
-// once. Every one is a swap on condition that the map is as it was known.
+// Member: changes of the map. It takes over from a node whose lease has ended, yields, and hands
+// over. Each is a swap on condition that the map is as it was known.
 #include <algorithm>
 
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
 namespace {
+
+// Slots stand still for a round trip to the coordinator. Balancing may take this part of a lease.
+constexpr Nanoseconds kBalancingPartOfTerm = 10;
 
 std::vector<OwnerEndpoint> endpoints_of(const NodeRecord& record) {
   std::vector<OwnerEndpoint> endpoints;
@@ -15,24 +18,55 @@ std::vector<OwnerEndpoint> endpoints_of(const NodeRecord& record) {
   return endpoints;
 }
 
+SlotMap next_version_of(SlotMap map) {
+  ++map.version;
+  return map;
+}
+
+// The slots of `gone` go to the survivors without their holders.
+SlotMap failed_over(const SlotMap& before, NodeId gone, const std::vector<OwnerEndpoint>& survivors,
+                    const Unheard& given) {
+  SlotMap map = next_version_of(before);
+  NewEpochs epochs(before, given.epoch);
+  for (const SlotMove& move : fail_over(before, gone, survivors)) {
+    SlotEntry& slot = map.slots[move.slot];
+    slot.owner = move.to;
+    slot.epoch = epochs.of(slot.owner);
+    slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, given.leases_until_ns);
+    slot.handed_over = false;
+  }
+  return map;
+}
+
 }  // namespace
 
 // By its record as it was read, and by what this node has promised it.
 Nanoseconds Member::stops_at(NodeId node, const ClockReading& now) const {
-  const bool has_standing = phase_ == MemberPhase::kMember && !lapsed_ && !yielding_ &&
-                            may_take_over_ &&
-                            now.tai.latest < saturating_add(written_end_ns_, self_.standing_ns);
-  if (!has_standing) return kNever;
+  const bool may = phase_ == MemberPhase::kMember && may_serve() && may_take_over_;
+  if (!may || !lease_.has_standing(now)) return kNever;
   const auto found = peers_.find(node);
   const bool known = found != peers_.end();
-  const Nanoseconds grace =
+  const Nanoseconds grace_ns =
       std::max(options_.grace_ns, known ? found->second.record.grace_ns : Nanoseconds{0});
-  // Back for long enough that nobody relies on promises without asking this node.
-  Nanoseconds from = saturating_add(continuous_since_ns_, grace);
-  if (!known) return from;
+  // By then no node relies on promises without asking this one.
+  Nanoseconds from_ns = saturating_add(lease_.standing_since(), grace_ns);
+  if (!known) return from_ns;
   const PeerState& peer = found->second;
-  from = std::max({from, peer.record.lease_end_tai_ns, peer.promised_end_ns});
-  return peer.mod_revision == 0 ? saturating_add(from, grace) : from;
+  from_ns = std::max({from_ns, peer.record.lease_end_tai_ns, peer.promised_end_ns});
+  return peer.mod_revision == 0 ? saturating_add(from_ns, grace_ns) : from_ns;
+}
+
+// Safety needs stops_at() alone. But a take-over costs the peer's clients a round trip to the
+// coordinator, so the peer first gets as long to recover. And if this node's own lease was
+// interrupted, the peer probably suffers from the same slow coordinator or host.
+Nanoseconds Member::takes_over_at(NodeId node, const ClockReading& now) const {
+  const auto peer = peers_.find(node);
+  const Nanoseconds heard_ns = peer == peers_.end() ? kLongAgo : peer->second.heard_at_ns;
+  const Nanoseconds since_ns =
+      std::max(running_since_ns_, std::min(heard_ns, lease_.steady_from()));
+  const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
+  return saturating_add(
+      std::max(stops_at(node, now), saturating_add(since_ns, options_.ownership_ns)), slowness_ns);
 }
 
 void Member::consider_take_over(const ClockReading& now) {
@@ -40,38 +74,27 @@ void Member::consider_take_over(const ClockReading& now) {
   const auto rank = std::ranges::count_if(peers_, [&](const auto& each) {
     return each.first < self_.id && seems_alive(each.second, now);
   });
-  for (const NodeId id : placement_.owners(map_)) {
+  for (const NodeId id : moves_.owners(map_)) {
     if (id == self_.id) continue;
-    const Nanoseconds from = saturating_add(stops_at(id, now), rank * options_.stagger_ns);
-    if (now.tai.earliest > from) return begin_take_over(id, now);
-    wake(saturating_add(from, now.tai.half_width() + kMicrosecond));
+    const Nanoseconds from_ns = saturating_add(takes_over_at(id, now), rank * options_.stagger_ns);
+    if (now.tai.earliest > from_ns) return begin_take_over(id, now);
+    wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
   }
 }
 
 void Member::begin_take_over(NodeId gone, const ClockReading& now) {
-  std::vector<OwnerEndpoint> survivors = living(peers_, self_, !lapsed_ && !yielding_, now);
+  std::vector<OwnerEndpoint> survivors = living(peers_, self_, may_serve(), now);
   if (survivors.empty()) survivors = endpoints_of(self_);
   const PeerState& peer = peers_[gone];
-  Nanoseconds leases_until = std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns);
-  if (peer.record.confirmed_revision < joined_revision_) {
+  Unheard given{past_.highest_epoch,
+                std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};
+  if (peer.record.confirmed_revision < lease_.standing_revision()) {
     // It may not know that this node is back, and have raised its horizon without asking it.
-    leases_until =
-        std::max(leases_until, saturating_add(peer.record.horizon_tai_ns, peer.record.grace_ns));
+    given.raise({0, saturating_add(peer.record.horizon_tai_ns, peer.record.grace_ns)});
   }
-  if (!peer.heard) {
-    highest_epoch_ = std::max(highest_epoch_, unheard_.epoch);
-    leases_until = std::max(leases_until, unheard_.leases_until_ns);
-  }
-  SlotMap map = map_;
-  ++map.version;
-  NewEpochs epochs(map_, highest_epoch_);
-  for (const SlotMove& move : fail_over(map_, gone, survivors)) {
-    SlotEntry& slot = map.slots[move.slot];
-    slot.owner = move.to;
-    slot.epoch = epochs.of(slot.owner);
-    slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, leases_until);
-    slot.handed_over = false;
-  }
+  if (!peer.heard) given.raise(resumption_.unheard());
+  past_.highest_epoch = given.epoch;
+  const SlotMap map = failed_over(map_, gone, survivors, given);
   PendingRequest& open = begin_map_change(Purpose::kTakeOver, map, now);
   requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});
   open.gone = gone;
@@ -82,9 +105,9 @@ PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
                                          const ClockReading& now) {
   CoordinatorRequest& request = ask(purpose, now);
   request.puts = {{keys_.map(), encode(map), 0}};
-  // Who sees that slots have left this node sees why: else they would be given back to balance it.
-  if (self_.state == NodeState::kDraining) {
-    request.expected.push_back({keys_.node(self_.id), self_revision_});
+  // Peers learn of the drain with the map, or they would give the slots back to balance it.
+  if (self_.state == NodeState::kDraining && recorded_state_ != NodeState::kDraining) {
+    request.expected.push_back({keys_.node(self_.id), revisions_.self});
     request.puts.push_back({keys_.node(self_.id), encode(self_), 0});
   }
   PendingRequest& open = open_.begin(request.id);
@@ -93,43 +116,95 @@ PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
 }
 
 void Member::yield() {
-  if (phase_ != MemberPhase::kMember || yielding_ || map_.count_of(self_.id) == 0) return;
-  notes_.add("clients do not reach this node: its slots are given away", true);
-  stage_ = MoveStage::kNone;  // whatever was asked for: nothing is served until the map is newer
-  yielding_ = true;
-  yield_stopped_ = false;
-  unreached_ = true;
-  look_at_state();
+  if (phase_ != MemberPhase::kMember || yielding_ != Yielding::kNo) return;
+  if (map_.count_of(self_.id) == 0) return;
+  notes_.add("clients do not reach this node, or do not hear it: its slots are given away", true);
+  moves_.abandon();
+  yielding_ = Yielding::kEnginesRun;
+  set_unfit(kIsUnreached, true);
+}
+
+void Member::yielded() {
+  if (yielding_ == Yielding::kEnginesRun) yielding_ = Yielding::kEnginesStopped;
 }
 
 void Member::begin_yield(const ClockReading& now) {
-  if (!yield_stopped_ || open_.waits_for_a_map() || now.tai.latest >= lease_end()) return;
-  const std::vector<OwnerEndpoint> others = living(peers_, self_, !lapsed_ && !yielding_, now);
-  const bool over = map_.count_of(self_.id) == 0;
-  if (over || others.empty()) {
-    // With nobody to take them they are better served for few than for nobody; but not before what
-    // was asked for can no longer give them away.
-    SlotMap same = map_;
-    ++same.version;
-    if (!over && open_.may_change_map()) {
-      begin_map_change(Purpose::kKeep, same, now);
-      return;
-    }
-    yielding_ = false;
-    if (!over) end_yield();
+  if (yielding_ != Yielding::kEnginesStopped || open_.waits_for_a_map()) return;
+  if (now.tai.latest >= lease_.end()) return;
+  const std::vector<OwnerEndpoint> others = living(peers_, self_, false, now);
+  if (map_.count_of(self_.id) == 0) {
+    yielding_ = Yielding::kNo;
+  } else if (!others.empty()) {
+    const Unheard given{past_.highest_epoch, horizon()};
+    begin_map_change(Purpose::kYield, failed_over(map_, self_.id, others, given), now);
+  } else if (open_.may_change_map()) {
+    begin_map_change(Purpose::kKeep, next_version_of(map_), now);  // voids the open swaps
+  } else {
+    yielding_ = Yielding::kNo;  // no node can take the slots: some clients may still reach this one
+    end_yield();
+  }
+}
+
+void Member::consider_move(const ClockReading& now) {
+  moves_.see_members(living(peers_, self_, may_serve(), now), now);
+  if (!may_serve() || open_.waits_for_a_map()) return;
+  if (moves_.stage() != MoveStage::kNone) return carry_on_move(now);
+  if (phase_ == MemberPhase::kLeaving && map_.count_of(self_.id) == 0) {
+    if (open_.waits_for(Purpose::kLeave) || open_.waits_for(Purpose::kRenew)) return;
+    // Its identity stays: it keeps late requests of this incarnation from being applied.
+    CoordinatorRequest& request = ask(Purpose::kLeave, now);
+    request.expected.push_back({keys_.node(self_.id), revisions_.self});
+    request.deletes = {keys_.node(self_.id)};
     return;
   }
-  SlotMap map = map_;
-  ++map.version;
-  NewEpochs epochs(map_, highest_epoch_);
-  for (const SlotMove& move : fail_over(map_, self_.id, others)) {
-    SlotEntry& slot = map.slots[move.slot];
-    slot.owner = move.to;
-    slot.epoch = epochs.of(slot.owner);
-    slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, horizon_ns_);
-    slot.handed_over = false;
+  const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
+  const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
+  if (lease_.is_in_force(now) && moves_.choose(last_id_ + 1, map_, self_, is_quick, now))
+    ++last_id_;
+}
+
+bool Member::next_owner_lives(const ClockReading& now) const {
+  const auto peer = peers_.find(moves_.order().to.node);
+  return peer != peers_.end() && seems_alive(peer->second, now);
+}
+
+// If the next owner has gone, a newer map in which nothing moves voids the open swap, so that the
+// slots can be served again.
+void Member::carry_on_move(const ClockReading& now) {
+  if (moves_.stage() < MoveStage::kGiven) return;
+  if (!next_owner_lives(now)) moves_.advance(MoveEvent::kGiveUp, now);
+  if (moves_.stage() == MoveStage::kNone) return;
+  SlotMap map = next_version_of(map_);
+  if (moves_.stage() == MoveStage::kCalledOff) {
+    begin_map_change(Purpose::kKeep, map, now);
+    return;
   }
-  begin_map_change(Purpose::kYield, map, now);
+  moves_.advance(MoveEvent::kAsk, now);
+  NewEpochs epochs(map_, past_.highest_epoch);
+  moves_.write_to(map, epochs, lease_.cap_horizon());
+  begin_map_change(Purpose::kMove, map, now);
+}
+
+bool Member::next_move(MoveOrder& order) {
+  if (moves_.stage() != MoveStage::kChosen) return false;
+  moves_.advance(MoveEvent::kOffer, clock_());
+  order = moves_.order();
+  return true;
+}
+
+bool Member::freeze(std::uint64_t move) {
+  if (moves_.stage() != MoveStage::kOffered || moves_.order().id != move) return false;
+  const ClockReading now = clock_();
+  const bool lives = next_owner_lives(now);
+  moves_.advance(lives ? MoveEvent::kStop : MoveEvent::kGiveUp, now);
+  return lives;
+}
+
+void Member::transferred(std::uint64_t move, HandOver how) {
+  if (moves_.stage() != MoveStage::kStopped || moves_.order().id != move) return;
+  const ClockReading now = clock_();
+  moves_.give(how, now);
+  wake(now.tai.middle());
 }
 
 }  // namespace driftlock::cluster

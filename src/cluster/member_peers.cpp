@@ -1,39 +1,26 @@
-// Member: promises between nodes, which carry ownership while the coordinator does not answer.
+// Member: its messages to and from the other nodes.
 #include <algorithm>
 
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
-namespace {
 
-constexpr std::size_t kAskedKept = 16;
-
-}  // namespace
-
-// Who serves nothing asks for nothing, but tells what map and what epochs it knows, and how far its
-// leases reach: its record may have been put back. After a restart it knows the newest map from its
-// disk alone.
+// A node that asks for no promise still tells its map, epochs and horizon: the coordinator may have
+// forgotten them.
 void Member::ask_peers(const ClockReading& now) {
-  ask_due_ns_ = now.tai.middle() + options_.renew_ns;
-  Asked asked{.sequence = ++sequence_};
-  if (!lapsed_ && !yielding_) {
-    asked.lease_end_ns = saturating_add(now.tai.latest, options_.ownership_ns);
-    asked.horizon_ns = horizon_wanted_ns_;
-    asked_.push_back(asked);
-    if (asked_.size() > kAskedKept) asked_.pop_front();
-  }
+  due_.question_ns = now.tai.middle() + options_.renew_ns;
+  const bool may_count = lease_.is_in_force(now) || newest_version() == map_.version;
+  const OwnershipLease::Question question = lease_.ask(may_serve() && may_count, now);
   for (const auto& [id, peer] : peers_) {
-    PeerMessage message;
-    message.op = phase_ == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk;
-    message.from = self_.id;
-    message.to = id;
-    message.incarnation = self_.incarnation;
-    message.sequence = asked.sequence;
-    message.map_version = newest_version();
-    message.highest_epoch = highest_epoch_;
-    message.lease_end_tai_ns = asked.lease_end_ns;
-    message.horizon_tai_ns = std::max(asked.horizon_ns, horizon_ns_);
-    messages_.push_back(message);
+    messages_.push_back({.op = phase_ == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
+                         .from = self_.id,
+                         .to = id,
+                         .incarnation = self_.incarnation,
+                         .sequence = question.sequence,
+                         .map_version = newest_version(),
+                         .highest_epoch = past_.highest_epoch,
+                         .lease_end_tai_ns = question.lease_end_ns,
+                         .horizon_tai_ns = std::max(question.horizon_ns, horizon())});
   }
 }
 
@@ -43,30 +30,27 @@ void Member::heard_of_map(std::uint64_t version) {
 
 void Member::read_records() {
   if (phase_ != MemberPhase::kMember || open_.waits_for(Purpose::kRead)) return;
-  const ClockReading now = clock_();
-  begin_read(now);
-  due_ns_ = std::min(due_ns_, now.tai.middle() + options_.renew_ns);
+  ask(Purpose::kRead, clock_());
 }
 
 std::optional<PeerMessage> Member::news_for(const PeerMessage& message) const {
-  const bool knows = phase_ == MemberPhase::kMember || phase_ == MemberPhase::kLeaving ||
-                     phase_ == MemberPhase::kPutBack;
+  const bool knows = is_member() || phase_ == MemberPhase::kPutBack;
   if (message.op != PeerOp::kEnquire || !knows) return std::nullopt;
   return PeerMessage{.op = PeerOp::kNews,
                      .from = self_.id,
                      .to = message.from,
                      .map_version = newest_version(),
-                     .highest_epoch = highest_epoch_};
+                     .highest_epoch = past_.highest_epoch};
 }
 
 void Member::received(const PeerMessage& message) {
   if (message.op == PeerOp::kEnquire) return;
   const ClockReading now = clock_();
-  check_lapse(now);
+  check_lease(now);
   heard_of_map(message.map_version);
-  version_before_ = std::max(version_before_, message.map_version);
+  past_.map_version = std::max(past_.map_version, message.map_version);
   if (message.highest_epoch < kEpochEnd) {
-    highest_epoch_ = std::max(highest_epoch_, message.highest_epoch);
+    past_.highest_epoch = std::max(past_.highest_epoch, message.highest_epoch);
   }
   const auto found = peers_.find(message.from);
   if (found == peers_.end()) return;
@@ -76,29 +60,25 @@ void Member::received(const PeerMessage& message) {
     peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
     return;
   }
+  if (now.state != ClockState::kLost) peer.heard_at_ns = now.tai.latest;
   if (message.op == PeerOp::kAsk) return promise(message, now);
-  if (message.op == PeerOp::kYield) {
-    yield_hint_ = true;
-    return;
-  }
-  if (lapsed_ || message.incarnation != self_.incarnation) return;
-  const auto asked = std::find_if(asked_.begin(), asked_.end(), [&message](const Asked& each) {
-    return each.sequence == message.sequence;
-  });
-  if (asked == asked_.end()) return;
-  peer.got_end_ns = std::max(peer.got_end_ns, asked->lease_end_ns);
-  peer.got_horizon_ns = std::max(peer.got_horizon_ns, asked->horizon_ns);
-  raise_horizon();
+  if (message.op == PeerOp::kYield) yield_hint_ = true;
+  if (message.op != PeerOp::kPromise || message.incarnation != self_.incarnation) return;
+  // The first release may promise while its own swap is open.
+  const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
+  lease_.promised(peer, message.sequence, knows_its_map, now);
+  if (may_serve()) lease_.raise_horizon();
+  check_lease(now);
 }
 
 void Member::promise(const PeerMessage& message, const ClockReading& now) {
   PeerState& peer = peers_[message.from];
   if (message.incarnation != peer.record.incarnation || now.state == ClockState::kLost) return;
   if (open_.may_take_from(message.from)) return;
-  // A clock that runs far ahead shall not keep a dead node's slots for long.
-  const Nanoseconds reasonable =
+  // A clock that runs far ahead must not keep a dead node's slots for long.
+  const Nanoseconds reasonable_ns =
       saturating_add(now.tai.latest, std::max(2 * options_.ownership_ns, options_.grace_ns));
-  if (message.lease_end_tai_ns > reasonable) return;
+  if (message.lease_end_tai_ns > reasonable_ns) return;
   peer.promised_end_ns = std::max(peer.promised_end_ns, message.lease_end_tai_ns);
   peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
   ++counters_.promises;
@@ -106,21 +86,18 @@ void Member::promise(const PeerMessage& message, const ClockReading& now) {
   answer.op = PeerOp::kPromise;
   answer.from = self_.id;
   answer.to = message.from;
-  answer.map_version = map_.version;
-  answer.highest_epoch = highest_epoch_;
+  answer.map_version = newest_version();
+  answer.highest_epoch = past_.highest_epoch;
   messages_.push_back(answer);
 }
 
 void Member::report_unreachable(NodeId node) {
-  if (peers_.find(node) == peers_.end()) return;
-  PeerMessage message;
-  message.op = PeerOp::kYield;
-  message.from = self_.id;
-  message.to = node;
-  message.incarnation = self_.incarnation;
-  message.sequence = ++sequence_;
-  message.map_version = map_.version;
-  messages_.push_back(message);
+  if (!peers_.contains(node)) return;
+  messages_.push_back({.op = PeerOp::kYield,
+                       .from = self_.id,
+                       .to = node,
+                       .incarnation = self_.incarnation,
+                       .map_version = map_.version});
 }
 
 }  // namespace driftlock::cluster

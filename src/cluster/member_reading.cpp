@@ -37,18 +37,18 @@ bool contradicts(const SlotMap& newer, const SlotMap& older) {
 }  // namespace
 
 void Member::absorb(const CoordinatorAnswer& answer) {
-  revision_ = std::max(revision_, answer.revision);
+  revisions_.newest = std::max(revisions_.newest, answer.revision);
   if (const KeyValue* map = find(answer, keys_.map())) {
     absorb_map(*map);
     if (phase_ == MemberPhase::kPutBack) return;
-  } else if (reads(answer, keys_.map()) && map_revision_ == 0) {
+  } else if (reads(answer, keys_.map()) && revisions_.map == 0) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
   absorb_nodes(answer);
   open_.settle([this](const std::string& key) {
-    if (key == keys_.map()) return map_revision_;
-    if (key == keys_.node(self_.id)) return self_revision_;
-    if (key == keys_.identity(self_.id)) return identity_revision_;
+    if (key == keys_.map()) return revisions_.map;
+    if (key == keys_.node(self_.id)) return revisions_.self;
+    if (key == keys_.identity(self_.id)) return revisions_.identity;
     const auto peer = std::find_if(peers_.begin(), peers_.end(),
                                    [&](const auto& each) { return key == keys_.node(each.first); });
     return peer == peers_.end() ? std::int64_t{0} : peer->second.mod_revision;
@@ -56,15 +56,15 @@ void Member::absorb(const CoordinatorAnswer& answer) {
 }
 
 void Member::absorb_map(const KeyValue& pair) {
-  if (pair.mod_revision < map_revision_) return;
+  if (pair.mod_revision < revisions_.map) return;
   Result<SlotMap> map = decode_slot_map(pair.value);
   if (!map.ok()) return notes_.add(keys_.map() + ": " + map.error().message, true);
   if (pair.mod_revision ==
-      map_revision_) {  // the same, or one that an emptied coordinator counted so
+      revisions_.map) {  // the same, or one that an emptied coordinator counted so
     if (map->version != map_.version || contradicts(*map, map_)) was_put_back();
     return;
   }
-  if (map_revision_ != 0 && contradicts(*map, map_)) return was_put_back();
+  if (revisions_.map != 0 && contradicts(*map, map_)) return was_put_back();
   // The map says what the owner before has given; what counts is what has arrived, in this
   // incarnation.
   for (std::size_t i = 0; i < kSlotCount; ++i) {
@@ -76,34 +76,34 @@ void Member::absorb_map(const KeyValue& pair) {
     if (before.owner.node == self_.id) {
       const bool renamed = before.epoch != slot.epoch;
       slot.leases_until_tai_ns = std::max(
-          {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon_ns_ : kLongAgo});
+          {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
     }
     if (!slot.handed_over) continue;
     const bool same = before.owner == slot.owner && before.epoch == slot.epoch;
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
   }
-  take_map(std::move(map).value(), pair.mod_revision);
+  take_map(*map, pair.mod_revision);
 }
 
 // Whatever was bound to the map before can no longer be applied.
-void Member::take_map(SlotMap map, std::int64_t revision) {
+void Member::take_map(const SlotMap& map, std::int64_t revision) {
   map_ = map;
   ++map_changes_;
-  map_revision_ = revision;
-  highest_epoch_ = std::max(highest_epoch_, map_.highest_epoch());
-  horizon_cap_ns_ = kNever;
+  revisions_.map = revision;
+  past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());
+  lease_.uncap_horizon();
   // It counts on from all that was known. Until this node has joined, one of the same version may
   // be another map than its clients know by that.
-  if (map_.version >= version_before_ + (phase_ == MemberPhase::kMember ? 0 : 1))
-    has_waited_ = false;
-  check_move();
+  if (map_.version >= past_.map_version + (phase_ == MemberPhase::kMember ? 0 : 1))
+    past_.restore_is_waited_out = false;
+  counters_.moves += moves_.follow(map_, clock_());
 }
 
 void Member::absorb_nodes(const CoordinatorAnswer& answer) {
   const bool all = reads(answer, keys_.nodes());
-  if (all && answer.revision < nodes_revision_) return;
-  if (all) nodes_revision_ = answer.revision;
+  if (all && answer.revision < revisions_.nodes) return;
+  if (all) revisions_.nodes = answer.revision;
   absorb_identity(answer);
   if (phase_ == MemberPhase::kPutBack) return;
   std::vector<NodeId> seen;
@@ -134,9 +134,9 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
     // This incarnation has left, or the one before had, and that was applied late. What it promised
     // still counts; what is written next must not expect it there.
     if (phase_ == MemberPhase::kLeaving) phase_ = MemberPhase::kLeft;
-    self_revision_ = 0;
+    revisions_.self = 0;
   }
-  if (read_at_ns_ == kNever) read_at_ns_ = clock_().tai.latest;
+  joining_.found_all(clock_());
   for (auto it = peers_.begin(); it != peers_.end();) {
     const bool there = std::find(seen.begin(), seen.end(), it->first) != seen.end();
     // An owner whose record is gone still owns, until somebody takes over.
@@ -146,15 +146,13 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
 }
 
 void Member::absorb_self(const NodeRecord& record, std::int64_t revision) {
-  const bool newer = revision > self_revision_;
-  self_revision_ = std::max(self_revision_, revision);
+  const bool newer = revision > revisions_.self;
+  if (revision >= revisions_.self) recorded_state_ = record.state;
+  revisions_.self = std::max(revisions_.self, revision);
   if (!newer) return;
   if (phase_ == MemberPhase::kReading || phase_ == MemberPhase::kJoining) {
-    // Once: what an incarnation that has ended had asked for may yet be applied. It asks no more.
-    if (before_ && before_identity_ != identity_ && ++before_renewals_ >= 2) {
-      return end_service(record, place_of(record) + " is running, and renews its record");
-    }
-    before_ = record;
+    if (!joining_.found_record(record))
+      end_service(record, place_of(record) + " is running, and renews its record");
   } else if (phase_ == MemberPhase::kMember && !same_machine(record, self_)) {
     end_service(record, place_of(record) + " has taken its place");
   }
@@ -165,19 +163,20 @@ void Member::absorb_identity(const CoordinatorAnswer& answer) {
   const KeyValue* pair = find(answer, key);
   if (pair == nullptr) {
     if (!reads(answer, key)) return;
-    identity_revision_ = 0;
-    before_identity_ = {};
+    revisions_.identity = 0;
+    joining_.found_identity({});
     // Nobody removes it but with all the rest.
     if (phase_ == MemberPhase::kMember || phase_ == MemberPhase::kLeaving) was_put_back();
     return;
   }
-  if (pair->mod_revision <= identity_revision_) return;
+  if (pair->mod_revision <= revisions_.identity) return;
   const Result<Identity> identity = decode_identity(pair->value);
   if (!identity.ok()) notes_.add(key + ": " + identity.error().message, true);
-  identity_revision_ = pair->mod_revision;
-  before_identity_ = identity.ok() ? identity.value() : Identity{};
+  revisions_.identity = pair->mod_revision;
+  const Identity found = identity.ok() ? identity.value() : Identity{};
+  joining_.found_identity(found);
   if (phase_ == MemberPhase::kReading || phase_ == MemberPhase::kJoining) return;
-  if (before_identity_ == identity_) return;
+  if (found == identity_) return;
   const KeyValue* node = find(answer, keys_.node(self_.id));
   const Result<NodeRecord> record = decode_node_record(node == nullptr ? "" : node->value);
   end_service(record.ok() ? record.value() : NodeRecord{},

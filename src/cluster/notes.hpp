@@ -21,7 +21,19 @@ class Notes {
   }
   void joined() { why_out_.clear(); }
 
-  [[nodiscard]] const std::string& why_out() const { return why_out_; }
+  // Of requests to the coordinator. Only a change is logged.
+  void unanswered(const std::string& why) {
+    if (is_answered()) add("the coordinator does not answer: " + why, true);
+    why_unanswered_ = why.empty() ? "no answer" : why;
+  }
+  void answered() {
+    if (!std::exchange(why_unanswered_, {}).empty()) add("the coordinator answers again");
+  }
+
+  [[nodiscard]] bool is_answered() const { return why_unanswered_.empty(); }
+  [[nodiscard]] const std::string& trouble() const {
+    return why_out_.empty() ? why_unanswered_ : why_out_;
+  }
   [[nodiscard]] bool next(Note& note) {
     if (notes_.empty()) return false;
     note = std::move(notes_.front());
@@ -32,6 +44,7 @@ class Notes {
  private:
   std::deque<Note> notes_;
   std::string why_out_;
+  std::string why_unanswered_;
 };
 
 }  // namespace driftlock::cluster

@@ -48,8 +48,8 @@ std::optional<NodeId> peer_with_another_key(const Peers& peers, const NodeRecord
   const auto other = std::ranges::find_if(peers, [&](const auto& each) {
     const PeerState& peer = each.second;
     const bool may_live =
-        peer.seen_to_renew ||
-        now.tai.earliest <= saturating_add(peer.record.stands_until(), peer.record.grace_ns);
+        peer.seen_to_renew || now.tai.earliest <= saturating_add(peer.record.lease_end_tai_ns,
+                                                                 peer.record.grace_ns + kSecond);
     return peer.mod_revision != 0 && may_live && !self.shares_keys_with(peer.record);
   });
   if (other == peers.end()) return std::nullopt;

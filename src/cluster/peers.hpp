@@ -19,7 +19,8 @@ struct PeerState {
   Nanoseconds promised_horizon_ns = kLongAgo;
   Nanoseconds got_end_ns = kLongAgo;  // by it to me
   Nanoseconds got_horizon_ns = kLongAgo;
-  bool heard = false;  // since my start, or my first renewal after a lapse
+  bool heard = false;                  // since my start, or my first renewal after a lapse
+  Nanoseconds heard_at_ns = kLongAgo;  // `latest`
   bool seen_to_renew = false;
 };
 using Peers = std::map<NodeId, PeerState>;

@@ -61,6 +61,19 @@ bool PendingRequests::waits_for(Purpose purpose) const {
                      [purpose](const auto& each) { return each.second.purpose == purpose; });
 }
 
+bool PendingRequests::waits_for_a_renewal(std::int64_t map_revision) const {
+  return std::ranges::any_of(waiting_, [map_revision](const auto& each) {
+    return each.second.purpose == Purpose::kRenew &&
+           each.second.known.front().mod_revision == map_revision;
+  });
+}
+
+Nanoseconds PendingRequests::longest_wait(const ClockReading& now) const {
+  if (waiting_.empty()) return 0;
+  const Nanoseconds begun_ns = waiting_.begin()->second.begun_latest_ns;
+  return std::max<Nanoseconds>(0, saturating_add(now.tai.latest, -begun_ns));
+}
+
 bool PendingRequests::waits_for_a_map() const {
   return std::any_of(waiting_.begin(), waiting_.end(),
                      [](const auto& each) { return changes_map(each.second.purpose); });

@@ -36,6 +36,7 @@ struct PendingRequest {
   Nanoseconds begun_earliest_ns = kLongAgo;
   Nanoseconds begun_latest_ns = kLongAgo;
   Nanoseconds lease_end_ns = kLongAgo;
+  Nanoseconds stands_until_ns = kLongAgo;
   Nanoseconds horizon_ns = kLongAgo;
   SlotMap map;              // what the map is to become
   NodeId gone = 0;          // take over: from whom
@@ -66,7 +67,11 @@ class PendingRequests {
   void clear();
 
   [[nodiscard]] bool waits_for(Purpose purpose) const;
+  // A renewal that is bound to an older map has failed, or tells nothing new.
+  [[nodiscard]] bool waits_for_a_renewal(std::int64_t map_revision) const;
   [[nodiscard]] bool waits_for_a_map() const;
+  // The age of the oldest request without an answer; 0 if there is none.
+  [[nodiscard]] Nanoseconds longest_wait(const ClockReading& now) const;
   // Answered or not, the map may become another by one of them.
   [[nodiscard]] bool may_change_map() const;
   // ... by which somebody takes over from that node.

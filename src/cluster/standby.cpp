@@ -50,7 +50,7 @@ std::vector<Standby::Window> Standby::step(const ClockReading& now) {
 // Only from one map to the very next: else a slot may have had an owner in between. And a node that
 // has lapsed may have missed that the coordinator was put back, and counts its versions anew.
 void Standby::follow_map(const ClockReading& now) {
-  const std::uint64_t interruptions = member_.counters().lapses + member_.counters().put_backs;
+  const std::uint64_t interruptions = member_.counters().absences + member_.counters().put_backs;
   if (std::exchange(interruptions_, interruptions) != interruptions || member_.lapsed()) {
     map_.version = 0;
     return gains_.clear();
@@ -83,8 +83,7 @@ const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) c
   const Nanoseconds end_ns = copy->second.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
                         record.lease_end_tai_ns <= end_ns;
-  const bool is_recent =
-      now.tai.earliest <= saturating_add(end_ns, record.standing_ns + record.grace_ns / 2);
+  const bool is_recent = now.tai.earliest <= saturating_add(end_ns, record.grace_ns * 5 / 6);
   return is_whole && is_recent ? &copy->second : nullptr;
 }
 

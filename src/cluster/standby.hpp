@@ -62,7 +62,7 @@ class Standby {
   Member& member_;
   std::map<NodeId, Copy> copies_;
   std::map<NodeId, Gain> gains_;  // by former owner
-  SlotMap map_;                   // the last one, while this node has served throughout
+  SlotMap map_;                   // the last one, unless this node's lease has lapsed since
   std::uint64_t interruptions_ = 0;
 };
 

@@ -20,14 +20,16 @@ struct EngineGauges {
   Counter sessions_of_former_keys;  // when the keys were last read
   Counter sessions_in_clear;        // likewise
   Counter unknown_epoch;  // of an incarnation that a client knows and this node does not; 0: none
-  Counter grants_pushed;  // total: grants to waiters
-  Counter reclaims;       // total: locks taken up again after a restart
-  Counter take_overs;     // total: locks taken from their holders under the policy `fence`
-  Counter revocations;    // of these, from holders that failed by the predictor's word
-  Counter passed_over;    // total: waiters of failing sessions that others went before
-  Counter advances;       // grants in advance not known to be used
-  Counter advances_made;  // total: grants in advance
-  Counter advances_used;  // total: of these, used by their session
+  // Total: renewals soon after the one before. Each shows that a client has received an answer.
+  Counter answers_arrived;
+  Counter grants_pushed;       // total: grants to waiters
+  Counter reclaims;            // total: locks taken up again after a restart
+  Counter take_overs;          // total: locks taken from their holders under the policy `fence`
+  Counter revocations;         // of these, from holders that failed by the predictor's word
+  Counter passed_over;         // total: waiters of failing sessions that others went before
+  Counter advances;            // grants in advance not known to be used
+  Counter advances_made;       // total: grants in advance
+  Counter advances_used;       // total: of these, used by their session
   Counter advances_crossed;    // total: of these, that met a request under way
   Counter advances_recalled;   // total: that another asked for
   Counter advances_returned;   // total: given back unused

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory_resource>
+#include <utility>
 #include <vector>
 
 #include "src/base/seqlock.hpp"
@@ -77,6 +78,13 @@ class Leases {
   // Nobody answers a request to renew.
   [[nodiscard]] bool is_fixed(std::uint32_t index) const {
     return term_kind(index) == TermKind::kFixed;
+  }
+
+  // True if the session's previous renewal was recent. A client renews again only after an answer.
+  [[nodiscard]] bool note_renewal(std::uint32_t index, const ClockReading& now) {
+    constexpr std::uint32_t kRecentMs = 600;
+    const auto now_ms = static_cast<std::uint32_t>(now.tai.middle() / kMillisecond);
+    return now_ms - std::exchange(terms_[index].renewed_ms, now_ms) <= kRecentMs;
   }
 
   // Counted from `latest`, so that a client that counts the term from sending is never later.
@@ -154,7 +162,8 @@ class Leases {
 
  private:
   struct LeaseTerms {
-    std::uint32_t wanted_us = 0;  // the session has a shorter term until the standbys know of this
+    std::uint32_t wanted_us = 0;   // the session has a shorter term until the standbys know of this
+    std::uint32_t renewed_ms = 0;  // TAI, wrapped
     TermKind kind = TermKind::kDefault;
     std::uint16_t hand_over = 0;  // the last in which its end was told
   };

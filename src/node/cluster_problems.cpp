@@ -6,6 +6,7 @@ namespace driftlock {
 namespace {
 
 constexpr Nanoseconds kRememberedNs = 60 * kSecond;
+constexpr Nanoseconds kSlowEtcdNs = 500 * kMillisecond;
 
 std::string seconds(Nanoseconds duration_ns) {
   return std::to_string(duration_ns / kSecond + 1) + " s";
@@ -27,6 +28,10 @@ std::vector<ClusterProblem> present_problems(const ClusterReport& report, const 
   if (!report.trouble.empty()) return {{true, report.trouble}};
   if (!report.serving) return {{true, "this node serves nothing now"}};
   std::vector<ClusterProblem> problems;
+  if (report.disk_is_behind) problems.push_back({true, cluster::kDiskIsBehindText});
+  if (report.has_yielded)
+    problems.push_back(
+        {false, "clients do not reach this node, or do not hear it: it takes no slots"});
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (std::string text = problem_of(node, report); !text.empty())
       problems.push_back({!node.alive && node.slots != 0, std::move(text)});
@@ -50,6 +55,11 @@ std::vector<ClusterProblem> present_problems(const ClusterReport& report, const 
 std::vector<ClusterProblem> problems_of(const ClusterReport& report, const ClockReading& now) {
   if (now.state == ClockState::kLost) return {{true, "this node does not know what time it is"}};
   std::vector<ClusterProblem> problems = present_problems(report, now);
+  if (report.trouble.empty() && report.etcd_round_trip_ns > kSlowEtcdNs) {
+    problems.push_back({false, "etcd took " +
+                                   std::to_string(report.etcd_round_trip_ns / kMillisecond) +
+                                   " ms to answer: failovers and hand-overs are slow"});
+  }
   if (!report.etcd_warning.empty()) problems.push_back({false, report.etcd_warning});
   if (report.trouble.empty() &&
       now.tai.middle() < saturating_add(report.put_back_at_ns, kRememberedNs)) {

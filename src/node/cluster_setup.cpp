@@ -65,16 +65,25 @@ cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   return record;
 }
 
-std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
-  std::vector<SecretKey> keys(all.size());
-  std::ranges::transform(all, keys.begin(), &ClusterKeys::between_nodes);
-  return keys;
+cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
+  const Options::Cluster& options = parts.options.cluster;
+  std::vector<SecretKey> keys(parts.keys.size());
+  std::ranges::transform(parts.keys, keys.begin(), &ClusterKeys::between_nodes);
+  return {.member = member_options(parts.options),
+          .keys = std::move(keys),
+          .encrypts = options.encrypt,
+          .silence_ns = options.silence_ms * kMillisecond,
+          .drain_ns = options.drain_ms * kMillisecond};
 }
 
-std::vector<Roster*> rosters_of(const Lcores& lcores) {
-  std::vector<Roster*> rosters;
-  for (const auto& lcore : lcores) rosters.push_back(&lcore->engine->roster());
-  return rosters;
+std::vector<cluster::EngineAccess> engines_of(const Lcores& lcores) {
+  std::vector<cluster::EngineAccess> engines;
+  for (const auto& each : lcores) {
+    Lcore* const lcore = each.get();
+    engines.push_back({lcore->engine.get(), &lcore->counters, &lcore->duties,
+                       [lcore](EngineTask& task) { lcore->shard->ask(task); }});
+  }
+  return engines;
 }
 
 }  // namespace
@@ -93,19 +102,10 @@ ClusterThread::ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> pee
     : parts_(parts),
       peers_(std::move(peers)),
       etcd_(std::move(etcd)),
-      member_(member_options(parts.options),
-              {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
-               parts.unknown_epoch, parts.unknown_leases_ns},
-              parts.now),
-      channel_(member_, keys_between_nodes(parts.keys), parts.options.cluster.encrypt),
-      reach_(parts.options.cluster.silence_ms * kMillisecond),
-      roster_(member_, rosters_of(parts.lcores)),
-      standby_(member_),
-      waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      swept_(parts.lcores.size()),
-      asked_(parts.lcores.size()) {
-  set_serve_until(kLongAgo);
-  for (const auto& lcore : parts_.lcores) lcore->engine->set_lease_horizon(kLongAgo);
-}
+      node_(node_options(parts),
+            {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
+             parts.unknown_epoch, parts.unknown_leases_ns},
+            engines_of(parts.lcores), *this),
+      waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
 }  // namespace driftlock

@@ -1,6 +1,5 @@
-// ClusterThread: runs this node's Member with etcd, the other nodes and the clock, and tells the
-// lcores what to serve. It is the only one that sets the engines' duties, their serve_until and, in
-// a cluster, their lease horizon. Its public methods are for any control thread.
+// ClusterThread: runs this node's ClusterNode with etcd, a socket to the other nodes, the clock and
+// the lcores. It decides nothing. Its public methods are for any control thread.
 #pragma once
 
 #include <atomic>
@@ -13,12 +12,7 @@
 #include <vector>
 
 #include "hw/peer_socket.hpp"
-#include "src/cluster/client_reach.hpp"
-#include "src/cluster/hand_over.hpp"
-#include "src/cluster/member.hpp"
-#include "src/cluster/peer_channel.hpp"
-#include "src/cluster/roster_sender.hpp"
-#include "src/cluster/standby.hpp"
+#include "src/cluster/cluster_node.hpp"
 #include "src/cluster/wait_list.hpp"
 #include "src/node/doorbell.hpp"
 #include "src/node/etcd_coordinator.hpp"
@@ -49,6 +43,8 @@ struct ClusterReport {
   std::string trouble;
   bool has_ended = false;    // for good: another machine has this node's id
   bool has_yielded = false;  // its slots, because clients do not reach it
+  bool disk_is_behind = false;
+  Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;
   cluster::SlotMap map;
   cluster::Member::Counters counters;
@@ -57,7 +53,7 @@ struct ClusterReport {
   std::uint64_t windows = 0;  // times that an lcore has gone by another's
 };
 
-class ClusterThread {
+class ClusterThread final : private cluster::ClusterHost {
  public:
   struct Parts {
     const Options& options;
@@ -77,7 +73,7 @@ class ClusterThread {
   };
 
   [[nodiscard]] static Result<std::unique_ptr<ClusterThread>> open(const Parts& parts);
-  ~ClusterThread();
+  ~ClusterThread() override;
   ClusterThread(const ClusterThread&) = delete;
   ClusterThread& operator=(const ClusterThread&) = delete;
 
@@ -102,62 +98,39 @@ class ClusterThread {
  private:
   ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> peers, EtcdOptions etcd);
 
+  [[nodiscard]] ClockReading now() const override { return parts_.now(); }
+  void send(const Endpoint& to, std::vector<std::uint8_t> datagram) override;
+  void ask_coordinator(const cluster::CoordinatorRequest& request) override {
+    etcd_.begin(request);
+  }
+  void log(const cluster::Note& note) override;
+  [[nodiscard]] Nanoseconds disk_horizon() const override {
+    return disk_horizon_ns_.load(std::memory_order_relaxed);
+  }
+  void remember(std::uint32_t epoch, std::uint64_t map_version) override {
+    parts_.epoch_seen(epoch, map_version);
+  }
+  [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
+  void gossip_with(const PeerList& peers) override;
+
   void run();
-  void turn();
   void take_commands();
   void listen();
-  void take(std::span<std::uint8_t> datagram, const Endpoint& from);
-  void suspect_key(const Endpoint& from, const ClockReading& now);
-  void speak(const ClockReading& now);
-  void send(cluster::NodeId to, std::vector<std::uint8_t> datagram);
-  void give_holders(const ClockReading& now);
-  void hand_over(const ClockReading& now);
-  void apply(const ClockReading& now);
-  void stand_by(const ClockReading& now);
-  void tell_lcores();
-  void set_serve_until(Nanoseconds until_tai_ns) const;
-  [[nodiscard]] Lcore& lcore_of(std::uint16_t shard) const {
-    return *parts_.lcores[member_.self().lcore_of(shard)];
-  }
-  void ask_all(EngineTask& task) const;
-  [[nodiscard]] bool asking() const;
-  void ask_clients();
-  [[nodiscard]] bool sweeping() const;
-  void sweep();
-  void watch_clients(const ClockReading& now);
-  void watch_clocks();
-  void pass_reports_on(Nanoseconds now_ns);
-  void publish(const ClockReading& now);
+  void suspect_key(const Endpoint& from);
+  void publish();
   void wake() const;
 
   const Parts parts_;
   const std::unique_ptr<PeerSocket> peers_;
   EtcdCoordinator etcd_;
-  cluster::Member member_;
-  cluster::PeerChannel channel_;
-  cluster::ClientReach reach_;
-  cluster::HolderSender sender_;
-  cluster::HolderReceiver receiver_;
-  cluster::RosterSender roster_;
-  cluster::Standby standby_;
-  std::uint64_t windows_ = 0;
-  const int waker_;                   // eventfd
-  std::vector<std::uint32_t> swept_;  // by lcore: locks looked at since it was told
-  std::vector<std::uint32_t> asked_;  // by lcore: sessions told of the new map
-  std::uint64_t told_map_ = 0;
+  cluster::ClusterNode node_;
+  const int waker_;  // eventfd
   std::uint64_t published_map_ = 0;
-  std::uint64_t told_move_ = 0;
-  std::size_t told_nodes_ = 0;
-  bool told_end_ = false;
-  PeerList told_gossip_;
-  std::uint64_t reports_ = 0;
-  Nanoseconds reported_at_ns_ = 0;  // TAI
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;
 
   std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
-  std::atomic<bool> stopping_{false};
   mutable std::mutex mutex_;  // guards what follows
   ClusterReport report_;
   cluster::WaitList own_waits_;

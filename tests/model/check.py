@@ -34,13 +34,13 @@ RUNS = [
     Run("leases"),
     Run("leases", "GRACE_A=3 GRACE_B=2"),
     Run("leases", "GRACE_A=2 GRACE_B=4"),
+    Run("leases", "QUIET=2 GRACE_A=2"),
     Run("leases", "LOST_CLOCKS"),
     Run("leases", "DEATHS GRACE_A=2"),
     *(Run("leases", guard, False) for guard in (
-        "NO_CARRY_END", "NO_LAPSE", "NO_LEAVING_OUT", "NO_RECORD_CONDITION", "NO_MAP_CONDITION",
-        "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING")),
-    # Not needed while all clocks are exact; docs/ownership.md says why they stay.
-    Run("leases", "NO_OPEN_SWAP"),
+        "NO_CARRY_END", "NO_SAME_MAP", "NO_LEAVING_OUT", "NO_RECORD_CONDITION", "NO_MAP_CONDITION",
+        "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING", "NO_OPEN_SWAP")),
+    # Not needed while all clocks are exact; docs/ownership.md says why it stays.
     Run("leases", "NO_WRITTEN"),
     Run("moves"),
     *(Run("moves", guard, False) for guard in ("NO_MEMORY", "NO_CALLING_OFF", "NO_CAP")),

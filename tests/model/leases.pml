@@ -39,6 +39,8 @@ byte promised_to[9];        /* OF(n, m): by n to m */
 
 /* the answer to a renewal is on its way */
 bool answer[N]; byte answer_lease[N]; byte answer_carried[N]; bool answer_out[9];
+/* OF(n, m): m has taken over from n, which does not know it yet. So m knows a newer map than n, or its swap is open. */
+bool took_from[9];
 /* a take-over from the owner may be applied: 1, its node knows of it; 2, that node has died since */
 byte swap[N];
 
@@ -76,11 +78,7 @@ inline check_lapse(n, end) {
   :: member[n] && !lapsed[n] ->
      lease_end(n, end);
      if
-     :: end == 0 ->
-        ROW(promised_by, n);
-#ifndef NO_LAPSE
-        lapsed[n] = 1; carried[n] = 0; ROW(left_out, n)
-#endif
+     :: end == 0 && carried[n] == 0 -> lapsed[n] = 1; ROW(promised_by, n); ROW(left_out, n)
      :: else
      fi
   :: else
@@ -96,7 +94,7 @@ inline check() {
 }
 
 inline forget_answer(n) { answer[n] = 0; answer_lease[n] = 0; answer_carried[n] = 0; ROW(answer_out, n) }
-inline new_owner(n) { owner = n; swap[0] = 0; swap[1] = 0; swap[2] = 0 }
+inline new_owner(n) { owner = n; ROW(took_from, owner); swap[0] = 0; swap[1] = 0; swap[2] = 0 }
 
 inline time_passes() {
   for (i : 0 .. N - 1) {
@@ -172,18 +170,20 @@ inline hear_answer(n) {
 /* Who neither owns the slot nor thinks so hears its answers at once, and asks nobody. */
 #define CONCERNED(n) (mine[n] || owner == n)
 
+#define TAKEN_BY(n) if :: mine[owner] -> took_from[OF(owner, n)] = 1 :: else fi
+
 #define NODE(n) \
   :: d_step { member[n] && !answer[n] && BOUND_TO_MAP(n) -> SAY("node %d renews its record\n", n); write_record(n); \
        if :: !CONCERNED(n) -> hear_answer(n) :: else fi; check() } \
   :: d_step { answer[n] -> SAY("node %d hears of its renewal\n", n); hear_answer(n); check() } \
   :: d_step { answer[n] -> SAY("node %d: the answer is lost\n", n); forget_answer(n) } \
   :: d_step { !member[n] && !answer[n] && record[n] == 0 -> \
-       SAY("node %d joins\n", n); if :: owner == n -> new_owner(n) :: else fi; mine[n] = (owner == n); write_record(n) } \
-  :: d_step { member[n] && !KNOWS_MAP(n) -> SAY("node %d learns of the map\n", n); mine[n] = (owner == n); check() } \
+       SAY("node %d joins\n", n); swap[n] = 0; if :: owner == n -> new_owner(n) :: else fi; mine[n] = (owner == n); write_record(n) } \
+  :: d_step { member[n] && !KNOWS_MAP(n) -> SAY("node %d learns of the map\n", n); ROW(took_from, n); mine[n] = (owner == n); check() } \
   :: d_step { member[n] && !lapsed[n] && KNOWS_MAP(n) && owner != n && swap[n] != 1 && WRITTEN(n) && \
        SETTLED(n) && RECORD_OVER && PROMISE_OVER(n) -> SAY("node %d asks to take over\n", n); swap[n] = 1 } \
-  :: d_step { swap[n] != 0 -> SAY("the take-over by node %d is applied\n", n); new_owner((owner + 1) % N); check() } \
-  :: d_step { swap[n] != 0 -> SAY("the take-over by node %d is applied, to the third\n", n); new_owner((owner + 2) % N); check() } \
+  :: d_step { swap[n] != 0 -> SAY("the take-over by node %d is applied\n", n); TAKEN_BY(n); new_owner((owner + 1) % N); check() } \
+  :: d_step { swap[n] != 0 -> SAY("the take-over by node %d is applied, to the third\n", n); TAKEN_BY(n); new_owner((owner + 2) % N); check() } \
   LOST(n) \
   DEATH(n)
 
@@ -197,15 +197,24 @@ inline hear_answer(n) {
 #ifdef DEATHS
 #define DEATH(n) \
   :: d_step { member[n] -> SAY("node %d dies\n", n); member[n] = 0; lapsed[n] = 0; mine[n] = 0; written[n] = 0; carried[n] = 0; \
-       settling[n] = 0; ROW(promised_by, n); ROW(promised_to, n); ROW(left_out, n); forget_answer(n); \
+       settling[n] = 0; ROW(took_from, n); ROW(promised_by, n); ROW(promised_to, n); ROW(left_out, n); forget_answer(n); \
        if :: swap[n] == 1 -> swap[n] = 2 :: else fi }
 #else
 #define DEATH(n)
 #endif
 
+/* In a gap of a's lease, a promise counts only if b knows no newer map than a. */
+#define IN_FORCE(a) (written[a] > QUIET || (carried[a] > 0 && COVERED(a, (a + 1) % N) && COVERED(a, (a + 2) % N)))
+#define COVERED(a, b) (left_out[OF(a, b)] || promised_by[OF(a, b)] > 0)
+#ifdef NO_SAME_MAP
+#define COUNTS(b, a) 1
+#else
+#define COUNTS(b, a) (IN_FORCE(a) || !took_from[OF(a, b)])
+#endif
+
 /* b promises a that it will not take over from it, and a hears that */
 #define PROMISE(b, a) \
-  :: d_step { member[a] && !lapsed[a] && CONCERNED(a) && member[b] && MAY_PROMISE(b, a) && \
+  :: d_step { member[a] && !lapsed[a] && CONCERNED(a) && member[b] && MAY_PROMISE(b, a) && COUNTS(b, a) && \
        promised_by[OF(a, b)] < LEASE -> \
        SAY("node %d hears a promise\n", a); RAISE(promised_to[OF(b, a)], LEASE); promised_by[OF(a, b)] = LEASE; check() }
 

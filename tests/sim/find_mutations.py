@@ -2,8 +2,10 @@
 """Has the simulator find the deliberate bugs. usage: find_mutations.py DRIFTLOCK_SIM_MUTANTS [--one-node | NAME...]
 
 By default those of a cluster, each with the faults that cluster_mutations.py names for it. A seed counts only if it
-passes without the bug. Python 3, standard library only.
+passes without the bug. Some are left to a unit test, in the program test_mutants beside the simulator.
+Python 3, standard library only.
 """
+import os
 import pathlib
 import re
 import subprocess
@@ -11,7 +13,7 @@ import sys
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "simulator"))
-from cluster_mutations import CLUSTER_MUTATIONS, NOT_FOUND, SEARCHES  # noqa: E402
+from cluster_mutations import CLUSTER_MUTATIONS, SEARCHES, UNIT_TESTS  # noqa: E402
 from mutations import MUTATIONS  # noqa: E402
 
 OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
@@ -21,7 +23,18 @@ USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000
 
 
+def fails_its_test(simulator: str, name: str) -> bool:
+    command = [pathlib.Path(simulator).with_name("test_mutants"), f"--gtest_filter={UNIT_TESTS[name]}"]
+    sound, mutant = (subprocess.run(command, env=os.environ | {"MUTATION": each}, capture_output=True, check=False)
+                     for each in ("", name))
+    caught = sound.returncode == 0 and b"[  FAILED  ]" in mutant.stdout
+    print(f"{'caught' if caught else 'MISSED'} {name:<28} by {UNIT_TESTS[name]}", flush=True)
+    return caught
+
+
 def is_found(simulator: str, name: str) -> bool:
+    if name in UNIT_TESTS:
+        return fails_its_test(simulator, name)
     search = (OF_ONE_NODE | SEARCHES).get(name, USUAL_SEARCH)
     command = [simulator, "--mutations", "--mutation", name, "--seeds", str(SEEDS_MAX), "-j", "2", *search.split()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -41,8 +54,7 @@ def main() -> int:
     if names == ["--one-node"]:
         names = list(OF_ONE_NODE)
     elif not names:
-        names = [name for name, _, _ in CLUSTER_MUTATIONS if name not in NOT_FOUND]
-        print("not searched, since the simulator is known to miss them:", ", ".join(NOT_FOUND))
+        names = [name for name, _, _ in CLUSTER_MUTATIONS]
     found = sum(is_found(simulator, name) for name in names)
     print(f"{found} of {len(names)} mutations caught")
     return 0 if found == len(names) else 1

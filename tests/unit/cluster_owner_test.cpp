@@ -156,7 +156,12 @@ TEST_F(LateSwap, TellsTheEndOfEveryLeaseThatIsPromisedUntilItIsKnown) {
 
 // Node 1 is cut off from the coordinator and lives by what node 2 promises. Its thread stands still
 // while the last promise is on its way.
-TEST_F(LateSwap, APromiseHeardAfterTheLeaseExtendsNothing) {
+class LatePromise : public LateSwap {
+ protected:
+  PeerMessage promise_after_the_lease();
+};
+
+PeerMessage LatePromise::promise_after_the_lease() {
   run(3 * kSecond);
   const auto step_cut_off = [this] {
     step(1);
@@ -168,7 +173,7 @@ TEST_F(LateSwap, APromiseHeardAfterTheLeaseExtendsNothing) {
     answer_all(2);
     exchange_messages();
   }
-  ASSERT_TRUE(serves(1));
+  EXPECT_TRUE(serves(1));
   const Nanoseconds end_ns = member(1).serve_until();
   PeerMessage asked;
   for (; now_ns_ < end_ns - 2 * kMillisecond; now_ns_ += kMillisecond) {
@@ -183,12 +188,25 @@ TEST_F(LateSwap, APromiseHeardAfterTheLeaseExtendsNothing) {
   now_ns_ = end_ns - kMicrosecond;
   member(2).received(asked);
   PeerMessage promise;
-  ASSERT_TRUE(member(2).next_message(promise));
-  ASSERT_EQ(promise.op, PeerOp::kPromise);
+  EXPECT_TRUE(member(2).next_message(promise));
+  EXPECT_EQ(promise.op, PeerOp::kPromise);
   now_ns_ = end_ns + kMillisecond;
-  member(1).received(promise);
-  EXPECT_TRUE(member(1).lapsed());
   EXPECT_FALSE(serves(1));
+  return promise;
+}
+
+// The newer map may be that of a take-over.
+TEST_F(LatePromise, ExtendsNothingIfItsNodeKnowsANewerMap) {
+  PeerMessage promise = promise_after_the_lease();
+  ++promise.map_version;
+  member(1).received(promise);
+  EXPECT_FALSE(serves(1));
+}
+
+TEST_F(LatePromise, RestoresTheLeaseUnderTheSameMap) {
+  member(1).received(promise_after_the_lease());
+  EXPECT_TRUE(serves(1));
+  EXPECT_EQ(member(1).counters().lapses, 1U);
 }
 
 bool is_shared(ClusterWorld& world, std::initializer_list<std::size_t> nodes) {

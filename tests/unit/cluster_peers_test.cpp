@@ -72,7 +72,7 @@ TEST_F(Peers, TheRecordIsWrittenOftenOnlyWhilePromisesFail) {
     world_.run(duration_ns);
     return world_.member(0).counters().renewals - before;
   };
-  const Nanoseconds quiet_ns = world_.member(0).self().standing_ns;
+  const Nanoseconds quiet_ns = world_.options.quiet_ns();
   world_.run(3 * kSecond);
   EXPECT_LE(renewals_in(5 * quiet_ns), 5U);
   world_.peer_loss = 1.0;
@@ -97,7 +97,7 @@ bool yields(bool has_clients, bool answered) {
     const ClientReach::Step step = reach.turn(facts);
     if (step == ClientReach::Step::kYield) return true;
     facts.pushed += step == ClientReach::Step::kAskClients && has_clients ? 1 : 0;
-    if (answered) facts.received = facts.pushed;
+    if (answered) facts.received = facts.answers_arrived = facts.pushed;
   }
   return false;
 }
@@ -106,6 +106,24 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
   EXPECT_FALSE(yields(true, true));
   EXPECT_FALSE(yields(false, false));
   EXPECT_TRUE(yields(true, false));
+}
+
+TEST(ClientReach, ANodeThatIsNotHeardYieldsUntilAnAnswerArrives) {
+  ClientReach reach(100 * kMillisecond);
+  ClientReach::Facts facts{.reported = true};
+  const auto run_for = [&](Nanoseconds span_ns) {
+    for (const Nanoseconds end_ns = facts.now_ns + span_ns; facts.now_ns < end_ns;) {
+      facts.now_ns += 10 * kMillisecond;
+      ++facts.received;  // the same requests, again and again
+      facts.pushed += reach.turn(facts) == ClientReach::Step::kAskClients ? 1 : 0;
+    }
+  };
+  run_for(1100 * kMillisecond);
+  EXPECT_TRUE(reach.has_yielded());
+  run_for(10 * kSecond);
+  EXPECT_TRUE(reach.has_yielded());
+  ++facts.answers_arrived;
+  EXPECT_EQ(reach.turn(facts), ClientReach::Step::kReturn);
 }
 
 // Seconds until that step, while clients report the node and none is heard.
@@ -156,8 +174,10 @@ bool asks_again(Nanoseconds heard_ns, Nanoseconds reported_ns) {
   ClientReach reach(100 * kMillisecond);
   EXPECT_EQ(reach.turn({.now_ns = 100 * kSecond, .reported = true}),
             ClientReach::Step::kAskClients);
-  EXPECT_EQ(reach.turn({.now_ns = heard_ns, .received = 1}), ClientReach::Step::kNone);
-  return reach.turn({.now_ns = reported_ns, .received = 1, .reported = true}) ==
+  EXPECT_EQ(reach.turn({.now_ns = heard_ns, .received = 1, .answers_arrived = 1}),
+            ClientReach::Step::kNone);
+  return reach.turn(
+             {.now_ns = reported_ns, .received = 1, .answers_arrived = 1, .reported = true}) ==
          ClientReach::Step::kAskClients;
 }
 

@@ -40,7 +40,7 @@ foreach room, spec : {
        'client_outbox_test.cpp', 'client_renewal_test.cpp', 'client_session_test.cpp'], [client_dep]],
     'check': [['check_history_test.cpp'], [check_dep]],
     'cluster': [['cluster_absence_test.cpp', 'cluster_hand_over_test.cpp', 'cluster_member_test.cpp', 'cluster_owner_test.cpp',
-       'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_standby_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
+       'cluster_parts_test.cpp', 'cluster_peers_test.cpp', 'cluster_requests_test.cpp', 'cluster_standby_test.cpp', 'cluster_values_test.cpp'], [cluster_dep]],
     'gossip': [['clock_ensemble_test.cpp', 'fusion_test.cpp', 'gossip_test.cpp'], [cluster_dep]],
   }
   # What is tested is optimized; the tests themselves are compiled once and run once. Those of clocks have

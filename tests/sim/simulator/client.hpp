@@ -28,6 +28,9 @@ struct ClientPlan {
   double groups = 0.1;             // chance that a task asks for several locks at once
   double converts = 0.2;           // ... that a look at a lock becomes a conversion
   bool node_clock_is_set = false;  // in this run: then it may be found stepped
+  // The check of availability, if not 0. Each task has a lock to itself: every second task keeps
+  // it, and the others take it again and again, and must get it within this time.
+  Nanoseconds wait_max_ns = 0;
 };
 
 class SimClient {
@@ -88,6 +91,9 @@ class SimClient {
   void hold(Task& task, const client::GroupMember& member, std::uint64_t token,
             const std::shared_ptr<client::LockView>& lock);
   void look(std::size_t index);
+  void acquire_own(Task& task, std::size_t index);
+  void look_at_own(Task& task, std::size_t index);
+  void check_wait(const Task& task, const client::Completion& completion);
   [[nodiscard]] bool may_convert(const Task& task) const;
   void convert(Task& task, std::size_t index);
   void converted(Task& task, std::size_t index, const client::Completion& completion);

@@ -56,14 +56,14 @@ void SimClient::act(std::size_t index) {
   Task& task = tasks_[index];
   switch (task.doing) {
     case Doing::kThinking:
-      if (working_) acquire(task, index);
+      if (working_) plan_.wait_max_ns != 0 ? acquire_own(task, index) : acquire(task, index);
       break;
     case Doing::kAcquiring:
     case Doing::kConverting:
       core_->cancel(task.id, read());
       break;
     case Doing::kHolding:
-      look(index);
+      plan_.wait_max_ns != 0 ? look_at_own(task, index) : look(index);
       break;
     case Doing::kReleasing:
       break;
@@ -237,6 +237,7 @@ void SimClient::settle(std::size_t index, const Completion& completion) {
   if (completion.op == Op::kConvert) return converted(task, index, completion);
   if (completion.op == Op::kRelease && !task.holds.empty()) return release(task);
   const bool acquires = completion.op == Op::kAcquire || completion.op == Op::kAcquireGroup;
+  if (acquires && !probing_ && plan_.wait_max_ns != 0) check_wait(task, completion);
   if (acquires && answered(completion, Status::kOk)) {
     granted(task, completion);
     if (!probing_) plan_act(index, random_.exponential(plan_.hold_ns) / 3);

@@ -54,14 +54,14 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
                  [this](std::uint32_t node, bool with_clock) {
                    return members_[node]->view(with_clock);
                  }) {
-  MemberPlan plan = member_plan(std::move(slots));
-  plan.encrypts = options.seed % 16 == 0;
+  MemberPlan plan = member_plan(std::move(slots), options.survive);
+  plan.options.encrypts = options.seed % 16 == 0;
   for (std::uint32_t i = 0; i < places_.size(); ++i) {
     plan.index = i;
     clocks_.push_back(
         std::make_unique<SimGossip>(events, *places_[i].node, gossip_,
                                     SimGossip::Plan{.index = i,
-                                                    .key = plan.key,
+                                                    .key = plan.options.keys.front(),
                                                     .liars_max = options.nodes / 3,
                                                     .seed = options.seed * 1000 + i}));
     members_.push_back(std::make_unique<SimMember>(events, *places_[i].node, *places_[i].monitor,
@@ -74,7 +74,10 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
     });
     watch(i);
   }
-  store_.set_outage(plan.options.grace_ns + plan.options.ownership_ns + 500 * kMillisecond);
+  const cluster::MemberOptions& member = plan.options.member;
+  store_.set_outage(member.grace_ns + member.ownership_ns + 500 * kMillisecond);
+  // In the other runs it fails a request at its first timeout, as an etcd without a leader may.
+  if (options.survive || options.seed % 3 == 1) store_.be_patient(member.grace_ns, options.survive);
   store_.connect([this](std::uint32_t node, std::uint64_t life, cluster::CoordinatorAnswer answer) {
     members_[node]->answered(life, std::move(answer));
   });
@@ -87,11 +90,13 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
                   [](const Packet&) {});
 }
 
-MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots) {
+MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots, bool has_defaults) {
   MemberPlan plan;
   plan.slots = std::move(slots);
-  plan.key = SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}};
-  cluster::MemberOptions& options = plan.options;
+  plan.options.keys = {SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}}};
+  plan.options.slicing = {.records = 24, .slices = 1};
+  if (has_defaults) return plan;
+  cluster::MemberOptions& options = plan.options.member;
   options.ownership_ns = random_.spread(100 * kMillisecond, kSecond);
   options.renew_ns = options.ownership_ns / 3;
   options.grace_ns = random_.spread(500 * kMillisecond, 5 * kSecond);
@@ -99,8 +104,8 @@ MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots) {
   options.rebalance = random_.chance(0.8);
   options.rebalance_after_ns = random_.spread(200 * kMillisecond, 2 * kSecond);
   options.move_slots_max = random_.chance(0.5) ? 128 : kSlotCount;
-  plan.silence_ns = random_.spread(50 * kMillisecond, kSecond);
-  plan.drain_ns = random_.spread(500 * kMillisecond, 5 * kSecond);
+  plan.options.silence_ns = random_.spread(50 * kMillisecond, kSecond);
+  plan.options.drain_ns = random_.spread(500 * kMillisecond, 5 * kSecond);
   return plan;
 }
 
@@ -164,6 +169,23 @@ void Cluster::freeze_next_owner(std::uint32_t giver) {
   next.freeze(events_.now_ns() + returns_.between(0, 2 * kSecond));
 }
 
+// The node whose counter is behind renews until both are equal: a drain that is undone at once
+// makes it do so. Then each gives the other slots.
+void Cluster::cross(std::uint32_t node, Nanoseconds until_ns) {
+  if (events_.now_ns() >= until_ns) return;
+  SimMember& one = *members_[node];
+  SimMember& other = *members_[(node + 1) % members_.size()];
+  if (one.last_request() == other.last_request()) {
+    events_.trace("two nodes with equal counters hand over to each other");
+    one.move(0, kSlotCount / 2, other.id());
+    return other.move(kSlotCount / 2, kSlotCount / 2, one.id());
+  }
+  SimMember& behind = one.last_request() < other.last_request() ? one : other;
+  behind.drain(true);
+  behind.drain(false);
+  events_.after(2 * kMillisecond, [this, node, until_ns] { cross(node, until_ns); });
+}
+
 void Cluster::start_again(std::uint32_t node) {
   if (places_[node].node->up()) {
     places_[node].node->crash();
@@ -190,6 +212,11 @@ void Cluster::begin(const Fault& fault) {
       return each_member(fault, [](SimMember& member) { member.drain(true); });
     case FaultKind::kMove:
       return move_by_hand(fault);
+    case FaultKind::kDiskStall:
+      return places_[static_cast<std::size_t>(fault.node)].node->stall_disk(fault.until_ns);
+    case FaultKind::kCrossing:
+      return cross(static_cast<std::uint32_t>(fault.node), fault.until_ns);
+    case FaultKind::kAllStop:
     case FaultKind::kNodeRestart:
       return each_member(fault, [](SimMember& member) { member.stop(); });
     case FaultKind::kThreadStall:

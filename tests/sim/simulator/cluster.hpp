@@ -40,13 +40,14 @@ class Cluster {
   [[nodiscard]] std::string describe() const;
 
  private:
-  [[nodiscard]] MemberPlan member_plan(std::vector<std::uint16_t> slots);
+  [[nodiscard]] MemberPlan member_plan(std::vector<std::uint16_t> slots, bool has_defaults);
   void watch(std::uint32_t node);
   void fuse_clocks();
   void move_by_hand(const Fault& fault);
   void move_slots(std::uint32_t from, std::uint16_t first, std::uint32_t count);
   void move_granted(std::uint32_t node, std::uint32_t key);
   void freeze_next_owner(std::uint32_t giver);
+  void cross(std::uint32_t node, Nanoseconds until_ns);
   void start_again(std::uint32_t node);
   void copy(const Fault& fault);
   template <typename Each>

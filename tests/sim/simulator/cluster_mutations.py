@@ -3,7 +3,8 @@
 MAP = "src/cluster/member_map.cpp"
 MEMBER = "src/cluster/member.cpp"
 JOIN = "src/cluster/member_join.cpp"
-MOVES = "src/cluster/member_moves.cpp"
+JOINING = "src/cluster/joining.cpp"
+LEASE = "src/cluster/ownership_lease.cpp"
 READING = "src/cluster/member_reading.cpp"
 DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
@@ -11,27 +12,27 @@ STANDBY = "src/cluster/standby.cpp"
 
 CLUSTER_MUTATIONS = [
     ("take-over-at-latest", "takes over when `latest`, not `earliest`, is past the lease", [
-        (MAP, "if (now.tai.earliest > from)", "if ((MUTANT ? now.tai.latest : now.tai.earliest) > from)")]),
+        (MAP, "if (now.tai.earliest > from_ns)", "if ((MUTANT ? now.tai.latest : now.tai.earliest) > from_ns)")]),
     ("horizon-forgotten", "a taker forgets what its predecessor has promised", [
-        (MAP, "Nanoseconds leases_until = std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns);",
-         "Nanoseconds leases_until = MUTANT ? kLongAgo : std::max(peer.record.horizon_tai_ns,\n"
-         "                                                        peer.promised_horizon_ns);")]),
+        (MAP, "std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};",
+         "MUTANT ? kLongAgo : std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};")]),
     ("old-epoch-accepted", "what was held under an old epoch is held on when the slot comes back", [
         ("src/lock/slot_ownership.cpp", "if (kept && before.epoch != after.epoch) returned_.set(slot);",
          "if (!MUTANT && kept && before.epoch != after.epoch) returned_.set(slot);")]),
     ("old-map-accepted", "a map that comes late takes the place of a newer one, old epochs and all", [
-        (READING, "if (pair.mod_revision < map_revision_) return;",
-         "if (!MUTANT && pair.mod_revision < map_revision_) return;"),
-        (READING, "if (map_revision_ != 0 && contradicts(", "if (!MUTANT && map_revision_ != 0 && contradicts(")]),
+        (READING, "if (pair.mod_revision < revisions_.map) return;",
+         "if (!MUTANT && pair.mod_revision < revisions_.map) return;"),
+        (READING, "if (revisions_.map != 0 && contradicts(", "if (!MUTANT && revisions_.map != 0 && contradicts(")]),
     ("slot-epoch-not-raised", "a new owner goes on with the epoch of the one before", [
         ("src/cluster/slot_map.cpp", "given_.emplace_back(owner, ++last_);",
          "given_.emplace_back(owner, MUTANT ? last_ : ++last_);")]),
     ("serves-past-its-lease", "an owner serves on past the end of its ownership lease", [
-        (MEMBER, "return may ? lease_end() : kLongAgo;",
-         "return may ? saturating_add(lease_end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
+        (MEMBER, "return may ? lease_.end() : kLongAgo;",
+         "return may ? saturating_add(lease_.end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
     ("promises-carry-for-ever", "promises of peers carry without the coordinator's word", [
-        (MEMBER, "saturating_add(confirmed_at_ns_, options_.grace_ns));",
-         "MUTANT ? kNever : saturating_add(confirmed_at_ns_, options_.grace_ns));")]),
+        (LEASE, "                  saturating_add(written_.asked_at_ns, options_.grace_ns));",
+         "MUTANT ? kNever : saturating_add(written_.asked_at_ns, options_.grace_ns));"),
+        (LEASE, "if (lapsed_ || now.state", "if (MUTANT || lapsed_ || now.state")]),
     ("no-reclaim-window", "a new owner grants afresh at once", [
         (DUTIES, "duty.handed_over = entry.handed_over;",
          "duty.handed_over = entry.handed_over || MUTANT;")]),
@@ -44,17 +45,17 @@ CLUSTER_MUTATIONS = [
         (READING, "slot.handed_over = same ? before.handed_over : known_holders_[i];",
          "slot.handed_over = same ? before.handed_over : (MUTANT || known_holders_[i]);")]),
     ("renewed-under-an-old-map", "a renewal does not look whether the map has changed", [
-        (MEMBER, "request.expected = {{keys_.map(), map_revision_}, {identity, identity_revision_}};",
-         "request.expected = {{identity, identity_revision_}};\n"
+        (MEMBER, "request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};",
+         "request.expected = {{identity, revisions_.identity}};\n"
          "  if (!MUTANT || purpose != Purpose::kRenew) {\n"
-         "    request.expected.push_back({keys_.map(), map_revision_});\n  }")]),
+         "    request.expected.push_back({keys_.map(), revisions_.map});\n  }")]),
     ("takes-over-whoever-renews", "a taker does not look whether the owner has renewed meanwhile", [
         (MAP, "  requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});",
          "  if (!MUTANT) requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});")]),
     ("swap-forgotten", "a node serves again what it has asked to give away, and may yet", [
-        (MOVES, "  if (!lives) advance_move(MoveEvent::kGiveUp);",
-         "  if (MUTANT && !lives && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
-         "  if (!lives) advance_move(MoveEvent::kGiveUp);")]),
+        ("src/cluster/moves.cpp", "  const std::optional<MoveStage> next",
+         "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
+         "  const std::optional<MoveStage> next")]),
     ("divided-group-believed", "a group's late grant is believed although the rest of it has been given back", [
         ("src/client/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
          "if (MUTANT || !flight.answer || news != FlightNews::kGranted)")]),
@@ -72,14 +73,14 @@ CLUSTER_MUTATIONS = [
     ("clock-read-once-a-turn", "whatever a thread hears in a turn is judged by the clock at its beginning", [
         ("tests/sim/simulator/cluster_member.cpp", "  return node_.read();", "  return MUTANT ? turn_began_ : node_.read();")]),
     ("two-machines-one-id", "a node joins under an id under which another machine may serve yet", [
-        (JOIN, "saturating_add(before_->lease_end_tai_ns, before_->grace_ns);",
-         "saturating_add(before_->lease_end_tai_ns, MUTANT ? 0 : before_->grace_ns);"),
-        (READING, "++before_renewals_ >= 2", "++before_renewals_ >= (MUTANT ? 1'000'000U : 2U)")]),
+        (JOINING, "saturating_add(before.lease_end_tai_ns, before.grace_ns);",
+         "saturating_add(before.lease_end_tai_ns, MUTANT ? 0 : before.grace_ns);"),
+        (JOINING, "++found_.renewals >= 2", "++found_.renewals >= (MUTANT ? 1'000'000U : 2U)")]),
     ("epochs-of-the-map-alone", "new epochs are above those of a map that was put back, and of nothing else", [
         ("src/cluster/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
-        (JOIN, "  if (!found) return false;", "  if (MUTANT || !found) return false;")]),
+        (JOIN, "if (!resumption_.allow_for_unheard(", "if (MUTANT || !resumption_.allow_for_unheard(")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
         ("src/client/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
@@ -89,9 +90,7 @@ CLUSTER_MUTATIONS = [
          "find(options_.self)) own->told = MUTANT ? own->told : 0U;"),
         ("src/cluster/clock_margin.cpp", "if (common && margin.suspected", "if (!MUTANT && common && margin.suspected")]),
     ("promise-not-kept", "a node takes over although it has promised not to", [
-        (MAP, "from = std::max({from, peer.record.lease_end_tai_ns, peer.promised_end_ns});",
-         "from = std::max({from, peer.record.lease_end_tai_ns,\n"
-         "                       MUTANT ? kLongAgo : peer.promised_end_ns});")]),
+        (MAP, "peer.promised_end_ns});", "MUTANT ? kLongAgo : peer.promised_end_ns});")]),
     ("margins-not-widened", "a node does not widen its bound by what the cluster's clocks say", [
         ("src/cluster/clock_margin.cpp", "if (!margin.known || snapshot.state",
          "if (MUTANT || !margin.known || snapshot.state")]),
@@ -111,7 +110,7 @@ CLUSTER_MUTATIONS = [
         return true;
       }() : intersect(bounds, bounds.size() - faulty_max, fused.hard));""")]),
     ("standing-ignored", "a node that writes seldom is not asked for its promise, and may take over", [
-        (MEMBER, "> peer.record.stands_until();",
+        (LEASE, "> peer.record.stands_until();",
          "> (MUTANT ? peer.record.lease_end_tai_ns : peer.record.stands_until());")]),
     ("peer-datagram-twice", "a recorded hand-over or report is taken again", [
         ("src/cluster/peer_channel.cpp", "age >= seen_.size() || seen_[age]",
@@ -136,6 +135,24 @@ CLUSTER_MUTATIONS = [
         ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
     ("pass-twice", "a recorded open with a pass begins another session", [
         ("src/lock/open_gate.cpp", "std::optional(remembered)", "std::optional(MUTANT ? 0 : remembered)")]),
+    ("late-promise-believed", "a promise closes a gap of the lease although its node knows a newer map", [
+        (LEASE, "|| knows_its_map))", "|| knows_its_map || MUTANT))")]),
+    ("crossing-hand-overs", "an acknowledgement counts as a datagram of holders", [
+        ("src/cluster/hand_over.cpp", "  if (!is_from_giver(message.op)) return;",
+         "  if (!MUTANT && !is_from_giver(message.op)) return;")]),
+    ("slow-store-ends-leases", "the written lease ignores the round trip, and no promise closes a gap", [
+        (LEASE, "is_carried ? 0 :", "MUTANT || is_carried ? 0 :"),
+        (LEASE, "(is_in_force(now) || hears_all(now))", "(is_in_force(now) || (!MUTANT && hears_all(now)))")]),
+    ("mute-node-stays", "a node that its clients do not hear keeps its slots", [
+        ("src/cluster/client_reach.cpp", "facts.answers_arrived != before.answers_arrived;",
+         "MUTANT ? heard : facts.answers_arrived != before.answers_arrived;")]),
+    ("stalled-disk-stays", "a node whose disk hangs keeps its slots", [
+        ("src/cluster/cluster_node.cpp", "member_.judge_disk(!was_behind);",
+         "member_.judge_disk(!MUTANT && !was_behind);")]),
+    ("gap-forgets-rosters", "a standby discards what it knows at every gap of its lease", [
+        (STANDBY, "member_.counters().absences +",
+         "(MUTANT ? member_.counters().lapses + (now.tai.latest >= member_.serve_until() ? member_.map_changes() : 0)\n"
+         "        : member_.counters().absences) +")]),
 ]
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
@@ -148,8 +165,20 @@ SEARCHES = {
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
     "guard-for-ever": "--nodes 3 --faults node-lies,peer-oneway --often 2 --clients 1 --keys 1",
     "unheard-peer-trusted": "--nodes 2 --faults etcd-put-back,node-cut,node-crash --often 3 --duration 7 --clients 1",
+    "slow-store-ends-leases": "--nodes 3 --survive",
+    "mute-node-stays": "--nodes 3 --survive",
+    "stalled-disk-stays": "--nodes 3 --survive",
+    "gap-forgets-rosters": "--nodes 3 --survive",
 }
 
-# docs/simulator.md names the tests of these places.
-NOT_FOUND = ["old-epoch-accepted", "late-grant-extended", "acquire-overtakes-conversion", "grants-unconfirmed",
-             "roster-not-whole", "complete-too-early"]
+# The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
+UNIT_TESTS = {
+    "old-epoch-accepted": "ClusterEngine.ASlotThatComesBackUnderAnotherEpochIsEmptiedFirst",
+    "late-grant-extended": "ClientInCluster.AGrantThatArrivesAfterItsSlotWasAwayDoesNotCountOnLaterRenewals",
+    "acquire-overtakes-conversion": "ClientInCluster.AnAcquireStaysBehindADowngradeThatIsAskedForAgain",
+    "complete-too-early": "ClientInCluster.TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed",
+    "grants-unconfirmed": "Rosters.*",
+    "roster-not-whole": "Rosters.*",
+    "late-promise-believed": "OwnershipLeaseTest.AGapIsClosedByAPromiseUnderTheSameMapOnly",
+    "crossing-hand-overs": "HandOverTest.AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders",
+}

@@ -86,10 +86,41 @@ Nanoseconds SimStore::way(std::uint32_t node) {
   return total;
 }
 
+Nanoseconds SimStore::way_back(std::uint32_t node) {
+  Nanoseconds slow_ns = 0;
+  for (const Fault& fault : faults_) {
+    if (fault.kind == FaultKind::kStoreSlow)
+      slow_ns = std::max(slow_ns, static_cast<Nanoseconds>(fault.size));
+  }
+  return way(node) + slow_ns;
+}
+
 void SimStore::begin(std::uint32_t node, std::uint64_t life, const CoordinatorRequest& request) {
+  const Asked asked{node, life, request, std::make_shared<bool>(false), history_};
+  // Nobody knows at the node whether it was applied, or may still be.
+  events_.after(std::max(timeout_ns_, patience_ns_),
+                [this, node, life, id = request.id, is_over = asked.is_over] {
+                  if (std::exchange(*is_over, true)) return;
+                  CoordinatorAnswer answer;
+                  answer.id = id;
+                  answer.trouble = "no answer in time";
+                  deliver_(node, life, answer);
+                });
+  send(asked);
+  const auto copy = std::make_shared<Asked>(asked);
+  for (Nanoseconds at_ns = timeout_ns_; at_ns < patience_ns_; at_ns += timeout_ns_) {
+    events_.after(at_ns, [this, copy] {
+      copy->history = history_;
+      if (!*copy->is_over && lives_[copy->node] == copy->life) send(*copy);
+    });
+  }
+}
+
+void SimStore::send(const Asked& asked) {
+  const std::uint32_t node = asked.node;
+  const CoordinatorRequest& request = asked.request;
   const std::uint64_t number = ++last_number_;
-  asked_[number] = {node, life, request, false, history_};
-  events_.after(timeout_ns_, [this, number] { give_up(number); });
+  asked_[number] = asked;
   if (cut(node, false)) return;
   // Every other such fault holds up the large requests of all nodes, too: those with a map.
   const bool swap_held = !request.puts.empty() && request.puts.front().key.ends_with("/map") &&
@@ -111,18 +142,6 @@ void SimStore::begin(std::uint32_t node, std::uint64_t life, const CoordinatorRe
     events_.after(random_.spread(10 * kMillisecond, 3 * kSecond),
                   [this, number] { apply(number); });
   }
-}
-
-// Nobody knows at the node whether it was applied, or may still be.
-void SimStore::give_up(std::uint64_t number) {
-  const auto found = asked_.find(number);
-  if (found == asked_.end() || found->second.given_up) return;
-  Asked& asked = found->second;
-  asked.given_up = true;
-  CoordinatorAnswer answer;
-  answer.id = asked.request.id;
-  answer.trouble = "no answer in time";
-  deliver_(asked.node, asked.life, answer);
 }
 
 void SimStore::arrive(std::uint64_t number) {
@@ -151,23 +170,18 @@ void SimStore::apply(std::uint64_t number) {
   const CoordinatorAnswer answer = answer_to(asked.request);
   const bool changed = !asked.request.puts.empty() || !asked.request.deletes.empty();
   if (answer.succeeded && changed) tell_watchers(asked.request, answer.revision);
-  if (!asked.given_up) reply(asked, answer);
+  if (!*asked.is_over) reply(asked, answer);
 }
 
 void SimStore::reply(const Asked& asked, const CoordinatorAnswer& answer) {
-  const bool lost = cut(asked.node, true) || strikes(FaultKind::kStoreLost, asked.node);
-  const Nanoseconds delay_ns = way(asked.node);
-  if (lost || delay_ns >= timeout_ns_) {
-    events_.after(timeout_ns_, [this, asked] {
-      CoordinatorAnswer none;
-      none.id = asked.request.id;
-      none.trouble = "no answer in time";
-      deliver_(asked.node, asked.life, none);
-    });
-    return;
-  }
-  const auto deliver = [this, asked, answer] { deliver_(asked.node, asked.life, answer); };
-  events_.after(delay_ns, deliver);
+  if (cut(asked.node, true) || strikes(FaultKind::kStoreLost, asked.node)) return;
+  const Nanoseconds delay_ns = way_back(asked.node);
+  const auto deliver = [this, node = asked.node, life = asked.life, answer] {
+    deliver_(node, life, answer);
+  };
+  events_.after(delay_ns, [deliver, is_over = asked.is_over] {
+    if (!std::exchange(*is_over, true)) deliver();
+  });
   if (strikes(FaultKind::kStoreDouble, asked.node)) {
     events_.after(delay_ns + random_.spread(kMillisecond, kSecond), deliver);
   }
@@ -180,7 +194,7 @@ void SimStore::tell_watchers(const CoordinatorRequest& request, std::int64_t rev
   for (const KeyValue& put : request.puts) seen.read.push_back({put.key, put.value, revision});
   for (std::uint32_t node = 0; node < lives_.size(); ++node) {
     if (cut(node, true) || strikes(FaultKind::kWatchLost, node)) continue;
-    Nanoseconds delay_ns = way(node);
+    Nanoseconds delay_ns = way_back(node);
     if (strikes(FaultKind::kWatchLag, node)) {
       delay_ns += random_.spread(10 * kMillisecond, 3 * kSecond);
     }

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,12 @@ class SimStore {
   void end(const Fault& fault);
   // Away for so long before an earlier state answers.
   void set_outage(Nanoseconds outage_ns) { outage_ns_ = outage_ns; }
+  // As EtcdCoordinator: a copy of a request after each timeout, and "not reached" only after
+  // `patience_ns`.
+  void be_patient(Nanoseconds patience_ns, bool has_default_timeout) {
+    patience_ns_ = patience_ns;
+    if (has_default_timeout) timeout_ns_ = 500 * kMillisecond;
+  }
   // Called with the node whose swap of the map is held up.
   void on_swap_held(std::function<void(std::uint32_t)> held) { swap_held_ = std::move(held); }
 
@@ -39,8 +46,8 @@ class SimStore {
     std::uint32_t node = 0;
     std::uint64_t life = 0;
     cluster::CoordinatorRequest request;
-    bool given_up = false;
-    std::uint64_t history = 0;  // of the store that it was sent to
+    std::shared_ptr<bool> is_over;  // for its node; shared by the copies of a request
+    std::uint64_t history = 0;      // of the store that it was sent to
   };
   struct Saved {
     Nanoseconds from_ns = 0;
@@ -52,7 +59,8 @@ class SimStore {
 
   void arrive(std::uint64_t number);
   void apply(std::uint64_t number);
-  void give_up(std::uint64_t number);
+  void send(const Asked& asked);
+  [[nodiscard]] Nanoseconds way_back(std::uint32_t node);
   void reply(const Asked& asked, const cluster::CoordinatorAnswer& answer);
   void tell_watchers(const cluster::CoordinatorRequest& request, std::int64_t revision);
   [[nodiscard]] cluster::CoordinatorAnswer answer_to(const cluster::CoordinatorRequest& request);
@@ -71,6 +79,7 @@ class SimStore {
   std::vector<Fault> faults_;
   Nanoseconds base_delay_ns_;
   Nanoseconds timeout_ns_;
+  Nanoseconds patience_ns_ = 0;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, Asked> asked_;
   std::map<std::string, cluster::KeyValue> keys_;

@@ -66,6 +66,11 @@ constexpr std::array<Kind, kFaultKinds> kKinds{{
     {FaultKind::kGrantMoved, "grant-moved", 0.1, 100 * kMillisecond, 3 * kSecond, false},
     {FaultKind::kPeerHeld, "peer-held", 0.2, 100 * kMillisecond, 1500 * kMillisecond, false},
     {FaultKind::kBusyThread, "busy-thread", 0.2, 100 * kMillisecond, 5 * kSecond, false},
+    {FaultKind::kStoreSlow, "etcd-slow", 0.1, kSecond, 10 * kSecond, false},
+    {FaultKind::kDiskStall, "disk-stall", 0.05, kSecond, 10 * kSecond, false},
+    {FaultKind::kNodeMute, "node-mute", 0.05, 500 * kMillisecond, 6 * kSecond, false},
+    {FaultKind::kAllStop, "all-stop", 0.03, 500 * kMillisecond, 3 * kSecond, false},
+    {FaultKind::kCrossing, "crossing", 0.1, 500 * kMillisecond, 3 * kSecond, false},
 }};
 
 double size_of(FaultKind kind, Random& random) {
@@ -93,6 +98,8 @@ double size_of(FaultKind kind, Random& random) {
     case FaultKind::kNodeLies:
       return (random.chance(0.5) ? 1.0 : -1.0) *
              static_cast<double>(random.spread(10 * kMicrosecond, 10 * kSecond));
+    case FaultKind::kStoreSlow:  // ns
+      return static_cast<double>(random.spread(50 * kMillisecond, 2 * kSecond));
     case FaultKind::kStoreDelay:  // ns
       return static_cast<double>(random.spread(kMillisecond, 400 * kMillisecond));
     case FaultKind::kStoreLost:
@@ -127,7 +134,8 @@ void choose_node(Fault& fault, std::uint32_t nodes, Random& random) {
     fault.node = any();
     fault.target = static_cast<int>(
         (static_cast<std::uint32_t>(fault.node) + 1 + random.below(nodes - 1)) % nodes);
-  } else if (fault.kind == FaultKind::kBusyThread) {
+  } else if (fault.kind == FaultKind::kBusyThread || fault.kind == FaultKind::kDiskStall ||
+             fault.kind == FaultKind::kNodeMute || fault.kind == FaultKind::kCrossing) {
     fault.node = any();
   } else if (fault.kind == FaultKind::kStorePutBack || fault.kind >= FaultKind::kEavesdropper) {
     fault.node = -1;
@@ -148,6 +156,7 @@ const char* to_string(FaultKind kind) {
 }
 
 std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients) {
+  if (options.survive) return plan_survived_faults(options);
   std::vector<Fault> plan;
   Random random(options.seed, 2);
   Random of_nodes(options.seed, 7);

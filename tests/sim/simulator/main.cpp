@@ -12,6 +12,10 @@ namespace {
 using namespace driftlock;       // the program, not a library
 using namespace driftlock::sim;  // (as above)
 
+// The ceiling on runs with a history that the search for linearizability gives up.
+constexpr std::uint64_t kUndecidedFree = 3;
+constexpr std::uint64_t kSeedsPerUndecided = 50;
+
 struct Arguments {
   std::uint64_t seeds = 100;
   std::uint64_t first = 1;
@@ -76,6 +80,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.clients != 0) line += " --clients " + std::to_string(options.clients);
   if (options.nodes != 1) line += " --nodes " + std::to_string(options.nodes);
   if (options.keys != 0) line += " --keys " + std::to_string(options.keys);
+  if (options.survive) line += " --survive";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
   if (options.predict == PredictionMode::kAct) line += " --predict act";
@@ -167,7 +172,10 @@ int run_many(const Arguments& arguments) {
       (arguments.options.advances && result.totals.advances_used == 0) ||
       (arguments.options.predict == PredictionMode::kAct && result.totals.orders == 0);
   if (idle) std::fprintf(stderr, "nothing was granted in advance, or no order was obeyed\n");
-  return result.failed == 0 && !idle ? 0 : 1;
+  const bool is_decided =
+      result.totals.undecided <= kUndecidedFree + result.run / kSeedsPerUndecided;
+  if (!is_decided) std::fprintf(stderr, "too many searches for linearizability were given up\n");
+  return result.failed == 0 && !idle && is_decided ? 0 : 1;
 }
 
 int run_mutations(const Arguments& arguments) {
@@ -231,6 +239,8 @@ int main(int argc, char** argv) {
   app.add_flag("--mutations", arguments.mutations,
                "find every deliberate bug, or that of --mutation");
   app.add_flag("--minimize", arguments.minimize, "reduce a failing seed's faults");
+  app.add_flag("--survive", options.survive,
+               "default settings and one incident that a cluster survives: no lock may be lost");
   app.add_flag("--trace", options.trace, "print what happens");
   app.add_flag("--advances", options.advances,
                "grant free locks in advance, to whoever takes that, wantonly");
@@ -242,6 +252,10 @@ int main(int argc, char** argv) {
   CLI11_PARSE(app, argc, argv);
   arguments.one = seed->count() > 0;
   options.duration_ns = static_cast<Nanoseconds>(arguments.duration_s * 1e9);
+  if (options.survive && (options.nodes < 2 || options.duration_ns < 20 * kSecond)) {
+    std::fprintf(stderr, "--survive needs --nodes 2 or more, and --duration 20 or more\n");
+    return 2;
+  }
   if (!parse_faults(arguments.faults, options)) {
     std::fprintf(stderr, "unknown fault in --faults %s\n", arguments.faults.c_str());
     return 2;

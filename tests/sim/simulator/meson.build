@@ -1,6 +1,7 @@
 # The same engine, fast path and client core as the daemon and the library, in a simulated world.
 sim_sources = files(
   'client.cpp',
+  'client_availability.cpp',
   'client_tasks.cpp',
   'cluster.cpp',
   'cluster_clocks.cpp',
@@ -16,6 +17,7 @@ sim_sources = files(
   'oracle.cpp',
   'predictor.cpp',
   'runner.cpp',
+  'survived_faults.cpp',
   'world.cpp',
   'world_faults.cpp')
 sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
@@ -35,7 +37,9 @@ if get_option('mutants')
     'src/client/session_sending.cpp',
     'src/cluster/clock_ensemble.cpp', 'src/cluster/clock_margin.cpp', 'src/cluster/duties.cpp',
     'src/cluster/fusion.cpp', 'src/cluster/hand_over.cpp', 'src/cluster/member.cpp',
-    'src/cluster/member_join.cpp', 'src/cluster/member_map.cpp', 'src/cluster/member_moves.cpp',
+    'src/cluster/member_join.cpp', 'src/cluster/member_map.cpp', 'src/cluster/moves.cpp',
+    'src/cluster/client_reach.cpp', 'src/cluster/cluster_node.cpp', 'src/cluster/joining.cpp',
+    'src/cluster/ownership_lease.cpp',
     'src/cluster/member_reading.cpp', 'src/cluster/membership.cpp', 'src/cluster/slot_map.cpp',
     'src/cluster/peer_channel.cpp', 'src/cluster/roster_sender.cpp', 'src/cluster/standby.cpp',
     'src/lock/open_gate.cpp', 'src/lock/reclaim_window.cpp', 'src/lock/roster.cpp',
@@ -60,11 +64,28 @@ if get_option('mutants')
       '../../../src/client/lease_view.hpp', '../../../src/client/node_clock.hpp',
       '../../../src/lock/fast_path_impl.hpp', '../../../src/lock/leases.hpp',
       '../../../src/lock/slot_ownership.hpp', '../../../src/lock/waits.hpp'))
-  sim_mutants_lib = static_library('driftlock_sim_mutants', mutant_sources,
-    'client_tasks.cpp', 'cluster.cpp', 'cluster_clocks.cpp', 'cluster_ownership.cpp', 'cluster_store.cpp',
+  mutant_product = [mutant_sources[0]]
+  mutant_simulator = []
+  foreach index : range(mutant_files.length())
+    if mutant_files[index].startswith('src/')
+      mutant_product += mutant_sources[index + 1]
+    else
+      mutant_simulator += mutant_sources[index + 1]
+    endif
+  endforeach
+  mutant_args = ['-iquote', meson.current_build_dir() / 'mutants']
+  mutants_lib = static_library('driftlock_mutants', mutant_product,
+    include_directories: root_include, pic: false, cpp_args: mutant_args,
+    dependencies: [lock_dep, client_dep, clock_dep, cluster_dep])
+  mutant_tests = files('mutant_tests_main.cpp', '../../unit/client_cluster_test.cpp',
+    '../../unit/client_moving_locks_test.cpp', '../../unit/cluster_hand_over_test.cpp',
+    '../../unit/cluster_parts_test.cpp', '../../unit/cluster_standby_test.cpp',
+    '../../unit/engine_cluster_test.cpp')
+  sim_mutants_lib = static_library('driftlock_sim_mutants', mutant_simulator,
+    'client_availability.cpp', 'survived_faults.cpp', 'client_tasks.cpp', 'cluster.cpp', 'cluster_clocks.cpp', 'cluster_ownership.cpp', 'cluster_store.cpp',
     'faults.cpp', 'main.cpp', 'monitor.cpp', 'monitor_checks.cpp', 'network.cpp', 'predictor.cpp',
     'runner.cpp', 'world_faults.cpp',
     include_directories: root_include, pic: false,
-    cpp_args: ['-iquote', meson.current_build_dir() / 'mutants'],
+    cpp_args: mutant_args,
     dependencies: [lock_dep, client_dep, clock_dep, cluster_dep, predict_dep, check_dep, cli11_dep, threads_dep])
 endif

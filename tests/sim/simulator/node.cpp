@@ -104,7 +104,7 @@ void SimNode::start() {
   counters_ = std::make_unique<FastPathCounters>();
   engine_ = std::make_unique<Engine>(options, plan_.keyring, std::pmr::new_delete_resource());
   horizon_cap_ns_ = plan_.clustered ? kLongAgo : kNever;
-  engine_->set_lease_horizon(promised_horizon());
+  publish_horizon();
   backlog_ = std::make_unique<Backlog<SimPort>>(port_, kBacklog);
   fast_path_ = std::make_unique<Fast>(*backlog_, time_, *engine_, predictor_, *counters_);
   predictor_.restart();
@@ -288,6 +288,11 @@ void SimNode::write_first_horizon() {
 }
 
 void SimNode::write_horizon(const LeaseHorizon& horizon, const Written& when) {
+  if (events_.tracing()) {
+    trace("has a horizon on disk, " +
+          std::to_string(saturating_add(horizon.last(), -when.tai_ns) / kMillisecond) +
+          " ms ahead");
+  }
   horizon_.written(horizon);
   written_ = when;
 }
@@ -318,15 +323,17 @@ void SimNode::look_at_horizon() {
     horizon_ = plan_horizon(horizon_.on_disk().later_by(ahead_ns));
     write_first_horizon();
   }
-  const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), now.tai.latest);
+  const Nanoseconds least_ns =
+      now.tai.latest + (plan_.clustered ? plan_.engine.term_default_ns : 0);
+  const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), least_ns);
   if (plan_.clustered && wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
     return;
   const std::uint64_t surveys = engine_->lease_surveys();
   LeaseHorizon needed =
       plan_.clustered ? LeaseHorizon(engine_->lease_end_wanted()) : engine_->leases_needed();
-  needed.raise_all(now.tai.latest);
+  needed.raise_all(least_ns);
   const std::optional<LeaseHorizon> due = horizon_.look(needed, surveys);
-  engine_->set_lease_horizon(promised_horizon());
+  publish_horizon();
   if (!due) return;
   if (horizon_.on_disk().covers(*due)) {
     // A crash while it is written finds either: the lower one is the worse.
@@ -335,19 +342,20 @@ void SimNode::look_at_horizon() {
   }
   writing_ = true;
   const std::uint64_t life = life_;
-  events_.after(random_.spread(100 * kMicrosecond, 50 * kMillisecond),
-                [this, life, due, when = read_for_writing()] {
-                  if (life != life_)
-                    return;  // it may or may not have reached the disk: take the worse
-                  writing_ = false;
-                  write_horizon(*due, when);
-                  engine_->set_lease_horizon(promised_horizon());
-                });
+  const Nanoseconds begins_ns = std::max(events_.now_ns(), disk_stalls_ns_);
+  events_.at(begins_ns + random_.spread(100 * kMicrosecond, 50 * kMillisecond),
+             [this, life, due, when = read_for_writing()] {
+               if (life != life_)
+                 return;  // it may or may not have reached the disk: take the worse
+               writing_ = false;
+               write_horizon(*due, when);
+               publish_horizon();
+             });
 }
 
-void SimNode::cap_horizon(Nanoseconds horizon_tai_ns) {
-  if (std::exchange(horizon_cap_ns_, horizon_tai_ns) == horizon_tai_ns) return;
-  engine_->set_lease_horizon(promised_horizon());
+// In a cluster the ClusterNode does that.
+void SimNode::publish_horizon() {
+  if (!plan_.clustered) engine_->set_lease_horizon(horizon_.promised());
 }
 
 }  // namespace driftlock::sim

@@ -85,8 +85,10 @@ class SimNode {
     advances_ = false;
     predictor_.calm_down();
   }
-  // In a cluster: no lease is promised past this either.
-  void cap_horizon(Nanoseconds horizon_tai_ns);
+  // In a cluster: a lease past this is a violation, too.
+  void expect_horizon(Nanoseconds horizon_tai_ns) { horizon_cap_ns_ = horizon_tai_ns; }
+  // No write to its disk finishes before then.
+  void stall_disk(Nanoseconds until_ns) { disk_stalls_ns_ = std::max(disk_stalls_ns_, until_ns); }
   [[nodiscard]] bool up() const { return engine_ != nullptr; }
   [[nodiscard]] Nanoseconds frozen_until() const { return frozen_until_ns_; }
   [[nodiscard]] bool frozen() const { return events_.now_ns() < frozen_until_ns_; }
@@ -94,9 +96,7 @@ class SimNode {
   [[nodiscard]] Engine* engine() { return engine_.get(); }
   [[nodiscard]] NodeTime& time() { return time_; }
   [[nodiscard]] ClockReading read() const { return time_.read(); }
-  // Datagrams received in this life.
-  [[nodiscard]] std::uint64_t pushed() const { return counters_->pushes_sent.read(); }
-  [[nodiscard]] std::uint64_t heard() const { return counters_->datagrams_received.read(); }
+  [[nodiscard]] const FastPathCounters& counters() const { return *counters_; }
   void wake() { plan_turn(events_.now_ns() + kMicrosecond); }
   // Called after each turn.
   void on_turn(std::function<void()> turned) { turned_ = std::move(turned); }
@@ -125,6 +125,7 @@ class SimNode {
   [[nodiscard]] LeaseHorizon promised_horizon() const {
     return horizon_.promised().capped_by(LeaseHorizon(horizon_cap_ns_));
   }
+  void publish_horizon();
   void plan_turn(Nanoseconds when_ns);
   void flush();
   void check_open(const SimPort::Sent& sent);
@@ -158,6 +159,7 @@ class SimNode {
   std::set<Mac> opens_;      // that have begun a session
   std::set<std::uint64_t> sessions_;
   bool writing_ = false;
+  Nanoseconds disk_stalls_ns_ = 0;
   bool held_back_ = false;  // stopped before sending
   std::function<void()> turned_ = [] {};
   std::uint64_t life_ = 0;

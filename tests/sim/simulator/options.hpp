@@ -64,8 +64,13 @@ enum class FaultKind : std::uint8_t {
   kGrantMoved,    // a lock's slot is moved while the answer that grants it is on its way
   kPeerHeld,      // between nodes datagrams are held up, and arrive together when that ends
   kBusyThread,    // as kThreadStall, at random steps only
+  kStoreSlow,     // every answer of the coordinator is late by the same time
+  kDiskStall,     // no write of a node finishes
+  kNodeMute,      // a node hears its clients, and nothing that it sends them arrives
+  kAllStop,       // all nodes end in order at once, and start again
+  kCrossing,      // two nodes hand over to each other at once, under the same number
 };
-inline constexpr std::size_t kFaultKinds = 47;
+inline constexpr std::size_t kFaultKinds = 52;
 
 const char* to_string(FaultKind kind);
 
@@ -89,6 +94,8 @@ struct SimOptions {
   std::uint32_t nodes = 1;    // more than one: a cluster
   Nanoseconds duration_ns = 20 * kSecond;
   bool trace = false;
+  // Default settings, one incident that a cluster survives, and the check of availability.
+  bool survive = false;
   bool advances = false;  // locks are granted in advance, to anyone who takes that
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
@@ -97,7 +104,7 @@ struct SimOptions {
   std::string history;  // file for the recorded operations; empty: none
 
   // One cluster in four waits for all earlier leases after a failure.
-  [[nodiscard]] bool has_standbys() const { return nodes > 1 && seed % 4 != 0; }
+  [[nodiscard]] bool has_standbys() const { return nodes > 1 && (survive || seed % 4 != 0); }
 };
 
 struct SimTotals {
@@ -140,6 +147,8 @@ struct Verdict {
 
 // Chosen by the seed in a stream of its own, so that leaving some out changes nothing else.
 [[nodiscard]] std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients);
+
+[[nodiscard]] std::vector<Fault> plan_survived_faults(const SimOptions& options);
 
 [[nodiscard]] Verdict run_seed(const SimOptions& options);
 

@@ -14,6 +14,24 @@ constexpr Nanoseconds kClosingNs = 10 * kSecond;
 constexpr std::uint64_t kConfigurationsMax = 200'000;  // of one lock's history
 constexpr Nanoseconds kClockPublishedNs = 100 * kMillisecond;
 
+// With --survive.
+constexpr std::uint32_t kSteadyTasks = 8;
+constexpr std::uint32_t kSteadyClients = 3;
+constexpr Nanoseconds kDefaultTermNs = 5 * kSecond;
+
+// Less than a lease, unless the coordinator is slow.
+Nanoseconds longest_wait(const std::vector<Fault>& faults) {
+  Nanoseconds wait_ns = 3 * kSecond;
+  for (const Fault& fault : faults) {
+    if (fault.kind == FaultKind::kStoreSlow) wait_ns += 3 * static_cast<Nanoseconds>(fault.size);
+    // Without its standbys, a node's slots can move only by waiting for its leases.
+    // The same holds if a survivor is cut off for longer than the others, and is replaced in turn.
+    if (fault.kind == FaultKind::kPeerCut || fault.kind == FaultKind::kStoreElection)
+      wait_ns += kDefaultTermNs;
+  }
+  return wait_ns;
+}
+
 std::uint32_t count_keys(Random& random, const SimOptions& options) {
   if (options.keys != 0) return options.keys;
   return static_cast<std::uint32_t>(1 + random.below(6)) + (options.nodes > 1 ? 4 : 0);
@@ -42,10 +60,13 @@ World::World(const SimOptions& options)
       random_(options.seed, 1),
       fault_random_(options.seed, 3),
       events_(options.trace),
-      client_count_(options.clients != 0 ? options.clients
-                                         : static_cast<std::uint32_t>(2 + random_.below(5))),
+      client_count_(options.survive        ? kSteadyClients
+                    : options.clients != 0 ? options.clients
+                                           : static_cast<std::uint32_t>(2 + random_.below(5))),
       network_(events_, Random(options.seed, 4), client_count_, options.nodes, totals_),
-      oracle_(events_, choose_keys(random_, count_keys(random_, options))),
+      oracle_(events_, options.survive
+                           ? std::vector<KeyPlan>(std::size_t{kSteadyClients} * kSteadyTasks)
+                           : choose_keys(random_, count_keys(random_, options))),
       faults_(plan_faults(options, client_count_)) {
   make_nodes();
   make_cluster();
@@ -118,8 +139,8 @@ NodePlan World::node_plan() {
   }
   plan.predict = options_.predict;
   plan.engine.ticket_key = SecretKey{{random_.next(), random_.next(), 1, 2}};
-  plan.engine.term_default_ns = kSecond;
-  plan.engine.term_max_ns = 4 * kSecond;
+  plan.engine.term_default_ns = options_.survive ? kDefaultTermNs : kSecond;
+  plan.engine.term_max_ns = options_.survive ? kDefaultTermNs : 4 * kSecond;
   std::vector<ClientKey> keys;
   for (std::uint64_t i = 0; i < client_count_; ++i) keys.push_back({i + 1, "c", client_key(i + 1)});
   plan.keyring = Keyring(std::move(keys));
@@ -129,7 +150,7 @@ NodePlan World::node_plan() {
 
 void World::choose_clock(NodePlan& plan) {
   plan.drift = NodeTime::kDriftMax * random_.both_ways();
-  plan.half_width_ns = random_.spread(kMicrosecond, 50 * kMillisecond);
+  plan.half_width_ns = random_.spread(kMicrosecond, (options_.survive ? 5 : 50) * kMillisecond);
   plan.horizon_step_ns = random_.spread(3 * kSecond, 6 * kSecond);
 }
 
@@ -168,6 +189,14 @@ void World::make_clients() {
     plan.converts = converts;
     if (random_.chance(0.3)) {
       plan.session.lock_delay_ms = static_cast<std::uint32_t>(random_.between(1, 1500));
+    }
+    if (options_.survive) {
+      plan.session = client::SessionOptions();
+      plan.session.client_id = i + 1;
+      plan.session.client_key = client_key(i + 1);
+      plan.tasks = kSteadyTasks;
+      plan.think_ns = 300 * kMillisecond;
+      plan.wait_max_ns = longest_wait(faults_);
     }
     clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history_, plan,
                                                    Random(options_.seed, 100 + i)));

@@ -15,10 +15,11 @@ bool of_cluster(FaultKind kind) {
          kind != FaultKind::kNodeSetBack;
 }
 
-// What a node that is cut off from everything is to its clients.
+// What a node that is mute, or cut off from everything, is to its clients.
 Fault cut_from_clients(const Fault& fault) {
   Fault cut = fault;
-  cut.kind = FaultKind::kPartition;
+  cut.kind = fault.kind == FaultKind::kNodeMute ? FaultKind::kOneWay : FaultKind::kPartition;
+  cut.way = true;
   return cut;
 }
 
@@ -118,6 +119,7 @@ void World::inject(const Fault& fault) {
     case FaultKind::kEavesdropper:
       network_.begin(fault);
       return cluster_->begin(fault);
+    case FaultKind::kNodeMute:
     case FaultKind::kNodeCut:
       network_.begin(cut_from_clients(fault));
       return cluster_->begin(fault);
@@ -129,6 +131,7 @@ void World::inject(const Fault& fault) {
 void World::end(const Fault& fault, Place& place) {
   SimNode& node = *place.node;
   switch (fault.kind) {
+    case FaultKind::kAllStop:
     case FaultKind::kNodeRestart:
       if (node.up()) crash(place);  // it did not end in time
       return start(place);
@@ -159,10 +162,12 @@ void World::end(const Fault& fault) {
     case FaultKind::kEavesdropper:
       network_.end(fault);
       return cluster_->end(fault);
+    case FaultKind::kNodeMute:
     case FaultKind::kNodeCut:
       network_.end(cut_from_clients(fault));
       return cluster_->end(fault);
     case FaultKind::kNodeCrash:
+    case FaultKind::kAllStop:
     case FaultKind::kNodeRestart:
     case FaultKind::kNodeFreeze:
     case FaultKind::kNodeSuspect:

@@ -1,4 +1,4 @@
-// What the cluster thread has an lcore do between two bursts, in slices of kRecordsPerTurn.
+// What the cluster thread has an lcore do between two bursts.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +9,14 @@
 #include "src/lock/fast_path.hpp"
 #include "src/lock/ownership.hpp"
 
-namespace driftlock {
+namespace driftlock::cluster {
 
-inline constexpr std::uint32_t kRecordsPerTurn = 1024;
-inline constexpr std::uint32_t kSweepTurns = 64;
-inline constexpr std::uint32_t kAskTurns = 64;
+// How much of a table an lcore goes through between two bursts, and in one turn of the cluster
+// thread.
+struct Slicing {
+  std::uint32_t records = 1024;
+  std::uint32_t slices = 64;
+};
 
 // Hands the lcore its duties.
 class DutyTask final : public EngineTask {
@@ -45,30 +48,30 @@ class WindowTask final : public EngineTask {
 // many leave slower than the ownership lease runs out.
 class AskTask final : public EngineTask {
  public:
-  AskTask(std::uint32_t& cursor, std::uint32_t turns) : cursor_(cursor), turns_(turns) {}
+  AskTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
-    cursor_ = engine.ask_sessions(cursor_, kRecordsPerTurn);
-    return cursor_ >= engine.options().sessions.sessions_max || --turns_ == 0;
+    cursor_ = engine.ask_sessions(cursor_, left_.records);
+    return cursor_ >= engine.options().sessions.sessions_max || --left_.slices == 0;
   }
 
  private:
   std::uint32_t& cursor_;
-  std::uint32_t turns_;
+  Slicing left_;
 };
 
 // Frees what lies in the slots of others, from `cursor` on; in part, so that the cluster thread is
 // not kept from renewing its lease.
 class SweepTask final : public EngineTask {
  public:
-  SweepTask(std::uint32_t& cursor, std::uint32_t turns) : cursor_(cursor), turns_(turns) {}
+  SweepTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    cursor_ = engine.drop_foreign(cursor_, kRecordsPerTurn, now);
-    return cursor_ >= engine.locks().locks_max() || --turns_ == 0;
+    cursor_ = engine.drop_foreign(cursor_, left_.records, now);
+    return cursor_ >= engine.locks().locks_max() || --left_.slices == 0;
   }
 
  private:
   std::uint32_t& cursor_;
-  std::uint32_t turns_;
+  Slicing left_;
 };
 
 // The lcore has seen whatever was stored before it was asked.
@@ -81,9 +84,11 @@ class BarrierTask final : public EngineTask {
 // allocates nothing.
 class HolderTask final : public EngineTask {
  public:
-  explicit HolderTask(std::size_t holders_max) { holders_.reserve(holders_max); }
+  HolderTask(std::size_t holders_max, const Slicing& slicing) : records_(slicing.records) {
+    holders_.reserve(holders_max);
+  }
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    cursor_ = engine.hand_over(cursor_, kRecordsPerTurn, now, [this](const HandedClaim& holder) {
+    cursor_ = engine.hand_over(cursor_, records_, now, [this](const HandedClaim& holder) {
       whole_ = whole_ && holders_.size() < holders_.capacity();
       if (whole_) holders_.push_back(holder);
     });
@@ -93,6 +98,7 @@ class HolderTask final : public EngineTask {
   [[nodiscard]] std::vector<HandedClaim> take() { return std::move(holders_); }
 
  private:
+  std::uint32_t records_;
   std::vector<HandedClaim> holders_;
   std::uint32_t cursor_ = 0;  // locks
   bool whole_ = true;
@@ -122,4 +128,4 @@ class TakeInTask final : public EngineTask {
   bool taken_ = true;
 };
 
-}  // namespace driftlock
+}  // namespace driftlock::cluster

@@ -1,0 +1,82 @@
+#include "src/cluster/client_reach.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace driftlock::cluster {
+namespace {
+
+constexpr int kQuestionsIn = 2;   // one may be lost
+constexpr int kQuestionsOut = 4;  // a proof takes two
+constexpr Nanoseconds kQuestionOutNs = 250 * kMillisecond;
+constexpr Nanoseconds kTurnNs = 20 * kMillisecond;  // between two turns, as a rule
+constexpr Nanoseconds kWaryNs = kSecond;
+constexpr Nanoseconds kUnheardNs = 200 * kMillisecond;
+constexpr Nanoseconds kReportLastsNs = 500 * kMillisecond;  // a client repeats it sooner
+constexpr Nanoseconds kPauseMinNs = 20 * kSecond;
+constexpr Nanoseconds kPauseMaxNs = 3600 * kSecond;
+
+// False if the clock was set back.
+bool is_within(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
+  return since_ns <= now_ns && now_ns < saturating_add(since_ns, span_ns);
+}
+
+}  // namespace
+
+ClientReach::Step ClientReach::carry_on(Check& check, bool begins, int questions,
+                                        Nanoseconds every_ns, const Facts& facts) const {
+  if (check.questions == 0 ? !begins : facts.now_ns < check.due_ns) return Step::kNone;
+  if (check.questions == 0) check = {.began_ns = facts.now_ns, .pushed = facts.pushed};
+  if (check.questions++ < questions) {
+    check.due_ns = saturating_add(facts.now_ns, every_ns);
+    return Step::kAskClients;
+  }
+  check.questions = 0;
+  const bool had_nobody_to_ask = facts.pushed == check.pushed && pause_ns_ == 0;
+  return had_nobody_to_ask ? Step::kNone : Step::kYield;
+}
+
+// The pause is counted turn by turn, so that no step of the clock prolongs it.
+ClientReach::Step ClientReach::wait_for_trial(Nanoseconds before_ns, Nanoseconds now_ns) {
+  left_ns_ -= is_within(before_ns, kSecond, now_ns) ? now_ns - before_ns : kTurnNs;
+  yielded_ = pause_ns_ != 0 && left_ns_ > 0;
+  if (!yielded_) return Step::kReturn;
+  const bool asks = is_within(heard_ns_, kWaryNs, now_ns) &&
+                    !is_within(way_out_.began_ns, kQuestionOutNs, now_ns);
+  if (asks) way_out_.began_ns = now_ns;
+  return asks ? Step::kAskClients : Step::kNone;
+}
+
+ClientReach::Step ClientReach::turn(const Facts& facts) {
+  const Nanoseconds now_ns = facts.now_ns;
+  const Facts before = std::exchange(last_, facts);
+  const bool heard = facts.received != before.received;
+  const bool was_heard = facts.answers_arrived != before.answers_arrived;
+  // A process that does not run hears nobody.
+  const Nanoseconds away_ns = saturating_add(now_ns, -saturating_add(before.now_ns, kTurnNs + 1));
+  if (heard) heard_ns_ = now_ns;
+  if (facts.reported) reported_ns_ = now_ns;
+  if (heard || away_ns >= silence_ns_ / 2) way_in_.questions = 0;
+  if (was_heard || away_ns >= kQuestionOutNs || !is_within(reported_ns_, kReportLastsNs, now_ns))
+    way_out_.questions = 0;
+  if (was_heard) {
+    answered_ns_ = now_ns;
+    pause_ns_ = 0;
+  }
+  if (yielded_) return wait_for_trial(before.now_ns, now_ns);
+  const bool hears_some = is_within(heard_ns_, kUnheardNs, now_ns);
+  const bool checks_in =
+      facts.reported && !heard && !(hears_some && is_within(way_in_.began_ns, kWaryNs, now_ns));
+  const bool checks_out = facts.reported && !is_within(answered_ns_, kQuestionOutNs, now_ns) &&
+                          !is_within(way_out_.began_ns, kWaryNs, now_ns);
+  const Step in = carry_on(way_in_, checks_in, kQuestionsIn, silence_ns_ / kQuestionsIn, facts);
+  const Step out = carry_on(way_out_, checks_out, kQuestionsOut,
+                            std::max(kQuestionOutNs, silence_ns_ / kQuestionsIn), facts);
+  if (in != Step::kYield && out != Step::kYield) return in == Step::kNone ? out : in;
+  way_in_.questions = way_out_.questions = 0;
+  yielded_ = true;
+  left_ns_ = pause_ns_ = std::clamp(4 * pause_ns_, kPauseMinNs, kPauseMaxNs);
+  return Step::kYield;
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,243 @@
+#include "src/cluster/cluster_node.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "src/cluster/duties.hpp"
+#include "src/cluster/engine_tasks.hpp"
+
+namespace driftlock::cluster {
+
+ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& self,
+                         std::vector<EngineAccess> lcores, ClusterHost& host)
+    : drain_ns_(options.drain_ns),
+      host_(host),
+      engines_(std::move(lcores), options.slicing),
+      member_(options.member, self, [&host] { return host.now(); }),
+      channel_(member_, options.keys, options.encrypts),
+      reach_(options.silence_ns),
+      disk_(options.member.term_default_ns),
+      roster_(member_, engines_.rosters()),
+      standby_(member_) {
+  engines_.set_serve_until(kLongAgo);
+  engines_.set_lease_horizon(kLongAgo);
+}
+
+void ClusterNode::answered(const CoordinatorAnswer& answer) {
+  member_.answered(answer);
+  was_answered_ = true;
+}
+
+Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& from) {
+  const ClockReading now = host_.now();
+  const Arrival arrival = channel_.admit(datagram, now);
+  if (const auto message = message_for(member_, datagram, arrival)) {
+    member_.received(*message);
+    if (const auto news = member_.news_for(*message))
+      host_.send(from, channel_.protect(write(*news, now)));
+  } else if (arrival == Arrival::kFresh) {
+    route(datagram, now);
+  }
+  return arrival;
+}
+
+void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReading& now) {
+  const NodeId self = member_.self().id;
+  if (const auto table = read_table_message(datagram, self)) {
+    member_.heard_of_map(table->map_version);
+    sender_.received(*table, now);  // each of the two takes one direction
+    receiver_.received(*table, member_, now);
+  } else if (const auto receipt = read_roster_receipt(datagram, self)) {
+    roster_.received(*receipt);
+  } else if (auto update = read_roster_update(datagram, self)) {
+    if (!lcore_of(0).engine->options().has_standby) return;
+    const auto answer = standby_.received(*std::move(update));
+    if (answer) send(answer->to, write(*answer, now));
+  }
+}
+
+void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram) {
+  const auto peer = member_.peers().find(to);
+  if (peer == member_.peers().end() || peer->second.record.id == 0) return;  // no address is known
+  host_.send(peer->second.record.peer_endpoint(), channel_.protect(std::move(datagram)));
+}
+
+void ClusterNode::move(std::uint16_t slot, NodeId to) {
+  const auto peer = member_.peers().find(to);
+  const bool is_known = peer != member_.peers().end();
+  member_.want_move(slot, {to, is_known ? peer->second.record.lcore_of(slot) : std::uint16_t{0}});
+}
+
+bool ClusterNode::step() {
+  static constexpr std::array kStages{&ClusterNode::decide, &ClusterNode::tell_duties,
+                                      &ClusterNode::tell_limits, &ClusterNode::hand_over,
+                                      &ClusterNode::speak};
+  (this->*kStages[stage_])();
+  stage_ = (stage_ + 1) % kStages.size();
+  return stage_ != 0;
+}
+
+Nanoseconds ClusterNode::wait_ns() const {
+  if (engines_.has_work()) return 0;
+  const ClockReading now = host_.now();
+  if (now.state == ClockState::kLost) return kLongestWaitNs;
+  const Nanoseconds wake_ns = std::min({member_.wake_at(), roster_.wake_at(), sender_.wake_at()});
+  return std::clamp<Nanoseconds>(saturating_add(wake_ns, -now.tai.middle()), 0, kLongestWaitNs);
+}
+
+void ClusterNode::decide() {
+  now_ = host_.now();
+  if (std::exchange(was_answered_, false)) follow_coordinator();
+  watch_clients();
+  watch_disk();
+  const ClusterHost::ClockVerdict verdict = host_.judge_clock(owns_slots_);
+  member_.judge_clock(verdict.may_take_over, verdict.hands_over);
+  if (stops_) follow_stop();
+  member_.step(engines_.lease_end_wanted());
+}
+
+// Only the coordinator's answers change the map and the peers' records.
+void ClusterNode::follow_coordinator() {
+  owns_slots_ = member_.map().count_of(member_.self().id) != 0;
+  PeerList gossips = gossiping_peers(member_);
+  if (gossips == told_gossip_) return;
+  host_.gossip_with(gossips);
+  told_gossip_ = std::move(gossips);
+}
+
+void ClusterNode::watch_clients() {
+  pass_reports_on();
+  ClientReach::Facts facts{.now_ns = now_.tai.middle(),
+                           .reported = member_.take_yield_hint() && owns_slots_};
+  for (const EngineAccess& lcore : engines_.all()) {
+    facts.received += lcore.counters->datagrams_received.read();
+    facts.pushed += lcore.counters->pushes_sent.read();
+    facts.answers_arrived += lcore.engine->gauges().answers_arrived.read();
+  }
+  switch (reach_.turn(facts)) {
+    case ClientReach::Step::kNone:
+      return;
+    case ClientReach::Step::kAskClients:
+      return engines_.ask_clients();
+    case ClientReach::Step::kYield: {
+      member_.yield();
+      set_serve_until(kLongAgo);
+      BarrierTask barrier;
+      engines_.run_on_all(barrier);
+      return member_.yielded();
+    }
+    case ClientReach::Step::kReturn:
+      return member_.end_yield();
+  }
+}
+
+void ClusterNode::pass_reports_on() {
+  constexpr Nanoseconds kEveryNs = 10 * kMillisecond;
+  std::uint64_t reports = 0;
+  for (const EngineAccess& lcore : engines_.all())
+    reports += lcore.engine->unreachable().reports.read();
+  if (reports == reports_ || !is_due(reported_at_ns_, kEveryNs, now_)) return;
+  reports_ = reports;
+  reported_at_ns_ = now_.tai.latest;
+  for (const EngineAccess& lcore : engines_.all()) {
+    const std::uint64_t owner = lcore.engine->unreachable().owner.load(std::memory_order_relaxed);
+    for (const auto& [id, peer] : member_.peers()) {
+      if (serves_at(peer.record, owner)) member_.report_unreachable(id);
+    }
+  }
+}
+
+void ClusterNode::watch_disk() {
+  const bool was_behind = disk_.is_behind();
+  disk_.turn(host_.disk_horizon(), now_);
+  if (disk_.is_behind() == was_behind) return;
+  member_.judge_disk(!was_behind);
+  host_.log({was_behind ? "the disk of the state directory keeps up again: this node takes slots"
+                        : kDiskIsBehindText,
+             !was_behind});
+}
+
+void ClusterNode::follow_stop() {
+  if (stops_by_ns_ == kNever) {
+    stops_by_ns_ = saturating_add(now_.tai.middle(), drain_ns_);
+    member_.drain(true);
+  }
+  if (!owns_slots_) member_.leave();
+  has_stopped_ = !member_.is_member() || now_.tai.middle() >= stops_by_ns_;
+}
+
+void ClusterNode::tell_duties() {
+  MoveOrder order;
+  if (!sender_.is_settling(member_, now_) && member_.next_move(order))
+    sender_.begin(order, member_, now_);
+  const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
+  gives_holders_ = ready && member_.freeze(*ready);
+  const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
+                  member_.peers().size(), member_.phase() == MemberPhase::kOusted};
+  if (std::exchange(told_, told) != told) engines_.set_duties(member_);
+  host_.remember(member_.highest_epoch(), member_.newest_version());
+}
+
+// An ousted node owns nothing. It sends its clients to the other machine, for which they need
+// sessions.
+void ClusterNode::tell_limits() {
+  const Nanoseconds sessions_until_ns =
+      saturating_add(now_.tai.latest, lcore_of(0).engine->options().term_max_ns);
+  engines_.set_lease_horizon(
+      std::min(host_.disk_horizon(), told_.is_ousted ? sessions_until_ns : member_.horizon()));
+  set_serve_until(told_.is_ousted ? sessions_until_ns : member_.serve_until());
+}
+
+void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {
+  serve_until_ns_ = until_tai_ns;
+  engines_.set_serve_until(until_tai_ns);
+}
+
+// After the duties: slots that move stand still, and holders that were taken in for slots that are
+// served now are not forgotten.
+void ClusterNode::hand_over() {
+  if (gives_holders_) {
+    const MoveOrder& order = *member_.moving();
+    if (auto holders = engines_.holders_to_give(member_.self().lcore_of(order.from.shard))) {
+      sender_.give(*std::move(holders), now_);
+    } else {
+      member_.transferred(order.id, HandOver::kByReclaim);
+    }
+  }
+  receiver_.look(member_, now_);
+  if (receiver_.has_work()) {
+    ForgetTask forget;
+    if (receiver_.must_forget()) engines_.run_on_all(forget);
+    TakeInTask task(receiver_.to_take());
+    if (!receiver_.to_take().empty()) lcore_of(receiver_.to_shard()).run(task);
+    if (const auto answer = receiver_.answer(task.taken(), member_))
+      send(answer->to, write(*answer, now_));
+  }
+  for (TableMessage message; sender_.next(message, now_);) send(message.to, write(message, now_));
+  if (const auto end = sender_.take_end(now_)) member_.transferred(end->first, end->second);
+}
+
+// Before a renewal leaves for the coordinator: a standby's copy is good only for a record that it
+// was told of.
+void ClusterNode::stand_by() {
+  for (const RosterUpdate& update : roster_.step(now_)) send(update.to, write(update, now_));
+  for (Standby::Window& each : standby_.step(host_.now())) {
+    WindowTask task(each.window);
+    lcore_of(each.lcore).run(task);
+    ++windows_;
+    host_.log({"slots of node " + std::to_string(each.former_owner) + " wait only for its " +
+               std::to_string(each.sessions) + " sessions to reclaim"});
+  }
+}
+
+void ClusterNode::speak() {
+  if (lcore_of(0).engine->options().has_standby) stand_by();
+  for (CoordinatorRequest request; member_.next_request(request);) host_.ask_coordinator(request);
+  for (PeerMessage message; member_.next_message(message);) send(message.to, write(message, now_));
+  for (Note note; member_.next_note(note);) host_.log(note);
+  engines_.work();
+}
+
+}  // namespace driftlock::cluster

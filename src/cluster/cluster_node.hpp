@@ -1,0 +1,143 @@
+// ClusterNode: all that a node does as one of a cluster, without I/O. It routes each datagram
+// between nodes to the part that it belongs to, and in each turn tells the engines what the Member
+// has decided. The daemon's cluster thread and the simulator both run this class.
+//
+// It alone sets the engines' duties, their serve_until and their lease horizon. Invariant: the
+// engines learn what they have lost before anything is served for longer.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "src/cluster/client_reach.hpp"
+#include "src/cluster/disk_watch.hpp"
+#include "src/cluster/engines.hpp"
+#include "src/cluster/hand_over.hpp"
+#include "src/cluster/member.hpp"
+#include "src/cluster/peer_channel.hpp"
+#include "src/cluster/peer_list.hpp"
+#include "src/cluster/roster_sender.hpp"
+#include "src/cluster/standby.hpp"
+
+namespace driftlock::cluster {
+
+// The machine around a ClusterNode. No call blocks.
+class ClusterHost {
+ public:
+  struct ClockVerdict {
+    bool may_take_over = true;
+    bool hands_over = false;
+  };
+
+  virtual ~ClusterHost() = default;
+  [[nodiscard]] virtual ClockReading now() const = 0;
+  virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
+  virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
+  virtual void log(const Note& note) = 0;
+  // The lease horizon that is on the disk, and what to write there beside it.
+  [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
+  virtual void remember(std::uint32_t epoch, std::uint64_t map_version) = 0;
+  // The gossip of clocks.
+  [[nodiscard]] virtual ClockVerdict judge_clock(bool owns_slots) = 0;
+  virtual void gossip_with(const PeerList& peers) = 0;
+};
+
+struct ClusterNodeOptions {
+  MemberOptions member;
+  std::vector<SecretKey> keys;  // between nodes; not empty
+  bool encrypts = false;
+  Nanoseconds silence_ns = 100 * kMillisecond;  // of its clients, before it yields
+  Nanoseconds drain_ns = 5 * kSecond;           // at an orderly end, at most
+  Slicing slicing{};
+};
+
+class ClusterNode {
+ public:
+  static constexpr Nanoseconds kLongestWaitNs = 20 * kMillisecond;  // between two turns
+
+  ClusterNode(const ClusterNodeOptions& options, const Incarnation& self,
+              std::vector<EngineAccess> lcores, ClusterHost& host);
+
+  // Between two turns.
+  void answered(const CoordinatorAnswer& answer);
+  // Decrypts in place.
+  Arrival received(std::span<std::uint8_t> datagram, const Endpoint& from);
+  void send(NodeId to, std::vector<std::uint8_t> datagram);
+  void drain(bool draining) { member_.drain(draining); }
+  void remove(NodeId node) { member_.remove(node); }
+  void move(std::uint16_t slot, NodeId to);
+  // Begins an orderly end: the slots are handed over, and the record is deleted.
+  void stop() { stops_ = true; }
+
+  // Does the next stage of a turn; false after the last. Any time may pass between two stages.
+  [[nodiscard]] bool step();
+  // Until the next turn.
+  [[nodiscard]] Nanoseconds wait_ns() const;
+  [[nodiscard]] bool has_stopped() const { return has_stopped_; }
+
+  [[nodiscard]] const Member& member() const { return member_; }
+  [[nodiscard]] const RosterSender& roster() const { return roster_; }
+  [[nodiscard]] Nanoseconds serve_until() const { return serve_until_ns_; }  // as the engines know
+  [[nodiscard]] bool has_yielded() const { return reach_.has_yielded(); }
+  [[nodiscard]] bool disk_is_behind() const { return disk_.is_behind(); }
+  [[nodiscard]] std::uint64_t windows() const { return windows_; }
+
+ private:
+  // What the engines' duties were made from.
+  struct Told {
+    std::uint64_t map_changes = 0;
+    std::uint64_t move = 0;
+    std::size_t peers = 0;
+    bool is_ousted = false;
+    friend bool operator==(const Told&, const Told&) = default;
+  };
+
+  // The stages of a turn.
+  void decide();
+  void tell_duties();
+  void tell_limits();
+  void hand_over();
+  void speak();
+
+  void route(std::span<const std::uint8_t> datagram, const ClockReading& now);
+  void follow_coordinator();
+  void watch_clients();
+  void pass_reports_on();
+  void watch_disk();
+  void follow_stop();
+  void stand_by();
+  void set_serve_until(Nanoseconds until_tai_ns);
+  [[nodiscard]] const EngineAccess& lcore_of(std::uint16_t shard) const {
+    return engines_.all()[member_.self().lcore_of(shard)];
+  }
+
+  const Nanoseconds drain_ns_;
+  ClusterHost& host_;
+  Engines engines_;
+  Member member_;
+  PeerChannel channel_;
+  ClientReach reach_;
+  DiskWatch disk_;
+  HolderSender sender_;
+  HolderReceiver receiver_;
+  RosterSender roster_;
+  Standby standby_;
+
+  std::size_t stage_ = 0;
+  ClockReading now_;  // when the turn began; Member reads the clock itself
+  Told told_;
+  PeerList told_gossip_;
+  Nanoseconds serve_until_ns_ = kLongAgo;
+  bool was_answered_ = false;  // since the last turn
+  bool owns_slots_ = false;
+  bool gives_holders_ = false;  // in this turn
+  std::uint64_t reports_ = 0;   // of clients that do not reach another node
+  Nanoseconds reported_at_ns_ = 0;
+  std::uint64_t windows_ = 0;
+  bool stops_ = false;
+  Nanoseconds stops_by_ns_ = kNever;
+  bool has_stopped_ = false;
+};
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,89 @@
+#include "src/cluster/engines.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/cluster/duties.hpp"
+#include "src/cluster/engine_tasks.hpp"
+
+namespace driftlock::cluster {
+
+Engines::Engines(std::vector<EngineAccess> lcores, const Slicing& slicing)
+    : lcores_(std::move(lcores)),
+      slicing_(slicing),
+      swept_(lcores_.size(), kNil),
+      asked_(lcores_.size(), kNil) {}
+
+std::vector<Roster*> Engines::rosters() const {
+  std::vector<Roster*> rosters;
+  rosters.reserve(lcores_.size());
+  for (const EngineAccess& lcore : lcores_) rosters.push_back(&lcore.engine->roster());
+  return rosters;
+}
+
+Nanoseconds Engines::lease_end_wanted() const {
+  Nanoseconds wanted_ns = kLongAgo;
+  for (const EngineAccess& lcore : lcores_)
+    wanted_ns = std::max(wanted_ns, lcore.engine->lease_end_wanted());
+  return wanted_ns;
+}
+
+void Engines::set_serve_until(Nanoseconds until_tai_ns) const {
+  for (const EngineAccess& lcore : lcores_) lcore.engine->set_serve_until(until_tai_ns);
+}
+
+void Engines::set_lease_horizon(Nanoseconds horizon_tai_ns) const {
+  for (const EngineAccess& lcore : lcores_) lcore.engine->set_lease_horizon(horizon_tai_ns);
+}
+
+void Engines::run_on_all(EngineTask& task) const {
+  for (const EngineAccess& lcore : lcores_) lcore.run(task);
+}
+
+void Engines::set_duties(const Member& member) {
+  while (sweeps()) sweep();  // a slot that comes back must not find what was left in it
+  for (std::size_t i = 0; i < lcores_.size(); ++i) {
+    auto duties = std::make_unique<Duties>();
+    fill_duties(member, *duties, static_cast<std::uint16_t>(i));
+    DutyTask task(duties.get());
+    lcores_[i].run(task);
+    *lcores_[i].duties = std::move(duties);
+    swept_[i] = asked_[i] = 0;
+  }
+}
+
+void Engines::ask_clients() {
+  std::ranges::fill(asked_, 0);
+}
+
+bool Engines::sweeps() const {
+  return std::ranges::min(swept_) < lcores_.front().engine->options().locks.locks_max;
+}
+
+bool Engines::asks() const {
+  return std::ranges::min(asked_) < lcores_.front().engine->options().sessions.sessions_max;
+}
+
+void Engines::sweep() {
+  for (std::size_t i = 0; i < lcores_.size(); ++i) {
+    SweepTask task(swept_[i], slicing_);
+    lcores_[i].run(task);
+  }
+}
+
+void Engines::work() {
+  for (std::size_t i = 0; i < lcores_.size() && asks(); ++i) {
+    AskTask task(asked_[i], slicing_);
+    lcores_[i].run(task);
+  }
+  if (sweeps()) sweep();
+}
+
+std::optional<std::vector<HandedClaim>> Engines::holders_to_give(std::uint16_t lcore) const {
+  constexpr std::size_t kSpare = 1024;  // granted since the gauge was set
+  HolderTask task(lcores_[lcore].engine->gauges().holders.read() + kSpare, slicing_);
+  lcores_[lcore].run(task);
+  return task.whole() ? std::optional(task.take()) : std::nullopt;
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,57 @@
+// Engines: the node's lock engines as the cluster thread drives them, one for each lcore. It keeps
+// the duties that they read, and goes through their tables in slices, so that the thread is never
+// kept from renewing its lease. Owned by the ClusterNode.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "src/cluster/engine_tasks.hpp"
+#include "src/cluster/member.hpp"
+#include "src/lock/fast_path.hpp"
+
+namespace driftlock::cluster {
+
+struct EngineAccess {
+  Engine* engine = nullptr;  // only its atomics and gauges, except in a task
+  const FastPathCounters* counters = nullptr;
+  // Must outlive the lcore's thread, which reads them.
+  std::unique_ptr<Duties>* duties = nullptr;
+  std::function<void(EngineTask&)> run;  // on the lcore; returns when the task is done
+};
+
+class Engines {
+ public:
+  Engines(std::vector<EngineAccess> lcores, const Slicing& slicing);
+
+  [[nodiscard]] const std::vector<EngineAccess>& all() const { return lcores_; }
+  [[nodiscard]] std::vector<Roster*> rosters() const;
+  [[nodiscard]] Nanoseconds lease_end_wanted() const;
+  void set_serve_until(Nanoseconds until_tai_ns) const;
+  void set_lease_horizon(Nanoseconds horizon_tai_ns) const;
+  void run_on_all(EngineTask& task) const;
+
+  // Also begins to free what lies in slots of others, and to tell the clients of the map.
+  void set_duties(const Member& member);
+  // Begins to ask every session to renew.
+  void ask_clients();
+  [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
+  void work();
+  // Every holder in the slots that move. Nothing if there are more than expected.
+  [[nodiscard]] std::optional<std::vector<HandedClaim>> holders_to_give(std::uint16_t lcore) const;
+
+ private:
+  [[nodiscard]] bool sweeps() const;
+  [[nodiscard]] bool asks() const;
+  void sweep();
+
+  std::vector<EngineAccess> lcores_;
+  Slicing slicing_;
+  std::vector<std::uint32_t> swept_;  // by lcore: the next lock
+  std::vector<std::uint32_t> asked_;  // by lcore: the next session
+};
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,92 @@
+#include "src/cluster/joining.hpp"
+
+#include <algorithm>
+
+namespace driftlock::cluster {
+
+Joining::Joining(const MemberOptions& options, const Incarnation& self)
+    : options_(options), self_(self) {}
+
+// One renewal may be the late request of an incarnation that has ended. Two are not.
+bool Joining::found_record(const NodeRecord& record) {
+  if (has_predecessor() && ++found_.renewals >= 2) return false;
+  found_.record = record;
+  return true;
+}
+
+void Joining::found_all(const ClockReading& now) {
+  if (found_.read_at_ns == kNever) found_.read_at_ns = now.tai.latest;
+}
+
+void Joining::unanswered(bool knows_nothing) {
+  was_unanswered_ = true;
+  if (knows_nothing) found_.read_at_ns = kNever;  // the wait for better informed nodes begins anew
+}
+
+Nanoseconds Joining::joins_after(const SlotMap* map, const KnownPast& past) const {
+  if (found_.identity == self_.identity) return kLongAgo;
+  // An empty coordinator may have been emptied. A node that remembers nothing lets the others go
+  // first, unless it was told that the service is new and the coordinator answered at once.
+  const bool may_be_emptied = self_.unknown_leases_ns != 0 || was_unanswered_;
+  if (map == nullptr && past.highest_epoch == 0 && may_be_emptied) {
+    return saturating_add(found_.read_at_ns,
+                          options_.grace_ns + options_.quiet_ns() + 2 * options_.ownership_ns);
+  }
+  if (!found_.record) {
+    const bool was_removed_with_slots = map != nullptr && map->count_of(self_.record.id) != 0;
+    return was_removed_with_slots ? saturating_add(found_.read_at_ns, options_.grace_ns) : kLongAgo;
+  }
+  const NodeRecord& before = *found_.record;
+  // The first release tells no identity; its record is taken for this state directory's.
+  if (!found_.identity.known()) return before.lease_end_tai_ns;
+  // In this state directory the predecessor has ended. Elsewhere promises may still carry it.
+  const bool has_ended = found_.identity.home == self_.identity.home;
+  return has_ended ? kLongAgo : saturating_add(before.lease_end_tai_ns, before.grace_ns);
+}
+
+std::uint32_t Joining::incarnation() const {
+  return has_predecessor() ? found_.record->incarnation + 1 : 0;
+}
+
+Unheard Joining::inherited(bool has_map, const ClockReading& now) const {
+  Unheard given{0, self_.record.horizon_tai_ns};
+  if (has_predecessor()) {
+    const bool on_disk = !found_.identity.known() || found_.identity.home == self_.identity.home;
+    given.raise(
+        {0, saturating_add(found_.record->horizon_tai_ns, on_disk ? 0 : found_.record->grace_ns)});
+  }
+  if (!has_map && self_.unknown_leases_ns != 0) {
+    const Nanoseconds from_ns = std::min(found_.read_at_ns, now.tai.latest);
+    given.raise({self_.unknown_epoch, saturating_add(from_ns, self_.unknown_leases_ns)});
+  }
+  return given;
+}
+
+std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map, const NodeRecord& self,
+                                    Nanoseconds leases_until_ns, const KnownPast& past) {
+  SlotMap map = current;
+  // A node that was alone gave its clients maps too, with its epochs as their versions.
+  const std::uint64_t lone_version = has_map ? 0 : past.highest_epoch;
+  map.version = std::max({current.version, past.map_version, lone_version}) + 1;
+  NewEpochs epochs(current, past.highest_epoch);
+  const std::uint32_t owned = has_map ? current.count_of(self.id) : kSlotCount;
+  std::uint32_t dealt = 0;
+  // After a restore, raise the version above any cached one, or the map is ignored.
+  bool is_needed = past.restore_is_waited_out && current.version <= past.map_version;
+  for (SlotEntry& slot : map.slots) {
+    slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, past.leases_until_ns);
+    if (!has_map || slot.owner.node == self.id) {
+      // Dealt out anew: this incarnation may have another number of lcores.
+      slot.owner = {self.id, static_cast<std::uint16_t>(dealt++ * self.shards / owned)};
+      slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, leases_until_ns);
+    } else if (slot.epoch > past.epoch_at_restore) {
+      continue;  // otherwise its owner may not know that others had it in the lost state
+    }
+    slot.epoch = epochs.of(slot.owner);
+    slot.handed_over = false;
+    is_needed = true;
+  }
+  return is_needed ? std::optional(map) : std::nullopt;
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,63 @@
+// Joining: what a starting node finds under its id at the coordinator, when it may write its own
+// record there, and the map that it joins with. Owned by the Member.
+//
+// Invariant: a node joins only when no other machine can serve under its id any more.
+#pragma once
+
+#include <optional>
+
+#include "src/cluster/absence.hpp"
+#include "src/cluster/known_past.hpp"
+#include "src/cluster/member_options.hpp"
+#include "src/cluster/slot_map.hpp"
+
+namespace driftlock::cluster {
+
+class Joining {
+ public:
+  Joining(const MemberOptions& options, const Incarnation& self);
+
+  // What the coordinator tells. found_record() is false if another machine renews that record.
+  [[nodiscard]] bool found_record(const NodeRecord& record);
+  void found_identity(const Identity& identity) { found_.identity = identity; }
+  void found_all(const ClockReading& now);
+  // `knows_nothing`: neither the coordinator nor the disk has told of a map or an epoch.
+  void unanswered(bool knows_nothing);
+  void forget() { found_ = {}; }
+
+  [[nodiscard]] const std::optional<NodeRecord>& predecessor() const { return found_.record; }
+  // `latest` when all records were first read; kNever before.
+  [[nodiscard]] Nanoseconds read_at() const { return found_.read_at_ns; }
+  // The node may join once `earliest` is past this. `map`: null if the coordinator has none.
+  [[nodiscard]] Nanoseconds joins_after(const SlotMap* map, const KnownPast& past) const;
+  // Above that of the record under this id.
+  [[nodiscard]] std::uint32_t incarnation() const;
+  // The epochs and leases that earlier incarnations may have given.
+  [[nodiscard]] Unheard inherited(bool has_map, const ClockReading& now) const;
+
+ private:
+  struct Found {
+    std::optional<NodeRecord> record;
+    Identity identity;
+    std::uint32_t renewals = 0;  // of that record
+    Nanoseconds read_at_ns = kNever;
+  };
+  // Not if the record is from this incarnation's own join, whose answer was lost.
+  [[nodiscard]] bool has_predecessor() const {
+    return found_.record && found_.identity != self_.identity;
+  }
+
+  const MemberOptions& options_;
+  const Incarnation self_;
+  Found found_;
+  bool was_unanswered_ = false;
+};
+
+// The map that `self` writes when it joins: its own slots, or all if there is no map, under new
+// epochs and closed until `leases_until_ns`. Nothing if the map may stay as it is.
+[[nodiscard]] std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map,
+                                                  const NodeRecord& self,
+                                                  Nanoseconds leases_until_ns,
+                                                  const KnownPast& past);
+
+}  // namespace driftlock::cluster

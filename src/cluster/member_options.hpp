@@ -1,0 +1,40 @@
+// What a Member is given at its start. Plain values.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "src/cluster/identity.hpp"
+#include "src/cluster/node_record.hpp"
+
+namespace driftlock::cluster {
+
+struct MemberOptions {
+  std::string prefix = "/driftlock/main/";
+  Nanoseconds ownership_ns = 200 * kMillisecond;  // term of the ownership lease
+  Nanoseconds renew_ns = 66 * kMillisecond;       // between two renewals
+  Nanoseconds grace_ns = 5 * kSecond;  // how long promises carry past the coordinator's last answer
+  Nanoseconds stagger_ns = 5 * kMillisecond;  // between two survivors' attempts to take over
+  Nanoseconds term_default_ns = 5 * kSecond;  // of clients: the horizon stays this far ahead
+  bool rebalance = true;
+  Nanoseconds rebalance_after_ns = 2 * kSecond;  // since the members last changed
+  std::uint32_t move_slots_max = 128;            // in one hand-over
+
+  // Between two renewals at the coordinator, while promises carry the lease.
+  [[nodiscard]] Nanoseconds quiet_ns() const { return std::min(kSecond, grace_ns / 3); }
+};
+
+// The node that starts, and what its state directory remembers.
+struct Incarnation {
+  NodeRecord record;  // horizon_tai_ns: no earlier incarnation promised a lease past it
+  Identity identity;
+  std::uint32_t epoch_seen = 0;   // no token that it knew of, or gave, has a higher one
+  std::uint64_t map_version = 0;  // of the newest map that it has seen
+  // If its state is lost and the coordinator has no map either: the epoch to begin above, and how
+  // long to wait for earlier leases.
+  std::uint32_t unknown_epoch = 0;
+  Nanoseconds unknown_leases_ns = 0;
+};
+
+}  // namespace driftlock::cluster

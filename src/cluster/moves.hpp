@@ -1,0 +1,66 @@
+// Moves: which of this node's slots go to which living node next, and how far that hand-over has
+// come (move_stage.hpp). One at a time. Owned by the Member, which swaps the map.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "src/cluster/member_options.hpp"
+#include "src/cluster/move_stage.hpp"
+#include "src/cluster/notes.hpp"
+#include "src/cluster/placement.hpp"
+
+namespace driftlock::cluster {
+
+// A hand-over to be carried out. When `to` is ready, Member::freeze() makes the engine of `from`
+// stop serving these slots and give their holders away. Member::transferred() tells the end.
+struct MoveOrder {
+  std::uint64_t id = 0;
+  OwnerEndpoint from;
+  OwnerEndpoint to;
+  std::vector<std::uint16_t> slots;
+};
+
+// How a hand-over has ended. If the locks could not be sent, their holders reclaim them, and
+// nothing fresh is granted before the leases of the old owner are over.
+enum class HandOver : std::uint8_t { kFailed, kByReclaim, kWithLocks };
+
+class Moves {
+ public:
+  Moves(const MemberOptions& options, Notes& notes) : options_(options), notes_(notes) {}
+
+  [[nodiscard]] MoveStage stage() const { return stage_; }
+  [[nodiscard]] const MoveOrder& order() const { return order_; }
+  [[nodiscard]] const std::vector<NodeId>& owners(const SlotMap& map) {
+    return placement_.owners(map);
+  }
+
+  void want(std::uint16_t slot, OwnerEndpoint to) { wanted_.push_back({slot, {}, to}); }
+  // The endpoints that can take slots.
+  void see_members(std::vector<OwnerEndpoint> members, const ClockReading& now);
+  // Begins the next hand-over under the number `id`, if one is due. A drain and a move by hand do
+  // not depend on `may_balance`.
+  [[nodiscard]] bool choose(std::uint64_t id, const SlotMap& map, const NodeRecord& self,
+                            bool may_balance, const ClockReading& now);
+  void advance(MoveEvent event, const ClockReading& now);
+  void give(HandOver how, const ClockReading& now);
+  // Makes the slots of the order those of their next owner.
+  void write_to(SlotMap& map, NewEpochs& epochs, Nanoseconds leases_until_ns) const;
+  // Returns how many slots the newer map has handed over.
+  [[nodiscard]] std::size_t follow(const SlotMap& map, const ClockReading& now);
+  // Only if nothing is served before a newer map is known.
+  void abandon();
+
+ private:
+  const MemberOptions& options_;
+  Notes& notes_;
+  MoveStage stage_ = MoveStage::kNone;
+  MoveOrder order_;
+  bool with_locks_ = false;
+  std::vector<SlotMove> wanted_;  // by an operator
+  std::vector<OwnerEndpoint> members_;
+  Nanoseconds members_since_ns_ = kLongAgo;
+  PlacementMemory placement_;
+};
+
+}  // namespace driftlock::cluster
