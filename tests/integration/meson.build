@@ -76,6 +76,14 @@ test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftl
     '--cases', 'killed,frozen', '--sessions', '8', '--locks', '10', '--term-ms', '5000', '--ownership-ms', '500'],
   suite: 'threads', is_parallel: false, timeout: 600)
 
+# One minute with a fixed seed in every run; ten minutes with a fresh one on demand.
+slow_disk = shared_module('slow_disk', 'chaos/slow_disk.c')
+foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']]}
+  test(name, python, args: [files('chaos/chaos_test.py'), driftlockd, driftlock_exe, slow_disk, plan[1]],
+    env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
+    suite: plan[0], is_parallel: false, timeout: 900)
+endforeach
+
 test('cluster_moves', python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm],
   suite: 'integration', is_parallel: false, timeout: 300)
 

@@ -89,6 +89,9 @@ class Cluster:
     def endpoints(self):
         return ",".join(f"http://{address(ETCD_NET, 100 + i)}:2379" for i in (1, 2, 3))
 
+    def environment(self, _number):
+        return {}
+
     def write_keys(self):
         os.umask(0o077)
         with open(f"{self.folder}/keys.toml", "w", encoding="utf-8") as file:
@@ -131,7 +134,7 @@ class Cluster:
         command = [self.arguments.driftlockd]
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]
-        self.nodes[number] = Process(command, self.namespaces[number - 1])
+        self.nodes[number] = Process(command, self.namespaces[number - 1], self.environment(number))
         self.nodes[number].__enter__()
         self.nodes[number].wait_for("driftlockd ready")
 
