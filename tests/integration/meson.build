@@ -166,6 +166,8 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     kwargs: over, priority: 1)
   test('python_programs' + suffix, python,
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over, is_parallel: false)
+  test('python_holders' + suffix, python,
+    args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
   test('python_cluster' + suffix, python,

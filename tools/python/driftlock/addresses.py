@@ -59,7 +59,7 @@ class ServerNames:
         with self._resolving:
             for host, port in self._addresses:
                 try:
-                    found: list[Any] = socket.getaddrinfo(host, port, type=socket.SOCK_DGRAM)
+                    found: list[Any] = socket.getaddrinfo(host, port, 0, socket.SOCK_DGRAM)
                 except (OSError, UnicodeError) as error:
                     trouble = f"{host!r} has no address: {error}"
                     continue

@@ -1,7 +1,7 @@
 """What a program may pass, checked before anything is sent: one wrong argument costs one call."""
 
 import math
-from typing import Any
+from typing import Any, NamedTuple
 
 from .errors import WrongArgument
 from .names import NAME_BYTES_MAX, key_of_name
@@ -56,6 +56,24 @@ def name_bytes(key: str | bytes) -> bytes:
     if len(name) > NAME_BYTES_MAX:
         raise WrongArgument(f"a lock's name has 1 to {NAME_BYTES_MAX} bytes, not {len(name)}")
     return name
+
+
+class LockRequest(NamedTuple):
+    key: str | bytes  # as the program gave it
+    name: bytes
+    mode: Mode
+    wait_ns: int
+    permits: int
+    permits_max: int
+    hold_ns: int | None
+
+
+def lock_request(key: str | bytes, wait: float | None, mode: Any, wanted: Any, of_all: Any,
+                 hold: float | None) -> LockRequest:
+    name, kind = name_bytes(key), lock_mode(mode)
+    counts = permits(wanted, of_all, kind) if kind is Mode.SEMAPHORE or wanted or of_all else (0, 0)
+    return LockRequest(key, name, kind, duration_ns(wait, "wait"), *counts,
+                       None if hold is None else duration_ns(hold, "hold"))
 
 
 def text_name(key: str) -> str:

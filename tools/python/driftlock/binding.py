@@ -1,16 +1,15 @@
 """libdriftlock's functions for this package (hw/python_binding.cpp), where the library is installed."""
 
-import asyncio
 import ctypes
 import functools
 import os
 import struct
 import threading
-from concurrent.futures import Future
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
 from types import SimpleNamespace
 from typing import Any
 
+from .calls import Answered
 from .errors import DriftlockError, NodeSilent, Refused
 from .wire import Status
 
@@ -28,19 +27,14 @@ class Settings(ctypes.Structure):
 
 
 class Call(ctypes.Structure):
-    """One operation. Once it is freed it is cancelled, and what it was granted is released."""
+    """One operation. Once it is freed it is cancelled, and what it was granted is released. load() sets its
+    __del__ to the library's function itself: a signal handler could interrupt a finalizer written in Python."""
     _fields_ = [("call", c_void_p), ("id", c_uint64)]
-    _library = library  # still there while the interpreter ends
 
     def text(self) -> bytes:
         """The reply and what follows it, or why there is none."""
         length = c_size_t()
         return ctypes.string_at(library.text(self, length), length.value)
-
-    def free(self) -> None:
-        self._library.free(self)
-
-    __del__ = free
 
 
 _CALL = POINTER(Call)
@@ -73,6 +67,8 @@ def load() -> bool:
             function = getattr(found, f"driftlock_python1_{name}")
             function.restype, function.argtypes = result, arguments
             setattr(library, name, function)
+        as_method = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyInstanceMethod_New", ctypes.pythonapi))
+        setattr(Call, "__del__", as_method(library.free))
     except (OSError, AttributeError) as error:
         if named:
             raise DriftlockError(f"DRIFTLOCK_LIBRARY: {error}") from None
@@ -91,7 +87,7 @@ class Connection:
         if self.pointer is None:
             outcome, why = library.outcome(failure), failure.text().decode(errors="replace")
             raise NodeSilent(why) if outcome == NO_ANSWER else Refused("a session", Status(outcome), why)
-        self._waiting: dict[int, Future[None]] = {}
+        self._waiting: dict[int, Answered] = {}
         self._ended = False
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
         self.thread.start()
@@ -105,38 +101,29 @@ class Connection:
         library.end(self.pointer)
 
     def wait(self, call: Call) -> int:
-        """The outcome of a pending call. An interrupt cancels it."""
-        try:
-            self._expect(call).result()
-            return self._outcome(call)
-        except BaseException:
-            call.free()
-            raise
+        """The outcome of a pending call."""
+        self._expect(call).wait()
+        return self._outcome(call)
 
     async def wait_async(self, call: Call) -> int:
-        try:
-            await asyncio.wrap_future(self._expect(call))
-            return self._outcome(call)
-        except BaseException:
-            call.free()
-            raise
+        await self._expect(call).wait_async()
+        return self._outcome(call)
 
     def _outcome(self, call: Call) -> int:
         if self._ended:
             raise DriftlockError("this client is closed")
         return library.outcome(call)
 
-    def _expect(self, call: Call) -> Future[None]:
-        future: Future[None] = Future()
-        self._waiting[call.id] = future
+    def _expect(self, call: Call) -> Answered:
+        answered = self._waiting[call.id] = Answered()
         if self._ended or library.outcome(call) != PENDING:
             self._tell(call.id)
-        return future
+        return answered
 
     def _tell(self, number: int) -> None:
-        future = self._waiting.pop(number, None)
-        if future is not None and future.set_running_or_notify_cancel():
-            future.set_result(None)
+        answered = self._waiting.pop(number, None)
+        if answered is not None:
+            answered.set()
 
     def _run(self) -> None:
         while number := library.next(self.pointer):

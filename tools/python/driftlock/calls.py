@@ -1,5 +1,7 @@
 """Call: a request under way; and which of a session's few request slots it may take."""
 
+import asyncio
+import contextlib
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -14,29 +16,42 @@ RENEWAL_SLOT = 0
 # Without a slot: answers are told apart by nonce.
 UNNUMBERED = Op.TIME, Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED
 MAY_GRANT = Op.ACQUIRE, Op.ACQUIRE_GROUP, Op.CONVERT
+_GO_FIRST = {Op.RECLAIM: (Op.RELEASE, Op.CONVERT), Op.RELEASE: (Op.RECLAIM, Op.CONVERT), Op.CONVERT: (Op.RECLAIM,),
+             Op.ACQUIRE: (Op.RELEASE,)}
 
 
-class Answered(threading.Event):
-    """Told to an event loop as well, which waits for many at once."""
+class Answered:
+    """An event with one waiter, a thread or a task. An exception from a signal handler can leave the inner lock of a
+    threading.Event held; this class has no such lock."""
 
     def __init__(self) -> None:
-        super().__init__()
-        self._then: Callable[[], Any] | None = None
+        self._is_set = False
+        self._gate = threading.Lock()
+        self._gate.acquire()
+        self._wake_task: Callable[[], Any] | None = None
 
-    def then(self, act: Callable[[], Any]) -> None:
-        """Calls act() once it is set, at once where it is. It must not block."""
-        self._then = act
-        if self.is_set():
-            self._act()
+    def is_set(self) -> bool:
+        return self._is_set
 
     def set(self) -> None:
-        super().set()
-        self._act()
+        was_set, self._is_set = self._is_set, True
+        if was_set:
+            return
+        self._gate.release()
+        if self._wake_task is not None:
+            with contextlib.suppress(RuntimeError):  # its loop has ended
+                self._wake_task()
 
-    def _act(self) -> None:
-        act, self._then = self._then, None
-        if act is not None:
-            act()
+    def wait(self, timeout_s: float | None = None) -> bool:
+        if not self._is_set:
+            self._gate.acquire(timeout=-1 if timeout_s is None else min(max(timeout_s, 0), threading.TIMEOUT_MAX))
+        return self._is_set
+
+    async def wait_async(self) -> None:
+        loop, event = asyncio.get_running_loop(), asyncio.Event()
+        self._wake_task = lambda: loop.call_soon_threadsafe(event.set)
+        if not self._is_set:
+            await event.wait()
 
 
 class Call:
@@ -59,6 +74,8 @@ class Call:
         self.deadlocked = False  # the node has seen it in a cycle of waits
         self.abandoned = False
         self.returned = False  # what it was granted is given back
+        self.cancels: Call | None = None  # of a cancel: the call that it gives up
+        self.cancelling = False  # its cancel is unanswered, and may give its grant back
 
     def answer_here(self, status: Status) -> None:
         """In the place of the node."""
@@ -81,6 +98,15 @@ def free_slot(calls: dict[int, Call], slots: int, call: Call) -> int | None:
         same = any(other.waits and other.key == call.key for other in calls.values())
         needed = slots // 2 if same else min(2, slots - 1)
     return free[0] if len(free) >= needed else None
+
+
+def must_wait(calls: dict[int, Call], call: Call, separates_holds: bool) -> bool:
+    """Whether a call about the same lock must be answered first. A reclaim resets the hold's mode and count, and brings
+    a released hold back. A node without separate holds would count an acquire with the hold that is being released."""
+    earlier = _GO_FIRST.get(call.op)
+    if earlier is None or (call.op == Op.ACQUIRE and separates_holds):
+        return False
+    return any(other.op in earlier and other.key == call.key and not other.queued for other in calls.values())
 
 
 def request_records(op: Op, slot: int, sequence: int, fields: dict[str, Any], may_pack: bool = False) -> bytes:

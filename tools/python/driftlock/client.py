@@ -3,22 +3,22 @@
 import atexit
 import math
 import os
-import queue
 import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from . import clocks, election, keeper, wire
-from .arguments import FOREVER_NS, duration_ns, key_bytes, lock_mode, name_bytes, number, \
-    permits as checked_permits, text_name
-from .asker import current_asker
+from . import clocks, election, green, keeper, wire
+from .arguments import FOREVER_NS, LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, \
+    text_name
+from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .description import describe_program
 from .errors import REFUSALS, DriftlockError, LockLost, NodeSilent, Refused, refusal
+from .grants import Grant, Grants
 from .held import Hold
 from .keys import ClientKey, load_key
 from .locked import Locked
-from .locks import Lock, Locks, Residuals, unless_forked
+from .locks import Lock, Locks, Residuals
 from .names import key_of_name
 from .nodes import Nodes
 from .opening import Wishes
@@ -32,6 +32,7 @@ from .wire import Mode, Op, Status
 _LEARN = 0.25
 _HOLDS_KNOWN = 4096
 _LATER_S = 0.025   # before a node is asked again that said no for now
+_GUARD_S = 0.002   # between two tries for a hold's guard
 _LONGER = 1.5      # each time
 _LATEST_S = 0.5
 _WAITED_NS = 1_000_000_000  # an answer that took so long was one to a wait
@@ -91,6 +92,7 @@ class Client:
             raise DriftlockError(f"lock_delay is 60 s at most, not {lock_delay!r}")
         self._process = os.getpid()
         self._closed = False
+        self._grants = Grants()
         wishes = Wishes(own._replace(encrypt=own.encrypt or encrypt), os.urandom(8), duration_ns(term, "term"),
                         delay_ms, bool(early_grants))
         self._connect(servers, wishes, describe_program(description))
@@ -101,11 +103,11 @@ class Client:
         self._turns = Turns()
         self._early_grants = wishes.early_grants
         # Its threads know nothing of this object, so that it can be forgotten.
-        self._changes = changes = queue.SimpleQueue()
+        self._changes = changes = green.Mailbox()
         self._nodes = Nodes(servers, wishes=wishes, patience_s=self._patience_s, description=description,
                             on_change=lambda _: changes.put(True))
         self._keeper = keeper.Keeper(self._nodes, changes, delays_locks=wishes.lock_delay_ms != 0)
-        self._end = weakref.finalize(self, unless_forked(keeper.close_later), changes)
+        self._end = weakref.finalize(self, keeper.close_later, changes, self._process)
         self._end.atexit = False
         try:
             self._nodes.session_for(None)
@@ -116,15 +118,26 @@ class Client:
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
              permits_max: int = 0, hold: float | None = None, reentrant: bool = True) -> Lock:
         """A Lock. `wait`: seconds, 0 tries, None or float("inf") waits for as long as it takes. `hold`: seconds for
-        which it will be held, as far as known; else as learnt from earlier holds of this key. A thread that has
-        it may take it again, unless it is not `reentrant`: then it waits for itself, too."""
-        return run(self._lock(current_asker() if reentrant else object(), key, wait, mode, permits, permits_max, hold))
+        which it will be held, as far as known; else as learnt from earlier holds of this key. The thread, task or
+        request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too."""
+        self._check_usable()
+        request = lock_request(key, wait, mode, permits, permits_max, hold)
+        runner = current_runner() if reentrant else None
+        if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
+            again = Lock(self, own, key)
+            if self._grants.join(own, again, request.mode):
+                return again
+            del own, again  # the wait must not keep that grant alive
+        return self._lock(request, runner)
 
     def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
                    permits: int = 0, permits_max: int = 0, hold: float | None = None) -> AsyncRequest:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
-        return AsyncRequest(lambda: self._lock(object(), key, wait, mode, permits, permits_max, hold))
+        async def take() -> Lock:
+            self._check_usable()
+            return await self._lock_async(lock_request(key, wait, mode, permits, permits_max, hold))
+        return AsyncRequest(take)
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
         """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it."""
@@ -140,40 +153,44 @@ class Client:
         can say it."""
         return election.watch(self, text_name(key))
 
-    def _lock(self, asker, key, wait, mode, permits, permits_max, hold):
-        self._check_usable()
-        full, mode, wait_ns = name_bytes(key), lock_mode(mode), duration_ns(wait, "wait")
-        name = key_of_name(full)
-        permits, permits_max = checked_permits(permits, permits_max, mode)
-        again = None if mode == Mode.SEMAPHORE else self._keeper.again(key, name, mode, asker)
-        if again is not None:
-            return Lock(self, again, key)
-        if self._early_grants and mode == Mode.EXCLUSIVE and (early := self._take_early(name)):
-            return Lock(self, self._keeper.add(early, name, asker), key)
-        pending = Pending()
-        try:
-            session, call, turn = yield from self._acquire(
-                Op.ACQUIRE, repr(key), [name], wait_ns, mode == Mode.SHARED, pending,
-                namespace_id=self._namespace, key=name, mode=mode, permits=permits, permits_max=permits_max,
-                predicted_release_ns=self._predict(name, hold))
-            lock = self._granted(session, call, key, call.records, call.reply.token, call.reply.ticket, asker,
-                                 turn)
-            pending.over()
-        except BaseException:  # an interrupt, too
-            pending.give_back()
-            raise
-        if full != name:
-            session.tell_name({"namespace_id": self._namespace, "key": name}, full)
+    def _new_lock(self, grant: Grant, key: str | bytes, runner: Runner | None) -> Lock:
+        lock = Lock(self, grant, key)
+        self._grants.add(grant, lock, runner)
         return lock
 
-    def _take_early(self, name: bytes) -> Hold | None:
+    def _lock(self, request: LockRequest, runner: Runner | None) -> Lock:
+        return run(self._lock_steps(request, runner))
+
+    async def _lock_async(self, request: LockRequest) -> Lock:
+        return await run_async(self._lock_steps(request, None))
+
+    def _lock_steps(self, request, runner):
+        key, full, mode, wait_ns, permits, permits_max, hold_ns = request
+        name, pending = key_of_name(full), Pending()
+        try:
+            hold = self._take_early(name, pending) if self._early_grants and mode == Mode.EXCLUSIVE else None
+            if hold is None:
+                session, call = yield from self._acquire(
+                    Op.ACQUIRE, repr(key), [name], wait_ns, mode == Mode.SHARED, pending,
+                    namespace_id=self._namespace, key=name, mode=mode, permits=permits, permits_max=permits_max,
+                    predicted_release_ns=self._predict(name, hold_ns))
+                hold = Hold(wire.parse_request(call.records), call.reply.token, call.reply.ticket, session, call.lease)
+                if full != name:
+                    session.tell_name({"namespace_id": self._namespace, "key": name}, full)
+            return self._granted({key: hold}, runner, pending)[0]
+        except BaseException:  # an interrupt, too
+            pending.abandon()
+            raise
+
+    def _take_early(self, name: bytes, pending: Pending) -> Hold | None:
         session = self._nodes.ready_session(slot_of(self._namespace, name))
-        taken = session and session.take_early((self._namespace, name))
-        if not taken:
-            return None
-        request = wire.parse_request(wire.request(Op.ACQUIRE, namespace_id=self._namespace, key=name))
-        hold = Hold(request, taken[0].token, taken[0].ticket, session, taken[1])
-        return None if self._keeper.is_too_late(hold) else hold
+        if taken := session and session.take_early((self._namespace, name), pending):
+            request = wire.parse_request(wire.request(Op.ACQUIRE, namespace_id=self._namespace, key=name))
+            hold = Hold(request, taken[0].token, taken[0].ticket, session, taken[1])
+            if not self._keeper.is_too_late(hold):
+                return hold
+        pending.give_back()
+        return None
 
     def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode.
@@ -184,26 +201,23 @@ class Client:
         wait_ns = duration_ns(wait, "wait")
         if not 1 <= len(modes) <= wire.GROUP_MAX:
             raise DriftlockError(f"a group has 1 to {wire.GROUP_MAX} keys, not {len(modes)}")
-        return self._lock_all(modes, wait_ns)
+        runner = current_runner()
+        if any(self._grants.own(name_bytes(key), runner) for key in modes):
+            raise Refused(repr(list(modes)), Status.MODE_CONFLICT)  # it would wait for itself
+        return self._lock_all(modes, wait_ns, runner)
 
-    def _lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int) -> Locks:
+    def _lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int, runner: Runner) -> Locks:
         members = [{"namespace_id": self._namespace, "mode": each, "key": key_bytes(key)}
                    for key, each in modes.items()]
-        names = [member["key"] for member in members]
-        asker, pending = current_asker(), Pending()
-        if self._keeper.holds_any(names, asker):
-            raise Refused(repr(list(modes)), Status.MODE_CONFLICT)  # it would wait for itself
+        names, pending = [member["key"] for member in members], Pending()
         try:
-            session, call, turn = run(self._acquire(Op.ACQUIRE_GROUP, repr(list(modes)), names, wait_ns, False,
-                                                    pending, members=members))
-            locks = [self._granted(session, call, key, wire.request(Op.ACQUIRE, **member), *grant, asker,
-                                   turn if number == 0 else None)
-                     for number, (key, member, grant) in
-                     enumerate(zip(modes, members, wire.parse_grants(call.more), strict=False))]
-            pending.over()
-            return Locks(locks)
+            session, call = run(self._acquire(Op.ACQUIRE_GROUP, repr(list(modes)), names, wait_ns, False, pending,
+                                              members=members))
+            holds = {key: Hold(wire.parse_request(wire.request(Op.ACQUIRE, **member)), *grant, session, call.lease)
+                     for key, member, grant in zip(modes, members, wire.parse_grants(call.more), strict=False)}
+            return Locks(self._granted(holds, runner, pending))
         except BaseException:
-            pending.give_back()
+            pending.abandon()
             raise
 
     def query(self, key: str | bytes) -> LockState:
@@ -276,14 +290,12 @@ class Client:
                                  "this one: make another here")
 
     def _acquire(self, op, what, names, wait_ns, shares, pending, **fields):
-        """(session, call, what ends its turn) of one that was granted."""
+        """(session, call) of one that was granted."""
         deadline_ns = min(clocks.local_ns() + wait_ns, FOREVER_NS)
-        turn = None
 
         def ask(session):
-            nonlocal turn
-            if not session.separates_holds and turn is None:
-                turn = yield Work(lambda: self._take_turn(what, names, shares, deadline_ns, wait_ns > 0))
+            if not session.separates_holds and pending.turn is None:
+                pending.turn = yield Work(lambda: self._take_turn(what, names, shares, deadline_ns, wait_ns > 0))
             left_ns = max(deadline_ns - clocks.local_ns(), 0)
             endless = deadline_ns == FOREVER_NS
             return (yield Ask(session, op, {
@@ -291,29 +303,24 @@ class Client:
                 "flags": wire.OWN_HOLD, "timeout_s": None if endless else left_ns / 1e9 + self._patience_s}))
 
         pause_s = _LATER_S
-        try:
-            while True:
-                try:
-                    session, call = yield from self._routed(names[0], deadline_ns, ask)
-                    if call.reply.status == Status.OK and self._is_too_late(session, call, fields):
-                        pending.give_back()
-                        continue
-                    if call.reply.status != Status.NOT_READY or clocks.local_ns() >= deadline_ns:
-                        break
-                except NodeSilent:  # who waits does so while its node is away
-                    if clocks.local_ns() >= deadline_ns:
-                        raise
-                yield Pause(pause_s)  # old leases may still live
-                pause_s = min(pause_s * _LONGER, _LATEST_S)
-            if call.reply.status == Status.BUSY and wait_ns > 0:  # nothing was left of the wait when it was sent
-                raise refusal(what, Status.TIMEOUT, False)
-            if call.reply.status != Status.OK:
-                raise refusal(what, call.reply.status, call.deadlocked)
-        except BaseException:
-            if turn is not None:
-                turn()
-            raise
-        return session, call, turn
+        while True:
+            try:
+                session, call = yield from self._routed(names[0], deadline_ns, ask)
+                if call.reply.status == Status.OK and self._is_too_late(session, call, fields):
+                    pending.give_back()
+                    continue
+                if call.reply.status != Status.NOT_READY or clocks.local_ns() >= deadline_ns:
+                    break
+            except NodeSilent:  # who waits does so while its node is away
+                if clocks.local_ns() >= deadline_ns:
+                    raise
+            yield Pause(pause_s)  # old leases may still live
+            pause_s = min(pause_s * _LONGER, _LATEST_S)
+        if call.reply.status == Status.BUSY and wait_ns > 0:  # nothing was left of the wait when it was sent
+            raise refusal(what, Status.TIMEOUT, False)
+        if call.reply.status != Status.OK:
+            raise refusal(what, call.reply.status, call.deadlocked)
+        return session, call
 
     def _is_too_late(self, session: Any, call: Any, fields: dict[str, Any]) -> bool:
         """Whether the grant is that of an owner whose successor has been told that this client holds nothing more."""
@@ -342,12 +349,15 @@ class Client:
             taken.append(name)
         return leave
 
-    def _granted(self, session, call, key, records, token, ticket, asker, turn):
-        request = wire.parse_request(records)
-        hold = Hold(request, token, ticket, session, call.lease)
-        if turn is not None:
-            hold.leave_turn = turn
-        return Lock(self, self._keeper.add(hold, request.key, asker), key)
+    def _granted(self, holds, runner, pending):
+        """A Lock for each hold, by key."""
+        if pending.turn is not None:
+            next(iter(holds.values())).leave_turn = pending.turn
+        grants = {key: Grant(None, name_bytes(key), Mode(hold.mode)) for key, hold in holds.items()}
+        for key, hold in holds.items():
+            self._keeper.add(hold, grants[key], pending)
+        pending.hand_over()
+        return [self._new_lock(grant, key, runner) for key, grant in grants.items()]
 
     def _routed(self, name, until_ns, ask):
         """(session, call) of what ask(session) yields, from the node that serves the lock."""
@@ -377,58 +387,61 @@ class Client:
             yield Pause(pause_s)
             pause_s = min(pause_s * _LONGER, _LATEST_S)
 
-    def _ask_holder(self, lock, op, timeout_s, **fields):
+    def _ask_holder(self, key, hold, op, timeout_s, **fields):
         """The answer about a lock that is held, from whoever it is held by when it comes to that."""
-        hold = lock._hold
         while True:
             call = yield Ask(hold.place[0], op, {"argument": hold.token, "timeout_s": timeout_s, **hold.name, **fields})
-            if call.reply.status not in _ELSEWHERE:
+            status = call.reply.status
+            # If its slot has been away and is back, the node knows the hold only after a reclaim.
+            if status not in _ELSEWHERE and (status != Status.NOT_HELD or self._keeper.is_settled(hold)):
                 return call.reply
             yield Pause(_LATER_S)
             while not (yield Work(lambda: self._keeper.settle_now(hold))):
                 yield Pause(_LATER_S)
             if hold.lost:
-                raise LockLost(f"{lock.key!r} is not held any more")
+                raise LockLost(f"{key!r} is not held any more")
 
-    def _convert(self, lock, mode, wait_ns):
-        hold = lock._hold
+    def _convert(self, key: str | bytes, share: Any, mode: Mode, wait_ns: int) -> None:
+        run(self._convert_steps(key, share.hold, mode, wait_ns))
+
+    def _convert_steps(self, key, hold, mode, wait_ns):
         timeout_s = None if wait_ns == FOREVER_NS else wait_ns / 1e9 + self._patience_s
-        yield from _enter(hold.guard)
+        pending = Pending()
+        yield from _enter(key, hold)
         try:
             hold.lowered = mode == Mode.SHARED
-            try:
-                reply = yield from self._ask_holder(lock, Op.CONVERT, timeout_s, mode=mode,
-                                                    predicted_release_ns=wait_ns)
-            except NodeSilent:
-                self._keeper.remove(hold)  # under which token it is held is not known
-                raise
+            reply = yield from self._ask_holder(key, hold, Op.CONVERT, timeout_s, mode=mode, pending=pending,
+                                                predicted_release_ns=wait_ns)
+            if reply.status == Status.OK:
+                hold.mode = mode
+                self._keeper.rename(hold, reply.token, reply.ticket)
             hold.lowered = False
-            if reply.status == Status.NOT_HELD:
-                self._keeper.remove(hold)
-                raise LockLost(f"{lock.key!r} is not held any more")
-            if reply.status != Status.OK:
-                raise REFUSALS.get(reply.status, Refused)(repr(lock.key), reply.status)
-            hold.mode = mode
-            self._keeper.rename(hold, reply.token, reply.ticket)
+            if reply.status == Status.NOT_HELD or hold.lost:
+                raise LockLost(f"{key!r} is not held any more")
+        except BaseException:
+            pending.give_back()  # an upgrade has a token of its own
+            raise
         finally:
             hold.guard.release()
+        if reply.status != Status.OK:
+            raise REFUSALS.get(reply.status, Refused)(repr(key), reply.status)
 
-    def _release(self, lock):
-        hold = lock._hold
-        yield from _enter(hold.guard)
+    def _release(self, lock: Lock, share: Any) -> Residuals:
+        return run(self._release_steps(lock, share))
+
+    async def _release_async(self, lock: Lock, share: Any) -> Residuals:
+        return await run_async(self._release_steps(lock, share))
+
+    def _release_steps(self, lock, share):
+        hold = share.hold
+        if not self._keeper.leave(share):
+            return Residuals(0, 0)
+        yield from _enter(lock.key, hold)
         try:
-            if not self._keeper.begin_release(hold):
-                return Residuals(0, 0)
-            try:
-                again = wire.GRANT_AGAIN if self._early_grants and hold.mode == Mode.EXCLUSIVE else 0
-                reply = yield from self._ask_holder(lock, Op.RELEASE, self._patience_s, flags=again,
-                                                    predicted_release_ns=clocks.tai_ns())
-            except BaseException as error:
-                if not isinstance(error, DriftlockError):  # an interrupt: the node must hear of it all the same
-                    hold.place.session.release_later({**hold.name, "argument": hold.token})
-                raise
-            finally:
-                self._keeper.end_release(hold)
+            again = wire.GRANT_AGAIN if self._early_grants and hold.mode == Mode.EXCLUSIVE else 0
+            reply = yield from self._ask_holder(lock.key, hold, Op.RELEASE, self._patience_s,
+                                                flags=again | wire.HELD_NO_MORE, predicted_release_ns=clocks.tai_ns())
+            self._keeper.remove(hold)
         finally:
             hold.guard.release()
         if reply.status != Status.OK:
@@ -436,8 +449,8 @@ class Client:
         self._learn_hold(hold.name["key"], clocks.local_ns() - lock._since_ns)
         return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
 
-    def _predict(self, name, hold):
-        expected_ns = self._holds_ns.get(name, 0) if hold is None else duration_ns(hold, "hold")
+    def _predict(self, name, hold_ns):
+        expected_ns = self._holds_ns.get(name, 0) if hold_ns is None else hold_ns
         return min(clocks.tai_ns() + expected_ns, FOREVER_NS) if expected_ns > 0 else 0
 
     def _learn_hold(self, name, held_ns):
@@ -448,6 +461,8 @@ class Client:
 
 
 def _implementation() -> type[Client]:
+    if green.is_patched():  # a call into the library would stop all greenlets
+        return Client
     try:
         from . import binding, native
     except ImportError:  # a Python without ctypes
@@ -455,7 +470,10 @@ def _implementation() -> type[Client]:
     return native.NativeClient if binding.load() else Client
 
 
-def _enter(guard):
-    """Waits for a thread's guard without holding up an event loop."""
-    if not guard.acquire(blocking=False):
-        yield Work(guard.acquire)
+def _enter(key, hold):
+    """Takes a hold's guard without holding up an event loop. After an interrupt it may stay taken: the hold is given
+    up then."""
+    while not hold.guard.acquire(blocking=False):
+        if hold.lost:
+            raise LockLost(f"{key!r} is not held any more")
+        yield Pause(_GUARD_S)

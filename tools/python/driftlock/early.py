@@ -2,6 +2,7 @@
 other, and handed to the program when it asks. Used under the session's lock."""
 
 import collections
+from collections.abc import Callable
 from typing import Any
 
 from . import wire
@@ -61,9 +62,12 @@ class EarlyGrants:
                 self._keep(name)
         return not any(name in self._in_use for name in names)
 
-    def take(self, name: Name) -> wire.Reply | None:
+    def take(self, name: Name, note: Callable[[wire.Reply], None]) -> wire.Reply | None:
+        """`note` is told of the grant before it counts as used, so that an interrupt finds it. Until then the node
+        can still call it back."""
         granted = self._unused.pop(name, None)
         if granted is not None:
+            note(granted)
             self._in_use[name] = granted.token
         return granted
 

@@ -55,15 +55,15 @@ class Hold:
         self.place = Place(session, lease, token >> _EPOCH_SHIFT)  # replaced whole: read without the guard
         self.lost = False
         self.shown_until_ns = None  # local: see will_show()
-        self.depth = 1       # times taken
-        self.depth_here = 0  # of these, unknown to the node that it was shown to
+        self.shares = set()  # see pending.py
+        self.counted = 0     # how often its node counts it as taken
+        self.sessions = {session}  # those that may have it at their nodes
         self.lowered = False  # asked to be shared: others may read from when the node hears of it
-        self.asked_by = None  # the lock, and who asked for it
-        self.leave_turn = lambda: None  # see turns.py; called once
+        self.leave_turn = lambda: None  # see turns.py
 
     def left_ns(self):
         """For how long it is sure to be held."""
-        place, until_ns = self.place, self.shown_until_ns
+        until_ns, place = self.shown_until_ns, self.place
         if until_ns is not None and clocks.local_ns() >= until_ns:
             self.lost = True
         left_ns = 0 if self.lost or place.session.is_revoked(self.token) else place.lease.left_ns()
@@ -72,11 +72,13 @@ class Hold:
     def will_show(self, session: Any) -> None:
         """A node that takes it up keeps it for one term, whether its answer arrives or not. The former lease may be
         longer: its node's term, or the error of its clock, may have been."""
-        if self.shown_until_ns is None and session is not self.place.session:
-            self.shown_until_ns = clocks.local_ns() + int(session.term_ns / (1 + clocks.RATE_ERROR))
+        self.sessions.add(session)
+        if self.shown_until_ns is not None or session is not self.place.session:
+            until_ns = clocks.local_ns() + int(session.term_ns / (1 + clocks.RATE_ERROR))
+            self.shown_until_ns = min(until_ns, self.shown_until_ns or until_ns)
 
     def settle_in(self, place: Place) -> None:
-        self.place, self.shown_until_ns = place, None
+        self.place, self.shown_until_ns, self.sessions = place, None, {place.session}
 
     def is_settled(self):
         """Whether its session extends its lease."""
@@ -90,7 +92,7 @@ class Hold:
 
     def note_shown(self, reply):
         if reply.status == Status.OK:
-            self.depth_here = self.depth - 1
+            self.counted = 1
             self.ticket = reply.ticket
 
     def show_to(self, session, timeout_s):

@@ -1,16 +1,17 @@
-"""Keeper: what a client holds, and by whom of its program; holds locks on when their node restarts, dies or gives
-their slot to another."""
+"""Keeper: what a client holds. Holds locks on when their node restarts, dies or gives their slot to another, and
+releases those that the program has lost or given up."""
 
 import contextlib
-import queue
+import os
 import threading
 import time
 
-from .errors import DriftlockError, LockLost, Refused
+from .errors import DriftlockError, LockLost
 from .held import Hold
+from .pending import Share
 from .slots import slot_of
 from .successors import Successors
-from .wire import HELD_NO_MORE, Mode, Op, Status
+from .wire import HELD_NO_MORE, Op, Status
 
 _PAUSE_S = 0.025
 _PATIENCE_S = 0.5
@@ -29,44 +30,32 @@ class Keeper:
         self._successors = None if delays_locks else Successors()
         self._has_told = False
         self._holds = {}  # by token
-        self._by_asker = {}  # by lock and who asked for it
+        self._stopped = False
         self._guard = threading.Lock()
-        self._changes = changes  # a queue that a garbage collection may put into, too
+        self._changes = changes  # a Mailbox
+        nodes.holds_locks = lambda: bool(self._holds)
         self._thread = threading.Thread(target=self._run, name="driftlock keeper", daemon=True)
         self._thread.start()
 
-    def again(self, key, name, mode, asker):
-        """The hold of who asks, taken once more; None where it has none."""
+    def add(self, hold, grant, pending):
+        """Gives the grant its Share. A node without separate holds grants a session the hold that it has."""
+        share = grant.hold = Share(grant, self._changes.put)
+        share.hold, share.post, share.is_over = hold, self._changes.put, False
+        pending.shares.append(share)
         with self._guard:
-            hold = self._by_asker.get((name, asker))
-            if hold is None or hold.left_ns() == 0:
-                return None
-            if mode == Mode.EXCLUSIVE and hold.mode == Mode.SHARED:
-                raise Refused(repr(key), Status.MODE_CONFLICT)  # an upgrade is Lock.convert()
-            hold.depth += 1
-            hold.depth_here += 1  # the node knows one
-            return hold
-
-    def holds_any(self, names, asker):
-        with self._guard:
-            return any((name, asker) in self._by_asker and self._by_asker[name, asker].left_ns() > 0
-                       for name in names)
-
-    def add(self, hold, name, asker):
-        """The hold to go by: a node without separate holds gives a session the one that it has."""
-        with self._guard:
+            if self._stopped:
+                raise DriftlockError("this client is closed")
             if self._has_told and self._successors.is_too_late(hold):
                 raise LockLost("it was granted by a node that has failed since")
             known = self._holds.get(hold.token)
-            if known is None or known.lost:
-                known = self._holds[hold.token] = hold
-                known.asked_by = name, asker
-                self._by_asker[name, asker] = hold
-            else:
-                known.depth += 1
-        if not known.is_settled():
+            if known is not None and known.shares and not known.lost:
+                known.leave_turn = _both(known.leave_turn, hold.leave_turn)
+                hold = share.hold = known
+            hold.counted += 1
+            hold.shares.add(share)
+            self._holds[hold.token] = hold
+        if not self.is_settled(hold):
             self.note_change()
-        return known
 
     def has_told_successors(self) -> bool:
         return self._has_told
@@ -77,31 +66,45 @@ class Keeper:
 
     def rename(self, hold, token, ticket):
         with self._guard:
-            self._holds.pop(hold.token, None)
+            if self._holds.get(hold.token) is hold:
+                self._holds[token] = hold
+                if token != hold.token:
+                    del self._holds[hold.token]
             hold.token, hold.ticket = token, ticket
-            self._holds[token] = hold
 
-    def begin_release(self, hold):
-        """Whether the node is to hear of it: of a lock that it was shown it knows the last release only."""
+    def leave(self, share):
+        """True if it is the hold's last share: that one stays until remove(). Otherwise the node's count is lowered."""
+        hold = share.hold
         with self._guard:
-            hold.depth -= 1
-            here = hold.depth_here > 0
-            hold.depth_here -= here
-            return not here
-
-    def end_release(self, hold):
-        with self._guard:
-            if hold.depth > 0:
-                return
-        self.remove(hold)
+            if share not in hold.shares:
+                return False
+            if len(hold.shares) == 1:
+                return True
+            hold.shares.remove(share)
+            if hold.counted <= len(hold.shares):  # a reclaim has counted it once
+                return False
+            hold.counted -= 1
+        hold.place.session.release_later({**hold.name, "argument": hold.token})
+        return False
 
     def remove(self, hold):
+        """No node has it any more."""
         hold.lost = True
-        with self._guard:
-            self._holds.pop(hold.token, None)
-            if self._by_asker.get(hold.asked_by) is hold:
-                del self._by_asker[hold.asked_by]
         hold.leave_turn()
+        with self._guard:
+            if self._holds.get(hold.token) is hold:
+                del self._holds[hold.token]
+            hold.shares.clear()
+
+    def _give_up(self, hold):
+        """A node renews whatever a live session holds, so each that may have it is told. A node that got it by a
+        hand-over does not renew it."""
+        hold.lost = True
+        if self._holds.get(hold.token) is hold:
+            for session in list(hold.sessions):
+                for _ in range(hold.counted):
+                    session.release_later({**hold.name, "argument": hold.token, "flags": HELD_NO_MORE})
+        self.remove(hold)
 
     def note_change(self):
         """Any thread."""
@@ -109,10 +112,10 @@ class Keeper:
 
     def stop(self):
         with self._guard:
+            self._stopped = True
             for hold in self._holds.values():
                 hold.lost = True
             self._holds.clear()
-            self._by_asker.clear()
         self._changes.put(_STOP)
 
     def join(self, timeout_s):
@@ -129,19 +132,14 @@ class Keeper:
         if isinstance(session, bool):
             return session
         try:
-            reply = hold.show_to(session, _PATIENCE_S).reply
+            call = hold.show_to(session, _PATIENCE_S)
         except DriftlockError:
             return False
-        return self._take_answer(hold, session, reply)
+        return self._take_answer(hold, session, call)
 
     def _where_to_show(self, hold):
         """The session that is to take it up; or whether nothing is left to be done, where none is to."""
-        if hold.lost or self._is_settled(hold):
-            return True
-        if hold.left_ns() == 0:
-            self.remove(hold)
-            return True
-        if self._has_stayed(hold):
+        if self._needs_no_reclaim(hold):
             return True
         if not self._nodes.is_up_to_date() or not self._nodes.owner_answers(hold.slot):
             return False
@@ -154,59 +152,66 @@ class Keeper:
         hold.will_show(session)
         return session
 
-    def _take_answer(self, hold, session, reply):
+    def _needs_no_reclaim(self, hold):
+        if hold.left_ns() == 0:
+            self._give_up(hold)
+            return True
+        return self.is_settled(hold) or self._has_stayed(hold)
+
+    def _take_answer(self, hold, session, call):
+        reply = call.reply
         if reply.status == Status.OK:
             self._nodes.refresh_map()
             epoch = self._nodes.epoch_of(hold.slot, reply.map_version)
-            if epoch is None:
-                return False  # the map has changed again: once more, under the newer one
-            hold.settle_in(hold.place._replace(session=session, lease=session.lease, epoch=epoch))
-            return True
+            if epoch is None or hold.left_ns() == 0:
+                return False  # lost meanwhile, or the map has changed again: the next attempt sees to it
+            # The lease of the answer's map. The session's may be of a newer map, under which the slot has left.
+            with self._guard:
+                hold.settle_in(hold.place._replace(session=session, lease=call.lease, epoch=epoch))
+            return self.is_settled(hold)
         if reply.status == Status.WRONG_OWNER:
             if reply.token:
                 self._nodes.learn_owner(hold.slot, reply.token)
         elif reply.status not in _LATER and not (reply.status == Status.DENIED and
                                                  session is hold.place.session):
-            self.remove(hold)
+            self._give_up(hold)
             return True
         return False
 
     # A node that has died has not told its sessions of the map by which its slots are others'.
-    def _is_settled(self, hold):
+    def is_settled(self, hold):
         return hold.is_settled() and not self._nodes.has_moved(hold.slot, hold.place)
 
     # The session may have heard of a newer map: then it is asked for at the next attempt.
     def _has_stayed(self, hold):
-        session, _, epoch = hold.place
+        session, _, epoch = place = hold.place
         if not session.is_usable() or session.is_silent():
             return False
         version = session.map_version
         if self._nodes.serves(session.address, hold.slot, version) and \
                 self._nodes.epoch_of(hold.slot, version) == epoch:
             lease = session.lease_under(version)
-            if lease is not None:
-                hold.settle_in(hold.place._replace(lease=lease))
-                return True
+            with self._guard:
+                if lease is not None and hold.place is place:
+                    hold.settle_in(place._replace(lease=lease))
+                    return True
         return False
 
     def _run(self):
-        while (change := self._changes.get()) not in (_STOP, _CLOSE):
-            if isinstance(change, Hold):
-                self._release_dropped(change)
-                continue
-            while not self._settle_all():
+        settled = True
+        while True:
+            changes = self._changes.take_all(wait=settled)
+            if _CLOSE in changes:
+                self._nodes.close()
+            if _STOP in changes or _CLOSE in changes:
+                return
+            for share in changes:
+                if isinstance(share, Share) and self.leave(share):
+                    self._give_up(share.hold)
+            if not settled or True in changes:
+                settled = self._settle_all()
+            if not settled:
                 time.sleep(_PAUSE_S)
-        if change == _CLOSE:
-            self._nodes.close()
-
-    # Its Lock was forgotten, not released.
-    def _release_dropped(self, hold):
-        if hold.lost:
-            return
-        with hold.guard:
-            if self.begin_release(hold):
-                hold.place.session.release_later({**hold.name, "argument": hold.token})
-            self.end_release(hold)
 
     # Thousands may have to be shown while a lease runs: many at a time.
     def _settle_all(self):
@@ -217,10 +222,10 @@ class Keeper:
             holds = list(self._holds.values())
         settled, to_show = replaced, {}
         for hold in holds:
-            if self._is_settled(hold):
+            if self.is_settled(hold):
                 continue
-            if not hold.guard.acquire(blocking=False):  # being converted or released
-                settled = False
+            if not hold.guard.acquire(blocking=False):  # being converted or released; an upgrade may wait long
+                settled = self._needs_no_reclaim(hold) and settled
                 continue
             session = self._where_to_show(hold)
             if isinstance(session, bool):
@@ -276,17 +281,18 @@ class Keeper:
                     settled = False
                 else:
                     hold.note_shown(call.reply)
-                    settled = self._take_answer(hold, session, call.reply) and settled
+                    settled = self._take_answer(hold, session, call) and settled
         finally:
             for hold in holds:
                 hold.guard.release()
         return settled
 
 
-def dropped(changes, hold):
-    """For who cannot wait, nor take a lock: a garbage collection."""
-    changes.put(hold)
+def _both(first, second):
+    return lambda: (first(), second())
 
 
-def close_later(changes):
-    changes.put(_CLOSE)
+def close_later(changes, process):
+    """For a garbage collection, which may happen in a forked child."""
+    if os.getpid() == process:
+        changes.put(_CLOSE)

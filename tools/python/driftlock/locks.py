@@ -1,16 +1,13 @@
 """Lock and Locks: what a program holds."""
 
 import contextlib
-import functools
-import os
-import weakref
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from . import clocks, keeper
+from . import clocks
 from .arguments import duration_ns, lock_mode
-from .errors import DriftlockError, LockLost
-from .steps import Steps, run, run_async
+from .errors import DriftlockError, LockLost, Refused
+from .grants import Grant
 from .wire import Mode
 
 
@@ -26,81 +23,119 @@ class Lock:
     resource, which refuses a lower one than it has seen. One that is forgotten is released, as a file is
     closed."""
 
-    def __init__(self, client: Any, hold: Any, key: str | bytes) -> None:
-        self._client, self._hold, self.key = client, hold, key
+    def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
+        self._client, self.key = client, key
+        self._grant: Grant | None = grant  # None once it is released
         self._since_ns = clocks.local_ns()
+        self._last_token = 0
         self._over = False
-        self._end = weakref.finalize(self, unless_forked(keeper.dropped), client._changes, hold)
-        self._end.atexit = False
 
     @property
     def token(self) -> int:
-        return self._hold.token
+        grant = self._grant
+        return self._last_token if grant is None else grant.hold.token
+
+    def _left_ns(self) -> int:
+        grant = self._grant
+        left_ns = 0 if self._over or grant is None else grant.hold.left_ns()
+        if left_ns == 0:
+            self._over = True
+        return left_ns
 
     def still_held(self) -> bool:
         """Sure to be held now. Once false, never true again."""
-        self._over = self._over or self._hold.left_ns() == 0
-        return not self._over
+        return self._left_ns() > 0
 
     def remaining(self) -> float:
         """Seconds for which it is sure to be held without another renewal."""
-        return self._hold.left_ns() / 1e9 if self.still_held() else 0.0
+        return self._left_ns() / 1e9
 
     def check(self) -> None:
         """Raises LockLost where it is not sure to be held."""
         if not self.still_held():
-            raise LockLost(f"{self.key!r} is not held any more")
+            raise self._lost()
+
+    def _lost(self) -> LockLost:
+        return LockLost(f"{self.key!r} is not held any more")
 
     def convert(self, mode: Mode | str, *, wait: float | None = 0.0) -> None:
         """Makes it shared, or exclusive again: then `token` is a new one, and others may have written
-        meanwhile only if they had the lock. Raises as Client.lock does, and holds it as before then."""
+        meanwhile only if they had the lock. After Refused it is held as before. After any other exception its mode
+        is not known, so it is released."""
         mode, wait_ns = lock_mode(mode), duration_ns(wait, "wait")
-        self._check_usable()
-        self._convert(mode, wait_ns)
-
-    def _convert(self, mode: Mode, wait_ns: int) -> None:
-        run(self._client._convert(self, mode, wait_ns))
+        grant = self._usable_grant()
+        try:
+            if mode == Mode.SHARED and grant.mode == Mode.EXCLUSIVE:
+                grant.mode = mode  # the node lets readers in before its answer is here
+            self._client._convert(self.key, grant.hold, mode, wait_ns)
+            grant.mode = mode
+        except Refused:
+            raise
+        except BaseException:
+            grant.hold.give_up()
+            raise
+        self.check()
 
     def release(self) -> Residuals:
         """Gives it back, by any thread; Residuals. Raises LockLost where it was not held any more."""
-        return run(self._release_steps())
+        try:
+            grant = self._usable_grant()
+            return self._client._release(self, grant.hold) if self._leave(grant) else Residuals(0, 0)
+        finally:
+            self._give_up()
 
-    async def release_async(self) -> "Residuals":
+    async def release_async(self) -> Residuals:
         """The same, for an event loop."""
-        return await run_async(self._release_steps())
+        try:
+            grant = self._usable_grant()
+            return await self._client._release_async(self, grant.hold) if self._leave(grant) else Residuals(0, 0)
+        finally:
+            self._give_up()
 
-    def _check_usable(self) -> None:
+    def _usable_grant(self) -> Grant:
         self._client._check_usable()
-        self.check()
+        grant = self._grant
+        if grant is None or not self.still_held():
+            raise self._lost()
+        return grant
 
-    def _release_steps(self) -> Steps[Residuals]:
-        self._check_usable()
+    def _leave(self, grant: Grant) -> bool:
+        """True if the node is to hear of it."""
         self._over = True
-        self._end.detach()
-        return (yield from self._client._release(self))
+        return self._client._grants.leave(grant, self)
+
+    def _give_up(self) -> None:
+        """Ends this Lock. A hold whose release the node has not acknowledged is released in the background."""
+        grant = self._grant
+        if grant is None or self._client._is_forked():  # what a fork has copied is the parent's
+            return
+        self._last_token, self._grant = grant.hold.token, None
+        if self._leave(grant):
+            grant.hold.give_up()
 
     async def leave_async(self, kind: Any) -> None:
         """The end of an `async with`, by an exception of that type or None."""
-        if self._over or self._client._is_forked():
-            return
         try:
-            await self.release_async()
+            if not self._over and not self._client._is_forked():
+                await self.release_async()
         except DriftlockError:
             if kind is None:
                 raise
+        finally:
+            self._give_up()
 
     def __enter__(self) -> "Lock":
         return self
 
     def __exit__(self, kind: Any, value: Any, traceback: Any) -> None:
-        # What a fork has copied is the parent's.
-        if self._over or self._client._is_forked():
-            return
         try:
-            self.release()
+            if not self._over and not self._client._is_forked():
+                self.release()
         except DriftlockError:
             if kind is None:
                 raise
+        finally:
+            self._give_up()
 
 
 class Locks(contextlib.ExitStack):
@@ -118,13 +153,3 @@ class Locks(contextlib.ExitStack):
 
     def release(self) -> None:
         self.close()
-
-
-def unless_forked(act: Callable[..., None]) -> Callable[..., None]:
-    """For a garbage collection, which may be a child's of what a fork has copied."""
-    return functools.partial(_act_in, os.getpid(), act)
-
-
-def _act_in(process: int, act: Callable[..., None], *arguments: Any) -> None:
-    if os.getpid() == process:
-        act(*arguments)

@@ -1,19 +1,17 @@
-"""Client and Lock over libdriftlock. Arguments, re-entrance and errors are handled here, the protocol there."""
+"""Client over libdriftlock. Errors are translated here; the protocol is the library's."""
 
 import os
 import struct
-import threading
 import weakref
-from collections.abc import Awaitable, Callable, Generator
 from typing import Any
 
 from . import wire
-from .arguments import duration_ns, key_bytes, lock_mode, name_bytes, permits as checked_permits
-from .asker import current_asker
-from .asynchronous import AsyncRequest
+from .arguments import LockRequest, key_bytes, name_bytes
+from .asker import Runner
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
 from .client import Client
 from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
+from .grants import Grant
 from .locks import Lock, Locks, Residuals
 from .opening import Wishes
 from .state import LockState, lock_state
@@ -30,110 +28,45 @@ def _error(call: Call, outcome: int, what: str) -> DriftlockError:
 
 
 class _Hold:
-    """One of the locks that a call was granted, and how often its asker has taken it."""
-    __slots__ = "call", "index", "mode", "asked_by", "depth"
+    """One of the locks that a call was granted. It is released when the call is freed."""
+    __slots__ = "call", "index"
 
-    def __init__(self, call: Call, index: int, mode: Mode, asked_by: tuple[bytes, object]) -> None:
-        self.call, self.index, self.mode, self.asked_by, self.depth = call, index, mode, asked_by, 1
+    def __init__(self, call: Call, index: int) -> None:
+        self.call, self.index = call, index
 
     @property
     def token(self) -> int:
-        return library.token(self.call, self.index)
+        return library.token(self.call, self.index) if self.call.call else 0
 
     def left_ns(self) -> int:
-        return library.left_ns(self.call, self.index)
+        return library.left_ns(self.call, self.index) if self.call.call else 0
+
+    def give_up(self) -> None:
+        if self.call.call:
+            library.give_up(self.call, self.index)
+
+    def question(self, op: Op, blocks: bool, mode: int = 0, wait_ns: int = 0) -> bytes:
+        return question(op, mode, blocks, self.index, 0, 0, wait_ns, 0, 0)
 
 
-class _Holds:
-    """Who in this program has which lock."""
-
-    def __init__(self) -> None:
-        self._guard = threading.RLock()  # a garbage collection may come while it is had
-        self.by_asker: dict[tuple[bytes, object], _Hold] = {}
-
-    def again(self, asked_by: tuple[bytes, object], key: str | bytes, mode: Mode) -> _Hold | None:
-        with self._guard:
-            hold = self.by_asker.get(asked_by)
-            if hold is None or hold.left_ns() == 0 or Mode.SEMAPHORE in (mode, hold.mode):
-                return None
-            if mode == Mode.EXCLUSIVE and hold.mode == Mode.SHARED:
-                raise Refused(repr(key), Status.MODE_CONFLICT)  # an upgrade is Lock.convert()
-            hold.depth += 1
-            return hold
-
-    def leave(self, hold: _Hold) -> bool:
-        """True where that was the last time."""
-        with self._guard:
-            hold.depth -= 1
-            if hold.depth == 0 and self.by_asker.get(hold.asked_by) is hold:
-                del self.by_asker[hold.asked_by]
-            return hold.depth == 0
+class _Member(_Hold):
+    """A lock of a group. If it is forgotten, the others still refer to the call."""
+    __slots__ = ()
+    __del__ = _Hold.give_up
 
 
-class NativeLock(Lock):
-    _counted = False  # in its hold's depth
-
-    def __init__(self, client: "NativeClient", hold: _Hold, key: str | bytes) -> None:
-        self._client, self._hold, self.key, self._over, self._counted = client, hold, key, False, True
-
-    def __del__(self) -> None:
-        if self._counted and not self._client._closed and not self._client._is_forked() and self._leave():
-            library.give_up(self._hold.call, self._hold.index)
-
-    def _leave(self) -> bool:
-        self._over, self._counted = True, False
-        return self._client._holds.leave(self._hold)
-
-    def _ask(self, op: Op, blocks: bool, mode: int = 0, wait_ns: int = 0) -> tuple[Call, int]:
-        return self._client._ask(question(op, mode, blocks, self._hold.index, 0, 0, wait_ns, 0, 0), self._hold.call)
-
-    def _convert(self, mode: Mode, wait_ns: int) -> None:
-        outcome = NO_ANSWER
-        try:
-            call, outcome = self._client._wait(*self._ask(Op.CONVERT, True, mode, wait_ns))
-        finally:
-            if outcome == NO_ANSWER:  # its mode is not known
-                library.give_up(self._hold.call, self._hold.index)
-        if outcome == Status.NOT_HELD:
-            raise LockLost(f"{self.key!r} is not held any more")
-        if outcome:
-            raise _error(call, outcome, repr(self.key))
-        self._hold.mode = mode
-
-    def release(self) -> Residuals:
-        self._check_usable()
-        return self._released(*self._client._wait(*self._ask(Op.RELEASE, True))) if self._leave() else Residuals(0, 0)
-
-    async def release_async(self) -> Residuals:
-        self._check_usable()
-        if not self._leave():
-            return Residuals(0, 0)
-        return self._released(*await self._client._wait_async(*self._ask(Op.RELEASE, False)))
-
-    def _released(self, call: Call, outcome: int) -> Residuals:
-        if outcome == NO_ANSWER:
-            raise _error(call, outcome, repr(self.key))
-        if outcome:
-            raise LockLost(f"{self.key!r}: {Status(outcome).name.lower().replace('_', ' ')}")
-        reply = wire.parse_reply(call.text())
-        return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
+def _acquire(request: LockRequest, blocks: bool) -> bytes:
+    return question(Op.ACQUIRE, request.mode, blocks, 0, request.permits, request.permits_max, request.wait_ns,
+                    min(request.hold_ns or 0, 1 << 62), len(request.name)) + request.name
 
 
-class _NativeRequest(AsyncRequest):
-    def __init__(self, take: Callable[[], Awaitable[Lock]]) -> None:
-        self._take = take
-
-    def __await__(self) -> Generator[Any, None, Lock]:
-        return self._take().__await__()
-
-
-def _acquire(name: bytes, blocks: bool, wait: float | None, mode: Mode, permits: int, permits_max: int,
-             hold: float | None) -> bytes:
-    if mode is Mode.SEMAPHORE or permits or permits_max:
-        permits, permits_max = checked_permits(permits, permits_max, mode)
-    hold_ns = 0 if hold is None else min(duration_ns(hold, "hold"), 1 << 62)
-    return question(Op.ACQUIRE, mode, blocks, 0, permits, permits_max, duration_ns(wait, "wait"), hold_ns,
-                    len(name)) + name
+def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
+    if outcome == NO_ANSWER:
+        raise _error(call, outcome, repr(key))
+    if outcome:
+        raise LockLost(f"{key!r}: {Status(outcome).name.lower().replace('_', ' ')}")
+    reply = wire.parse_reply(call.text())
+    return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
 
 
 class NativeClient(Client):
@@ -141,7 +74,6 @@ class NativeClient(Client):
 
     def _connect(self, servers: str, wishes: Wishes, description: bytes) -> None:
         key, _, term_ns, delay_ms, early_grants = wishes
-        self._holds = _Holds()
         self._connection = Connection(Settings(
             servers.encode(), bytes(key.key), os.fsencode(key.path or ""), description, key.client_id, term_ns,
             min(int(self._patience_s * 1e9), 1 << 62), delay_ms, self._namespace, key.encrypt, early_grants))
@@ -153,71 +85,82 @@ class NativeClient(Client):
             self._connection.end()
             self._connection.thread.join(timeout_s)
 
-    def _ask(self, asked: bytes, granted_by: Call | None = None) -> tuple[Call, int]:
-        call = Call()
-        return call, library.ask(self._connection.pointer, call, asked, granted_by)
+    def _ask(self, call: Call, asked: bytes, granted_by: Call | None = None) -> int:
+        """The outcome."""
+        outcome = library.ask(self._connection.pointer, call, asked, granted_by)
+        return self._connection.wait(call) if outcome == PENDING else outcome
 
-    def _wait(self, call: Call, outcome: int) -> tuple[Call, int]:
-        return call, self._connection.wait(call) if outcome == PENDING else outcome
+    async def _ask_async(self, call: Call, asked: bytes, granted_by: Call | None = None) -> int:
+        outcome = library.ask(self._connection.pointer, call, asked, granted_by)
+        return await self._connection.wait_async(call) if outcome == PENDING else outcome
 
-    async def _wait_async(self, call: Call, outcome: int) -> tuple[Call, int]:
-        return call, await self._connection.wait_async(call) if outcome == PENDING else outcome
-
-    def _hold(self, hold: _Hold, key: str | bytes) -> Lock:
-        lock = NativeLock(self, hold, key)
-        self._holds.by_asker[hold.asked_by] = hold
-        return lock
-
-    def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
-             permits_max: int = 0, hold: float | None = None, reentrant: bool = True) -> Lock:
-        self._check_usable()
-        name, mode = name_bytes(key), lock_mode(mode)
-        asked = _acquire(name, True, wait, mode, permits, permits_max, hold)
-        asked_by = name, current_asker() if reentrant else object()
-        if asked_by in self._holds.by_asker and (again := self._holds.again(asked_by, key, mode)):
-            return NativeLock(self, again, key)
-        call, outcome = self._wait(*self._ask(asked))
+    def _lock_of(self, request: LockRequest, runner: Runner | None, call: Call, outcome: int) -> Lock:
         if outcome:
-            raise _error(call, outcome, repr(key))
-        return self._hold(_Hold(call, 0, mode, asked_by), key)
+            raise _error(call, outcome, repr(request.key))
+        return self._new_lock(Grant(_Hold(call, 0), request.name, request.mode), request.key, runner)
 
-    def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
-                   permits: int = 0, permits_max: int = 0, hold: float | None = None) -> AsyncRequest:
-        async def take() -> Lock:
-            self._check_usable()
-            name, kind = name_bytes(key), lock_mode(mode)
-            call, outcome = await self._wait_async(
-                *self._ask(_acquire(name, False, wait, kind, permits, permits_max, hold)))
+    def _lock(self, request: LockRequest, runner: Runner | None) -> Lock:
+        call = Call()
+        try:
+            return self._lock_of(request, runner, call, self._ask(call, _acquire(request, True)))
+        except BaseException:
+            library.free(call)  # now: the traceback refers to it
+            raise
+
+    async def _lock_async(self, request: LockRequest) -> Lock:
+        call = Call()
+        try:
+            return self._lock_of(request, None, call, await self._ask_async(call, _acquire(request, False)))
+        except BaseException:
+            library.free(call)
+            raise
+
+    def _lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int, runner: Runner) -> Locks:
+        call, what = Call(), repr(list(modes))
+        members = b"".join(bytes([mode, len(key_bytes(key))]) + key_bytes(key) for key, mode in modes.items())
+        try:
+            outcome = self._ask(call, question(Op.ACQUIRE_GROUP, 0, True, 0, 0, 0, wait_ns, 0, len(members)) + members)
+            if outcome == Status.WRONG_OWNER:
+                raise Refused(what, Status.WRONG_OWNER, "no one node serves them all: see name_beside()")
+            if outcome:
+                raise _error(call, outcome, what)
+            return Locks([self._new_lock(Grant(_Member(call, index), name_bytes(key), mode), key, runner)
+                          for index, (key, mode) in enumerate(modes.items())])
+        except BaseException:
+            library.free(call)
+            raise
+
+    def _convert(self, key: str | bytes, hold: Any, mode: Mode, wait_ns: int) -> None:
+        call = Call()
+        try:
+            outcome = self._ask(call, hold.question(Op.CONVERT, True, mode, wait_ns), hold.call)
+            if outcome == Status.NOT_HELD:
+                raise LockLost(f"{key!r} is not held any more")
             if outcome:
                 raise _error(call, outcome, repr(key))
-            return self._hold(_Hold(call, 0, kind, (name, object())), key)
-        return _NativeRequest(take)
+        finally:
+            library.free(call)
 
-    def _lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int) -> Locks:
-        asker, what = current_asker(), repr(list(modes))
-        own = (self._holds.by_asker.get((name_bytes(key), asker)) for key in modes)
-        if any(hold is not None and hold.left_ns() > 0 for hold in own):
-            raise Refused(what, Status.MODE_CONFLICT)  # it would wait for itself
-        members = b"".join(bytes([mode, len(key_bytes(key))]) + key_bytes(key) for key, mode in modes.items())
-        call, outcome = self._wait(
-            *self._ask(question(Op.ACQUIRE_GROUP, 0, True, 0, 0, 0, wait_ns, 0, len(members)) + members))
-        if outcome == Status.WRONG_OWNER:
-            raise Refused(what, Status.WRONG_OWNER, "no one node serves them all: see name_beside()")
-        if outcome:
-            raise _error(call, outcome, what)
-        return Locks([self._hold(_Hold(call, index, mode, (name_bytes(key), asker)), key)
-                      for index, (key, mode) in enumerate(modes.items())])
+    def _release(self, lock: Lock, hold: Any) -> Residuals:
+        call = Call()
+        return _residuals(lock.key, call, self._ask(call, hold.question(Op.RELEASE, True), hold.call))
+
+    async def _release_async(self, lock: Lock, hold: Any) -> Residuals:
+        call = Call()
+        return _residuals(lock.key, call, await self._ask_async(call, hold.question(Op.RELEASE, False), hold.call))
 
     def query(self, key: str | bytes) -> LockState:
-        return _state(key, *self._wait(*self._ask_who(key, True)))
+        call = Call()
+        return _state(key, call, self._ask(call, self._who(key, True)))
 
     async def query_async(self, key: str | bytes) -> LockState:
-        return _state(key, *await self._wait_async(*self._ask_who(key, False)))
+        call = Call()
+        return _state(key, call, await self._ask_async(call, self._who(key, False)))
 
-    def _ask_who(self, key: str | bytes, blocks: bool) -> tuple[Call, int]:
+    def _who(self, key: str | bytes, blocks: bool) -> bytes:
         self._check_usable()
         name = key_bytes(key)
-        return self._ask(question(Op.QUERY, 0, blocks, 0, 0, 0, 0, 0, len(name)) + name)
+        return question(Op.QUERY, 0, blocks, 0, 0, 0, 0, 0, len(name)) + name
 
     def held(self) -> list[wire.HeldLock]:
         self._check_usable()

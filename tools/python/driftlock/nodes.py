@@ -30,6 +30,7 @@ class Nodes:
         self._avoided = {}   # endpoint: until, local ns
         self._lacks_owner = False  # one was named whose address only the map tells
         self._closed = False
+        self.holds_locks = lambda: False  # set by the keeper
         self._guard = threading.Lock()
 
     def ready_session(self, slot):
@@ -173,7 +174,7 @@ class Nodes:
             fetched = self._fetch_map(self._best_informed() or self.session_for(None), silent)
         except DriftlockError:
             return
-        if fetched is not None:
+        if fetched is not None and not self._is_outdated(fetched):
             with self._guard:
                 # Who has got slots again is back: the locks in them cannot wait until it is no longer avoided.
                 for endpoint in fetched.serving() - (self._map or fetched).serving():
@@ -182,6 +183,13 @@ class Nodes:
                 self._told.clear()
         # The map may have been here before the silence was noticed.
         self._leave_the_dead()
+
+    def _is_outdated(self, fetched: SlotMap) -> bool:
+        """A node may lag behind the map that is here. Versions also begin again if a service is set up anew, so an
+        older map is taken once no lock and no session rests on a newer one."""
+        return fetched.version < self._version() and (
+            self.holds_locks() or any(each.held() and each.map_version > fetched.version
+                                      for each in self.open_sessions()))
 
     # Another may be with a node that has died, and not know it yet.
     def _best_informed(self) -> Session | None:

@@ -2,11 +2,10 @@
 send error or silence it is replaced: the machine may have another address by now, or the node."""
 
 import errno
-import select
 import socket
 from collections.abc import Iterator
 
-from . import clocks
+from . import clocks, green
 from .addresses import Endpoint
 
 _UNANSWERED_MIN = 3  # fewer are ordinary losses
@@ -50,11 +49,7 @@ class Path:
 
     def wait(self, timeout_ns: int, waker: socket.socket | None = None) -> bool:
         """Until something has come, or `waker` can be read; whether it can."""
-        poll = select.poll()
-        for each in [*self._sockets, *([waker] if waker else [])]:
-            poll.register(each, select.POLLIN)
-        ready = dict(poll.poll(timeout_ns / 1e6))
-        return waker is not None and waker.fileno() in ready
+        return waker in green.readable([*self._sockets, *([waker] if waker else [])], timeout_ns / 1e9)
 
     def received(self) -> Iterator[bytes]:
         for each in list(self._sockets):
@@ -87,11 +82,11 @@ class Path:
 
     def _reconnect(self) -> bool:
         try:
-            family, kind, _, _, address = socket.getaddrinfo(*self.node, type=socket.SOCK_DGRAM)[0]
+            family, kind, _, _, address = socket.getaddrinfo(*self.node, 0, socket.SOCK_DGRAM)[0]
             with socket.socket(family, kind) as fresh:
                 fresh.connect(address)
-                fresh.setblocking(False)
                 self._sockets.append(fresh.dup())
+                self._sockets[-1].setblocking(False)
         except OSError as error:
             self.trouble = error.strerror or str(error)
             return False

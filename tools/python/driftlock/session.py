@@ -13,10 +13,11 @@ import threading
 
 from . import clocks, wire
 from .addresses import text_of
-from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, request_records
+from .calls import LAST_RETRY_NS, MAY_GRANT, RENEWAL_SLOT, UNNUMBERED, Call, free_slot, must_wait, request_records
 from .early import EarlyGrants, names_in
 from .errors import NodeSilent
 from .held import Lease
+from .leftovers import Leftovers
 from .opening import open_session
 from .outbox import Fields, Outbox
 from .path import Path
@@ -41,8 +42,7 @@ class Session:
         self._bound = clocks.NodeBound()
         self._calls = {}  # by slot
         self._sequences = {}  # last one answered, by slot
-        self._unwanted = collections.deque()  # grants that nobody waits for any more, to be released
-        self._cancels = collections.deque()   # calls that nobody waits for, to be cancelled
+        self._leftovers = Leftovers()
         self._texts = collections.deque()     # fields of describe requests that nobody waits for
         self._outbox = Outbox()
         self._named = set()                   # keys whose full names the node has been told
@@ -61,6 +61,7 @@ class Session:
         if description and self.names_clients:
             self._texts.append({"text": description})
         self._wake_read, self._wake_write = socket.socketpair()
+        self._wake_write.setblocking(False)
         self._ending = False
         self._renew_asked = False
         self._thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
@@ -93,8 +94,9 @@ class Session:
         return not self._ending
 
     def _end(self):
+        """Its thread answers the calls: no signal handler interrupts that one."""
         self._ending = True
-        self._finish_all(Status.SESSION_ENDED)
+        self._wake()
 
     def is_usable(self):
         """Whether the node knows the session, as far as is known."""
@@ -111,10 +113,13 @@ class Session:
     def is_revoked(self, token):
         return token in self._revoked
 
-    def take_early(self, name):
+    def take_early(self, name, pending):
         """(answer, lease) of an early grant of the lock; None where there is none."""
+        def note(granted):
+            pending.early = self, {"namespace_id": name[0], "key": name[1], "argument": granted.token}
+
         with self._lock:
-            granted = self._early.take(name) if self._early and self._held() else None
+            granted = self._early.take(name, note) if self._early and self._held() else None
             return None if granted is None or granted.token in self._revoked else (granted, self.lease)
 
     def stale_grants(self):
@@ -178,7 +183,7 @@ class Session:
         with self._lock:
             for call, fields in zip(calls, requests, strict=True):
                 call.key = wire.name_of(fields)
-                has_turn = not self._outbox or call.op in (*UNNUMBERED, Op.CLOSE)
+                has_turn = not (self._outbox or self._leftovers.has_ready()) or call.op in (*UNNUMBERED, Op.CLOSE)
                 if not (has_turn and self._put(call, fields)):
                     request_records(call.op, 1, 1, fields, self._packs_groups)  # what it raises is for this thread
                     self._outbox.add(call, fields, clocks.local_ns())
@@ -208,10 +213,10 @@ class Session:
         if self._early and call.op in (Op.ACQUIRE, Op.ACQUIRE_GROUP) and not self._early.make_way(names_in(fields)):
             return False
         slot = free_slot(self._calls, self._slots, call)
-        if slot is None:
+        if slot is None or must_wait(self._calls, call, self.separates_holds):
             return False
-        if fields.get("flags") == wire.GRANT_AGAIN and not self._expect_again(call, fields):
-            fields = {**fields, "flags": 0}
+        if fields.get("flags", 0) & wire.GRANT_AGAIN and not self._expect_again(call, fields):
+            fields = {**fields, "flags": fields["flags"] & ~wire.GRANT_AGAIN}
         sequence = (self._sequences.get(slot, 0) + 1) % (1 << 32) if slot >= 0 else 0
         call.records = request_records(call.op, slot, sequence, fields, self._packs_groups)
         call.sequence, call.slot = sequence, slot
@@ -238,9 +243,9 @@ class Session:
                     self._calls.pop(call.slot, None)
                 return
             if call.reply is not None:  # just now
-                self._give_back(call)
-                return
-            self._cancels.append(call)
+                self._leftovers.give_back(call)
+            else:
+                self._leftovers.cancel(call)
         self._wake()
 
     def close(self, timeout_s=2.0):
@@ -257,7 +262,6 @@ class Session:
         """Asks for nothing any more; the node ends it when its lease does."""
         with self._lock:
             self._end()
-        self._wake()
 
     def leave_to_parent(self):
         """In a process that was forked: the descriptors here are not the parent's."""
@@ -267,14 +271,14 @@ class Session:
     def release_later(self, request):
         """Fields of a release that nobody waits for."""
         with self._lock:
-            self._unwanted.append(request)
+            self._leftovers.release(request)
         self._wake()
 
     # -- the thread
 
     def _wake(self):
         try:
-            self._wake_write.send(b"w", socket.MSG_DONTWAIT)
+            self._wake_write.send(b"w")
         except OSError:
             pass
 
@@ -284,6 +288,7 @@ class Session:
                 self._path.move_to(self._next_address(self))
             with self._lock:
                 if self._ending:
+                    self._finish_all(Status.SESSION_ENDED)
                     break
                 wait_ns = self._send_due()
                 changed, self._changed = self._changed, False
@@ -307,6 +312,7 @@ class Session:
             self._renew_asked = False
             self._put_own(RENEWAL_SLOT, Op.RENEW, {"predicted_release_ns": wire.signed(self._heard_loss)})
         check_in_ns = self._early and self._early.check(now_ns)
+        retry_in_ns = self._leftovers.offer(self._put, now_ns)
         self._put_due()
         if self._outbox:
             self._outbox.offer(self._put, self._slots, now_ns)
@@ -321,23 +327,16 @@ class Session:
             self._transmit(some, now_ns)
         next_ns = min((call.due_ns for call in self._calls.values()), default=now_ns + 1_000_000_000)
         next_ns = min(next_ns, self._outbox.next_end_ns())
-        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000), 0)
+        return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000,
+                       retry_in_ns or 1_000_000_000), 0)
 
-    # Cancels and releases that nobody waits for; any slot but the renewal's will do.
+    # What nobody waits for; any slot but the renewal's will do.
     def _put_due(self):
         while self._texts:
             self._put_own(free_slot(self._calls, self._slots, Call(Op.DESCRIBE)), Op.DESCRIBE, self._texts.popleft())
         while self._early and self._early.to_say and \
                 (slot := free_slot(self._calls, self._slots, Call(Op.RELEASE))) is not None:
             self._put_own(slot, *self._early.to_say.popleft())
-        while (self._cancels or self._unwanted) and \
-                (slot := free_slot(self._calls, self._slots, Call(Op.RELEASE))) is not None:
-            if self._unwanted:
-                self._put_own(slot, Op.RELEASE, self._unwanted.popleft())
-                continue
-            call = self._cancels.popleft()
-            if self._calls.get(call.slot) is call:  # not answered meanwhile
-                self._put_own(slot, Op.CANCEL, {"other_slot": call.slot, "argument": call.sequence})
 
     def _put_own(self, slot, op, fields):
         call = Call(op)
@@ -372,7 +371,8 @@ class Session:
             if parsed is None or parsed[0].session_id != self.session_id:
                 continue
             with self._lock:
-                self._take(*parsed)
+                if not self._ending:
+                    self._take(*parsed)
 
     def _take(self, header, records):
         if header.kind == Kind.ERROR:
@@ -454,28 +454,13 @@ class Session:
         call.reply = reply
         call.done.set()
         if call.abandoned:
-            self._give_back(call)
-        if reply.status in (Status.NO_SESSION, Status.STALE_SEQUENCE, Status.MISORDERED,
-                            Status.FALSE_REPEAT, Status.SESSION_ENDED):
+            self._leftovers.settle(call, clocks.local_ns())
+        # To a cancel these say that the call it names is over already.
+        out_of_step = reply.status in (Status.STALE_SEQUENCE, Status.MISORDERED, Status.FALSE_REPEAT)
+        if reply.status in (Status.NO_SESSION, Status.SESSION_ENDED) or (out_of_step and call.op != Op.CANCEL):
             self._end()
-
-    def _give_back(self, call):
-        if call.reply.status != Status.OK or call.returned:
-            return
-        call.returned = True
-        if call.op == Op.ACQUIRE:
-            granted = [(wire.parse_request(call.records)._asdict(), call.reply.token)]
-        elif call.op == Op.ACQUIRE_GROUP:
-            granted = [(member, token) for member, (token, _) in
-                       zip(wire.parse_group(call.records), wire.parse_grants(call.more), strict=False)]
-        else:
-            return
-        self._unwanted.extend(
-            {"namespace_id": lock["namespace_id"], "key": lock["key"], "argument": token,
-             "predicted_release_ns": clocks.tai_ns()} for lock, token in granted)
 
     def _finish_all(self, status):
         for call in [*self._calls.values(), *self._outbox.take_all()]:
             call.answer_here(status)
         self._calls.clear()
-        self._changed = True

@@ -2,14 +2,13 @@
 waited for. The blocking API and asyncio go through the same steps."""
 
 import asyncio
-import contextlib
 import time
 from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from .addresses import text_of
 from .calls import Call
-from .errors import NodeSilent
+from .errors import DriftlockError, NodeSilent
 from .wire import Op
 
 if TYPE_CHECKING:
@@ -56,57 +55,48 @@ Steps = Generator[Step, Any, Result]
 
 
 def run(steps: Steps[Result]) -> Result:
-    value: Any = None
-    error: BaseException | None = None
-    while True:
-        try:
-            step = steps.send(value) if error is None else steps.throw(error)
-        except StopIteration as end:
-            return end.value
-        value, error = None, None
-        try:
-            value = step.wait()
-        except BaseException as raised:  # pylint: disable=broad-exception-caught  # the steps see to it
-            error = raised
+    try:
+        step = next(steps)
+        while True:
+            try:
+                value = step.wait()
+            except DriftlockError as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(value)
+    except StopIteration as end:
+        return end.value
+    finally:
+        steps.close()  # after an interrupt the steps give back what they have
 
 
 async def run_async(steps: Steps[Result]) -> Result:
-    value: Any = None
-    error: BaseException | None = None
-    while True:
-        try:
-            step = steps.send(value) if error is None else steps.throw(error)
-        except StopIteration as end:
-            return end.value
-        value, error = None, None
-        try:
-            value = await step.wait_async()
-        except BaseException as raised:  # pylint: disable=broad-exception-caught  # a cancellation, too
-            error = raised
-
-
-def _waker(loop: asyncio.AbstractEventLoop, event: asyncio.Event) -> Callable[[], None]:
-    """Sets the event from another thread; a loop that has ended wants nothing any more."""
-    def wake() -> None:
-        with contextlib.suppress(RuntimeError):
-            loop.call_soon_threadsafe(event.set)
-    return wake
+    try:
+        step = next(steps)
+        while True:
+            try:
+                value = await step.wait_async()
+            except DriftlockError as error:
+                step = steps.throw(error)
+            else:
+                step = steps.send(value)
+    except StopIteration as end:
+        return end.value
+    finally:
+        steps.close()  # after a cancellation, too
 
 
 async def _call(session: "Session", op: Op, *, timeout_s: float | None, pending: Any = None, waits: bool = False,
                 stop: Any = None, **fields: Any) -> Call:
     """Session.call() for an event loop: the session's own thread says when the answer is there."""
     del stop  # who is cancelled is not stopped by another thread
-    loop = asyncio.get_running_loop()
-    answered = asyncio.Event()
     call = Call(op, waits)
     if pending is not None:
         pending.watch(session, call)
-    call.done.then(_waker(loop, answered))
     try:
         async with asyncio.timeout(timeout_s):
             session.start([call], [fields])
-            await answered.wait()
+            await call.done.wait_async()
     except TimeoutError:
         pass
     except BaseException:

@@ -8,6 +8,7 @@ from typing import Any
 import tooz  # type: ignore[import]
 from tooz import coordination, locking, utils
 
+from .asker import Asker, current_runner
 from .client import Client, Lock
 from .errors import Busy, DriftlockError, LockLost, NodeSilent, WaitTimeout
 from .wire import Mode
@@ -30,7 +31,7 @@ class DriftlockLock(locking.Lock):
         super().__init__(name)
         self._client = client
         self._guard = threading.Lock()
-        self._grants: dict[Lock, int] = {}  # with the thread that took each
+        self._grants: dict[Lock, Asker] = {}
 
     def acquire(self, blocking: bool | float = True, shared: bool = False, timeout: float | None = None) -> bool:
         wait = timeout if blocking is True else max(float(blocking), 0.0)
@@ -42,16 +43,17 @@ class DriftlockLock(locking.Lock):
         except DriftlockError as error:
             raise _translated(error) from error
         with self._guard:
-            self._grants[grant] = threading.get_ident()
+            self._grants[grant] = Asker(current_runner())
         return True
 
     def _grant(self, remove: bool = False) -> Lock | None:
         """This thread's before another's: a thread whose lease ran out must not release its successor's."""
         with self._guard:
-            own = (grant for grant, thread in reversed(self._grants.items()) if thread == threading.get_ident())
+            runner = current_runner()
+            own = (grant for grant, asker in reversed(self._grants.items()) if asker.is_calling(runner))
             found = next(own, next(iter(self._grants), None))
             if found is not None and remove:
-                del self._grants[found]
+                self._grants.pop(found).retire()
             return found
 
     def release(self) -> bool:
