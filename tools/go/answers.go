@@ -2,12 +2,19 @@ package driftlock
 
 // What a session does with the datagrams that it receives.
 
-import "time"
+import (
+	"errors"
+	"net"
+	"time"
+)
 
-func (s *session) receive() {
+func (s *session) receive(conn *net.UDPConn) {
 	buffer := make([]byte, datagramMax)
 	for s.ctx.Err() == nil {
-		n, _ := s.conn.Read(buffer) // an ICMP error is about one datagram, which is repeated
+		n, err := conn.Read(buffer) // an ICMP error is about one datagram, which is repeated
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
 		h, ok := parseHeader(buffer[:n])
 		if !ok || h.sessionID != s.id {
 			continue

@@ -2,6 +2,7 @@ package driftlock
 
 import (
 	"math/rand"
+	"net"
 	"time"
 )
 
@@ -62,10 +63,11 @@ func (s *session) repeat(c *call, longest time.Duration) {
 	records := c.encode()
 	for retry := firstRetry; ; retry *= 2 {
 		nonce := le.Uint64(randomBytes(8))
-		if !s.noteSending(c, nonce) {
+		conn := s.noteSending(c, nonce)
+		if conn == nil {
 			return
 		}
-		s.conn.Write(s.sealer.seal(frame(s.id, nonce, records))) // a failure is a lost datagram
+		conn.Write(s.sealer.seal(frame(s.id, nonce, records))) // a failure is a lost datagram
 		retry = shorter(retry, longest)
 		if pause(s.ctx, time.Duration(float64(retry)*(0.75+rand.Float64()/2)), c.done) {
 			return
@@ -73,16 +75,16 @@ func (s *session) repeat(c *call, longest time.Duration) {
 	}
 }
 
-// noteSending returns false if the call is over.
-func (s *session) noteSending(c *call, nonce uint64) bool {
+// noteSending returns the socket to send from, or nil if the call is over.
+func (s *session) noteSending(c *call, nonce uint64) *net.UDPConn {
 	s.client.mu.Lock()
 	defer s.client.mu.Unlock()
 	if _, open := s.calls[c]; !open {
-		return false
+		return nil
 	}
 	if !s.alive() {
 		s.finish(c, reply{status: statusSessionEnded})
-		return false
+		return nil
 	}
 	if c.nonces = append(c.nonces, nonce); len(c.nonces) > noncesKept {
 		delete(s.sent, c.nonces[0])
@@ -93,7 +95,7 @@ func (s *session) noteSending(c *call, nonce uint64) bool {
 	if s.askedNs == 0 {
 		s.askedNs = now
 	}
-	return true
+	return s.conn
 }
 
 func (s *session) finish(c *call, answer reply) {

@@ -15,9 +15,10 @@ const (
 
 // An earlyGrant is unused, or in use until the node knows that.
 type earlyGrant struct {
-	granted reply
-	inUse   bool
-	timer   *time.Timer // of its keep
+	granted  reply
+	inUse    bool
+	recalled bool        // it is being given back, and is never used
+	timer    *time.Timer // of its keep
 }
 
 type lockName struct {
@@ -82,7 +83,7 @@ func (s *session) keepSoon(name lockName, e *earlyGrant) {
 }
 
 func (s *session) isCurrent(e *earlyGrant) bool {
-	return e.granted.mapVersion == s.mapVersion && s.mapVersion == s.client.slots.version && !s.revoked[e.granted.token]
+	return !e.recalled && e.granted.mapVersion == s.mapVersion && s.mapVersion == s.client.slots.version && !s.revoked[e.granted.token]
 }
 
 // giveUp releases an unused grant, at whichever node has its slot by now.
@@ -95,7 +96,7 @@ func (s *session) giveUp(name lockName, e *earlyGrant) {
 // checkEarly gives up what was granted under another map.
 func (s *session) checkEarly() {
 	for name, e := range s.early {
-		if !e.inUse && !s.isCurrent(e) {
+		if !e.inUse && !e.recalled && !s.isCurrent(e) {
 			s.giveUp(name, e)
 		}
 	}
@@ -137,8 +138,7 @@ func (s *session) takeRecall(r reply) {
 		if e.inUse {
 			op = opKeep
 		} else {
-			unused = e
-			delete(s.early, name)
+			unused, e.recalled = e, true
 		}
 	}
 	go s.answerRecall(op, name, r.token, unused)
@@ -150,9 +150,13 @@ func (s *session) answerRecall(op uint8, name lockName, token uint64, unused *ea
 	for ; unused != nil && status == statusMoving; status = s.say(op, name, token).status {
 		pause(s.ctx, shortPause, nil)
 	}
-	if unused != nil && status == statusWrongOwner {
-		s.client.mu.Lock()
-		defer s.client.mu.Unlock()
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
+	switch {
+	case unused == nil || s.early[name] != unused || unused.inUse: // takeEarly has released it
+	case status == statusWrongOwner:
 		s.giveUp(name, unused)
+	default:
+		delete(s.early, name)
 	}
 }

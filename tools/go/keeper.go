@@ -25,6 +25,7 @@ func (c *Client) keep() {
 
 func (c *Client) checkSession(s *session) {
 	s.checkEarly()
+	s.changeSocket()
 	_, owns := c.slots.words[s.address]
 	if !s.answers() || isNewer(s.mapVersion, c.slots.version) {
 		signal(c.mapWanted)
@@ -82,10 +83,11 @@ func (l *Lock) attend() {
 func (l *Lock) willShow(s *session) {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
-	if l.shownNs != 0 || s == l.session {
+	untilNs := localNs() + int64(s.term-s.term/driftParts)
+	if (l.shownNs == 0 && s == l.session) || (l.shownNs != 0 && l.shownNs <= untilNs) {
 		return
 	}
-	l.shownNs = localNs() + int64(s.term-s.term/driftParts)
+	l.shownNs = untilNs
 	if l.timer != nil && l.timer.Stop() {
 		l.watchLease()
 	}

@@ -145,3 +145,20 @@ func TestErrorsNameTheirCause(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokenSocketIsReplaced(t *testing.T) {
+	c := connect(t)
+	held := must(c.Lock(background, "socket"))
+	c.mu.Lock()
+	held.session.conn.Close()
+	c.mu.Unlock()
+	equal(t, held.Unlock(), nil)
+}
+
+func TestAnOlderMapIsIgnoredWhileLocksAreHeld(t *testing.T) {
+	silent := &session{stop: func() {}, ctx: background, askedNs: 1}
+	c := &Client{slots: &slotMap{version: 5, source: silent}, locks: map[*Lock]struct{}{{}: {}}}
+	equal(t, []bool{c.takesMap(&slotMap{version: 4}), c.takesMap(&slotMap{version: 6})}, []bool{false, true})
+	c.locks = nil
+	equal(t, c.takesMap(&slotMap{version: 4}), true)
+}

@@ -144,14 +144,24 @@ func (c *Client) learnMapFrom(ctx context.Context, address netip.AddrPort, unrea
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Versions start again when a service is set up anew. A stale map extends no lease: see Lock.extend.
-	if old := c.slots; old.source == nil || !old.source.answers() || isNewer(m.version, old.version) {
+	if c.takesMap(m) {
 		c.findSuccessors(m)
 		c.slots = m
 		c.extendLocks()
 		signal(c.changed)
 	}
 	return nil
+}
+
+// takesMap needs Client.mu. A node may lag behind the map that is here. Versions also start again if a service is
+// set up anew, so an older map is taken once no lock rests on the newer one. Version 0 is a node that is alone.
+func (c *Client) takesMap(m *slotMap) bool {
+	old := c.slots
+	if old.source == nil || isNewer(m.version, old.version) {
+		return true
+	}
+	older := m.version != 0 && isNewer(old.version, m.version)
+	return !old.source.answers() && (!older || len(c.locks) == 0)
 }
 
 func (c *Client) findFirstMap(ctx context.Context) error {

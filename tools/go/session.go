@@ -13,7 +13,6 @@ const silence = 600 * time.Millisecond // without an answer: the node may be gon
 type session struct {
 	client     *Client
 	address    netip.AddrPort
-	conn       *net.UDPConn
 	sealer     sealer
 	id         uint64
 	epoch      uint32
@@ -23,6 +22,9 @@ type session struct {
 	waitSlots  chan uint8
 	renewNow   chan struct{}
 
+	conn       *net.UDPConn
+	formerConn *net.UDPConn // gets late answers; may be nil
+	dialledNs  int64        // when conn replaced it
 	clock      nodeClock
 	term       time.Duration
 	endNs      int64  // steady
@@ -55,7 +57,7 @@ func newSession(c *Client, address netip.AddrPort, h *handshake, keys sealer) *s
 			s.waitSlots <- slot
 		}
 	}
-	go s.receive()
+	go s.receive(s.conn)
 	go s.renew()
 	s.tell(claim{}, c.config.describe())
 	return s
@@ -73,8 +75,34 @@ func (s *session) answers() bool {
 	return s.alive() && (s.askedNs == 0 || localNs()-s.askedNs < int64(silence))
 }
 
+// changeSocket goes on from a new source port after silence: only the path of the old one may be broken.
+// The caller holds Client.mu.
+func (s *session) changeSocket() {
+	if !s.alive() || s.answers() || localNs()-s.dialledNs < int64(2*silence) {
+		return
+	}
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(s.address))
+	if err != nil {
+		return
+	}
+	if s.formerConn != nil {
+		s.formerConn.Close()
+	}
+	s.formerConn, s.conn, s.dialledNs = s.conn, conn, localNs()
+	go s.receive(conn)
+}
+
+func (s *session) closeSockets() {
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
+	s.conn.Close()
+	if s.formerConn != nil {
+		s.formerConn.Close()
+	}
+}
+
 func (s *session) renew() {
-	defer s.conn.Close()
+	defer s.closeSockets()
 	var heardLoss uint64
 	for s.ctx.Err() == nil {
 		s.client.mu.Lock()
