@@ -185,7 +185,7 @@ Result<Completion> Client::acquire(Operation operation, bool reentrant,
 
 Result<Completion> Client::acquire(Held& held, Operation& operation, bool reentrant,
                                    const std::stop_token& stop) {
-  const std::thread::id thread = std::this_thread::get_id();
+  const client::ThreadNumber thread = client::this_thread_number();
   if (reentrant && !stopping_) {
     if (auto again = holds_.take_again(thread, operation)) return *std::move(again);
   }
@@ -202,7 +202,7 @@ client::OperationId Client::start_acquire(Operation operation, bool reentrant, C
     set_apart(operation);
     return start(operation, std::move(done));
   }
-  const std::thread::id thread = std::this_thread::get_id();
+  const client::ThreadNumber thread = client::this_thread_number();
   if (is_ours()) {
     const std::lock_guard held(mutex_);
     if (auto again = stopping_ ? std::nullopt : holds_.take_again(thread, operation)) {

@@ -1,11 +1,17 @@
 #include "src/client/thread_holds.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 namespace driftlock::client {
 
-std::optional<Completion> ThreadHolds::take_again(std::thread::id thread,
-                                                  const Operation& operation) {
+ThreadNumber this_thread_number() {
+  static std::atomic<std::uint64_t> last = 0;
+  thread_local const ThreadNumber kNumber{++last};
+  return kNumber;
+}
+
+std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const Operation& operation) {
   if (operation.mode == wire::Mode::kSemaphore || tokens_.empty()) return std::nullopt;
   const auto token = tokens_.find({thread, operation.name});
   if (token == tokens_.end()) return std::nullopt;
@@ -29,8 +35,7 @@ std::optional<Completion> ThreadHolds::take_again(std::thread::id thread,
   return completion;
 }
 
-void ThreadHolds::add(std::thread::id thread, const Operation& operation,
-                      const Completion& granted) {
+void ThreadHolds::add(ThreadNumber thread, const Operation& operation, const Completion& granted) {
   if (operation.mode == wire::Mode::kSemaphore || granted.lock == nullptr) return;
   if (holds_.size() >= swept_at_) forget_lost();
   const Key key = {thread, operation.name};

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <unordered_map>
 #include <utility>
 
@@ -15,18 +14,22 @@
 
 namespace driftlock::client {
 
+// A thread's number. Unlike a std::thread::id it is never given to a later thread.
+enum class ThreadNumber : std::uint64_t {};
+[[nodiscard]] ThreadNumber this_thread_number();
+
 class ThreadHolds {
  public:
   // What the thread has of the lock, taken once more; or `mode_conflict`, where that is less than
   // it asks for. Nothing where it has none.
-  [[nodiscard]] std::optional<Completion> take_again(std::thread::id thread,
+  [[nodiscard]] std::optional<Completion> take_again(ThreadNumber thread,
                                                      const Operation& operation);
-  void add(std::thread::id thread, const Operation& operation, const Completion& granted);
+  void add(ThreadNumber thread, const Operation& operation, const Completion& granted);
   // By any thread. False where it is held on, having been taken more than once.
   [[nodiscard]] bool release(std::uint64_t token);
 
  private:
-  using Key = std::pair<std::thread::id, LockName>;
+  using Key = std::pair<ThreadNumber, LockName>;
   struct KeyHash {
     std::size_t operator()(const Key& key) const { return LockNameHash{}(key.second); }
   };
