@@ -33,7 +33,13 @@ struct Front {
   pid_t pid = 0;
   pid_t group = 0;  // of the command; 0: one of its own
   int alive = -1;   // end of a pipe, closed when the front is gone
+  int again = -1;   // end of a pipe: a byte says that `lead` is to stand again
 };
+
+// The keeper's exit status cannot say this: the command may end with any status.
+void stand_again(const Front& front) {
+  static_cast<void>(!write(front.again, "a", 1));
+}
 
 // At a terminal the command shares the group of whoever has started this program, or neither the
 // keys nor the other programs of a pipeline would find it. Elsewhere it can be signalled as a
@@ -94,6 +100,7 @@ int run_with_lock(Client& client, Lock& lock, const Settings& settings, const Fr
   const int status = supervisor.watch(signals);
   if (lock.remaining_ns() == 0 || supervisor.lost_lease()) {
     static_cast<void>(client.unlock(lock));
+    stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
         "the lease of " + printable(settings.key) + " was lost; the command was stopped");
@@ -105,7 +112,8 @@ int run_with_lock(Client& client, Lock& lock, const Settings& settings, const Fr
   return code;
 }
 
-int keep(Settings settings, const Front& front, Signals& signals, const Report& report) {
+int keep(Settings settings, const Front& front, bool has_led, Signals& signals,
+         const Report& report) {
   const std::string& command = settings.command[0];
   settings.program = std::string(settings.lead ? "driftlock lead " : "driftlock run ") +
                      command.substr(command.rfind('/') + 1);
@@ -117,9 +125,11 @@ int keep(Settings settings, const Front& front, Signals& signals, const Report& 
   signals.follow(front.alive);
   Connection connection = connect(settings, signals);
   if (!connection.client) {
+    if (has_led && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(run_code(connection.exit_code), "no_session", connection.message);
   }
   Taken taken = take(*connection.client, settings, signals, report);
+  if (!taken.lock && has_led && taken.exit_code == kExitUnreachable) stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken.exit_code), taken.reason, taken.message);
   return run_with_lock(*connection.client, *taken.lock, settings, front, signals, report);
 }
@@ -134,7 +144,7 @@ void end_command() {
 }
 
 // Until the keeper has ended. As process 1 of a container this one has orphans to wait for, too.
-int stand_in_front(pid_t keeper, Signals& signals, const Report& report) {
+int stand_in_front(pid_t keeper, Signals& signals, const Report& report, bool& told_to_end) {
   int from_terminal = 0;
   for (;;) {
     int status = 0;
@@ -151,6 +161,7 @@ int stand_in_front(pid_t keeper, Signals& signals, const Report& report) {
     }
     const auto signal = signals.wait(-1);
     if (!signal || signal->number == SIGCHLD) continue;
+    told_to_end |= ends_program(signal->number);
     if (!signal->by_process && ends_program(signal->number)) from_terminal = signal->number;
     Signals::pass_on(keeper, *signal);
     if (signal->number == SIGTSTP) {
@@ -164,33 +175,45 @@ int stand_in_front(pid_t keeper, Signals& signals, const Report& report) {
 
 namespace {
 
-int run_once(const Settings& settings, Signals& signals, const Report& report) {
+struct Round {
+  int code = kExitRunFailed;
+  bool again = false;
+};
+
+Round run_once(const Settings& settings, bool has_led, Signals& signals, const Report& report) {
   std::array<int, 2> life{};
-  if (pipe2(life.data(), O_CLOEXEC) != 0) {
-    return report.fail(kExitRunFailed, "pipe", std::strerror(errno));
+  std::array<int, 2> again{};
+  if (pipe2(life.data(), O_CLOEXEC) != 0 || pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
+    return {report.fail(kExitRunFailed, "pipe", std::strerror(errno))};
   }
-  const Front front{getpid(), command_group(), life[0]};
+  const Front front{getpid(), command_group(), life[0], again[1]};
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t keeper = fork();
-  if (keeper < 0) return report.fail(kExitRunFailed, "fork", std::strerror(errno));
+  if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
   if (keeper == 0) {
     close(life[1]);
-    std::exit(keep(settings, front, signals, report));
+    std::exit(keep(settings, front, has_led, signals, report));
   }
   close(life[0]);
-  const int code = stand_in_front(keeper, signals, report);
-  close(life[1]);
-  return code;
+  bool told_to_end = false;
+  const int code = stand_in_front(keeper, signals, report, told_to_end);
+  char byte = 0;
+  const bool asked_again = read(again[0], &byte, 1) == 1;
+  for (const int each : {life[1], again[0], again[1]}) close(each);
+  return {code, asked_again && !told_to_end};
 }
 
 }  // namespace
 
+// A node that does not answer at the start is an error; a later outage is waited out.
 int run_command(const Settings& settings, const Report& report) {
   Signals signals(true);
-  for (;;) {
-    const int code = run_once(settings, signals, report);
-    if (!settings.lead || code != kExitRunLost) return code;
+  for (bool has_led = false;; has_led = true) {
+    const Round round = run_once(settings, has_led, signals, report);
+    if (!settings.lead || !round.again) return round.code;
     report.note("no longer leads; stands for it again");
+    const auto signal = signals.wait(round.code == kExitRunLost ? 0 : 250 * kMillisecond);
+    if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
 }
 
