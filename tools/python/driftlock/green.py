@@ -5,7 +5,7 @@ import select
 import socket
 import sys
 import time
-from _queue import Empty, SimpleQueue  # the C class: gevent replaces queue.SimpleQueue
+from _queue import Empty, SimpleQueue  # type: ignore[import]  # gevent replaces queue.SimpleQueue
 from typing import Any
 
 _POLL_S = 0.025

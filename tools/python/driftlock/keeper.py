@@ -16,6 +16,7 @@ from .wire import HELD_NO_MORE, Op, Status
 _PAUSE_S = 0.025
 _PATIENCE_S = 0.5
 _TELLINGS = 3
+_BATCH = 112  # reclaims: eight rounds of a session's request slots
 _LATER = Status.MOVING, Status.SESSION_ENDED, Status.FULL, Status.CLOCK_LOST
 _STOP, _CLOSE = "stop", "close"
 
@@ -275,13 +276,16 @@ class Keeper:
     def _show_all(self, session, holds):
         settled = True
         try:
-            answers = session.call_all(Op.RECLAIM, [hold.as_request() for hold in holds], _PATIENCE_S)
-            for hold, call in zip(holds, answers, strict=True):
-                if call is None or call.reply is None:
-                    settled = False
-                else:
-                    hold.note_shown(call.reply)
-                    settled = self._take_answer(hold, session, call) and settled
+            # In batches: an answer counts only if it is taken before the hold's former lease ends.
+            for at in range(0, len(holds), _BATCH):
+                batch = holds[at:at + _BATCH]
+                answers = session.call_all(Op.RECLAIM, [hold.as_request() for hold in batch], _PATIENCE_S)
+                for hold, call in zip(batch, answers, strict=True):
+                    if call is not None and call.reply is not None:
+                        hold.note_shown(call.reply)
+                        settled = self._take_answer(hold, session, call) and settled
+                if None in answers:
+                    return False
         finally:
             for hold in holds:
                 hold.guard.release()
