@@ -5,6 +5,7 @@
 // that is passed last. A lease can end at any time: ask held(), and give token() to the resource.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <coroutine>
 #include <cstdio>
@@ -405,6 +406,14 @@ class connection {
 
 namespace api_detail {
 
+// Unlike a std::thread::id, the number is never given to a later thread. It must be the same in all
+// shared objects of a program, also in those built with -fvisibility=hidden.
+[[gnu::visibility("default")]] inline std::uint64_t thread_number() noexcept {
+  static std::atomic<std::uint64_t> last{0};
+  thread_local const std::uint64_t kNumber = ++last;
+  return kNumber;
+}
+
 // Keeps each thread's grant: after a lost lease two threads may both believe that they have one.
 class lockable {
  public:
@@ -422,14 +431,14 @@ class lockable {
     if (in_use && options.wait.ns != forever.ns) return false;
     check(error, name_);
     const std::lock_guard guard(guard_);
-    grants_.emplace(std::this_thread::get_id(), std::move(taken));
+    grants_.emplace(thread_number(), std::move(taken));
     return true;
   }
   void give_back() noexcept {
     held_lock last;  // released after the guard
     const std::lock_guard guard(guard_);
     if (grants_.empty()) return;
-    const auto own = grants_.find(std::this_thread::get_id());
+    const auto own = grants_.find(thread_number());
     last = std::move(grants_.extract(own != grants_.end() ? own : grants_.begin()).mapped());
   }
 
@@ -437,14 +446,14 @@ class lockable {
   template <class T>
   T of_own(T (held_lock::*ask)() const noexcept) const {
     const std::lock_guard guard(guard_);
-    const auto own = grants_.find(std::this_thread::get_id());
+    const auto own = grants_.find(thread_number());
     return own != grants_.end() ? (own->second.*ask)() : T{};
   }
 
   connection service_;
   std::string name_;
   mutable std::mutex guard_;
-  std::multimap<std::thread::id, held_lock> grants_;
+  std::multimap<std::uint64_t, held_lock> grants_;
 };
 
 }  // namespace api_detail

@@ -3,6 +3,7 @@
 
 #include <driftlock.hpp>
 #include <shared_mutex>
+#include <thread>
 
 namespace {
 
@@ -48,6 +49,34 @@ TEST_F(Api, ScopedLocksInEitherOrderExcludeThreads) {
   thread.join();
   ASSERT_EQ(tokens.size(), 100U);
   for (std::size_t i = 1; i < tokens.size(); ++i) EXPECT_LT(tokens[i - 1], tokens[i]);
+}
+
+// The C library gives a new thread the stack, and so the id, of the one that was just joined.
+TEST_F(Api, ALaterThreadHasNoneOfAFinishedThreadsGrants) {
+  driftlock::mutex table(service, "table");
+  std::thread([&] { table.lock(); }).join();
+  std::thread([&] {
+    EXPECT_FALSE(table.held());
+    EXPECT_EQ(table.token(), 0U);
+  }).join();
+  table.unlock();
+  EXPECT_FALSE(try_lock("table"));
+}
+
+TEST_F(Api, InCOnlyTheHoldingThreadTakesItsLockAgain) {
+  const auto take = [&](driftlock_lock** lock) {
+    return driftlock_acquire(service.native_handle(), "table", 5, nullptr, lock);
+  };
+  driftlock_lock* first = nullptr;
+  driftlock_lock* again = nullptr;
+  driftlock_lock* later = nullptr;
+  std::thread([&] {
+    EXPECT_EQ(take(&first), DRIFTLOCK_OK);
+    EXPECT_EQ(take(&again), DRIFTLOCK_OK);
+  }).join();
+  std::thread([&] { EXPECT_EQ(take(&later), DRIFTLOCK_BUSY); }).join();
+  for (driftlock_lock* each : {first, again, later}) driftlock_release(each);
+  EXPECT_FALSE(try_lock("table"));
 }
 
 TEST_F(Api, DeadlinesAndReaders) {

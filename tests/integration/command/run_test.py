@@ -178,6 +178,15 @@ def leads_again(bench):
         assert leader._process.wait(timeout=PATIENCE_S) == 3, leader.output  # pylint: disable=protected-access
 
 
+def leads_once_whatever_the_status(bench: Bench) -> None:
+    """123 is also the status for a lost lease, and 124 and 125 are driftlock's own too."""
+    for status in (123, 124, 125):
+        rounds = os.path.join(bench.directory, f"rounds{status}")
+        script = f"test -e {rounds} && exit 7; touch {rounds}; exit {status}"
+        with bench.start("lead", "chief", "--", "sh", "-c", script) as leader:
+            assert leader._process.wait(timeout=PATIENCE_S) == status, leader.output
+
+
 def main():
     for each in (signal.SIGINT, signal.SIGQUIT):  # a shell has what it starts in the background ignore them
         if signal.getsignal(each) == signal.SIG_IGN:
@@ -187,7 +196,7 @@ def main():
         with bench.node() as node:
             node.wait_for("ready:")
             for case in (keys_interrupt, keys_suspend, ends_with_its_supervisor, signals_end_all,
-                         leaves_what_is_ignored, is_process_one, leads_again):
+                         leaves_what_is_ignored, is_process_one, leads_again, leads_once_whatever_the_status):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
 
