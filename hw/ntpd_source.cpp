@@ -119,7 +119,16 @@ Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now, double
   if (state.reference.rfind("127.127.1.", 0) == 0 || state.reference.rfind("LOC", 0) == 0) {
     return Error{"ntpd follows its own clock, and so no reference"};
   }
-  const std::int32_t age_s = std::max(static_cast<std::int32_t>(now - state.updated_at), 0);
+  // In orphan mode ntpd reports no delay, no dispersion and no offset (timer() in ntp_timer.c).
+  if (state.reference == "127.0.0.1" || state.reference == "LOOP") {
+    return Error{"ntpd is in orphan mode, and so follows no reference"};
+  }
+  if (state.updated_at == 0) return Error{"ntpd has never been updated by a reference"};
+  const auto since_update_s = static_cast<std::int32_t>(now - state.updated_at);
+  if (since_update_s < -silent_after_s(state.poll_exponent)) {
+    return Error{"ntpd's latest update is in the future: the clock was set back since"};
+  }
+  const std::int32_t age_s = std::max(since_update_s, 0);
   if (age_s > silent_after_s(state.poll_exponent)) {
     return Error{"ntpd's servers have fallen silent: `ntpq -p` tells more"};
   }

@@ -67,6 +67,24 @@ TEST(Ntpd, IsNoReferenceWhereItFollowsNone) {
   }
 }
 
+TEST(Ntpd, AnOrphanHasNoBoundEvenIfItHadAServerJustNow) {
+  NtpdState state = parse_ntpd_answer(answer(1, kTold), 1).value();
+  for (const char* reference : {"127.0.0.1", "LOOP"}) {
+    state.reference = reference;
+    EXPECT_FALSE(judge_ntpd(state, 0xEA000001, 50'000.0).ok()) << reference;
+  }
+}
+
+TEST(Ntpd, AnUpdateThatNeverWasOrLiesAheadIsNotFresh) {
+  NtpdState state = parse_ntpd_answer(answer(1, kTold), 1).value();
+  EXPECT_TRUE(judge_ntpd(state, 0xEA000000 - 1, 50'000.0).ok());
+  EXPECT_FALSE(judge_ntpd(state, 0xEA000000 - 86'400, 50'000.0).ok());
+  state.updated_at = 0;
+  for (const std::uint32_t now : {0xEA000000U, 5U}) {
+    EXPECT_FALSE(judge_ntpd(state, now, 50'000.0).ok()) << now;
+  }
+}
+
 TEST(Ntpd, WhatIsNoAnswerIsRefused) {
   const auto message = answer(7, kTold);
   EXPECT_FALSE(parse_ntpd_answer(message, 8));
