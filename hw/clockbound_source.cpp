@@ -108,10 +108,14 @@ Result<Nanoseconds> judge_clockbound(const ClockBound& bound, Nanoseconds now_ns
   constexpr std::int32_t kDisrupted = 3;
   if (bound.status == kDisrupted) return Error{"ClockBound says that the clock was disrupted"};
   if (bound.status != kSynchronized) return Error{"ClockBound's clock is not synchronized"};
-  if (now_ns > bound.void_after_ns) {
+  // A daemon that dies leaves its status behind, and `void_after` is 1,000 s away. ClockBound
+  // itself calls a bound of this age free running: its clients in version 2, its daemon in 3.
+  const Nanoseconds stale_ns = (bound.layout == 2 ? 5 : 60) * kSecond;
+  if (now_ns < bound.as_of_ns) return Error{"ClockBound's segment is of an earlier boot"};
+  if (now_ns > bound.void_after_ns || now_ns - bound.as_of_ns >= stale_ns) {
     return Error{"ClockBound has not renewed its bound: does its daemon run?"};
   }
-  const auto age_ns = static_cast<double>(std::max<Nanoseconds>(now_ns - bound.as_of_ns, 0));
+  const auto age_ns = static_cast<double>(now_ns - bound.as_of_ns);
   const double grown_ns = age_ns * (bound.max_drift_ppb * 1e-9 + bound.period_error);
   return bound.bound_ns + static_cast<Nanoseconds>(std::ceil(grown_ns));
 }

@@ -20,8 +20,11 @@ std::string in_ms(Nanoseconds ns) {
 PhcNature phc_nature(const std::string& clock_name) {
   const auto begins = [&](const char* with) { return clock_name.rfind(with, 0) == 0; };
   const bool host_utc = begins("KVM virtual PTP") || clock_name == "hyperv";
+  // Virtio's type 1 is TAI and type 2 monotonic; the others are UTC, smeared or not.
+  const bool virtio_utc =
+      begins("Virtio PTP") && !begins("Virtio PTP type 1") && !begins("Virtio PTP type 2");
   return {clock_name, host_utc || begins("Virtio PTP") || begins("vmclock"),
-          host_utc || begins("ena-ptp")};
+          host_utc || begins("ena-ptp") || virtio_utc};
 }
 
 std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
@@ -109,7 +112,7 @@ Status KeptPhcSource::bound(ClockSample& sample) {
   } else {
     return Error{"nobody says how far " + options_.device +
                  " is from TAI: no ptp4l answers, and the kernel's clock is not synchronized; set "
-                 "clock.ptp4l_socket or clock.phc_max_error_ns"};
+                 "clock.ptp4l_socket, or both clock.phc_max_error_ns and clock.phc_timescale"};
   }
   return done();
 }

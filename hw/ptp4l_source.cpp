@@ -1,6 +1,7 @@
 #include "hw/ptp4l_source.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <ctime>
 
@@ -21,6 +22,22 @@ bool leads(const Ptp4lState& state) {
   return (state.port_state == PtpPortState::kMaster ||
           state.port_state == PtpPortState::kGrandMaster) &&
          state.grandmaster_class >= kLeastClass && state.grandmaster_class <= kMostClass;
+}
+
+// A grandmaster that says that it is bad does not get the accuracy assumed of a silent one.
+Status check_grandmaster(const Ptp4lState& state) {
+  constexpr std::uint8_t kBeyond10s = 0x31;
+  // Out of its holdover specification: IEEE 1588's classes, and those of ITU-T G.8275.1.
+  constexpr std::array<std::uint8_t, 8> kDegraded{52, 58, 187, 193, 140, 150, 160, 165};
+  if (state.grandmaster_accuracy == kBeyond10s) {
+    return Error{"ptp4l's grandmaster says that it is more than 10 s off"};
+  }
+  if (!accuracy_ns(state.grandmaster_accuracy) &&
+      std::find(kDegraded.begin(), kDegraded.end(), state.grandmaster_class) != kDegraded.end()) {
+    return Error{"ptp4l's grandmaster has lost its reference (clockClass " +
+                 std::to_string(state.grandmaster_class) + ") and states no accuracy"};
+  }
+  return done();
 }
 
 double sync_interval_ns(const Ptp4lState& state) {
@@ -61,6 +78,8 @@ Result<Nanoseconds> judge_ptp4l(const Ptp4lState& state, double worst_offset_ns,
     return Error{"ptp4l follows no grandmaster (port state " +
                  std::string(to_string(state.port_state)) + ")"};
   }
+  const Status usable = check_grandmaster(state);
+  if (!usable.ok()) return usable.error();
   const Nanoseconds accuracy =
       accuracy_ns(state.grandmaster_accuracy).value_or(options.unknown_accuracy_ns);
   if (!follower) return accuracy;

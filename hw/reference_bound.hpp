@@ -9,7 +9,7 @@
 
 namespace driftlock {
 
-// Of /dev/`device`; none where the device states nothing.
+// `device` is its path, or a link to it. None if the device states nothing.
 [[nodiscard]] std::optional<Nanoseconds> phc_error_bound(const std::string& device,
                                                          const std::string& sys = "/sys");
 

@@ -1,7 +1,10 @@
 #include "hw/vmclock_source.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cmath>
 #include <cstdlib>
 #include <cstring>
@@ -89,7 +92,7 @@ Result<Vmclock> read_vmclock(const std::string& path) {
   const auto read = [&]() -> Result<Vmclock> {
     std::array<std::uint8_t, kAllBytes> page{};
     std::ifstream file(path, std::ios::binary);
-    if (!file) return Error{"cannot be read"};
+    if (!file) return Error{std::string("cannot be read: ") + std::strerror(errno)};
     file.read(reinterpret_cast<char*>(page.data()), page.size());
     return parse_vmclock({page.data(), static_cast<std::size_t>(file.gcount())});
   };
@@ -102,6 +105,13 @@ Result<Vmclock> read_vmclock(const std::string& path) {
     }
   }
   return Error{path + " is being written all the time"};
+}
+
+Result<bool> has_vmclock(const std::string& path) {
+  if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) return false;
+  const Result<Vmclock> clock = read_vmclock(path);
+  if (!clock.ok()) return clock.error();
+  return true;
 }
 
 Result<ClockSample> VmclockSource::sample() {

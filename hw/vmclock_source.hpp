@@ -39,6 +39,9 @@ struct Vmclock {
 // Of a device or file, read whole between two changes.
 [[nodiscard]] Result<Vmclock> read_vmclock(const std::string& path);
 
+// False if there is no such device; an Error if it is there and cannot be read.
+[[nodiscard]] Result<bool> has_vmclock(const std::string& path);
+
 struct VmclockOptions {
   std::string device = "/dev/vmclock0";
   Nanoseconds tai_offset_ns = 37 * kSecond;            // where the hypervisor does not say

@@ -1,7 +1,6 @@
 #include "src/node/clock_thread.hpp"
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include <chrono>
 
@@ -23,6 +22,15 @@ ClockModelOptions model_options(const Options::Clock& options) {
   model.holdover_after_ns = options.holdover_after_ms * kMillisecond;
   model.estimator.bank.interval_s = static_cast<double>(options.interval_ms) / 1e3;
   return model;
+}
+
+// A device that is there is tried with each sample, also if it cannot be read now.
+std::string vmclock_to_watch(const std::string& device) {
+  const Result<bool> there = has_vmclock(device);
+  if (there.ok()) return there.value() ? device : "";
+  log_line(LogLevel::kWarning, "a live migration will go unnoticed",
+           {{"trouble", there.error().message}});
+  return device;
 }
 
 // Before the report has the new status.
@@ -53,7 +61,7 @@ ClockThread::ClockThread(const Options::Clock& options, std::unique_ptr<ClockSou
       default_tai_offset_s_(options.tai_offset_s),
       source_(std::move(source)),
       each_turn_(std::move(each_turn)),
-      vmclock_(access(options.vmclock_device.c_str(), R_OK) == 0 ? options.vmclock_device : ""),
+      vmclock_(vmclock_to_watch(options.vmclock_device)),
       model_(model_options(options)),
       recorder_(model_options(options)) {
   report_.source = source_->name();

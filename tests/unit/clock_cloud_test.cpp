@@ -81,6 +81,16 @@ TEST(ClockBound, ReadsLayoutTwoAndLetsTheBoundGrow) {
   }
 }
 
+TEST(ClockBound, ASegmentWhoseWriterHasDiedGivesNoBound) {
+  ClockBound bound = parse_clockbound(layout_2(100, 1).all()).value();
+  EXPECT_TRUE(judge_clockbound(bound, 104 * kSecond).ok());
+  EXPECT_FALSE(judge_clockbound(bound, 105 * kSecond).ok());
+  EXPECT_FALSE(judge_clockbound(bound, 20 * kSecond).ok());  // after a reboot
+  bound.layout = 3;
+  EXPECT_TRUE(judge_clockbound(bound, 159 * kSecond).ok());
+  EXPECT_FALSE(judge_clockbound(bound, 160 * kSecond).ok());
+}
+
 TEST(ClockBound, RefusesOtherFilesAndLayouts) {
   EXPECT_FALSE(parse_clockbound(Bytes(80).all()).ok());
   EXPECT_FALSE(parse_clockbound({}).ok());
@@ -154,6 +164,16 @@ TEST(Vmclock, IsASourceWithTheHypervisorsOwnBound) {
 }
 #endif
 
+TEST(Vmclock, UnreadableIsNotAbsent) {
+  const TestFile file(vmclock(1, 2));
+  EXPECT_TRUE(has_vmclock(file.path()).value());
+  EXPECT_FALSE(has_vmclock(file.path() + "-none").value());
+  EXPECT_FALSE(has_vmclock("").value());
+  file.write(Bytes(8));
+  EXPECT_FALSE(has_vmclock(file.path()).ok());
+  EXPECT_FALSE(has_vmclock(file.path() + "/below").ok());  // open() fails, also for root
+}
+
 TEST(Vmclock, ADisruptionMakesTheModelBeginAnew) {
   const TestFile file(vmclock(1, 2));
   EXPECT_EQ(read_vmclock(file.path())->disruption_marker, 1U);
@@ -194,6 +214,29 @@ TEST(PhcBound, IsWhatTheDriverPublishes) {
   const PhcNature nature = phc_nature(phc_clock_name("/dev/ptp1", sys));
   EXPECT_TRUE(nature.of_host && nature.utc);
   std::filesystem::remove_all(sys);
+}
+
+TEST(PhcBound, ADeviceIsFoundUnderAnyName) {
+  namespace fs = std::filesystem;
+  const auto top = fs::temp_directory_path() / ("driftlock_links_" + std::to_string(getpid()));
+  fs::create_directories(top / "class/ptp/ptp3/device");
+  fs::create_directories(top / "dev/char");
+  std::ofstream(top / "class/ptp/ptp3/clock_name") << "hyperv\n";
+  std::ofstream(top / "class/ptp/ptp3/device/phc_error_bound") << "700\n";
+  std::ofstream(top / "ptp3") << "";
+  fs::create_symlink("ptp3", top / "ptp_hyperv");
+  fs::create_symlink("../../class/ptp/ptp3", top / "dev/char/1:3");  // the numbers of /dev/null
+  for (const fs::path& device : {top / "ptp_hyperv", fs::path("/dev/null")}) {
+    EXPECT_EQ(phc_clock_name(device, top), "hyperv") << device;
+    EXPECT_EQ(phc_error_bound(device, top), 700) << device;
+  }
+  fs::remove_all(top);
+}
+
+TEST(PhcBound, VirtioHasAClockOfEachTimescale) {
+  EXPECT_TRUE(phc_nature("Virtio PTP type 0/variant 0").utc);
+  EXPECT_FALSE(phc_nature("Virtio PTP type 1/variant 0").utc);
+  EXPECT_TRUE(phc_nature("Virtio PTP type 3/variant 0").utc);
 }
 
 // A clock that reads what the test says.

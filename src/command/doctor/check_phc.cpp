@@ -10,25 +10,32 @@ namespace {
 
 constexpr const char* kName = "phc";
 
+// Either path may be a link, as /dev/ptp_ena is.
+bool is_same_device(const std::string& one, const std::string& other) {
+  struct stat first {};
+  struct stat second {};
+  return stat(one.c_str(), &first) == 0 && stat(other.c_str(), &second) == 0 &&
+         first.st_rdev == second.st_rdev;
+}
+
 void check_access(const Site& site, const std::string& device, Level level, Findings& findings) {
   struct stat state {};
   if (stat(device.c_str(), &state) == 0 && (state.st_mode & (S_IRGRP | S_IROTH)) == 0 &&
       state.st_uid == 0 && !site.user.empty()) {
-    findings.push_back(
-        {kName,
-         level,
-         device + " can be read by root alone",
-         "the service, which runs as " + site.user + ", cannot read the clock",
-         {"printf 'SUBSYSTEM==\"ptp\", GROUP=\"" + site.user +
-              "\", MODE=\"0640\"\\n' > /etc/udev/rules.d/60-driftlock.rules",
-          "udevadm control --reload", "udevadm trigger --settle --subsystem-match=ptp"},
-         true});
+    findings.push_back({kName,
+                        level,
+                        device + " can be read by root alone",
+                        "the service, which runs as " + site.user + ", cannot read the clock",
+                        {"printf 'SUBSYSTEM==\"ptp\", GROUP=\"" + site.user +
+                             "\", MODE=\"0640\"\\nKERNEL==\"vmclock*\", GROUP=\"" + site.user +
+                             "\", MODE=\"0640\"\\n' > /etc/udev/rules.d/60-driftlock.rules",
+                         "udevadm control --reload",
+                         "udevadm trigger --settle --subsystem-match=ptp --subsystem-match=misc"},
+                        true});
   }
 }
 
-}  // namespace
-
-Findings check_phc(const Site& site) {
+Findings check_device(const Site& site) {
   Findings findings;
   const auto abilities = timestamping_of(site.interface);
   const int phc = abilities ? abilities->phc : -1;
@@ -57,7 +64,7 @@ Findings check_phc(const Site& site) {
              "driftlockd does not start",
              {"ls -l /dev/ptp*", "modprobe ptp"}}};
   }
-  if (!of_nic.empty() && of_nic != device) {
+  if (!of_nic.empty() && !is_same_device(of_nic, device)) {
     findings.push_back({kName,
                         Level::kWarning,
                         device + " is not the clock of " + site.interface + ", which is " + of_nic,
@@ -66,6 +73,15 @@ Findings check_phc(const Site& site) {
   }
   check_access(site, device, Level::kError, findings);
   if (findings.empty()) findings.push_back({kName, Level::kGood, device + " can be read", "", {}});
+  return findings;
+}
+
+}  // namespace
+
+Findings check_phc(const Site& site) {
+  Findings findings = check_device(site);
+  check_access(site, site.options.clock.vmclock_device,
+               site.options.clock.source == "vmclock" ? Level::kError : Level::kWarning, findings);
   return findings;
 }
 
