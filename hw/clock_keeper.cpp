@@ -68,6 +68,26 @@ Arguments arguments_of(const std::filesystem::path& process) {
   return arguments;
 }
 
+struct Process {
+  std::string name;
+  std::filesystem::path folder;
+};
+
+std::vector<Process> processes(const std::string& proc) {
+  std::vector<Process> all;
+  std::error_code trouble;
+  for (std::filesystem::directory_iterator each(proc, trouble), end; !trouble && each != end;
+       each.increment(trouble)) {
+    const std::filesystem::path& folder = each->path();
+    if (std::isdigit(static_cast<unsigned char>(folder.filename().string().front())) == 0) continue;
+    std::ifstream file(folder / "comm");
+    std::string name;
+    std::getline(file, name);
+    all.push_back({name, folder});
+  }
+  return all;
+}
+
 // Lower is asked first.
 int rank(ClockKeeper keeper) {
   switch (keeper) {
@@ -121,22 +141,18 @@ ClockKeeper keeper_of(const std::string& name, const Arguments& arguments) {
 
 ClockKeeper find_clock_keeper(const std::string& proc) {
   ClockKeeper found = ClockKeeper::kUnknown;
-  std::error_code trouble;
-  for (std::filesystem::directory_iterator each(proc, trouble), end; !trouble && each != end;
-       each.increment(trouble)) {
-    const std::filesystem::path& process = each->path();
-    if (std::isdigit(static_cast<unsigned char>(process.filename().string().front())) == 0)
-      continue;
-    std::ifstream file(process / "comm");
-    std::string name;
-    std::getline(file, name);
-    constexpr std::size_t kShortest = 4;
-    if (name.size() < kShortest) continue;
-    if (keeper_of(name, {}) == ClockKeeper::kUnknown && name != "ptp4l") continue;
-    const ClockKeeper keeper = keeper_of(name, arguments_of(process));
+  for (const Process& each : processes(proc)) {
+    if (keeper_of(each.name, {}) == ClockKeeper::kUnknown && each.name != "ptp4l") continue;
+    const ClockKeeper keeper = keeper_of(each.name, arguments_of(each.folder));
     if (rank(keeper) < rank(found)) found = keeper;
   }
   return found;
+}
+
+bool is_running(const std::string& name, const std::string& proc) {
+  const std::vector<Process> all = processes(proc);
+  return std::any_of(all.begin(), all.end(),
+                     [&](const Process& each) { return each.name == name; });
 }
 
 }  // namespace driftlock

@@ -1,6 +1,7 @@
-// Which program keeps the kernel's clock, read from the process table. A program that only measures
-// (chronyd -x, a ptp4l in free running), that keeps another clock (phc2sys on a PHC) or that feeds
-// another daemon is none. In a container the host's programs cannot be seen: then none is found.
+// The programs that keep the kernel's clock, and what the process table shows of them. A program
+// that only measures (chronyd -x, a ptp4l in free running), that keeps another clock (phc2sys on a
+// PHC) or that feeds another daemon is none. The packaged service and containers see no such
+// process: keeper_search.hpp asks the daemons.
 #pragma once
 
 #include <string>
@@ -24,5 +25,7 @@ enum class ClockKeeper {
 
 // Of several the one that is asked first; they fight over the clock (`driftlock doctor` says so).
 [[nodiscard]] ClockKeeper find_clock_keeper(const std::string& proc = "/proc");
+
+[[nodiscard]] bool is_running(const std::string& name, const std::string& proc);
 
 }  // namespace driftlock

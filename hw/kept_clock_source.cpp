@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <ctime>
+#include <utility>
 
 #include "hw/monotonic_time.hpp"
 
@@ -54,22 +55,31 @@ void KeptClockSource::look_for_keeper() {
   const Nanoseconds now_ns = monotonic_ns();
   if (looked_at_ns_ != 0 && now_ns - looked_at_ns_ < kEachNs) return;
   looked_at_ns_ = now_ns;
-  ClockKeeper found = find_clock_keeper(options_.proc);
-  if (options_.needs_ptp4l && found != ClockKeeper::kPhc2sys) found = ClockKeeper::kPtp4l;
-  if (found == keeper_) return;
-  keeper_ = found;
+  const FoundKeeper found = search_keeper(options_);
+  // A keeper that the search has missed stays while it answers for the samples.
+  if (!found.answered && found.keeper == ClockKeeper::kUnknown && still_answers(false)) return;
+  if (std::exchange(trouble_, found.trouble) != found.trouble && !found.trouble.empty() &&
+      options_.report_trouble) {
+    options_.report_trouble(found.trouble);
+  }
+  if (found.keeper != keeper_) follow(found.keeper);
+  if (found.answered) answered_at_ns_ = now_ns;
+}
+
+void KeptClockSource::follow(ClockKeeper keeper) {
+  keeper_ = keeper;
   answered_at_ns_ = kLongAgo;
   chrony_.reset();
-  ptp4l_.reset();
   ntpd_.reset();
-  if (found == ClockKeeper::kChronyd) {
+  if (keeper == ClockKeeper::kPtp4l || keeper == ClockKeeper::kPhc2sys) {
+    if (!ptp4l_) ptp4l_ = std::make_unique<Ptp4lSource>(bare_clock(), options_.ptp4l);
+    return;
+  }
+  ptp4l_.reset();
+  if (keeper == ClockKeeper::kChronyd) {
     chrony_ = std::make_unique<ChronySource>(bare_clock(), options_.chrony);
-  } else if (found == ClockKeeper::kPtp4l || found == ClockKeeper::kPhc2sys) {
-    ptp4l_ = std::make_unique<Ptp4lSource>(bare_clock(), options_.ptp4l);
-  } else if (found == ClockKeeper::kNtpd) {
-    NtpdOptions ntpd;
-    ntpd.worst_case_drift_ppb = options_.worst_case_drift_ppb;
-    ntpd_ = std::make_unique<NtpdSource>(bare_clock(), ntpd);
+  } else if (keeper == ClockKeeper::kNtpd) {
+    ntpd_ = std::make_unique<NtpdSource>(bare_clock(), options_.ntpd);
   }
 }
 
@@ -95,15 +105,26 @@ Result<ClockSample> KeptClockSource::sample_copied_phc() {
   if (!state.ok()) return state.error();
   const bool steady = rate_.update(state->steering_ppb, monotonic_ns());
   const Result<Nanoseconds> kept = judge_silent_keeper(keeper_, state.value(), steady, options_);
-  if (!kept.ok()) return kept.error();
   Result<ClockSample> sample = ask_keeper(*ptp4l_);
   if (!sample.ok()) return sample;
+  if (!kept.ok()) return kept.error();
   const Nanoseconds copy_ns = options_.chrony.reference_error_ns;
   sample->max_error_ns = saturating_add(sample->max_error_ns, copy_ns);
   evidence_.keeper = to_string(keeper_);
   evidence_.assumed = "how closely phc2sys copies the PTP clock" +
                       (evidence_.assumed.empty() ? "" : ", and " + evidence_.assumed);
   evidence_.assumed_ns += copy_ns;
+  return sample;
+}
+
+// The kernel adds 500 ppm to the error that was written, ten times the oscillator's assumed drift.
+// Behind a daemon that polls every 1,024 s that would be half a second.
+ClockSample KeptClockSource::with_told_error(ClockSample sample) {
+  const Nanoseconds drifted_ns =
+      told_error_.drifted_ns(monotonic_ns(), options_.worst_case_drift_ppb);
+  sample.max_error_ns = told_error_.written_ns() + drifted_ns + system_.state().slewing_doubt_ns;
+  evidence_ = {};
+  evidence_.stated = "maximum error, by the kernel";
   return sample;
 }
 
@@ -125,7 +146,9 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   if (!error.ok()) return Error{"the kernel's clock: " + error.error().message};
   if (!sample.ok()) sample = bare_clock()->sample();  // the flag alone speaks against it
   if (!sample.ok()) return sample;
-  if (keeper_ == ClockKeeper::kUnknown && told_error_.told()) return sample;
+  if (keeper_ == ClockKeeper::kUnknown && told_error_.told()) {
+    return with_told_error(sample.value());
+  }
   sample->max_error_ns = error.value();
   sample->estimated_error_ns = error.value() / 3;
   evidence_ = {to_string(keeper_), "",
@@ -145,6 +168,7 @@ Result<ClockSample> KeptClockSource::sample() {
   } else if (ptp4l_) {
     Result<ClockSample> sample =
         keeper_ == ClockKeeper::kPhc2sys ? sample_copied_phc() : ask_keeper(*ptp4l_);
+    if (keeper_ == ClockKeeper::kPtp4l && ptp4l_->answered()) answered_at_ns_ = monotonic_ns();
     // phc2sys goes on copying a PTP clock whose ptp4l has died: the kernel's word says nothing
     // then.
     const bool has_answered = ptp4l_->state().port_state != PtpPortState::kUnknown;

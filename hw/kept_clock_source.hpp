@@ -4,28 +4,24 @@
 // known is refused, unless the operator has said how far off it can be.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
-#include "hw/chrony_source.hpp"
-#include "hw/clock_keeper.hpp"
-#include "hw/ntpd_source.hpp"
-#include "hw/ptp4l_source.hpp"
+#include "hw/keeper_search.hpp"
 #include "hw/steady_rate.hpp"
 #include "hw/system_clock_source.hpp"
 #include "hw/told_error.hpp"
 
 namespace driftlock {
 
-struct KeptClockOptions {
+struct KeptClockOptions : KeeperPlaces {
   SystemClockOptions system;
-  ChronyOptions chrony;
-  Ptp4lOptions ptp4l;
-  bool needs_ptp4l = false;  // the operator has named the socket of the ptp4l that keeps the clock
   // Of a clock whose keeper does not say how good its servers and the way to them are.
   Nanoseconds unstated_error_ns = 100 * kMillisecond;
   double worst_case_drift_ppb = 50'000.0;
-  std::string proc = "/proc";
+  // Called if no daemon states the clock's error, and again if the reasons change.
+  std::function<void(const std::string&)> report_trouble;
 };
 
 // The error of a clock whose keeper states none: the assumption, what the kernel has left to slew,
@@ -46,10 +42,12 @@ class KeptClockSource final : public ClockSource {
 
  private:
   void look_for_keeper();
+  void follow(ClockKeeper keeper);
   [[nodiscard]] Result<ClockSample> ask_keeper(ClockSource& asked);
   [[nodiscard]] bool still_answers(bool answered);
   [[nodiscard]] Result<ClockSample> sample_copied_phc();
   [[nodiscard]] Result<ClockSample> judge_kernel();
+  [[nodiscard]] ClockSample with_told_error(ClockSample sample);
   [[nodiscard]] std::unique_ptr<ClockSource> bare_clock() const;
 
   KeptClockOptions options_;
@@ -64,7 +62,8 @@ class KeptClockSource final : public ClockSource {
   ToldError told_error_;
   bool was_synchronized_ = false;  // by the kernel's word
   ClockEvidence evidence_;
-  std::string asked_;  // name of the program that answered
+  std::string trouble_;  // of the latest search
+  std::string asked_;    // name of the program that answered
 };
 
 }  // namespace driftlock

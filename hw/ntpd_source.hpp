@@ -62,10 +62,9 @@ class NtpdSource final : public ClockSource {
   [[nodiscard]] ClockEvidence evidence() const override;
   // Whether ntpd has answered the latest question, whatever it said.
   [[nodiscard]] bool answered() const { return answered_; }
-
- private:
   [[nodiscard]] Result<NtpdState> ask();
 
+ private:
   std::unique_ptr<ClockSource> clock_;
   NtpdOptions options_;
   NtpdState state_;  // at the latest good sample

@@ -108,6 +108,7 @@ Status PmcClient::connect_to(const std::string& path) {
   if (!fill_address(own, own_path_) || !fill_address(server, path)) {
     return Error{"ptp4l's socket path is empty or too long: " + path};
   }
+  if (access(path.c_str(), F_OK) != 0) return failed("ptp4l does not listen at", path);
   socket_ = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (socket_ < 0) return failed("cannot open a socket for", path);
   unlink(own_path_.c_str());
@@ -220,6 +221,10 @@ Result<Ptp4lState> PmcClient::ask(Nanoseconds timeout_ns) {
   }
   unanswered_ = 0;
   return state;
+}
+
+Status PmcClient::ask_time_stamping(Ptp4lState& state, Nanoseconds timeout_ns) {
+  return get(PmcId::kPortPropertiesNp, state, monotonic_ns() + timeout_ns);
 }
 
 }  // namespace driftlock

@@ -27,6 +27,8 @@ class PmcClient {
   PmcClient& operator=(const PmcClient&) = delete;
 
   [[nodiscard]] Result<Ptp4lState> ask(Nanoseconds timeout_ns);
+  // Sets `software_stamps`, after a successful ask(). ptp4l's read-only socket refuses this.
+  [[nodiscard]] Status ask_time_stamping(Ptp4lState& state, Nanoseconds timeout_ns);
 
  private:
   [[nodiscard]] Status connect();

@@ -106,6 +106,13 @@ bool apply_time_status(Bytes data, Ptp4lState& state) {
   return true;
 }
 
+bool apply_port_properties(Bytes data, Ptp4lState& state) {
+  constexpr std::uint8_t kSoftware = 0;  // linuxptp's enum timestamp_type
+  if (data.size() < 12) return false;
+  state.software_stamps = data[11] == kSoftware;
+  return true;
+}
+
 }  // namespace
 
 std::string_view to_string(PtpPortState state) {
@@ -128,6 +135,9 @@ std::optional<Nanoseconds> accuracy_ns(std::uint8_t accuracy) {
       25,         100,         250,         1'000,         2'500,         10'000,
       25'000,     100'000,     250'000,     1'000'000,     2'500'000,     10'000'000,
       25'000'000, 100'000'000, 250'000'000, 1'000'000'000, 10'000'000'000};
+  if (accuracy >= 0x17 && accuracy <= 0x1D) return 1;  // IEEE 1588-2019: 1 ps to 1 ns
+  if (accuracy == 0x1E) return 3;
+  if (accuracy == 0x1F) return 10;
   if (accuracy < 0x20 || accuracy >= 0x20 + kFrom0x20.size()) return std::nullopt;
   return kFrom0x20[accuracy - 0x20U];
 }
@@ -178,6 +188,8 @@ bool apply_pmc_answer(std::span<const std::uint8_t> message, std::uint16_t seque
       return apply_port(data, state);
     case PmcId::kTimeStatusNp:
       return apply_time_status(data, state);
+    case PmcId::kPortPropertiesNp:
+      return apply_port_properties(data, state);
   }
   return false;
 }

@@ -21,7 +21,8 @@ enum class PmcId : std::uint16_t {
   kParentDataSet = 0x2002,
   kTimePropertiesDataSet = 0x2003,
   kPortDataSet = 0x2004,
-  kTimeStatusNp = 0xC000,  // linuxptp's
+  kTimeStatusNp = 0xC000,      // linuxptp's
+  kPortPropertiesNp = 0xC004,  // linuxptp's
 };
 
 enum class PtpPortState : std::uint8_t {
@@ -61,9 +62,11 @@ struct Ptp4lState {
   bool utc_offset_valid = false;
   bool ptp_timescale = false;
   bool grandmaster_present = false;
+  bool software_stamps = false;  // then its clock is the kernel's, else a PHC
 };
 
-// Largest error that an accuracy stands for; none for "unknown" and reserved values.
+// Largest error that an accuracy stands for; none for "unknown", "more than 10 s" and reserved
+// values.
 [[nodiscard]] std::optional<Nanoseconds> accuracy_ns(std::uint8_t accuracy);
 
 // ptp4l ignores what does not carry its own two numbers.

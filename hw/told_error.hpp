@@ -3,6 +3,8 @@
 // kernel adds 500 us each second. Pure; owned by a clock source.
 #pragma once
 
+#include <cmath>
+
 #include "src/base/time.hpp"
 
 namespace driftlock {
@@ -13,17 +15,26 @@ class ToldError {
   void update(Nanoseconds max_error_ns, Nanoseconds now_ns) {
     const Nanoseconds seconds =
         (now_ns - since_ns_) / kSecond - 1;  // at least so many were counted
-    const bool written = since_ns_ == 0 || max_error_ns < from_ns_ + seconds * kEachSecondNs;
-    if (written) {
+    const Nanoseconds gap_ns = now_ns - read_at_ns_;
+    const bool lowered = max_error_ns < from_ns_ + seconds * kEachSecondNs;
+    const bool raised = max_error_ns > read_ns_ + (gap_ns / kSecond + 2) * kEachSecondNs;
+    if (since_ns_ == 0 || lowered || raised) {
       // 0 would not have grown to more since the last reading.
-      const Nanoseconds gap_ns = now_ns - read_at_ns_;
       told_ = since_ns_ != 0 && max_error_ns > kEachSecondNs * (gap_ns / kSecond + 1);
       since_ns_ = now_ns;
       from_ns_ = max_error_ns;
     }
     read_at_ns_ = now_ns;
+    read_ns_ = max_error_ns;
   }
   [[nodiscard]] bool told() const { return told_; }
+  // The error that was written last, as first read.
+  [[nodiscard]] Nanoseconds written_ns() const { return from_ns_; }
+  // How far an oscillator can have drifted since. That reading may lack a second's growth.
+  [[nodiscard]] Nanoseconds drifted_ns(Nanoseconds now_ns, double drift_ppb) const {
+    const auto age_ns = static_cast<double>(now_ns - since_ns_ + kSecond);
+    return static_cast<Nanoseconds>(std::ceil(age_ns * drift_ppb / 1e9));
+  }
 
  private:
   static constexpr Nanoseconds kEachSecondNs = 500 * kMicrosecond;
@@ -31,6 +42,7 @@ class ToldError {
   Nanoseconds since_ns_ = 0;  // it has grown by itself since then, from there
   Nanoseconds from_ns_ = 0;
   Nanoseconds read_at_ns_ = 0;
+  Nanoseconds read_ns_ = 0;
   bool told_ = false;
 };
 

@@ -35,7 +35,7 @@ std::vector<OptionRow> clock_source_rows() {
        "phc: readings for each sample, of which the tightest counts; 1 for a device that limits "
        "how often it may be read."},
       {"clock.chrony_port", DRIFTLOCK_NUMBER(clock.chrony_port, 323, 1, 65'535),
-       "chrony: chronyd's command port (its `cmdport`) on 127.0.0.1."},
+       "chrony, system: chronyd's command port (its `cmdport`) on 127.0.0.1."},
   };
 }
 
@@ -84,7 +84,7 @@ std::vector<OptionRow> time_service_rows() {
                       is_socket_path),
        "phc, system: management socket of the ptp4l that keeps the clock, as /var/run/ptp4l. Its "
        "offset, path delay and grandmaster then judge every sample, and without a grandmaster the "
-       "clock is in HOLDOVER. Empty: ptp4l is not asked."},
+       "clock is in HOLDOVER. Empty: ptp4l is looked for at its default sockets."},
       {"clock.ptp4l_free_running", DRIFTLOCK_FLAG(clock.ptp4l_free_running, false),
        "That ptp4l only measures (its own free_running): the offset that it reports is taken off."},
       {"clock.ptp4l_domain", DRIFTLOCK_NUMBER(clock.ptp4l_domain, -1, -1, 255),

@@ -11,6 +11,7 @@
 #include "hw/reference_bound.hpp"
 #include "hw/system_clock_source.hpp"
 #include "hw/vmclock_source.hpp"
+#include "src/node/log.hpp"
 #include "src/node/rehearsal_source.hpp"
 
 namespace driftlock {
@@ -66,6 +67,11 @@ KeptClockOptions kept_options(const Options::Clock& options) {
   kept.needs_ptp4l = !options.ptp4l_socket.empty();
   kept.unstated_error_ns = options.unstated_error_ns;
   kept.worst_case_drift_ppb = static_cast<double>(options.worst_case_drift_ppb);
+  kept.ntpd.worst_case_drift_ppb = kept.worst_case_drift_ppb;
+  kept.report_trouble = [](const std::string& trouble) {
+    log_line(LogLevel::kWarning, "no time daemon states the error of the kernel's clock",
+             {{"trouble", trouble}});
+  };
   return kept;
 }
 

@@ -86,6 +86,8 @@ TEST(KeptClock, TheKernelDoesNotSpeakForAKeeperThatMissesOneQuestion) {
   options.system.assumed_error_ns = kMillisecond;
   options.chrony.port = address.endpoint().udp_port;
   options.chrony.socket_path = table.path() + "/none";
+  options.ntpd.port = options.chrony.port;  // not the machine's daemons
+  options.ptp4l.socket_path = options.chrony.socket_path;
   KeptClockSource source(options);
   {
     const std::jthread chronyd(deny_synchronization, socket.get());

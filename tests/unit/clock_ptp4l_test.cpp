@@ -94,6 +94,38 @@ TEST(Ptp4l, CountsOffsetDelayAndAccuracy) {
   EXPECT_TRUE(judge_ptp4l(state, 0.0, measuring).ok());
 }
 
+TEST(PmcMessage, KnowsEveryAccuracyOfTheStandard) {
+  for (std::uint8_t code = 0x17; code < 0x30; ++code) {
+    const auto next = static_cast<std::uint8_t>(code + 1);
+    EXPECT_LE(accuracy_ns(code).value(), accuracy_ns(next).value()) << int{code};
+  }
+  EXPECT_EQ(accuracy_ns(0x17), 1);
+  EXPECT_EQ(accuracy_ns(0x1E), 3);
+  EXPECT_EQ(accuracy_ns(0x30), 10 * kSecond);
+  EXPECT_FALSE(accuracy_ns(0x16));
+  EXPECT_FALSE(accuracy_ns(0xFE));
+}
+
+TEST(Ptp4l, AGrandmasterThatSaysItIsBadIsNoReference) {
+  Ptp4lState state;
+  state.port_state = PtpPortState::kSlave;
+  state.grandmaster_present = true;
+  state.path_delay_ns = 700.0;
+  EXPECT_EQ(judge_ptp4l(state, 0.0, {}).value(), kMillisecond + 700);
+  for (const int degraded : {52, 58, 140, 150, 160, 165, 187, 193}) {
+    state.grandmaster_class = static_cast<std::uint8_t>(degraded);
+    state.grandmaster_accuracy = 0xFE;
+    EXPECT_FALSE(judge_ptp4l(state, 0.0, {}).ok()) << degraded;
+    state.grandmaster_accuracy = 0x2B;
+    EXPECT_EQ(judge_ptp4l(state, 0.0, {}).value(), 10 * kMillisecond + 700) << degraded;
+  }
+  state.grandmaster_class = 6;
+  state.grandmaster_accuracy = 0x31;
+  EXPECT_FALSE(judge_ptp4l(state, 0.0, {}).ok());
+  state.port_state = PtpPortState::kMaster;
+  EXPECT_FALSE(judge_ptp4l(state, 0.0, {}).ok());
+}
+
 TEST(Ptp4l, APortThatLostItsMasterIsNoReference) {
   Ptp4lState state;
   state.port_state = PtpPortState::kMaster;

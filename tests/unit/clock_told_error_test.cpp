@@ -34,5 +34,19 @@ TEST(ToldError, WhoWritesAnErrorTellsIt) {
   }
 }
 
+TEST(ToldError, GrowsByTheOscillatorsDriftBetweenLongPolls) {
+  ToldError told;
+  told.update(300 * kMillisecond, kStart - kSecond);
+  const Nanoseconds end = kStart + 1'023 * kSecond;
+  for (Nanoseconds at = kStart; at <= end; at += 100 * kMillisecond) {
+    told.update(grown(5 * kMillisecond, kStart, at), at);
+  }
+  ASSERT_TRUE(told.told());
+  EXPECT_EQ(told.written_ns(), 5 * kMillisecond);
+  EXPECT_EQ(told.drifted_ns(end, 50'000.0), 51'200 * kMicrosecond);
+  told.update(900 * kMillisecond, end + 100 * kMillisecond);  // more than it had grown to
+  EXPECT_EQ(told.written_ns(), 900 * kMillisecond);
+}
+
 }  // namespace
 }  // namespace driftlock

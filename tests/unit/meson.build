@@ -15,7 +15,7 @@ foreach room, spec : {
                  'predict_speculator_test.cpp'], [methods_dep, threads_dep]],
     'probe_layout': [['probe_layout_test.cpp'], [lock_dep]],
     'clock': [
-      ['clock_chrony_test.cpp', 'clock_cloud_test.cpp', 'clock_foreign_steps_test.cpp', 'clock_kalman_test.cpp', 'clock_keeper_test.cpp', 'clock_ntpd_test.cpp', 'clock_model_test.cpp',
+      ['clock_chrony_test.cpp', 'clock_cloud_test.cpp', 'clock_foreign_steps_test.cpp', 'clock_kalman_test.cpp', 'clock_keeper_search_test.cpp', 'clock_keeper_test.cpp', 'clock_ntpd_test.cpp', 'clock_model_test.cpp',
        'clock_ptp4l_test.cpp', 'clock_ptp4l_events_test.cpp', 'clock_segment_test.cpp', 'clock_source_test.cpp', 'clock_told_error_test.cpp',
        'clock_stability_test.cpp', 'clock_sync_offsets_test.cpp', discipline_source],
       [clock_replay_dep, hw_dep, driftlock_clock_dep, eigen_dep],

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <sys/timex.h>
 
-#include "hw/clock_keeper.hpp"
+#include "hw/keeper_search.hpp"
 #include "src/base/time.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
@@ -26,13 +26,28 @@ std::string in_ms(std::int64_t ns) {
   return std::to_string((ns + kMillisecond - 1) / kMillisecond) + " ms";
 }
 
+// As the node will: the packaged service sees no other user's processes, and may not use
+// chronyd's UNIX socket.
+FoundKeeper search_as_node(const Site& site) {
+  KeeperPlaces places;
+  places.chrony.port = static_cast<std::uint16_t>(site.options.clock.chrony_port);
+  places.needs_ptp4l = !site.options.clock.ptp4l_socket.empty();
+  if (places.needs_ptp4l) places.ptp4l.socket_path = site.options.clock.ptp4l_socket;
+  if (!site.user.empty()) {
+    places.proc.clear();
+    places.chrony.socket_path.clear();
+  }
+  return search_keeper(places);
+}
+
 // What the bound of a synchronized clock rests on, and what it costs.
 void check_evidence(const Site& site, Findings& findings) {
-  const ClockKeeper keeper = find_clock_keeper();
+  const FoundKeeper found = search_as_node(site);
+  const ClockKeeper keeper =
+      found.keeper == ClockKeeper::kUnknown ? find_clock_keeper() : found.keeper;
   const std::string name =
       keeper == ClockKeeper::kUnknown ? "a program that cannot be seen here" : to_string(keeper);
-  const bool states = keeper == ClockKeeper::kChronyd || keeper == ClockKeeper::kNtpd ||
-                      keeper == ClockKeeper::kPtp4l || keeper == ClockKeeper::kPhc2sys;
+  const bool states = found.trouble.empty();
   if (states || site.options.clock.source != "system") {
     findings.push_back(
         {kName,
@@ -43,6 +58,14 @@ void check_evidence(const Site& site, Findings& findings) {
     return;
   }
   const std::int64_t assumed_ns = site.options.clock.unstated_error_ns;
+  if (keeper != ClockKeeper::kUnknown && keeper != ClockKeeper::kTimesyncd) {
+    findings.push_back({kName,
+                        Level::kWarning,
+                        "the node cannot ask " + name + " for the clock's error: " + found.trouble,
+                        "it uses the kernel's maximum error, or assumes " + in_ms(assumed_ns),
+                        {}});
+    return;
+  }
   findings.push_back({kName,
                       Level::kNote,
                       "the kernel's clock is synchronized by " + name +
