@@ -24,6 +24,8 @@
 #include <cmath>
 
 #include "src/base/assert.hpp"
+#include "src/clock/arrays.hpp"
+#include "src/clock/kalman.hpp"
 
 namespace driftlock {
 namespace {
@@ -75,37 +77,46 @@ double student_widening(double n) {
 }  // namespace
 
 template <int kStates>
+struct BankMember {
+  KalmanFilter<kStates> filter;  // in units where R = 1
+  ProcessNoise noise;            // over R
+};
+
+template <int kStates>
 FilterBank<kStates>::FilterBank(const FilterBankOptions& options, Use use)
     : options_(options), use_(use) {
   DRIFTLOCK_ASSERT(options.interval_s > 0.0 && options.memory >= 16.0);
-  const std::vector<ProcessNoise> noises = grid<kStates>(options.interval_s);
-  size_ = noises.size();
-  groups_.resize(lanes::padded(size_) / kLanes);
-  for (std::size_t i = 0; i < lanes::padded(size_); ++i) {
-    const ProcessNoise& noise = noises[std::min(i, size_ - 1)];
-    Group& group = groups_[i / kLanes];
-    group.noise.q1[i % kLanes] = noise.q1;
-    group.noise.q2[i % kLanes] = noise.q2;
-    group.noise.q3[i % kLanes] = noise.q3;
-    group.present[i % kLanes] = i < size_ ? 1.0 : 0.0;
-  }
+  for (const ProcessNoise& noise : grid<kStates>(options.interval_s))
+    members_.push_back({{}, noise});
+  variance_.resize(members_.size());
   start(0.0);
 }
 
 template <int kStates>
+FilterBank<kStates>::FilterBank(const FilterBank& other) = default;
+template <int kStates>
+FilterBank<kStates>::FilterBank(FilterBank&& other) noexcept = default;
+template <int kStates>
+FilterBank<kStates>& FilterBank<kStates>::operator=(const FilterBank& other) = default;
+template <int kStates>
+FilterBank<kStates>& FilterBank<kStates>::operator=(FilterBank&& other) noexcept = default;
+template <int kStates>
+FilterBank<kStates>::~FilterBank() = default;
+
+template <int kStates>
 void FilterBank<kStates>::start(double offset_ns) {
-  std::array<Lanes, kStates> state{lanes::all(offset_ns)};
-  std::array<Lanes, kStates> variance{lanes::all(1.0)};
+  using Vector = typename KalmanFilter<kStates>::Vector;
+  const Vector state = offset_ns * Vector::Unit(0);
+  Vector variance = Vector::Ones();
   double unit = kDiffuse;
-  for (std::size_t i = 1; i < kStates; ++i) {
+  for (int i = 1; i < kStates; ++i) {
     unit /= options_.interval_s * options_.interval_s;
-    variance[i] = lanes::all(unit);
+    variance(i) = unit;
   }
-  for (Group& group : groups_) {
-    group.filter.reset(state, variance);
-    group.squares = group.log_variance = Lanes{};
-    group.weight = group.present / static_cast<double>(size_);
-  }
+  for (Member& member : members_) member.filter.reset(state, variance);
+  squares_.assign(members_.size(), 0.0);
+  log_variance_.assign(members_.size(), 0.0);
+  weight_.assign(members_.size(), 1.0 / static_cast<double>(members_.size()));
   count_ = 0.0;
   observed_ = 1;
   mixture_.reset();
@@ -114,10 +125,8 @@ void FilterBank<kStates>::start(double offset_ns) {
 template <int kStates>
 void FilterBank<kStates>::coast(double dt_s) {
   DRIFTLOCK_ASSERT(dt_s >= 0.0);
-  lanes::run([&] {
-    const double step_s = dt_s;  // no store can change a local, so its powers are taken once
-    for (Group& group : groups_) group.filter.predict(step_s, group.noise);
-  });
+  const typename KalmanFilter<kStates>::Step step(dt_s);
+  for (Member& member : members_) member.filter.predict(step, member.noise);
   mixture_.reset();
 }
 
@@ -127,17 +136,17 @@ void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
   const double discount =
       1.0 - 1.0 / std::min(options_.memory, 8.0 + static_cast<double>(observed_) / 4.0);
   const bool informative = observed_ >= kStates;
-  lanes::run([&] {
-    for (Group& group : groups_) {
-      const auto innovation = group.filter.innovation(offset_ns, relative_noise);
-      if (informative) group.squares = group.squares * discount + innovation.nis();
-      if (informative && use_ == Use::kMixture) {
-        group.log_variance = group.log_variance * discount + lanes::log(innovation.variance_ns2);
-      }
-      group.filter.update(innovation, relative_noise);
-    }
-  });
+  for (std::size_t i = 0; i < size(); ++i) {
+    KalmanFilter<kStates>& filter = members_[i].filter;
+    const Innovation innovation = filter.innovation(offset_ns, relative_noise);
+    if (informative) squares_[i] = squares_[i] * discount + innovation.nis();
+    variance_[i] = innovation.variance_ns2;
+    filter.update(innovation, relative_noise);
+  }
   if (informative) {
+    if (use_ == Use::kMixture) {
+      as_array(log_variance_) = as_array(log_variance_) * discount + as_array(variance_).log();
+    }
     count_ = count_ * discount + 1.0;
     weigh();
   }
@@ -150,12 +159,12 @@ template <int kStates>
 void FilterBank<kStates>::learn(double offset_ns, double relative_noise) {
   constexpr double kMostNis = 100.0;
   if (observed_ < kStates) return;
-  for (Group& group : groups_) {
-    const auto innovation = group.filter.innovation(offset_ns, relative_noise);
-    const Lanes unit = learned(group);
-    group.squares += unit * lanes::min(innovation.nis() / unit, kMostNis);
-    group.log_variance += lanes::log(innovation.variance_ns2);
+  for (std::size_t i = 0; i < size(); ++i) {
+    const Innovation innovation = members_[i].filter.innovation(offset_ns, relative_noise);
+    squares_[i] += std::min(innovation.nis(), kMostNis * learned(i));
+    variance_[i] = innovation.variance_ns2;
   }
+  as_array(log_variance_) += as_array(variance_).log();
   count_ += 1.0;
   weigh();
   mixture_.reset();
@@ -166,98 +175,78 @@ void FilterBank<kStates>::weigh() {
   constexpr double kHopeless = -60.0;  // exp of it is nothing
   per_square_ = student_widening(count_) / count_;
   if (use_ == Use::kMembers) return;
-  lanes::run([&] {
-    Lanes most = lanes::all(-1e300);
-    for (Group& group : groups_) {
-      group.weight = -0.5 * (count_ * lanes::log(learned(group)) + group.log_variance);
-      most = most < group.weight ? group.weight : most;
-    }
-    const double best = std::max({most[0], most[1], most[2], most[3]});
-    Lanes sum{};
-    for (Group& group : groups_) {
-      const Lanes behind = lanes::max(group.weight - best, kHopeless);
-      group.weight = behind > kHopeless ? group.present * lanes::exp(behind) : Lanes{};
-      sum += group.weight;
-    }
-    const double total = lanes::sum(sum);
-    for (Group& group : groups_) group.weight /= total;
-  });
+  auto weight = as_array(weight_);
+  const auto r = (as_array(squares_) * (1.0 / count_)).max(kSmallest);
+  weight = -0.5 * (count_ * r.log() + as_array(log_variance_));
+  weight -= weight.maxCoeff();
+  for (double& each : weight_) each = each > kHopeless ? std::exp(each) : 0.0;
+  weight /= weight.sum();
 }
 
 template <int kStates>
 void FilterBank<kStates>::restart_offset(double offset_ns, double frequency_variance) {
-  for (Group& group : groups_) {
-    group.filter.restart_offset(offset_ns, 1.0, frequency_variance / learned(group));
+  for (std::size_t i = 0; i < size(); ++i) {
+    members_[i].filter.restart_offset(offset_ns, 1.0, frequency_variance / learned(i));
   }
   mixture_.reset();
 }
 
 template <int kStates>
-Lanes FilterBank<kStates>::learned(const Group& group) const {
-  return count_ > 0.0 ? lanes::max(group.squares / count_, kSmallest) : lanes::all(1.0);
+double FilterBank<kStates>::learned(std::size_t index) const {
+  return count_ > 0.0 ? std::max(squares_[index] / count_, kSmallest) : 1.0;
 }
 
 template <int kStates>
-Lanes FilterBank<kStates>::scale(const Group& group, double prior_ns2) const {
-  if (count_ < 1.0) return lanes::all(prior_ns2);
-  const Lanes widened = group.squares * per_square_;
-  return count_ < 4.0 ? lanes::min(widened, prior_ns2) : widened;
+double FilterBank<kStates>::scale(std::size_t index, double prior_ns2) const {
+  if (count_ < 1.0) return prior_ns2;
+  const double widened = squares_[index] * per_square_;
+  return count_ < 4.0 ? std::min(widened, prior_ns2) : widened;
 }
 
 template <int kStates>
 ForecastCurve FilterBank<kStates>::member_curve(std::size_t index, double prior_ns2) const {
-  const Group& group = groups_[index / kLanes];
-  const std::size_t lane = index % kLanes;
-  const KalmanFilter<kStates> filter = group.filter.lane(lane);
-  const ProcessNoise noise{group.noise.q1[lane], group.noise.q2[lane], group.noise.q3[lane]};
-  ForecastCurve curve{filter.forecast_mean(), filter.forecast_variance(noise)};
-  const double unit = scale(group, prior_ns2)[lane];
+  const Member& member = members_[index];
+  ForecastCurve curve{member.filter.forecast_mean(), member.filter.forecast_variance(member.noise)};
+  const double unit = scale(index, prior_ns2);
   for (double& v : curve.variance) v *= unit;
   return curve;
 }
 
 template <int kStates>
+ForecastMean FilterBank<kStates>::member_mean(std::size_t index) const {
+  return members_[index].filter.forecast_mean();
+}
+
+template <int kStates>
 void FilterBank<kStates>::write_means(ForecastMeans& means, std::size_t first) const {
-  DRIFTLOCK_ASSERT(first + lanes::padded(size_) <= means[0].size());
-  lanes::run([&] {
-    for (std::size_t k = 0; k < groups_.size(); ++k) {
-      const auto mean = groups_[k].filter.forecast_mean();
-      for (std::size_t i = 0; i < mean.size(); ++i)
-        lanes::store(&means[i][first + k * kLanes], mean[i]);
-    }
-  });
+  DRIFTLOCK_ASSERT(first + size() <= means[0].size());
+  for (std::size_t k = 0; k < size(); ++k) {
+    const ForecastMean mean = member_mean(k);
+    for (std::size_t i = 0; i < mean.size(); ++i) means[i][first + k] = mean[i];
+  }
 }
 
 template <int kStates>
 auto FilterBank<kStates>::mix(double prior_ns2) const -> Mixture {
   constexpr double kNegligible = 1e-9;
-  Mixture mixed{prior_ns2, {}};
-  ForecastCurve& curve = mixed.curve;
-  BasicForecastCurve<Lanes> sums;
-  for (const Group& group : groups_) {
-    const auto mean = group.filter.forecast_mean();
-    for (std::size_t i = 0; i < mean.size(); ++i) sums.mean[i] += group.weight * mean[i];
+  ForecastCurve curve;
+  double measurement_ns2 = 0.0;
+  for (std::size_t k = 0; k < size(); ++k) {
+    if (weight_[k] == 0.0) continue;
+    const ForecastMean mean = member_mean(k);
+    for (std::size_t i = 0; i < mean.size(); ++i) curve.mean[i] += weight_[k] * mean[i];
+    measurement_ns2 += weight_[k] * scale(k, prior_ns2);
   }
-  for (std::size_t i = 0; i < curve.mean.size(); ++i) curve.mean[i] = lanes::sum(sums.mean[i]);
-  Lanes measurement{};
-  for (const Group& group : groups_) {
-    const Lanes unit = scale(group, prior_ns2);
-    measurement += group.weight * unit;
-    BasicForecastCurve<Lanes> members{group.filter.forecast_mean(),
-                                      group.filter.forecast_variance(group.noise)};
-    for (Lanes& v : members.variance) v *= unit;
-    sums.blend(group.weight > kNegligible ? group.weight : Lanes{}, members, curve.mean);
+  for (std::size_t k = 0; k < size(); ++k) {
+    if (weight_[k] > kNegligible) curve.blend(weight_[k], member_curve(k, prior_ns2), curve.mean);
   }
-  for (std::size_t i = 0; i < curve.variance.size(); ++i)
-    curve.variance[i] = lanes::sum(sums.variance[i]);
-  mixed.measurement_ns2 = lanes::sum(measurement);
-  return mixed;
+  return {prior_ns2, curve, measurement_ns2};
 }
 
 template <int kStates>
 auto FilterBank<kStates>::mixture(double prior_ns2) const -> const Mixture& {
   DRIFTLOCK_ASSERT(use_ == Use::kMixture);
-  if (!mixture_ || mixture_->prior_ns2 != prior_ns2) lanes::run([&] { mixture_ = mix(prior_ns2); });
+  if (!mixture_ || mixture_->prior_ns2 != prior_ns2) mixture_ = mix(prior_ns2);
   return *mixture_;
 }
 
@@ -275,11 +264,11 @@ template <int kStates>
 ProcessNoise FilterBank<kStates>::process_noise() const {
   ProcessNoise mean;
   if (count_ <= 0.0) return mean;
-  for (const Group& group : groups_) {
-    const Lanes unit = group.weight * group.squares / count_;
-    mean.q1 += lanes::sum(unit * group.noise.q1);
-    mean.q2 += lanes::sum(unit * group.noise.q2);
-    mean.q3 += lanes::sum(unit * group.noise.q3);
+  for (std::size_t i = 0; i < size(); ++i) {
+    const double unit = weight_[i] * squares_[i] / count_;
+    mean.q1 += unit * members_[i].noise.q1;
+    mean.q2 += unit * members_[i].noise.q2;
+    mean.q3 += unit * members_[i].noise.q3;
   }
   return mean;
 }

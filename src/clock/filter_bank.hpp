@@ -8,8 +8,6 @@
 #include <vector>
 
 #include "src/clock/forecast.hpp"
-#include "src/clock/kalman.hpp"
-#include "src/clock/lanes.hpp"
 
 namespace driftlock {
 
@@ -18,6 +16,10 @@ struct FilterBankOptions {
   double memory = 4096.0;   // samples over which the noise is learned
 };
 
+// Defined in filter_bank.cpp, which keeps Eigen out of this header.
+template <int kStates>
+struct BankMember;
+
 template <int kStates>
 class FilterBank {
  public:
@@ -25,6 +27,11 @@ class FilterBank {
   // mixture.
   enum class Use { kMixture, kMembers };
   explicit FilterBank(const FilterBankOptions& options, Use use = Use::kMixture);
+  FilterBank(const FilterBank& other);
+  FilterBank(FilterBank&& other) noexcept;
+  FilterBank& operator=(const FilterBank& other);
+  FilterBank& operator=(FilterBank&& other) noexcept;
+  ~FilterBank();
 
   void start(double offset_ns);
   void coast(double dt_s);
@@ -37,12 +44,10 @@ class FilterBank {
   // The mixture's forecast from now on. Until noise_known(), scaled by `prior_ns2` for R.
   [[nodiscard]] ForecastCurve curve(double prior_ns2) const;
   // One member's forecast, and all members' means in the order of their indices.
-  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] std::size_t size() const { return weight_.size(); }
   [[nodiscard]] ForecastCurve member_curve(std::size_t index, double prior_ns2) const;
-  [[nodiscard]] ForecastMean member_mean(std::size_t index) const {
-    return groups_[index / kLanes].filter.lane(index % kLanes).forecast_mean();
-  }
-  // From `first` on; up to kLanes - 1 places behind them are overwritten.
+  [[nodiscard]] ForecastMean member_mean(std::size_t index) const;
+  // From `first` on.
   void write_means(ForecastMeans& means, std::size_t first) const;
   // The learned variance of a measurement, widened as long as few samples stand behind it.
   [[nodiscard]] double measurement_variance(double prior_ns2) const;
@@ -51,15 +56,7 @@ class FilterBank {
   [[nodiscard]] bool frequency_known() const { return observed_ >= kStates; }
 
  private:
-  // kLanes members.
-  struct alignas(sizeof(Lanes)) Group {
-    KalmanFilter<kStates, Lanes> filter;  // in units where R = 1
-    BasicProcessNoise<Lanes> noise;       // over R
-    Lanes squares{};                      // discounted sum of nu^2/S: R is squares/count_
-    Lanes log_variance{};                 // discounted sum of log S
-    Lanes weight{};
-    Lanes present{};  // 1, or 0 for the copies that fill the last group
-  };
+  using Member = BankMember<kStates>;
   struct Mixture {
     double prior_ns2 = 0.0;
     ForecastCurve curve;
@@ -68,13 +65,17 @@ class FilterBank {
   void weigh();
   [[nodiscard]] const Mixture& mixture(double prior_ns2) const;
   [[nodiscard]] Mixture mix(double prior_ns2) const;
-  [[nodiscard]] Lanes learned(const Group& group) const;
-  [[nodiscard]] Lanes scale(const Group& group, double prior_ns2) const;
+  [[nodiscard]] double learned(std::size_t index) const;
+  [[nodiscard]] double scale(std::size_t index, double prior_ns2) const;
 
   FilterBankOptions options_;
   Use use_;
-  std::size_t size_ = 0;
-  std::vector<Group> groups_;
+  std::vector<Member> members_;
+  // One value for each member.
+  std::vector<double> variance_;      // S of the latest innovation
+  std::vector<double> squares_;       // discounted sum of nu^2/S: R is squares/count_
+  std::vector<double> log_variance_;  // discounted sum of log S
+  std::vector<double> weight_;
   mutable std::optional<Mixture> mixture_;  // of the members as they are; asked for many times
   double per_square_ = 1.0;                 // R, widened for count_, over squares
   double count_ = 0.0;                      // discounted number of innovations behind squares

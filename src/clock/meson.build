@@ -12,6 +12,6 @@ clock_lib = static_library('driftlock_clock',
   'window_forecasts.cpp',
   cpp_args: clock_args,
   include_directories: root_include,
-  dependencies: [base_dep, xxhash_dep],
+  dependencies: [base_dep, xxhash_dep, eigen_dep],
   pic: true)
 clock_dep = declare_dependency(link_with: clock_lib, dependencies: [base_dep])

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
-#include <span>
 
 #include "src/base/assert.hpp"
-#include "src/clock/lanes.hpp"
+#include "src/clock/arrays.hpp"
 
 namespace driftlock {
 namespace {
@@ -36,15 +35,11 @@ double mean_at(const ForecastMean& mean, double ahead_s) {
 }
 
 // To each discounted sum, the squared error of that forecast in units of `foreseen`, up to `most`.
-void add_squares(std::span<double> sums, double discount, const ForecastMeans& means,
+void add_squares(std::vector<double>& sums, double discount, const ForecastMeans& means,
                  double ahead_s, double offset_ns, double foreseen, double most) {
-  const std::array rows{means[0].data(), means[1].data(), means[2].data()};
-  for (std::size_t i = 0; i < sums.size(); i += kLanes) {
-    const Lanes slope = lanes::load(rows[1] + i) + ahead_s * lanes::load(rows[2] + i);
-    const Lanes error = offset_ns - (lanes::load(rows[0] + i) + ahead_s * slope);
-    lanes::store(&sums[i],
-                 lanes::load(&sums[i]) * discount + lanes::min(error * error / foreseen, most));
-  }
+  const auto slope = as_array(means[1]) + ahead_s * as_array(means[2]);
+  const auto error = offset_ns - (as_array(means[0]) + ahead_s * slope);
+  as_array(sums) = as_array(sums) * discount + (error.square() * (1.0 / foreseen)).min(most);
 }
 
 }  // namespace
@@ -54,10 +49,7 @@ double Scoreboard::horizon_s(double interval_s, std::size_t index) {
 }
 
 Scoreboard::Scoreboard(double interval_s, const Experts& experts)
-    : experts_(experts),
-      priors_(lanes::padded(experts.all())),
-      weights_(priors_.size()),
-      horizons_(kHorizons) {
+    : experts_(experts), priors_(experts.all()), weights_(priors_.size()), horizons_(kHorizons) {
   DRIFTLOCK_ASSERT(interval_s > 0.0);
   for (std::size_t i = 0; i < kHorizons; ++i) {
     Horizon& horizon = horizons_[i];
@@ -111,9 +103,7 @@ void Scoreboard::evaluate(Horizon& horizon, const Pending& pending, double elaps
   const double discount = 1.0 - 1.0 / std::min(kMemory, 2.0 * kPerWindow + horizon.age / 2.0);
   horizon.count = horizon.count * discount + 1.0;
   horizon.mixture = horizon.mixture * discount + square(pending.mixture.mean);
-  lanes::run([&] {
-    add_squares(horizon.experts, discount, pending.experts, elapsed_s, offset_ns, foreseen, most);
-  });
+  add_squares(horizon.experts, discount, pending.experts, elapsed_s, offset_ns, foreseen, most);
   const double published = offset_ns - pending.published.mean_at(elapsed_s);
   const double variance = pending.published.variance_at(elapsed_s) + measurement_ns2;
   constexpr double kFading = 1.0 - 1.0 / kMemory;
@@ -176,30 +166,13 @@ void Scoreboard::weigh(std::size_t index, const Belief& shorter) {
   const double windows = horizon.count * horizon.spacing_s / horizon.ahead_s;
   const double strength = kPerWindowOf * windows + kCombining * windows / (windows + 1.0);
   const double luck = 1.0 / std::sqrt(windows);
-  const auto log_square = [&](Lanes squares) {
-    return lanes::log(lanes::max(squares / horizon.count, kLeastSquare));
-  };
-  double mixture = 0.0;
-  double sum = 0.0;  // all relative to the mixture's evidence
-  lanes::run([&] {
-    const Lanes own = log_square(lanes::all(horizon.mixture));
-    for (std::size_t i = 0; i < weights_.size(); i += kLanes) {
-      lanes::store(&weights_[i], own - log_square(lanes::load(&horizon.experts[i])));
-    }
-    Lanes priors{};
-    Lanes weights{};
-    for (std::size_t i = 0; i < weights_.size(); i += kLanes) {
-      const Lanes better = lanes::load(&weights_[i]);
-      const Lanes credited = better > 0.0 ? lanes::max(better - luck, 0.0) : better;
-      const Lanes evidence = lanes::max(lanes::min(strength * credited, 600.0), -600.0);
-      const Lanes weight = lanes::load(&priors_[i]) * lanes::exp(evidence);
-      lanes::store(&weights_[i], weight);
-      priors += lanes::load(&priors_[i]);
-      weights += weight;
-    }
-    mixture = 1.0 - lanes::sum(priors);
-    sum = mixture + lanes::sum(weights);
-  });
+  const double own = std::log(std::max(horizon.mixture / horizon.count, kLeastSquare));
+  auto weights = as_array(weights_);
+  weights = own - (as_array(horizon.experts) / horizon.count).max(kLeastSquare).log();
+  const auto credited = weights.min(0.0) + (weights - luck).max(0.0);
+  weights = as_array(priors_) * (strength * credited).min(600.0).max(-600.0).exp();
+  const double mixture = 1.0 - as_array(priors_).sum();
+  const double sum = mixture + weights.sum();  // all relative to the mixture's evidence
   Belief belief{mixture / sum, {}};
   double kept = belief.mixture;
   for (std::size_t i = 0; i < experts_.all(); ++i) {

@@ -5,20 +5,9 @@
 #include <random>
 
 #include "src/clock/kalman.hpp"
-#include "src/clock/lanes.hpp"
 
 namespace driftlock {
 namespace {
-
-TEST(Lanes, LogarithmAndExponentialAreThoseOfTheLibrary) {
-  for (int i = -6000; i <= 6000; ++i) {
-    const double x = i * 0.1003;
-    double exponential = 0.0;
-    lanes::run([&] { exponential = lanes::exp(lanes::all(x))[3]; });
-    EXPECT_NEAR(exponential / std::exp(x), 1.0, 1e-15 * (1 + std::fabs(x)));
-    EXPECT_NEAR(lanes::log(lanes::all(std::exp(x)))[1], x, 1e-15 * (1 + std::fabs(x)));
-  }
-}
 
 TEST(Kalman, PredictMovesOffsetByFrequencyAndDrift) {
   KalmanFilter<3> filter;
@@ -32,7 +21,7 @@ TEST(Kalman, PredictMovesOffsetByFrequencyAndDrift) {
   EXPECT_DOUBLE_EQ(filter.covariance(0, 1), 4.0 + 8.0 * 4.0);
 }
 
-// The filter is written out by hand for its few states; here are the textbook's matrices.
+// The filter takes Joseph's form in steps, without forming I - K H.
 TEST(Kalman, IsWhatTheMatricesSay) {
   using Matrix = Eigen::Matrix3d;
   const double t = 1.5;
@@ -79,10 +68,10 @@ TEST(Kalman, NoiseDoesNotDependOnHowTheStepIsCut) {
 }
 
 template <int kStates>
-void expect_forecast_as_predicted(const std::array<double, kStates>& variance) {
+void expect_forecast_as_predicted(const typename KalmanFilter<kStates>::Vector& variance) {
   const ProcessNoise noise{3.0, 0.2, 0.01};
   KalmanFilter<kStates> filter;
-  filter.reset({}, variance);
+  filter.reset(KalmanFilter<kStates>::Vector::Zero(), variance);
   filter.predict(2.0, noise);
   const auto v = filter.forecast_variance(noise);
   double foreseen = 0.0;

@@ -79,6 +79,18 @@ TEST(Recording, AnotherDecisionIsFound) {
   EXPECT_EQ(cli::replay_decisions(block.bytes()).different, 1U);
 }
 
+TEST(Recording, AnEstimateMayBeRoundedTheOtherWay) {
+  ClockModel model({});
+  RecordingBlock block({});
+  for (int k = 0; k < 20; ++k) {
+    ClockTurn turn = turn_at(k);
+    take_turn(model, turn);
+    if (k >= 15) turn.decision.estimate_ns += k - 17;  // -2 to 2
+    block.add(turn);
+  }
+  EXPECT_EQ(cli::replay_decisions(block.bytes()).different, 2U);
+}
+
 TEST(Recording, DamageCostsOneBlockAndWhatFollowsIsNotCalledReplayed) {
   std::string bytes = recording_of(50);
   bytes[bytes.find(kRecordingMagic, 1) + 100] ^= 1;

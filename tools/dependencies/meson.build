@@ -16,6 +16,7 @@ curl_dep = dependency('libcurl', required: wanted, kwargs: system)
 json_dep = dependency('nlohmann_json', required: wanted, kwargs: system)
 prometheus_dep = dependency('prometheus-cpp-core', required: wanted, kwargs: system)
 microhttpd_dep = dependency('libmicrohttpd', required: wanted, kwargs: system)
+eigen_dep = dependency('eigen3', version: '>=3.4', required: wanted, kwargs: system)
 zlib_dep = dependency('zlib', required: wanted)
 stb_dep = dependency('stb', required: false, kwargs: system)
 if not stb_dep.found() and cpp.has_header('stb_truetype.h', required: wanted)  # headers alone, outside Debian
@@ -24,7 +25,7 @@ endif
 with_daemon = (cpp.has_header('protozero/pbf_reader.hpp', required: wanted)
   and cpp.has_header('sys/sdt.h', required: wanted))
 foreach each : [cli11_dep, spdlog_dep, systemd_dep, curl_dep, json_dep, prometheus_dep, microhttpd_dep,
-                zlib_dep, stb_dep]
+                zlib_dep, stb_dep, eigen_dep]
   with_daemon = with_daemon and each.found()
 endforeach
 
@@ -44,9 +45,8 @@ wanted = get_option('tests').disable_auto_if(meson.is_subproject()).require(with
   error_message: 'it needs -Dclient=enabled -Ddaemon=enabled')
 gtest_dep = dependency('gtest', required: wanted, kwargs: system)
 gtest_main_dep = dependency('gtest_main', required: wanted, kwargs: system)
-eigen_dep = dependency('eigen3', required: wanted, kwargs: system)
 svm_dep = cpp.find_library('svm', has_headers: 'libsvm/svm.h', required: wanted)
-with_tests = svm_dep.found() and gtest_dep.found() and gtest_main_dep.found() and eigen_dep.found()
+with_tests = svm_dep.found() and gtest_dep.found() and gtest_main_dep.found()
 
 wanted = get_option('bench').disable_auto_if(meson.is_subproject() or not get_option('studies')).require(
   with_dpdk and with_bpf, error_message: 'it needs -Ddpdk=enabled -Dbpf=enabled')

@@ -3,6 +3,17 @@
 #include "src/command/clock/read/recording_reader.hpp"
 
 namespace driftlock::cli {
+namespace {
+
+// The estimate is rounded from doubles whose last bits depend on the processor and on libm.
+bool is_same(ClockDecision replayed, const ClockDecision& recorded) {
+  const bool near = replayed.estimate_ns <= saturating_add(recorded.estimate_ns, 1) &&
+                    recorded.estimate_ns <= saturating_add(replayed.estimate_ns, 1);
+  replayed.estimate_ns = recorded.estimate_ns;
+  return near && replayed == recorded;
+}
+
+}  // namespace
 
 DecisionReplay replay_decisions(std::string_view recording) {
   DecisionReplay replay;
@@ -34,9 +45,9 @@ DecisionReplay replay_decisions(std::string_view recording) {
       continue;
     }
     take_turn(*model, turn);
-    ++(turn.decision == recorded ? replay.same : replay.different);
-    if (turn.decision != recorded && !std::exchange(differed, true))
-      note("the replay decides otherwise");
+    const bool same = is_same(turn.decision, recorded);
+    ++(same ? replay.same : replay.different);
+    if (!same && !std::exchange(differed, true)) note("the replay decides otherwise");
   }
   replay.damaged_bytes = reader.damaged_bytes();
   return replay;

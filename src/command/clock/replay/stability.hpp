@@ -17,7 +17,7 @@
 #include <span>
 #include <vector>
 
-#include "src/clock/kalman.hpp"
+#include "src/clock/forecast.hpp"
 
 namespace driftlock {
 
