@@ -6,9 +6,9 @@ namespace driftlock::cli {
 namespace {
 
 // How far the phase moves between readings beyond its usual rate, and how far is ordinary.
-class Moves {
+class PhaseMoves {
  public:
-  explicit Moves(const ClockRecord& record) : record_(record) {
+  explicit PhaseMoves(const ClockRecord& record) : record_(record) {
     constexpr double kSigmas = 8.0;
     constexpr double kSigmasAt90 = 1.645;
     std::vector<double> each(record.readings.size(), kMissing);
@@ -48,7 +48,7 @@ class Moves {
 void find_steps_and_outliers(ClockRecord& record) {
   constexpr std::size_t kStepAfter = 8;
   using Kind = ClockEvent::Kind;
-  const Moves moves(record);
+  const PhaseMoves moves(record);
   const std::size_t size = record.readings.size();
   std::vector<bool> told(size);
   for (const ClockEvent& event : record.events) {
