@@ -140,6 +140,15 @@ TEST_F(Advances, ATryIsToldBusyOnceItIsKnownToBeUsed) {
   EXPECT_EQ(release(likely_, "k", token).status, Status::kOk);
 }
 
+// The first try may be cancelled, and the early grant may be unused.
+TEST_F(Advances, ASecondTryIsToldToAskAgain) {
+  ASSERT_TRUE(advance(likely_, "k"));
+  taken("k");
+  ASSERT_EQ(acquire(other_, "k").status, Status::kQueued);
+  Client third = open();
+  EXPECT_EQ(acquire(third, "k").status, Status::kMoving);
+}
+
 TEST_F(Advances, ATryFindsRoomBesideAReader) {
   ASSERT_TRUE(advance(likely_, "k"));
   taken("k");

@@ -213,6 +213,19 @@ TEST_F(ClusterEngine, TheRestOfAGroupIsGivenBackByACancel) {
   EXPECT_EQ(send_group(client, request, {"x", "y"}).reply.status, Status::kCancelled);
 }
 
+TEST_F(ClusterEngine, ACancelledGroupNamesTheTokensThatHaveMoved) {
+  Client client = open();
+  const Request request = group_request(client, 2, 0, 0);
+  const auto granted = send_group(client, request, {"x", "y"});
+  duty("x").state = DutyState::kForeign;
+  drop();
+  EXPECT_EQ(std::uint32_t{cancel(client, 0, request.sequence, 1).holders}, 1U);
+  const auto last = send_group(client, request, {"x", "y"});
+  EXPECT_EQ(last.reply.status, Status::kCancelled);
+  EXPECT_EQ(std::uint64_t{last.grants.at(0).token}, std::uint64_t{granted.grants.at(0).token});
+  EXPECT_EQ(std::uint64_t{last.grants.at(1).token}, 0U);
+}
+
 TEST_F(ClusterEngine, WhatIsTakenInIsHeldUntilItIsReclaimedOrItsLeasesAreOver) {
   const HandedClaim claim = held_elsewhere();
   duty("a").state = DutyState::kForeign;

@@ -298,6 +298,7 @@ TEST_F(EngineRestart, ALeaseThatHoldsNothingIsNotNeeded) {
   // The horizon may be lowered then. What the session was told is covered before it has a lock
   // again.
   node_->set_lease_horizon(now_ns_ + 10 * kSecond);
+  EXPECT_EQ(renew(a).lease_end_ns, now_ns_ + 10 * kSecond);
   EXPECT_EQ(acquire(a, "x").status, Status::kQueued);
 }
 
