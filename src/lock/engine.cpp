@@ -449,7 +449,9 @@ std::uint32_t Engine::ask_sessions(std::uint32_t cursor, std::uint32_t records) 
   const std::uint32_t end = cursor + std::min(records, ledger_.sessions.capacity() - cursor);
   for (; cursor < end && !pushes_.crowded(); ++cursor) {
     const bool active = ledger_.sessions.at(cursor).state == SessionState::kActive;
-    if (active && !leases_.is_fixed(cursor)) pushes_.ask_renewal(cursor, 0);
+    if (!active || leases_.is_fixed(cursor)) continue;
+    leases_.note_asked(cursor);
+    pushes_.ask_renewal(cursor, 0);
   }
   return cursor;
 }

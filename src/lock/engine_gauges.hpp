@@ -20,7 +20,7 @@ struct EngineGauges {
   Counter sessions_of_former_keys;  // when the keys were last read
   Counter sessions_in_clear;        // likewise
   Counter unknown_epoch;  // of an incarnation that a client knows and this node does not; 0: none
-  // Total: renewals soon after the one before. Each shows that a client has received an answer.
+  // Total: renewals that show that a client hears this node. See Leases::note_renewal().
   Counter answers_arrived;
   Counter grants_pushed;       // total: grants to waiters
   Counter reclaims;            // total: locks taken up again after a restart

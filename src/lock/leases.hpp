@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <limits>
 #include <memory_resource>
-#include <utility>
 #include <vector>
 
 #include "src/base/seqlock.hpp"
@@ -80,11 +79,16 @@ class Leases {
     return term_kind(index) == TermKind::kFixed;
   }
 
-  // True if the session's previous renewal was recent. A client renews again only after an answer.
-  [[nodiscard]] bool note_renewal(std::uint32_t index, const ClockReading& now) {
-    constexpr std::uint32_t kRecentMs = 600;
-    const auto now_ms = static_cast<std::uint32_t>(now.tai.middle() / kMillisecond);
-    return now_ms - std::exchange(terms_[index].renewed_ms, now_ms) <= kRecentMs;
+  // A client renews again only after an answer. So its second renewal after a request to renew
+  // shows that it hears this node: then note_renewal() is true.
+  void note_asked(std::uint32_t index) {
+    terms_[index].asked = std::max(terms_[index].asked, Asked::kToRenew);
+  }
+  [[nodiscard]] bool note_renewal(std::uint32_t index) {
+    Asked& asked = terms_[index].asked;
+    const Asked before = asked;
+    asked = before == Asked::kToRenew ? Asked::kHasRenewed : Asked::kNo;
+    return before == Asked::kHasRenewed;
   }
 
   // Counted from `latest`, so that a client that counts the term from sending is never later.
@@ -161,10 +165,11 @@ class Leases {
   }
 
  private:
+  enum class Asked : std::uint8_t { kNo, kToRenew, kHasRenewed };
   struct LeaseTerms {
-    std::uint32_t wanted_us = 0;   // the session has a shorter term until the standbys know of this
-    std::uint32_t renewed_ms = 0;  // TAI, wrapped
+    std::uint32_t wanted_us = 0;  // the session has a shorter term until the standbys know of this
     TermKind kind = TermKind::kDefault;
+    Asked asked = Asked::kNo;
     std::uint16_t hand_over = 0;  // the last in which its end was told
   };
 

@@ -145,7 +145,7 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
     slot.status = Status::kClockLost;  // a lease end that cannot be judged must not be promised
     return;
   }
-  if (leases_.note_renewal(index, now)) gauges_.answers_arrived.add();
+  if (leases_.note_renewal(index)) gauges_.answers_arrived.add();
   if (!ownership_.owns_anything(now)) {
     slot.status = Status::kWrongOwner;  // what it would promise, the next owner does not know of
     return;
