@@ -87,6 +87,20 @@ TEST_F(Rosters, TheNextOwnerWaitsForTheListedSessionsAndTheirTerms) {
   EXPECT_FALSE(windows_[0].window->keeps(0, world_.now_ns + kSecond));
 }
 
+// The standby sees the gap of its own lease and the new map in one step.
+TEST_F(Rosters, ACopyOutlastsAGapOfTheStandbysLease) {
+  busy_session();
+  run(5 * kMillisecond);
+  world_.node(0).running = false;
+  world_.store_up = false;
+  world_.run(300 * kMillisecond);
+  world_.store_up = true;
+  ASSERT_TRUE(world_.run(kSecond, [this] { return world_.served(1) == kSlotCount; }));
+  ASSERT_EQ(world_.member(1).counters().lapses, 1U);
+  run(20 * kMillisecond);
+  EXPECT_EQ(windows_.size(), 1U);
+}
+
 TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
   is_lost_ = [] { return true; };
   const std::uint32_t session = busy_session();

@@ -151,8 +151,7 @@ CLUSTER_MUTATIONS = [
          "member_.judge_disk(!MUTANT && !was_behind);")]),
     ("gap-forgets-rosters", "a standby discards what it knows at every gap of its lease", [
         (STANDBY, "member_.counters().absences +",
-         "(MUTANT ? member_.counters().lapses + (now.tai.latest >= member_.serve_until() ? member_.map_changes() : 0)\n"
-         "        : member_.counters().absences) +")]),
+         "(MUTANT ? member_.counters().lapses : member_.counters().absences) +")]),
 ]
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
@@ -168,7 +167,6 @@ SEARCHES = {
     "slow-store-ends-leases": "--nodes 3 --survive",
     "mute-node-stays": "--nodes 3 --survive",
     "stalled-disk-stays": "--nodes 3 --survive",
-    "gap-forgets-rosters": "--nodes 3 --survive",
 }
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
@@ -179,6 +177,7 @@ UNIT_TESTS = {
     "complete-too-early": "ClientInCluster.TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed",
     "grants-unconfirmed": "Rosters.*",
     "roster-not-whole": "Rosters.*",
+    "gap-forgets-rosters": "Rosters.ACopyOutlastsAGapOfTheStandbysLease",
     "late-promise-believed": "OwnershipLeaseTest.AGapIsClosedByAPromiseUnderTheSameMapOnly",
     "crossing-hand-overs": "HandOverTest.AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders",
 }
