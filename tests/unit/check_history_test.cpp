@@ -223,6 +223,18 @@ TEST(Linearizability, WhatWasTakenBeforeAConversionWithoutAnAnswerIsOver) {
   EXPECT_TRUE(told.good());
 }
 
+TEST(Linearizability, ADowngradeWithoutAnAnswerMayLetAReaderIn) {
+  for (const std::uint32_t other : {kShared, std::uint32_t{kAllPermits}}) {
+    Told told;
+    told.acquired(0, 10, 1, 5);
+    told.call(20, HistoryOp::kConvert, 1, kShared, 5);
+    told.acquired(30, 40, 2, 6, other);
+    told.released(50, 60, 2, 6);
+    told.acquired(70, 80, 1, 5, kShared);  // it has held the lock all the while
+    EXPECT_EQ(told.good(), other == kShared);
+  }
+}
+
 TEST(Linearizability, WhatIsPromisedToAGroupIsBusyToItsOwnClient) {
   for (const bool group : {false, true}) {
     Told told;

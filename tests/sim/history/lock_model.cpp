@@ -43,6 +43,7 @@ LockModel::LockModel(const KeyHistory& history) {
     if (operation.op == HistoryOp::kConvert && unanswered) {
       upgrades_.push_back(operation.called_ns);
       uncertain_.insert(operation.token);
+      if (operation.permits == 1) downgrades_.try_emplace(operation.token, operation.called_ns);
       const auto place = over_from_ns_.try_emplace(operation.token, operation.called_ns).first;
       place->second = std::min(place->second, operation.called_ns);
     }
@@ -199,6 +200,16 @@ std::vector<LockState> LockModel::grant(const LockState& state, const Holder& fr
     insert(after, fresh);
     enough.push_back(subset);
     states.push_back(std::move(after));
+  }
+  // A downgrade without an answer may have been made: its holder then stays, as a reader.
+  LockState lowered = state;
+  for (Holder& holder : lowered.holders) {
+    const auto asked = downgrades_.find(holder.token);
+    if (asked != downgrades_.end() && asked->second < place.before_ns) holder.permits = 1;
+  }
+  if (used(lowered) != used(state) && used(lowered) + fresh.permits <= size) {
+    insert(lowered, fresh);
+    states.push_back(std::move(lowered));
   }
   return states;
 }

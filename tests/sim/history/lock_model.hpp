@@ -3,6 +3,7 @@
 // after its holder was last told that it holds the lock. Pure.
 #pragma once
 
+#include <map>
 #include <span>
 #include <unordered_map>
 #include <unordered_set>
@@ -70,8 +71,9 @@ class LockModel {
                              const Place& place) const;
 
   std::unordered_map<std::uint64_t, Nanoseconds> over_from_ns_;  // by token
-  std::unordered_set<std::uint64_t> uncertain_;  // tokens of a conversion without an answer
-  std::vector<std::uint64_t> tokens_;            // known grants, rising, each once
+  std::unordered_set<std::uint64_t> uncertain_;      // tokens of a conversion without an answer
+  std::map<std::uint64_t, Nanoseconds> downgrades_;  // without an answer: token, first call
+  std::vector<std::uint64_t> tokens_;                // known grants, rising, each once
   std::unordered_map<std::uint64_t, std::uint32_t> client_of_;  // by token
   struct Ghost {                                                // an acquire without an answer
     Nanoseconds called_ns = 0;

@@ -163,7 +163,6 @@ SEARCHES = {
     "release-crosses-reclaim": "--nodes 2 --faults move,reorder --often 20",
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
     "guard-for-ever": "--nodes 3 --faults node-lies,peer-oneway --often 2 --clients 1 --keys 1",
-    "unheard-peer-trusted": "--nodes 2 --faults etcd-put-back,node-cut,node-crash --often 3 --duration 7 --clients 1",
     "slow-store-ends-leases": "--nodes 3 --survive",
     "mute-node-stays": "--nodes 3 --survive",
     "stalled-disk-stays": "--nodes 3 --survive",
@@ -178,6 +177,7 @@ UNIT_TESTS = {
     "grants-unconfirmed": "Rosters.*",
     "roster-not-whole": "Rosters.*",
     "gap-forgets-rosters": "Rosters.ACopyOutlastsAGapOfTheStandbysLease",
+    "unheard-peer-trusted": "MissedPeer.MayHaveHad*",
     "late-promise-believed": "OwnershipLeaseTest.AGapIsClosedByAPromiseUnderTheSameMapOnly",
     "crossing-hand-overs": "HandOverTest.AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders",
 }
