@@ -27,6 +27,8 @@ void Member::consider_join(const ClockReading& now) {
       now.tai.earliest <= saturating_add(joining_.read_at(), options_.ownership_ns);
   if (listens && misses_a_peer(peers_, now)) {
     if (now.tai.middle() >= due_.question_ns) ask_peers(now);
+    // If the clock was lost when the records arrived, the time of listening has not begun.
+    if (due && joining_.read_at() == kNever) begin_read(now);
     return;
   }
   const Nanoseconds from_ns = joining_.joins_after(revisions_.map != 0 ? &map_ : nullptr, past_);
