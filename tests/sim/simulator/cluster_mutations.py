@@ -162,7 +162,6 @@ SEARCHES = {
     "moved-hold-granted-again": "--nodes 2 --faults move,reorder --often 20",
     "release-crosses-reclaim": "--nodes 2 --faults move,reorder --often 20",
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
-    "guard-for-ever": "--nodes 3 --faults node-lies,peer-oneway --often 2 --clients 1 --keys 1",
     "slow-store-ends-leases": "--nodes 3 --survive",
     "mute-node-stays": "--nodes 3 --survive",
     "stalled-disk-stays": "--nodes 3 --survive",
@@ -178,6 +177,8 @@ UNIT_TESTS = {
     "roster-not-whole": "Rosters.*",
     "gap-forgets-rosters": "Rosters.ACopyOutlastsAGapOfTheStandbysLease",
     "unheard-peer-trusted": "MissedPeer.MayHaveHad*",
+    "guard-for-ever": "ClockEnsembleTest.AGuardEndsThoughNobodyIsHeardAnyMore",
+    "moved-lock-extended": "ClientInCluster.WhatIsTakenAgainAfterItWasLostOnItsWayIsHeld",
     "late-promise-believed": "OwnershipLeaseTest.AGapIsClosedByAPromiseUnderTheSameMapOnly",
     "crossing-hand-overs": "HandOverTest.AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders",
 }

@@ -80,7 +80,8 @@ if get_option('mutants')
   mutant_tests = files('mutant_tests_main.cpp', '../../unit/client_cluster_test.cpp',
     '../../unit/client_moving_locks_test.cpp', '../../unit/cluster_hand_over_test.cpp',
     '../../unit/cluster_parts_test.cpp', '../../unit/cluster_standby_test.cpp',
-    '../../unit/cluster_absence_test.cpp', '../../unit/engine_cluster_test.cpp')
+    '../../unit/cluster_absence_test.cpp', '../../unit/clock_ensemble_test.cpp',
+    '../../unit/engine_cluster_test.cpp')
   sim_mutants_lib = static_library('driftlock_sim_mutants', mutant_simulator,
     'client_availability.cpp', 'survived_faults.cpp', 'client_tasks.cpp', 'cluster.cpp', 'cluster_clocks.cpp', 'cluster_ownership.cpp', 'cluster_store.cpp',
     'faults.cpp', 'main.cpp', 'monitor.cpp', 'monitor_checks.cpp', 'network.cpp', 'predictor.cpp',
