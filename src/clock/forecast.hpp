@@ -20,7 +20,7 @@ struct ProcessNoise {
   double q3 = 0.0;  // random walk of drift: (ns/s^2)^2/s; three-state filter only
 };
 
-// What a measurement said: innovation, and its variance as foreseen by the filter.
+// A measurement's innovation, and its variance as the filter predicted it.
 struct Innovation {
   double value_ns = 0.0;
   double variance_ns2 = 1.0;

@@ -84,7 +84,7 @@ class ClusterNode {
   [[nodiscard]] std::uint64_t windows() const { return windows_; }
 
  private:
-  // What the engines' duties were made from.
+  // The inputs of the engines' current duties.
   struct Told {
     std::uint64_t map_changes = 0;
     std::uint64_t move = 0;

@@ -1,4 +1,4 @@
-// What the cluster thread has an lcore do between two bursts.
+// Tasks that an lcore runs for the cluster thread between two bursts.
 #pragma once
 
 #include <cstdint>

@@ -17,7 +17,7 @@ class Joining {
  public:
   Joining(const MemberOptions& options, const Incarnation& self);
 
-  // What the coordinator tells. found_record() is false if another machine renews that record.
+  // The coordinator's answers. found_record() is false if another machine renews that record.
   [[nodiscard]] bool found_record(const NodeRecord& record);
   void found_identity(const Identity& identity) { found_.identity = identity; }
   void found_all(const ClockReading& now);

@@ -101,7 +101,7 @@ class Member {
 
   // The operator's order. To undrain ends a yield, too.
   void drain(bool draining);
-  // What the cluster's clocks say of this node's clock.
+  // The gossip's verdict on this node's clock.
   void judge_clock(bool may_take_over, bool hands_over);
   // While its disk is behind, the node hands its slots over and takes none.
   void judge_disk(bool is_behind) { set_unfit(kDiskIsBehind, is_behind); }

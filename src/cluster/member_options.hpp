@@ -1,4 +1,4 @@
-// What a Member is given at its start. Plain values.
+// A Member's options and initial state. Plain values.
 #pragma once
 
 #include <algorithm>

@@ -15,7 +15,7 @@ bool of_cluster(FaultKind kind) {
          kind != FaultKind::kNodeSetBack;
 }
 
-// What a node that is mute, or cut off from everything, is to its clients.
+// The fault on the clients' network for a node that is mute, or cut off from everything.
 Fault cut_from_clients(const Fault& fault) {
   Fault cut = fault;
   cut.kind = fault.kind == FaultKind::kNodeMute ? FaultKind::kOneWay : FaultKind::kPartition;

@@ -330,7 +330,7 @@ class Session:
         return max(min(next_ns - now_ns, max(renew_in_ns, 1_000_000), check_in_ns or 1_000_000_000,
                        retry_in_ns or 1_000_000_000), 0)
 
-    # What nobody waits for; any slot but the renewal's will do.
+    # Sends background requests, in any request slot except the renewal's.
     def _put_due(self):
         while self._texts:
             self._put_own(free_slot(self._calls, self._slots, Call(Op.DESCRIBE)), Op.DESCRIBE, self._texts.popleft())
