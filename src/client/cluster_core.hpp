@@ -19,7 +19,7 @@
 #include "src/base/id_index.hpp"
 #include "src/client/owner_addresses.hpp"
 #include "src/client/session_core.hpp"
-#include "src/lock/port.hpp"
+#include "src/lock/endpoint.hpp"
 #include "src/lock/slots.hpp"
 
 namespace driftlock::client {

@@ -11,7 +11,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/port.hpp"
+#include "src/lock/endpoint.hpp"
 
 namespace driftlock::client {
 

@@ -13,8 +13,8 @@
 #include "src/base/assert.hpp"
 #include "src/base/time.hpp"
 #include "src/client/lease_view.hpp"
+#include "src/lock/endpoint.hpp"
 #include "src/lock/long_name.hpp"
-#include "src/lock/port.hpp"
 #include "src/lock/requests.hpp"
 
 namespace driftlock::client {

@@ -11,14 +11,10 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
+#include "src/lock/lock_key.hpp"
 #include "src/lock/wire.hpp"
 
 namespace driftlock {
-
-struct LockKey {
-  std::uint16_t namespace_id = 0;
-  std::span<const std::uint8_t> key;
-};
 
 struct KeyRecord {
   static constexpr std::size_t kInlineBytes = 24;

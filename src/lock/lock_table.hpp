@@ -26,8 +26,6 @@
 
 namespace driftlock {
 
-inline constexpr std::uint16_t kRwPermits = 0xFFFF;
-
 // What a waiter waits for.
 enum class WaitKind : std::uint8_t {
   kPlain,    // the lock

@@ -13,9 +13,9 @@
 
 #include "src/base/prefetch.hpp"
 #include "src/base/time.hpp"
+#include "src/lock/endpoint.hpp"
 #include "src/lock/lock_table.hpp"
 #include "src/lock/mac.hpp"
-#include "src/lock/port.hpp"
 #include "src/lock/wire.hpp"
 
 namespace driftlock {

@@ -7,7 +7,8 @@
 #include <array>
 #include <cstdint>
 
-#include "src/lock/key_store.hpp"
+#include "src/lock/lock_key.hpp"
+#include "src/lock/wire.hpp"
 
 namespace driftlock {
 
