@@ -37,7 +37,7 @@ if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: ['c', 'cpp'])
 endif
 
-# Headers are named from the top of the tree: "src/base/result.hpp", "hw/dpdk_port.hpp".
+# Headers are named from the top of the tree: "src/base/result.hpp", "hw/dpdk/dpdk_port.hpp".
 root_include = include_directories('.')
 
 subdir('tools/dependencies')

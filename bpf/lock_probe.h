@@ -1,6 +1,6 @@
 // What the kernel side of the probe (lock_probe.bpf.c) and its reader (probe_maps.cpp) agree on:
 // layouts of maps and events, and the parts of the wire protocol that the probe reads. The offsets
-// are held against src/lock/wire.hpp by tests/unit/probe_layout_test.cpp.
+// are held against src/wire/wire.hpp by tests/unit/wire/probe_layout_test.cpp.
 #ifndef DRIFTLOCK_BPF_LOCK_PROBE_H
 #define DRIFTLOCK_BPF_LOCK_PROBE_H
 

@@ -13,7 +13,7 @@
 #include <cstring>
 
 #include "bpf/libbpf_options.hpp"
-#include "hw/own_descriptors.hpp"
+#include "hw/os/own_descriptors.hpp"
 #include "lock_stub.skel.h"
 
 namespace driftlock {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "bpf/lock_probe.h"
-#include "hw/descriptor.hpp"
+#include "hw/os/descriptor.hpp"
 #include "src/base/result.hpp"
 
 struct bpf_link;

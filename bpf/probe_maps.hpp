@@ -12,7 +12,7 @@
 
 #include "bpf/lock_probe.h"
 #include "src/base/result.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 struct ring_buffer;
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "hw/descriptor.hpp"
+#include "hw/os/descriptor.hpp"
 
 namespace driftlock {
 

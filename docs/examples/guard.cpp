@@ -2,10 +2,10 @@
 // In this tree: build/docs/examples/guard 127.0.0.1:4780 client.key demo
 #include <cstdio>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/client/client.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/client/blocking/client.hpp"
 #include "src/client/fence.hpp"
 
 int main(int argc, char** argv) {

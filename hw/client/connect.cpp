@@ -1,4 +1,4 @@
-#include "hw/connect.hpp"
+#include "hw/client/connect.hpp"
 
 #include <charconv>
 #include <cstdlib>
@@ -6,8 +6,8 @@
 #include <optional>
 #include <string_view>
 
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
 
 namespace driftlock {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <memory>
 
-#include "src/client/client.hpp"
-#include "src/lock/keyring.hpp"
+#include "src/client/blocking/client.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "hw/election.hpp"
+#include "hw/client/election.hpp"
 
 #include <chrono>
 #include <thread>

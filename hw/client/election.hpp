@@ -6,7 +6,7 @@
 #include <functional>
 #include <string_view>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 

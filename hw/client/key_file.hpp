@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "src/base/result.hpp"
-#include "src/lock/keyring.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 

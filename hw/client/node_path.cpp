@@ -1,4 +1,4 @@
-#include "hw/node_path.hpp"
+#include "hw/client/node_path.hpp"
 
 #include <sys/epoll.h>
 

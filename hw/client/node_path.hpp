@@ -9,7 +9,7 @@
 #include <mutex>
 #include <span>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/base/time.hpp"
 
 namespace driftlock {

@@ -8,9 +8,9 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "hw/process_description.hpp"
-#include "hw/system_transport.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/process_description.hpp"
+#include "hw/client/system_transport.hpp"
+#include "hw/client/udp_transport.hpp"
 
 namespace driftlock {
 

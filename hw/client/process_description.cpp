@@ -1,4 +1,4 @@
-#include "hw/process_description.hpp"
+#include "hw/client/process_description.hpp"
 
 #include <unistd.h>
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/base/result.hpp"
-#include "src/lock/client_description.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "hw/server_names.hpp"
+#include "hw/client/server_names.hpp"
 
 #include <netdb.h>
 
@@ -9,7 +9,7 @@
 #include <system_error>
 #include <thread>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 

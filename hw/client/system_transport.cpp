@@ -1,4 +1,4 @@
-#include "hw/system_transport.hpp"
+#include "hw/client/system_transport.hpp"
 
 #include <linux/futex.h>
 #include <sched.h>
@@ -9,7 +9,7 @@
 #include <climits>
 #include <utility>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 

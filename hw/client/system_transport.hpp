@@ -5,7 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "hw/this_process.hpp"
+#include "hw/os/this_process.hpp"
 #include "src/base/poll_budget.hpp"
 #include "src/client/local_time.hpp"
 

@@ -1,4 +1,4 @@
-#include "hw/udp_transport.hpp"
+#include "hw/client/udp_transport.hpp"
 
 #include <poll.h>
 #include <pthread.h>
@@ -17,7 +17,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/process_description.hpp"
+#include "hw/client/process_description.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock {

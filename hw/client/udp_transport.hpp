@@ -12,12 +12,12 @@
 #include <string>
 #include <vector>
 
-#include "hw/descriptor_watch.hpp"
-#include "hw/node_path.hpp"
-#include "hw/server_names.hpp"
-#include "hw/system_transport.hpp"
+#include "hw/client/node_path.hpp"
+#include "hw/client/server_names.hpp"
+#include "hw/client/system_transport.hpp"
+#include "hw/os/descriptor_watch.hpp"
 #include "src/base/result.hpp"
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 #include "src/client/local_time.hpp"
 
 namespace driftlock {

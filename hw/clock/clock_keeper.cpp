@@ -1,4 +1,4 @@
-#include "hw/clock_keeper.hpp"
+#include "hw/clock/clock_keeper.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -1,4 +1,4 @@
-#include "hw/clock_recorder.hpp"
+#include "hw/clock/clock_recorder.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -1,4 +1,4 @@
-#include "hw/clock_segment.hpp"
+#include "hw/clock/clock_segment.hpp"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -1,4 +1,4 @@
-#include "hw/clockbound_source.hpp"
+#include "hw/clock/clockbound_source.hpp"
 
 #include <algorithm>
 #include <array>
@@ -8,8 +8,8 @@
 #include <fstream>
 #include <vector>
 
-#include "hw/monotonic_time.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

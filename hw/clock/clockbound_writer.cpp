@@ -1,4 +1,4 @@
-#include "hw/clockbound_writer.hpp"
+#include "hw/clock/clockbound_writer.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -10,7 +10,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

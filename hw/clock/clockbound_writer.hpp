@@ -7,7 +7,7 @@
 #include <array>
 #include <memory>
 
-#include "hw/clockbound_source.hpp"
+#include "hw/clock/clockbound_source.hpp"
 #include "src/clock/snapshot.hpp"
 
 namespace driftlock {

@@ -1,4 +1,4 @@
-#include "hw/device_clock.hpp"
+#include "hw/clock/device_clock.hpp"
 
 #include <algorithm>
 #include <cmath>

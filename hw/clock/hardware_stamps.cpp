@@ -1,4 +1,4 @@
-#include "hw/hardware_stamps.hpp"
+#include "hw/clock/hardware_stamps.hpp"
 
 #include <utility>
 #include <vector>

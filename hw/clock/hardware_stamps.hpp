@@ -10,8 +10,8 @@
 #include <span>
 #include <string>
 
-#include "hw/device_clock.hpp"
-#include "hw/stamp_clock.hpp"
+#include "hw/clock/device_clock.hpp"
+#include "hw/clock/stamp_clock.hpp"
 #include "src/base/result.hpp"
 
 namespace driftlock {

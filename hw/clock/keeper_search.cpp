@@ -1,4 +1,4 @@
-#include "hw/keeper_search.hpp"
+#include "hw/clock/keeper_search.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,10 +6,10 @@
 
 #include <string>
 
-#include "hw/chrony_source.hpp"
-#include "hw/clock_keeper.hpp"
-#include "hw/ntpd_source.hpp"
-#include "hw/ptp4l_source.hpp"
+#include "hw/clock/clock_keeper.hpp"
+#include "hw/clock/ntp/chrony_source.hpp"
+#include "hw/clock/ntp/ntpd_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
 
 namespace driftlock {
 

@@ -1,11 +1,11 @@
-#include "hw/kept_clock_source.hpp"
+#include "hw/clock/kept_clock_source.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <ctime>
 #include <utility>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {

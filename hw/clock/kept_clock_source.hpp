@@ -8,10 +8,10 @@
 #include <memory>
 #include <string>
 
-#include "hw/keeper_search.hpp"
-#include "hw/steady_rate.hpp"
-#include "hw/system_clock_source.hpp"
-#include "hw/told_error.hpp"
+#include "hw/clock/keeper_search.hpp"
+#include "hw/clock/steady_rate.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/clock/told_error.hpp"
 
 namespace driftlock {
 

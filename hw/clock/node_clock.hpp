@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
 

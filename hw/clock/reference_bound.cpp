@@ -1,4 +1,4 @@
-#include "hw/reference_bound.hpp"
+#include "hw/clock/reference_bound.hpp"
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>

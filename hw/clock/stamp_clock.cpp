@@ -1,4 +1,4 @@
-#include "hw/stamp_clock.hpp"
+#include "hw/clock/stamp_clock.hpp"
 
 #include <algorithm>
 #include <cmath>

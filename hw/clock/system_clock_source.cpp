@@ -1,4 +1,4 @@
-#include "hw/system_clock_source.hpp"
+#include "hw/clock/system_clock_source.hpp"
 
 #include <sys/timex.h>
 
@@ -8,7 +8,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "hw/vmclock_source.hpp"
+#include "hw/clock/vmclock_source.hpp"
 
 #include <unistd.h>
 
@@ -10,7 +10,7 @@
 #include <cstring>
 #include <fstream>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

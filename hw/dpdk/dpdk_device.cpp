@@ -1,4 +1,4 @@
-#include "hw/dpdk_device.hpp"
+#include "hw/dpdk/dpdk_device.hpp"
 
 #include <rte_ethdev.h>
 #include <rte_flow.h>
@@ -10,8 +10,8 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
-#include "src/lock/wire.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "hw/hardware_stamps.hpp"
+#include "hw/clock/hardware_stamps.hpp"
 #include "src/base/result.hpp"
-#include "src/lock/frame.hpp"
-#include "src/lock/ip_host.hpp"
-#include "src/lock/port.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/datapath/ip_host.hpp"
+#include "src/datapath/port.hpp"
 
 struct rte_mempool;
 

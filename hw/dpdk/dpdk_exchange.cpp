@@ -1,4 +1,4 @@
-#include "hw/dpdk_exchange.hpp"
+#include "hw/dpdk/dpdk_exchange.hpp"
 
 #include <rte_errno.h>
 #include <rte_mbuf.h>

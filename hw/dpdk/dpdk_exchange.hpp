@@ -9,7 +9,7 @@
 #include <span>
 #include <vector>
 
-#include "hw/dpdk_device.hpp"
+#include "hw/dpdk/dpdk_device.hpp"
 #include "src/base/result.hpp"
 
 struct rte_mbuf;

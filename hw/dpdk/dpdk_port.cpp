@@ -1,4 +1,4 @@
-#include "hw/dpdk_port.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
 
 #include <rte_ethdev.h>
 #include <rte_interrupts.h>
@@ -8,9 +8,9 @@
 #include <algorithm>
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

@@ -11,15 +11,15 @@
 #include <string>
 #include <vector>
 
-#include "hw/dpdk_device.hpp"
-#include "hw/dpdk_exchange.hpp"
-#include "hw/frame_mirror.hpp"
+#include "hw/dpdk/dpdk_device.hpp"
+#include "hw/dpdk/dpdk_exchange.hpp"
+#include "hw/net/frame_mirror.hpp"
 #include "src/base/counter.hpp"
 #include "src/base/result.hpp"
 #include "src/base/spsc_ring.hpp"
 #include "src/base/token_bucket.hpp"
-#include "src/lock/frame.hpp"
-#include "src/lock/port.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/datapath/port.hpp"
 
 struct rte_mbuf;
 

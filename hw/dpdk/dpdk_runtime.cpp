@@ -1,4 +1,4 @@
-#include "hw/dpdk_runtime.hpp"
+#include "hw/dpdk/dpdk_runtime.hpp"
 
 #include <rte_eal.h>
 #include <rte_errno.h>
@@ -10,7 +10,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "hw/cpu_binding.hpp"
+#include "hw/os/cpu_binding.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "hw/ring_devices.hpp"
+#include "hw/dpdk/ring_devices.hpp"
 
 #include <rte_errno.h>
 #include <rte_eth_ring.h>

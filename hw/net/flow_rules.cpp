@@ -1,4 +1,4 @@
-#include "hw/flow_rules.hpp"
+#include "hw/net/flow_rules.hpp"
 
 #include <arpa/inet.h>
 #include <linux/ethtool.h>

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "src/base/result.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 struct ethtool_rx_flow_spec;
 

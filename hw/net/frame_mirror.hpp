@@ -11,8 +11,8 @@
 #include <span>
 #include <string>
 
-#include "hw/descriptor.hpp"
-#include "hw/interface.hpp"
+#include "hw/os/descriptor.hpp"
+#include "hw/os/interface.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "hw/gossip_socket.hpp"
+#include "hw/net/gossip_socket.hpp"
 
 #include <arpa/inet.h>
 #include <poll.h>
@@ -11,7 +11,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

@@ -9,7 +9,7 @@
 #include <span>
 #include <string>
 
-#include "hw/peer_socket.hpp"
+#include "hw/net/peer_socket.hpp"
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 

@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <array>
 
-#include "src/lock/endpoint.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "hw/peer_socket.hpp"
+#include "hw/net/peer_socket.hpp"
 
 namespace driftlock {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <span>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 

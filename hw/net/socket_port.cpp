@@ -1,4 +1,4 @@
-#include "hw/socket_port.hpp"
+#include "hw/net/socket_port.hpp"
 
 #include <arpa/inet.h>
 #include <linux/errqueue.h>
@@ -12,9 +12,9 @@
 #include <ctime>
 #include <string>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

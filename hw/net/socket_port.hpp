@@ -12,12 +12,12 @@
 #include <memory>
 #include <vector>
 
-#include "hw/device_clock.hpp"
-#include "hw/local_addresses.hpp"
-#include "hw/socket_address.hpp"
+#include "hw/clock/device_clock.hpp"
+#include "hw/net/local_addresses.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/base/counter.hpp"
 #include "src/base/result.hpp"
-#include "src/lock/port.hpp"
+#include "src/datapath/port.hpp"
 
 namespace driftlock {
 

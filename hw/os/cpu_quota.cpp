@@ -1,4 +1,4 @@
-#include "hw/cpu_quota.hpp"
+#include "hw/os/cpu_quota.hpp"
 
 #include <fstream>
 #include <string>

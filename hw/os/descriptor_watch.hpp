@@ -8,7 +8,7 @@
 
 #include <array>
 
-#include "hw/descriptor.hpp"
+#include "hw/os/descriptor.hpp"
 #include "src/client/local_time.hpp"
 
 namespace driftlock {

@@ -1,4 +1,4 @@
-#include "hw/interface.hpp"
+#include "hw/os/interface.hpp"
 
 #include <linux/ethtool.h>
 #include <linux/net_tstamp.h>

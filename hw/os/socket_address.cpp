@@ -1,4 +1,4 @@
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "hw/descriptor.hpp"
+#include "hw/os/descriptor.hpp"
 #include "src/base/result.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "hw/table_memory.hpp"
+#include "hw/os/table_memory.hpp"
 
 #include <sys/mman.h>
 

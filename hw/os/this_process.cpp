@@ -1,4 +1,4 @@
-#include "hw/this_process.hpp"
+#include "hw/os/this_process.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>

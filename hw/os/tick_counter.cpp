@@ -1,4 +1,4 @@
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 #if defined(__x86_64__)
 #include <cpuid.h>

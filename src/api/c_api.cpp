@@ -10,13 +10,13 @@
 #include <deque>
 #include <mutex>
 
-#include "hw/c_handles.hpp"
-#include "hw/connect.hpp"
-#include "hw/election.hpp"
-#include "hw/key_file.hpp"
-#include "hw/process_description.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/client/client.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/election.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/process_description.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/api/c_handles.hpp"
+#include "src/client/blocking/client.hpp"
 
 using driftlock::Client;
 using driftlock::Error;

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <span>
 
-#include "hw/c_handles.hpp"
+#include "src/api/c_handles.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock::c_api {

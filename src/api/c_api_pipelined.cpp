@@ -3,7 +3,7 @@
 #include <span>
 #include <vector>
 
-#include "hw/c_handles.hpp"
+#include "src/api/c_handles.hpp"
 
 namespace driftlock::c_api {
 namespace {

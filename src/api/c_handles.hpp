@@ -9,7 +9,7 @@
 #include <mutex>
 
 #include "src/api/driftlock.h"
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 struct driftlock_lock {
   driftlock_client* owner = nullptr;

@@ -1,4 +1,4 @@
-#include "hw/driftlock_clock.h"
+#include "src/api/driftlock_clock.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -12,8 +12,8 @@
 #include <ctime>
 #include <new>
 
-#include "hw/clock_segment.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/clock_segment.hpp"
+#include "hw/os/tick_counter.hpp"
 
 struct driftlock_clock {
   const driftlock::ClockSegmentLayout* layout = nullptr;

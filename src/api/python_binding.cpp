@@ -6,8 +6,8 @@
 #include <cstring>
 #include <deque>
 
-#include "hw/connect.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/udp_transport.hpp"
 
 namespace driftlock::python {
 

@@ -1,6 +1,6 @@
 // What the client library asks of the machine under it: a clock and a socket. Implemented in
-// hw/udp_transport.hpp for a real machine and by the simulator. src/client itself reads no clock
-// and makes no system call: LocalTime is an argument everywhere.
+// hw/client/udp_transport.hpp for a real machine and by the simulator. src/client itself reads no
+// clock and makes no system call: LocalTime is an argument everywhere.
 #pragma once
 
 #include <atomic>
@@ -11,7 +11,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 namespace driftlock::client {
 

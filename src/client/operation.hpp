@@ -13,9 +13,9 @@
 #include "src/base/assert.hpp"
 #include "src/base/time.hpp"
 #include "src/client/lease_view.hpp"
-#include "src/lock/endpoint.hpp"
-#include "src/lock/long_name.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/long_name.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock::client {
 

@@ -16,9 +16,9 @@
 #include "src/cluster/hand_over.hpp"
 #include "src/cluster/member.hpp"
 #include "src/cluster/peer_channel.hpp"
-#include "src/cluster/peer_list.hpp"
 #include "src/cluster/roster_sender.hpp"
 #include "src/cluster/standby.hpp"
+#include "src/gossip/peer_list.hpp"
 
 namespace driftlock::cluster {
 

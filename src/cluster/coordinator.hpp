@@ -1,7 +1,7 @@
 // Coordinator: the place where a cluster's members, slot owners and epochs are written down, as a
-// store of keys with compare-and-swap. etcd v3 in src/node/etcd_coordinator.hpp, the simulator's
-// own with its faults, one process's memory in tests. Nothing here blocks: a request is begun, its
-// answer comes out of next() later, or an answer that none came.
+// store of keys with compare-and-swap. etcd v3 in src/node/etcd/etcd_coordinator.hpp, the
+// simulator's own with its faults, one process's memory in tests. Nothing here blocks: a request is
+// begun, its answer comes out of next() later, or an answer that none came.
 //
 // What an implementation promises: a request whose answer is `reached` was applied at one instant
 // between its beginning and its answer, in one order with all others (linearizable); one that is

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::cluster {
 namespace {

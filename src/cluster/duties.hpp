@@ -4,9 +4,9 @@
 #pragma once
 
 #include "src/cluster/member.hpp"
-#include "src/cluster/peer_list.hpp"
-#include "src/lock/lease_horizon.hpp"
-#include "src/lock/ownership.hpp"
+#include "src/gossip/peer_list.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
+#include "src/lock/failover/ownership.hpp"
 
 namespace driftlock::cluster {
 

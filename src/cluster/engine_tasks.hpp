@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/lock/fast_path.hpp"
-#include "src/lock/ownership.hpp"
+#include "src/datapath/fast_path.hpp"
+#include "src/lock/failover/ownership.hpp"
 
 namespace driftlock::cluster {
 

@@ -11,7 +11,7 @@
 
 #include "src/cluster/engine_tasks.hpp"
 #include "src/cluster/member.hpp"
-#include "src/lock/fast_path.hpp"
+#include "src/datapath/fast_path.hpp"
 
 namespace driftlock::cluster {
 

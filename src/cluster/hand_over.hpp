@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "src/cluster/member.hpp"
-#include "src/cluster/table_message.hpp"
+#include "src/cluster/records/table_message.hpp"
 
 namespace driftlock::cluster {
 

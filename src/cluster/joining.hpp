@@ -9,7 +9,7 @@
 #include "src/cluster/absence.hpp"
 #include "src/cluster/known_past.hpp"
 #include "src/cluster/member_options.hpp"
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

@@ -29,9 +29,9 @@
 #include "src/cluster/moves.hpp"
 #include "src/cluster/notes.hpp"
 #include "src/cluster/ownership_lease.hpp"
-#include "src/cluster/peer_message.hpp"
 #include "src/cluster/pending_requests.hpp"
-#include "src/cluster/store_keys.hpp"
+#include "src/cluster/records/peer_message.hpp"
+#include "src/cluster/records/store_keys.hpp"
 
 namespace driftlock::cluster {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "src/cluster/identity.hpp"
-#include "src/cluster/node_record.hpp"
+#include "src/cluster/records/identity.hpp"
+#include "src/cluster/records/node_record.hpp"
 
 namespace driftlock::cluster {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/lock/seal.hpp"
+#include "src/wire/seal.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/cluster/node_record.hpp"
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/node_record.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

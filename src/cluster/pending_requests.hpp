@@ -15,7 +15,7 @@
 
 #include "src/base/time.hpp"
 #include "src/cluster/coordinator.hpp"
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

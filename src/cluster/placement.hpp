@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,5 +1,5 @@
-// RosterSender: keeps the other nodes' copies of this node's roster (src/lock/roster.hpp) up to
-// date, and tells the lcores what they may rely on. Owned by the cluster thread, or by the
+// RosterSender: keeps the other nodes' copies of this node's roster (src/lock/failover/roster.hpp)
+// up to date, and tells the lcores what they may rely on. Owned by the cluster thread, or by the
 // simulator.
 //
 // An update says that the copy is good for as long as this node's record at the coordinator has no
@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "src/cluster/member.hpp"
-#include "src/cluster/roster_message.hpp"
-#include "src/lock/roster.hpp"
+#include "src/cluster/records/roster_message.hpp"
+#include "src/lock/failover/roster.hpp"
 
 namespace driftlock::cluster {
 

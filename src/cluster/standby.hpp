@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "src/cluster/member.hpp"
-#include "src/cluster/roster_message.hpp"
-#include "src/lock/reclaim_window.hpp"
+#include "src/cluster/records/roster_message.hpp"
+#include "src/lock/failover/reclaim_window.hpp"
 
 namespace driftlock::cluster {
 

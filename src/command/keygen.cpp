@@ -2,9 +2,9 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/command/hold.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 

@@ -9,13 +9,13 @@
 #include <memory>
 
 #include "src/base/printable.hpp"
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
+#include "src/command/admin/live_clock.hpp"
 #include "src/command/arguments.hpp"
 #include "src/command/clock/commands.hpp"
 #include "src/command/doctor/commands.hpp"
-#include "src/command/hold.hpp"
-#include "src/command/live_clock.hpp"
 #include "src/command/report.hpp"
+#include "src/command/run/hold.hpp"
 #include "src/command/settings.hpp"
 
 namespace driftlock::cli {

@@ -9,11 +9,11 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/monotonic_time.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/command/hold.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <limits>
 
-#include "hw/process_description.hpp"
+#include "hw/client/process_description.hpp"
 
 namespace driftlock::cli {
 namespace {

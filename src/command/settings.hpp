@@ -9,7 +9,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::cli {
 
@@ -38,7 +38,7 @@ struct Settings {
   bool timeout_behind = false;  // --timeout was given behind the subcommand
   bool json = false;
 
-  std::string tell;         // what nodes are told of this program: see hw/process_description.hpp
+  std::string tell;  // what nodes are told of this program: see hw/client/process_description.hpp
   std::string description;  // for people who ask who has the lock
   std::string program;      // run: what it runs
   int process = 0;          // run: what the user has started

@@ -20,9 +20,9 @@
 #include "src/base/assert.hpp"
 #include "src/base/counter.hpp"
 #include "src/base/prefetch.hpp"
-#include "src/lock/port.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/session_table.hpp"
+#include "src/datapath/port.hpp"
+#include "src/lock/tables/session_table.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

@@ -14,9 +14,9 @@
 #include "src/base/histogram.hpp"
 #include "src/base/spsc_ring.hpp"
 #include "src/base/token_bucket.hpp"
+#include "src/datapath/port.hpp"
 #include "src/lock/activity.hpp"
 #include "src/lock/engine.hpp"
-#include "src/lock/port.hpp"
 
 namespace driftlock {
 

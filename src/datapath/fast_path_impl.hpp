@@ -4,8 +4,8 @@
 #include <limits>
 
 #include "src/base/prefetch.hpp"
-#include "src/lock/fast_path.hpp"
-#include "src/lock/mac_batch.hpp"
+#include "src/datapath/fast_path.hpp"
+#include "src/wire/mac_batch.hpp"
 
 namespace driftlock {
 

@@ -1,12 +1,12 @@
-#include "src/lock/frame.hpp"
+#include "src/datapath/frame.hpp"
 
 #include <algorithm>
 #include <bit>
 #include <cstring>
 
 #include "src/base/assert.hpp"
-#include "src/lock/frame_fields.hpp"
-#include "src/lock/wire.hpp"
+#include "src/datapath/frame_fields.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::frame {
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <span>
 
-#include "src/lock/port.hpp"
+#include "src/datapath/port.hpp"
 
 namespace driftlock::frame {
 

@@ -5,8 +5,8 @@
 #include <bit>
 #include <cstring>
 
-#include "src/lock/frame.hpp"
-#include "src/lock/wire.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::frame {
 

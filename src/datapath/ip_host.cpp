@@ -1,4 +1,4 @@
-#include "src/lock/ip_host.hpp"
+#include "src/datapath/ip_host.hpp"
 
 #include <algorithm>
 #include <cstring>

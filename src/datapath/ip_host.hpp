@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "src/lock/neighbours.hpp"
+#include "src/datapath/neighbours.hpp"
 
 namespace driftlock {
 

@@ -1,8 +1,8 @@
-#include "src/lock/neighbours.hpp"
+#include "src/datapath/neighbours.hpp"
 
 #include <algorithm>
 
-#include "src/lock/frame_fields.hpp"
+#include "src/datapath/frame_fields.hpp"
 
 namespace driftlock::frame {
 namespace {

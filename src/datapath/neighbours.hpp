@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "src/lock/frame.hpp"
+#include "src/datapath/frame.hpp"
 
 namespace driftlock::frame {
 

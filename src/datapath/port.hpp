@@ -1,6 +1,6 @@
 // The Port concept: where datagrams come from and go to. One lcore owns a port outright.
-// Implemented over DPDK ethdev (hw/dpdk_port.hpp), a kernel socket (hw/socket_port.hpp) and the
-// simulator's network.
+// Implemented over DPDK ethdev (hw/dpdk/dpdk_port.hpp), a kernel socket (hw/net/socket_port.hpp)
+// and the simulator's network.
 #pragma once
 
 #include <array>
@@ -9,12 +9,12 @@
 #include <span>
 
 #include "src/base/time.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 namespace driftlock {
 
-// When a datagram arrived, in ticks of the node's counter (hw/tick_counter.hpp), and how that was
-// learnt.
+// When a datagram arrived, in ticks of the node's counter (hw/os/tick_counter.hpp), and how that
+// was learnt.
 struct ReceiveStamp {
   std::uint64_t ticks = 0;
   StampSource source = StampSource::kNone;

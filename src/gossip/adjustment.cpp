@@ -1,4 +1,4 @@
-#include "src/cluster/adjustment.hpp"
+#include "src/gossip/adjustment.hpp"
 
 #include <algorithm>
 

@@ -23,8 +23,8 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/cluster/fusion.hpp"
-#include "src/cluster/gossip_wire.hpp"
+#include "src/gossip/fusion.hpp"
+#include "src/gossip/gossip_wire.hpp"
 
 namespace driftlock {
 

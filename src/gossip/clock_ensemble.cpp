@@ -1,4 +1,4 @@
-#include "src/cluster/clock_ensemble.hpp"
+#include "src/gossip/clock_ensemble.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -6,10 +6,10 @@
 
 #include <vector>
 
-#include "src/cluster/adjustment.hpp"
-#include "src/cluster/clock_margin.hpp"
-#include "src/cluster/gossip.hpp"
-#include "src/cluster/rate_memory.hpp"
+#include "src/gossip/adjustment.hpp"
+#include "src/gossip/clock_margin.hpp"
+#include "src/gossip/gossip.hpp"
+#include "src/gossip/rate_memory.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/clock_link.hpp"
+#include "src/gossip/clock_link.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "src/cluster/clock_margin.hpp"
+#include "src/gossip/clock_margin.hpp"
 
 #include <algorithm>
 #include <cmath>

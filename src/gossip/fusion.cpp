@@ -1,4 +1,4 @@
-#include "src/cluster/fusion.hpp"
+#include "src/gossip/fusion.hpp"
 
 #include <algorithm>
 #include <cmath>

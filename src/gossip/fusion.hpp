@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/cluster/peer_list.hpp"
+#include "src/gossip/peer_list.hpp"
 
 namespace driftlock {
 

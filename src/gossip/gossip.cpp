@@ -1,4 +1,4 @@
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -15,13 +15,13 @@
 #include <span>
 #include <vector>
 
-#include "src/cluster/chance.hpp"
-#include "src/cluster/clock_link.hpp"
-#include "src/cluster/fusion.hpp"
-#include "src/cluster/gossip_wire.hpp"
-#include "src/cluster/membership.hpp"
-#include "src/cluster/peer_list.hpp"
-#include "src/cluster/statement_table.hpp"
+#include "src/gossip/chance.hpp"
+#include "src/gossip/clock_link.hpp"
+#include "src/gossip/fusion.hpp"
+#include "src/gossip/gossip_wire.hpp"
+#include "src/gossip/membership.hpp"
+#include "src/gossip/peer_list.hpp"
+#include "src/gossip/statement_table.hpp"
 
 namespace driftlock {
 

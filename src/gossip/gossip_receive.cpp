@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 namespace driftlock {
 

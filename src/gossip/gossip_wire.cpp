@@ -1,4 +1,4 @@
-#include "src/cluster/gossip_wire.hpp"
+#include "src/gossip/gossip_wire.hpp"
 
 #include "src/base/assert.hpp"
 

@@ -14,9 +14,9 @@
 #include <cstdint>
 #include <span>
 
-#include "src/cluster/peer_list.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/wire.hpp"
+#include "src/gossip/peer_list.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::gossip {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/membership.hpp"
+#include "src/gossip/membership.hpp"
 
 #include <algorithm>
 #include <tuple>

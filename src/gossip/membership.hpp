@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/cluster/gossip_wire.hpp"
+#include "src/gossip/gossip_wire.hpp"
 
 namespace driftlock {
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "src/base/time.hpp"
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/statement_table.hpp"
+#include "src/gossip/statement_table.hpp"
 
 #include <algorithm>
 #include <cmath>

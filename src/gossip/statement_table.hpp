@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/cluster/chance.hpp"
-#include "src/cluster/gossip_wire.hpp"
+#include "src/gossip/chance.hpp"
+#include "src/gossip/gossip_wire.hpp"
 
 namespace driftlock {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "src/lock/audit_event.hpp"
-#include "src/lock/ledger.hpp"
+#include "src/lock/tables/ledger.hpp"
 
 namespace driftlock {
 

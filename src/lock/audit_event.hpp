@@ -8,8 +8,8 @@
 #include "src/base/counter.hpp"
 #include "src/base/spsc_ring.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/endpoint.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

@@ -18,7 +18,7 @@
 #include "src/lock/engine_io.hpp"
 #include "src/lock/holds.hpp"
 #include "src/lock/sticky_locks.hpp"
-#include "src/lock/timer_wheel.hpp"
+#include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {
 

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 
-#include "src/lock/claimants.hpp"
-#include "src/lock/held_page.hpp"
+#include "src/lock/ops/claimants.hpp"
+#include "src/lock/ops/held_page.hpp"
 
 namespace driftlock {
 namespace {

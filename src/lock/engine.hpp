@@ -27,12 +27,12 @@
 #include <span>
 
 #include "src/base/time.hpp"
-#include "src/lock/answers.hpp"
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/engine_io.hpp"
 #include "src/lock/engine_options.hpp"
-#include "src/lock/lock_operations.hpp"
-#include "src/lock/path_reports.hpp"
+#include "src/lock/ops/answers.hpp"
+#include "src/lock/ops/lock_operations.hpp"
+#include "src/lock/ops/path_reports.hpp"
 #include "src/lock/rights.hpp"
 
 namespace driftlock {

@@ -6,9 +6,9 @@
 #include <cstdint>
 
 #include "src/base/time.hpp"
-#include "src/lock/lock_table.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/session_table.hpp"
+#include "src/lock/tables/lock_table.hpp"
+#include "src/lock/tables/session_table.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

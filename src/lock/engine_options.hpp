@@ -6,12 +6,12 @@
 
 #include "src/base/time.hpp"
 #include "src/lock/audit_event.hpp"
-#include "src/lock/lease_horizon.hpp"
-#include "src/lock/lock_table.hpp"
-#include "src/lock/mac.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
 #include "src/lock/namespaces.hpp"
-#include "src/lock/session_table.hpp"
+#include "src/lock/tables/lock_table.hpp"
+#include "src/lock/tables/session_table.hpp"
 #include "src/lock/time_source.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "src/lock/engine_gauges.hpp"
-#include "src/lock/ledger.hpp"
 #include "src/lock/lock_event.hpp"
-#include "src/lock/wrapped_time.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/lock/tables/wrapped_time.hpp"
 
 namespace driftlock {
 

@@ -12,10 +12,10 @@
 #include <span>
 
 #include "src/lock/engine_io.hpp"
-#include "src/lock/group_table.hpp"
 #include "src/lock/holds.hpp"
-#include "src/lock/requests.hpp"
+#include "src/lock/tables/group_table.hpp"
 #include "src/lock/waits.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

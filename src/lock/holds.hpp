@@ -8,13 +8,13 @@
 #include "src/lock/audit.hpp"
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/event_log.hpp"
-#include "src/lock/group_table.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/losses.hpp"
-#include "src/lock/push_queue.hpp"
-#include "src/lock/slot_ownership.hpp"
-#include "src/lock/ticket.hpp"
-#include "src/lock/vacancies.hpp"
+#include "src/lock/failover/slot_ownership.hpp"
+#include "src/lock/failover/ticket.hpp"
+#include "src/lock/tables/group_table.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/lock/tables/losses.hpp"
+#include "src/lock/tables/push_queue.hpp"
+#include "src/lock/tables/vacancies.hpp"
 
 namespace driftlock {
 

@@ -16,13 +16,13 @@
 
 #include "src/base/seqlock.hpp"
 #include "src/lock/engine_options.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
+#include "src/lock/failover/roster.hpp"
 #include "src/lock/lease_clock.hpp"
-#include "src/lock/lease_horizon.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/roster.hpp"
 #include "src/lock/session_order.hpp"
-#include "src/lock/slots.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/wire/requests.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "src/lock/engine_io.hpp"
-#include "src/lock/ownership.hpp"
+#include "src/lock/failover/ownership.hpp"
 
 namespace driftlock {
 

@@ -6,7 +6,7 @@
 
 #include "src/lock/groups.hpp"
 #include "src/lock/holds.hpp"
-#include "src/lock/suspect_set.hpp"
+#include "src/lock/tables/suspect_set.hpp"
 #include "src/lock/waits.hpp"
 
 namespace driftlock {

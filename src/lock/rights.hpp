@@ -6,10 +6,10 @@
 #include <cstdint>
 
 #include "src/lock/groups.hpp"
-#include "src/lock/keyring.hpp"
-#include "src/lock/operations.hpp"
 #include "src/lock/queues.hpp"
 #include "src/lock/sessions.hpp"
+#include "src/wire/keyring.hpp"
+#include "src/wire/operations.hpp"
 
 namespace driftlock {
 

@@ -10,9 +10,9 @@
 #include "src/lock/engine_io.hpp"
 #include "src/lock/open_gate.hpp"
 #include "src/lock/queues.hpp"
-#include "src/lock/seal.hpp"
-#include "src/lock/suspect_set.hpp"
-#include "src/lock/timer_wheel.hpp"
+#include "src/lock/tables/suspect_set.hpp"
+#include "src/lock/tables/timer_wheel.hpp"
+#include "src/wire/seal.hpp"
 
 namespace driftlock {
 

@@ -10,7 +10,7 @@
 #include "src/lock/early_grants.hpp"
 #include "src/lock/holds.hpp"
 #include "src/lock/session_order.hpp"
-#include "src/lock/suspect_set.hpp"
+#include "src/lock/tables/suspect_set.hpp"
 
 namespace driftlock {
 

@@ -8,9 +8,9 @@
 
 #include "src/lock/early_grants.hpp"
 #include "src/lock/leases.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/push_queue.hpp"
-#include "src/lock/timer_wheel.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/lock/tables/push_queue.hpp"
+#include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {
 

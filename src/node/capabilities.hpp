@@ -8,7 +8,7 @@
 #include <array>
 #include <vector>
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

@@ -1,9 +1,9 @@
 // Node: from its options and its past to what its engines are told.
 #include <algorithm>
 
-#include "src/node/clock_sources.hpp"
-#include "src/node/namespace_rules.hpp"
+#include "src/node/config/namespace_rules.hpp"
 #include "src/node/node.hpp"
+#include "src/node/threads/clock_sources.hpp"
 
 namespace driftlock {
 

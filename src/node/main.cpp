@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "hw/key_file.hpp"
-#include "src/node/log.hpp"
+#include "hw/client/key_file.hpp"
+#include "src/node/log/log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/service_manager.hpp"
 

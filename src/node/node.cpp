@@ -10,17 +10,17 @@
 #include <filesystem>
 
 #include "bpf/port_steering.hpp"
-#include "hw/cpu_binding.hpp"
-#include "hw/key_file.hpp"
-#include "hw/socket_address.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/os/cpu_binding.hpp"
+#include "hw/os/socket_address.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/cluster/duties.hpp"
 #include "src/node/capabilities.hpp"
-#include "src/node/clock_sources.hpp"
-#include "src/node/keyring_change.hpp"
-#include "src/node/log.hpp"
-#include "src/node/port_check.hpp"
-#include "src/node/state_file.hpp"
+#include "src/node/lcore/keyring_change.hpp"
+#include "src/node/lcore/port_check.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/state/state_file.hpp"
+#include "src/node/threads/clock_sources.hpp"
 
 namespace driftlock {
 namespace {

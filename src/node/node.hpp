@@ -8,19 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "hw/table_memory.hpp"
-#include "src/node/admin.hpp"
-#include "src/node/clock_thread.hpp"
-#include "src/node/cluster_thread.hpp"
-#include "src/node/former_peers.hpp"
-#include "src/node/gossip_thread.hpp"
-#include "src/node/horizon_thread.hpp"
-#include "src/node/lcore.hpp"
-#include "src/node/life.hpp"
-#include "src/node/options.hpp"
-#include "src/node/predictor_thread.hpp"
-#include "src/node/wait_watch.hpp"
-#include "src/node/web_server.hpp"
+#include "hw/os/table_memory.hpp"
+#include "src/node/admin/admin.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/lcore/lcore.hpp"
+#include "src/node/state/former_peers.hpp"
+#include "src/node/state/life.hpp"
+#include "src/node/threads/clock_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
+#include "src/node/threads/gossip_thread.hpp"
+#include "src/node/threads/horizon_thread.hpp"
+#include "src/node/threads/predictor_thread.hpp"
+#include "src/node/threads/wait_watch.hpp"
+#include "src/node/web/web_server.hpp"
 
 namespace driftlock {
 

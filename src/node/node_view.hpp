@@ -6,14 +6,14 @@
 #include <functional>
 #include <string>
 
-#include "src/node/audit_log.hpp"
-#include "src/node/clock_thread.hpp"
-#include "src/node/cluster_thread.hpp"
-#include "src/node/gossip_thread.hpp"
-#include "src/node/lcore.hpp"
-#include "src/node/options.hpp"
-#include "src/node/predictor_thread.hpp"
-#include "src/node/rehearsal_source.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/lcore/lcore.hpp"
+#include "src/node/log/audit_log.hpp"
+#include "src/node/threads/clock_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
+#include "src/node/threads/gossip_thread.hpp"
+#include "src/node/threads/predictor_thread.hpp"
+#include "src/node/threads/rehearsal_source.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <cstdlib>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

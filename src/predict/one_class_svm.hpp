@@ -11,8 +11,8 @@
 #include <span>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/predict/matrix.hpp"
-#include "src/predict/random.hpp"
 
 namespace driftlock {
 

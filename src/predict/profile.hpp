@@ -9,8 +9,8 @@
 
 #include "src/base/time.hpp"
 #include "src/lock/activity.hpp"
-#include "src/lock/wire.hpp"
 #include "src/predict/cell.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "src/base/printable.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/endpoint.hpp"
+#include "src/wire/endpoint.hpp"
 
 #include <charconv>
 

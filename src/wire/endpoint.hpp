@@ -16,7 +16,7 @@ struct Endpoint {
   std::uint32_t ipv4 = 0;  // in host byte order
   std::uint16_t udp_port = 0;
   // The way back, which only the port reads: the sender's MAC address where the port builds frames,
-  // else which of the machine's addresses was asked (hw/local_addresses.hpp).
+  // else which of the machine's addresses was asked (hw/net/local_addresses.hpp).
   std::array<std::uint8_t, 6> mac{};
   Ipv6Address ipv6{};
 

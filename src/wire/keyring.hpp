@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/lock/access.hpp"
-#include "src/lock/mac.hpp"
+#include "src/wire/access.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/long_name.hpp"
+#include "src/wire/long_name.hpp"
 
 #include <sodium.h>
 

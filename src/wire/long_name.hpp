@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

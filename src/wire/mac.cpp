@@ -1,4 +1,4 @@
-#include "src/lock/mac.hpp"
+#include "src/wire/mac.hpp"
 
 #if !defined(DRIFTLOCK_PORTABLE_MAC)
 #include <highwayhash/highwayhash_target.h>
@@ -9,10 +9,10 @@
 #include <cstring>
 #include <string_view>
 
-#include "src/lock/mac_batch.hpp"
-#include "src/lock/mac_lanes_avx2.hpp"
-#include "src/lock/mac_lanes_avx512.hpp"
-#include "src/lock/mac_portable.hpp"
+#include "src/wire/mac_batch.hpp"
+#include "src/wire/mac_lanes_avx2.hpp"
+#include "src/wire/mac_lanes_avx512.hpp"
+#include "src/wire/mac_portable.hpp"
 
 namespace driftlock {
 

@@ -9,7 +9,7 @@
 #include <span>
 #include <string_view>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "src/lock/mac.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

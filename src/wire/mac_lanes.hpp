@@ -10,7 +10,7 @@
 #include <cstdint>
 
 #include "src/base/assert.hpp"
-#include "src/lock/mac_batch.hpp"
+#include "src/wire/mac_batch.hpp"
 
 namespace driftlock {
 

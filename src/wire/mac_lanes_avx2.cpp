@@ -1,4 +1,4 @@
-#include "src/lock/mac_lanes_avx2.hpp"
+#include "src/wire/mac_lanes_avx2.hpp"
 
 #if defined(__x86_64__)
 
@@ -8,7 +8,7 @@
 
 #include <cstring>
 
-#include "src/lock/mac_lanes.hpp"
+#include "src/wire/mac_lanes.hpp"
 
 namespace driftlock {
 namespace {

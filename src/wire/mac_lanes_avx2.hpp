@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "src/lock/mac_batch.hpp"
+#include "src/wire/mac_batch.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/mac_lanes_avx512.hpp"
+#include "src/wire/mac_lanes_avx512.hpp"
 
 #if defined(__x86_64__)
 
@@ -7,7 +7,7 @@
 #pragma GCC diagnostic ignored "-Wuninitialized"
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
-#include "src/lock/mac_lanes.hpp"
+#include "src/wire/mac_lanes.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/lock/mac_portable.hpp"
+#include "src/wire/mac_portable.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -1,7 +1,7 @@
 // HighwayHash-128 as docs/protocol.md writes it down, for systems without libhighwayhash.
 #pragma once
 
-#include "src/lock/mac.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

@@ -1,8 +1,8 @@
-#include "src/lock/map_runs.hpp"
+#include "src/wire/map_runs.hpp"
 
 #include <algorithm>
 
-#include "src/lock/slots.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock::wire {
 namespace {

@@ -10,7 +10,7 @@
 #include <span>
 #include <type_traits>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::wire {
 

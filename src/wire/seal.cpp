@@ -1,4 +1,4 @@
-#include "src/lock/seal.hpp"
+#include "src/wire/seal.hpp"
 
 #include <sodium.h>
 

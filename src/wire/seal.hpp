@@ -7,7 +7,7 @@
 #include <optional>
 #include <span>
 
-#include "src/lock/mac.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

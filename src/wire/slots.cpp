@@ -1,4 +1,4 @@
-#include "src/lock/slots.hpp"
+#include "src/wire/slots.hpp"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -7,8 +7,8 @@
 #include <array>
 #include <cstdint>
 
-#include "src/lock/lock_key.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/lock_key.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

@@ -1,6 +1,6 @@
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
-#include "src/lock/operations.hpp"
+#include "src/wire/operations.hpp"
 
 namespace driftlock::wire {
 

@@ -16,7 +16,7 @@
 #include <span>
 #include <type_traits>
 
-#include "src/lock/operations.hpp"
+#include "src/wire/operations.hpp"
 
 #include "src/base/time.hpp"
 

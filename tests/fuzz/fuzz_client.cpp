@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 using namespace driftlock;
 

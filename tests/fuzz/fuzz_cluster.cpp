@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/cluster/identity.hpp"
-#include "src/cluster/node_record.hpp"
-#include "src/cluster/peer_message.hpp"
-#include "src/cluster/roster_message.hpp"
-#include "src/cluster/slot_map.hpp"
-#include "src/cluster/table_message.hpp"
-#include "src/cluster/wait_list.hpp"
+#include "src/cluster/records/identity.hpp"
+#include "src/cluster/records/node_record.hpp"
+#include "src/cluster/records/peer_message.hpp"
+#include "src/cluster/records/roster_message.hpp"
+#include "src/cluster/records/slot_map.hpp"
+#include "src/cluster/records/table_message.hpp"
+#include "src/cluster/records/wait_list.hpp"
 
 using namespace driftlock;
 

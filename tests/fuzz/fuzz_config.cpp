@@ -4,7 +4,7 @@
 #include <string>
 
 #include "src/base/assert.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 #include "tests/fuzz/memory_file.hpp"
 
 using namespace driftlock;

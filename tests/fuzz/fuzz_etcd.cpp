@@ -4,9 +4,9 @@
 #include <string>
 
 #include "src/base/assert.hpp"
-#include "src/node/etcd_grpc.hpp"
-#include "src/node/etcd_json.hpp"
-#include "src/node/etcd_space.hpp"
+#include "src/node/etcd/etcd_grpc.hpp"
+#include "src/node/etcd/etcd_json.hpp"
+#include "src/node/etcd/etcd_space.hpp"
 
 using namespace driftlock;
 

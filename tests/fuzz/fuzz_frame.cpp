@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/lock/frame.hpp"
-#include "src/lock/neighbours.hpp"
-#include "src/lock/wire.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/datapath/neighbours.hpp"
+#include "src/wire/wire.hpp"
 
 using namespace driftlock;
 

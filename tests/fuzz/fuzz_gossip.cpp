@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 using namespace driftlock;
 

@@ -2,7 +2,7 @@
 // clients that differ in their ids, and from which a keyring can be made.
 #include <cstdint>
 
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 #include "tests/fuzz/memory_file.hpp"
 
 using namespace driftlock;

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "tests/unit/fake_node.hpp"
+#include "tests/unit/datapath/fake_node.hpp"
 
 using namespace driftlock;
 

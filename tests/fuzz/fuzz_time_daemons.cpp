@@ -4,12 +4,12 @@
 #include <span>
 #include <vector>
 
-#include "hw/chrony_message.hpp"
-#include "hw/clockbound_source.hpp"
-#include "hw/pmc_message.hpp"
-#include "hw/ptp4l_events.hpp"
-#include "hw/ptp4l_source.hpp"
-#include "hw/vmclock_source.hpp"
+#include "hw/clock/clockbound_source.hpp"
+#include "hw/clock/ntp/chrony_message.hpp"
+#include "hw/clock/ptp/pmc_message.hpp"
+#include "hw/clock/ptp/ptp4l_events.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/vmclock_source.hpp"
 #include "src/base/assert.hpp"
 
 using namespace driftlock;

@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include "src/base/assert.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/requests.hpp"
 
 using namespace driftlock;
 

@@ -30,8 +30,8 @@
 #include <ctime>
 #include <limits>
 
-#include "hw/driftlock_clock.h"
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/api/driftlock_clock.h"
 
 namespace {
 

@@ -1,5 +1,5 @@
 """The client library for Python judges leases as docs/lease-vectors.json has it, and as the C++ library
-does (tests/unit/lease_vectors_test.cpp).
+does (tests/unit/client/lease_vectors_test.cpp).
 
 usage: check_leases.py docs/lease-vectors.json, with the library on PYTHONPATH
 """

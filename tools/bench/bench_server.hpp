@@ -7,11 +7,11 @@
 #include <atomic>
 #include <thread>
 
-#include "hw/node_clock.hpp"
-#include "hw/table_memory.hpp"
-#include "src/lock/backlog.hpp"
-#include "src/lock/fast_path_impl.hpp"
-#include "src/node/shard_observer.hpp"
+#include "hw/clock/node_clock.hpp"
+#include "hw/os/table_memory.hpp"
+#include "src/datapath/backlog.hpp"
+#include "src/datapath/fast_path_impl.hpp"
+#include "src/node/lcore/shard_observer.hpp"
 #include "tools/bench/fixed_clock.hpp"
 #include "tools/bench/rig.hpp"
 

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "hw/table_memory.hpp"
+#include "hw/os/table_memory.hpp"
 #include "src/lock/engine.hpp"
 
 namespace driftlock::bench {

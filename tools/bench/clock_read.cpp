@@ -4,7 +4,7 @@
 
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
 

@@ -2,7 +2,7 @@
 // not.
 #pragma once
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/clock/snapshot.hpp"
 
 namespace driftlock::bench {

@@ -11,11 +11,11 @@
 #include <thread>
 #include <vector>
 
-#include "hw/node_clock.hpp"
-#include "hw/table_memory.hpp"
-#include "src/lock/fast_path_impl.hpp"
-#include "src/lock/frame.hpp"
-#include "src/node/shard_observer.hpp"
+#include "hw/clock/node_clock.hpp"
+#include "hw/os/table_memory.hpp"
+#include "src/datapath/fast_path_impl.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/node/lcore/shard_observer.hpp"
 #include "tools/bench/fixed_clock.hpp"
 #include "tools/bench/memory_rig.hpp"
 #include "tools/bench/other_servers.hpp"

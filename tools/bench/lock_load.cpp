@@ -6,7 +6,7 @@
 
 #include "src/base/assert.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/session_table.hpp"
+#include "src/lock/tables/session_table.hpp"
 
 namespace driftlock::bench {
 namespace {

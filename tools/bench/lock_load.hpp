@@ -9,9 +9,9 @@
 #include <random>
 #include <vector>
 
-#include "src/lock/mac.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/seal.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/requests.hpp"
+#include "src/wire/seal.hpp"
 
 namespace driftlock::bench {
 

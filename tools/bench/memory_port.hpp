@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
-#include "src/lock/frame.hpp"
-#include "src/lock/port.hpp"
+#include "src/datapath/frame.hpp"
+#include "src/datapath/port.hpp"
 
 namespace driftlock::bench {
 

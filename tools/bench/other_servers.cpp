@@ -3,8 +3,8 @@
 #define XXH_INLINE_ALL  // short keys: the call would cost more than the hash
 #include <xxhash.h>
 
-#include "src/lock/mac_batch.hpp"
-#include "src/lock/ticket.hpp"
+#include "src/lock/failover/ticket.hpp"
+#include "src/wire/mac_batch.hpp"
 
 namespace driftlock::bench {
 namespace {

@@ -10,8 +10,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "hw/table_memory.hpp"
-#include "src/lock/key_index.hpp"
+#include "hw/os/table_memory.hpp"
+#include "src/lock/tables/key_index.hpp"
 #include "tools/bench/memory_rig.hpp"
 
 namespace driftlock::bench {

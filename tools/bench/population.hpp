@@ -8,8 +8,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/lock/mac.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock::bench {
 

@@ -15,7 +15,7 @@
 
 #include "bpf/lock_probe.h"
 #include "probe_cost.skel.h"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace {
 

@@ -16,12 +16,12 @@
 #include <type_traits>
 #include <vector>
 
-#include "hw/dpdk_port.hpp"
-#include "hw/dpdk_runtime.hpp"
-#include "hw/ring_devices.hpp"
-#include "hw/socket_port.hpp"
-#include "hw/tick_counter.hpp"
-#include "src/lock/wire.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
+#include "hw/dpdk/dpdk_runtime.hpp"
+#include "hw/dpdk/ring_devices.hpp"
+#include "hw/net/socket_port.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::bench {
 

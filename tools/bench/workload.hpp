@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::bench {
 

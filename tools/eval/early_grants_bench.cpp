@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "src/api/driftlock.h"
-#include "src/predict/random.hpp"
+#include "src/base/random.hpp"
 #include "tools/eval/methods/evaluation.hpp"
 #include "tools/eval/node_process.hpp"
 

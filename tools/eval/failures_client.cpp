@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "hw/udp_transport.hpp"
-#include "src/predict/random.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/base/random.hpp"
 
 namespace driftlock::eval {
 namespace {

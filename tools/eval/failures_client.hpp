@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::eval {
 

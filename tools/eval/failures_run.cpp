@@ -10,7 +10,7 @@
 #include <ctime>
 #include <map>
 
-#include "src/predict/random.hpp"
+#include "src/base/random.hpp"
 #include "tools/eval/failures_client.hpp"
 
 namespace driftlock::eval {

@@ -9,7 +9,7 @@
 #include <queue>
 #include <vector>
 
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 namespace driftlock::eval {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/base/time.hpp"
-#include "src/predict/random.hpp"
 
 namespace driftlock::eval {
 

@@ -16,7 +16,7 @@
 #include <fstream>
 #include <utility>
 
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 
 namespace driftlock::eval {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "src/base/result.hpp"
-#include "src/lock/mac.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock::eval {
 

@@ -8,8 +8,8 @@
 #include <cstdio>
 #include <memory>
 
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "tools/eval/commands.hpp"
 #include "tools/eval/worker_habits.hpp"
 

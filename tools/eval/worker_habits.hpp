@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/predict/random.hpp"
 
 namespace driftlock::eval {
 

@@ -1,7 +1,7 @@
 // Tries for two seconds, then does without.
 #include <cstdio>
 
-#include "hw/connect.hpp"
+#include "hw/client/connect.hpp"
 
 int main() {
   auto client = driftlock::connect();

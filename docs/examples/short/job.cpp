@@ -1,7 +1,7 @@
 // A job that runs on one machine at a time.
 #include <cstdio>
 
-#include "hw/connect.hpp"
+#include "hw/client/connect.hpp"
 
 int main() {
   auto client = driftlock::connect();

@@ -1,8 +1,8 @@
 // Of all who run this, one leads.
 #include <unistd.h>
 
-#include "hw/connect.hpp"
-#include "hw/election.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/election.hpp"
 
 int main() {
   auto client = driftlock::connect();

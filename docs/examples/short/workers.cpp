@@ -1,7 +1,7 @@
 // Three workers at once, whoever runs this.
 #include <cstdio>
 
-#include "hw/connect.hpp"
+#include "hw/client/connect.hpp"
 
 int main() {
   constexpr auto kSemaphore = driftlock::wire::Mode::kSemaphore;

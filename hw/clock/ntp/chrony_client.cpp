@@ -1,4 +1,4 @@
-#include "hw/chrony_client.hpp"
+#include "hw/clock/ntp/chrony_client.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -14,7 +14,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {

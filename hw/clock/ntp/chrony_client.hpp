@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/chrony_message.hpp"
+#include "hw/clock/ntp/chrony_message.hpp"
 
 namespace driftlock {
 

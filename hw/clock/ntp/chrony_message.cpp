@@ -1,4 +1,4 @@
-#include "hw/chrony_message.hpp"
+#include "hw/clock/ntp/chrony_message.hpp"
 
 #include <arpa/inet.h>
 

@@ -1,10 +1,10 @@
-#include "hw/chrony_source.hpp"
+#include "hw/clock/ntp/chrony_source.hpp"
 
 #include <cmath>
 #include <ctime>
 
-#include "hw/monotonic_time.hpp"
-#include "hw/reference_bound.hpp"
+#include "hw/clock/reference_bound.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "hw/chrony_client.hpp"
-#include "hw/foreign_steps.hpp"
+#include "hw/clock/foreign_steps.hpp"
+#include "hw/clock/ntp/chrony_client.hpp"
 #include "src/clock/source.hpp"
 
 namespace driftlock {

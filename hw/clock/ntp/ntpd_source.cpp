@@ -1,4 +1,4 @@
-#include "hw/ntpd_source.hpp"
+#include "hw/clock/ntp/ntpd_source.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -14,7 +14,7 @@
 #include <ctime>
 #include <string_view>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {

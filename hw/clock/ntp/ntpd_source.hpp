@@ -11,7 +11,7 @@
 #include <span>
 #include <string>
 
-#include "hw/foreign_steps.hpp"
+#include "hw/clock/foreign_steps.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
 

@@ -1,11 +1,11 @@
-#include "hw/kept_phc_source.hpp"
+#include "hw/clock/ptp/kept_phc_source.hpp"
 
 #include <cmath>
 #include <ctime>
 
-#include "hw/monotonic_time.hpp"
-#include "hw/reference_bound.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/reference_bound.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

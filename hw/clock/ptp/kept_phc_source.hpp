@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "hw/ptp4l_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
 #include "src/clock/source.hpp"
 #include "src/clock/witness.hpp"
 

@@ -1,4 +1,4 @@
-#include "hw/phc_conversion.hpp"
+#include "hw/clock/ptp/phc_conversion.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "hw/phc_source.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
 
 #include <fcntl.h>
 #include <linux/ptp_clock.h>
@@ -12,8 +12,8 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/phc_conversion.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/ptp/phc_conversion.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

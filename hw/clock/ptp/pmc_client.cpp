@@ -1,4 +1,4 @@
-#include "hw/pmc_client.hpp"
+#include "hw/clock/ptp/pmc_client.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -14,7 +14,7 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {

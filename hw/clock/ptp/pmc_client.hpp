@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/pmc_message.hpp"
+#include "hw/clock/ptp/pmc_message.hpp"
 #include "src/base/result.hpp"
 
 namespace driftlock {

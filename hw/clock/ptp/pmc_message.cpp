@@ -1,4 +1,4 @@
-#include "hw/pmc_message.hpp"
+#include "hw/clock/ptp/pmc_message.hpp"
 
 #include <algorithm>
 #include <cstdio>

@@ -1,7 +1,7 @@
 // One signalling message (IEEE 1588-2019, 13.12) holds TLVs; ptp4l's are SLAVE_RX_SYNC_TIMING_DATA
 // (16.11.4.1) and linuxptp's own SLAVE_DELAY_TIMING_DATA_NP: a port identity of 10 bytes, then
 // records.
-#include "hw/ptp4l_events.hpp"
+#include "hw/clock/ptp/ptp4l_events.hpp"
 
 #include <sys/socket.h>
 #include <sys/un.h>

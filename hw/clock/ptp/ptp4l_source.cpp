@@ -1,11 +1,11 @@
-#include "hw/ptp4l_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <ctime>
 
-#include "hw/monotonic_time.hpp"
+#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {

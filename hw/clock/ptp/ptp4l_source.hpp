@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "hw/pmc_client.hpp"
-#include "hw/sync_offsets.hpp"
+#include "hw/clock/ptp/pmc_client.hpp"
+#include "hw/clock/ptp/sync_offsets.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
 

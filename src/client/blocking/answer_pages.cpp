@@ -1,6 +1,6 @@
-#include "src/client/answer_pages.hpp"
+#include "src/client/blocking/answer_pages.hpp"
 
-#include "src/lock/lock_key.hpp"
+#include "src/wire/lock_key.hpp"
 
 namespace driftlock {
 

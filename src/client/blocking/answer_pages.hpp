@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 

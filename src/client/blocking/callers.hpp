@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "src/client/brief_mutex.hpp"
+#include "src/client/blocking/brief_mutex.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
 

@@ -1,10 +1,10 @@
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 #include <utility>
 #include <vector>
 
 #include "src/base/printable.hpp"
-#include "src/client/answer_pages.hpp"
+#include "src/client/blocking/answer_pages.hpp"
 
 namespace driftlock {
 namespace {

@@ -22,11 +22,11 @@
 #include <vector>
 
 #include "src/base/result.hpp"
-#include "src/client/callers.hpp"
-#include "src/client/cluster_core.hpp"
-#include "src/client/condition.hpp"
-#include "src/client/thread_holds.hpp"
-#include "src/lock/client_description.hpp"
+#include "src/client/blocking/callers.hpp"
+#include "src/client/blocking/condition.hpp"
+#include "src/client/blocking/thread_holds.hpp"
+#include "src/client/routing/cluster_core.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 

@@ -1,7 +1,7 @@
 // Client: blocking calls. The caller's own thread sends, receives and verifies.
 #include <array>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 

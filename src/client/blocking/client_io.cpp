@@ -5,7 +5,7 @@
 // calls pass_on().
 #include <array>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 

@@ -2,7 +2,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 namespace {

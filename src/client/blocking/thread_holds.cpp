@@ -1,4 +1,4 @@
-#include "src/client/thread_holds.hpp"
+#include "src/client/blocking/thread_holds.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "src/base/id_index.hpp"
-#include "src/client/owner_addresses.hpp"
-#include "src/client/session_core.hpp"
-#include "src/lock/endpoint.hpp"
-#include "src/lock/slots.hpp"
+#include "src/client/routing/owner_addresses.hpp"
+#include "src/client/session/session_core.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock::client {
 

@@ -1,7 +1,7 @@
 // ClusterCore: an early grant is taken from the session with its lock's owner.
 #include <algorithm>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
 

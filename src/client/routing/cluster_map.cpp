@@ -1,8 +1,8 @@
 // ClusterCore: the map of slots: when it is fetched, and what follows when it has changed.
 #include <algorithm>
 
-#include "src/client/cluster_core.hpp"
-#include "src/lock/map_runs.hpp"
+#include "src/client/routing/cluster_core.hpp"
+#include "src/wire/map_runs.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -2,7 +2,7 @@
 // And the session that goes on in another process.
 #include <algorithm>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
 

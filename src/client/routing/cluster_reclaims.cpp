@@ -4,7 +4,7 @@
 // Invariant: after that word the program is given no lock that a former owner has granted.
 #include <algorithm>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -1,7 +1,7 @@
 // ClusterCore: which of the nodes' addresses are tried, at first and when none answers any more.
 #include <algorithm>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
 namespace {

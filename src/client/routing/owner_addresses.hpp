@@ -8,8 +8,8 @@
 #include <map>
 #include <optional>
 
-#include "src/lock/endpoint.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::client {
 

@@ -1,4 +1,4 @@
-#include "src/client/early_locks.hpp"
+#include "src/client/session/early_locks.hpp"
 
 #include <algorithm>
 

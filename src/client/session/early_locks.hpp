@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "src/base/block_cache.hpp"
-#include "src/client/held_locks.hpp"
-#include "src/client/lock_moves.hpp"
-#include "src/client/outbox.hpp"
-#include "src/client/session_lease.hpp"
+#include "src/client/session/held_locks.hpp"
+#include "src/client/session/lock_moves.hpp"
+#include "src/client/session/outbox.hpp"
+#include "src/client/session/session_lease.hpp"
 
 namespace driftlock::client {
 

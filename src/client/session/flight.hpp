@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/client/operation.hpp"
-#include "src/lock/operations.hpp"
+#include "src/wire/operations.hpp"
 
 namespace driftlock::client {
 

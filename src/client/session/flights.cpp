@@ -1,4 +1,4 @@
-#include "src/client/flights.hpp"
+#include "src/client/session/flights.hpp"
 
 namespace driftlock::client {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/client/flight.hpp"
+#include "src/client/session/flight.hpp"
 
 namespace driftlock::client {
 

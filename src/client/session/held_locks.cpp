@@ -1,4 +1,4 @@
-#include "src/client/held_locks.hpp"
+#include "src/client/session/held_locks.hpp"
 
 #include <algorithm>
 

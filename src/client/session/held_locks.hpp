@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "src/base/block_cache.hpp"
-#include "src/client/hold_times.hpp"
 #include "src/client/lease_view.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
-#include "src/client/outcomes.hpp"
+#include "src/client/session/hold_times.hpp"
+#include "src/client/session/outcomes.hpp"
 
 namespace driftlock::client {
 

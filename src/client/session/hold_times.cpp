@@ -1,4 +1,4 @@
-#include "src/client/hold_times.hpp"
+#include "src/client/session/hold_times.hpp"
 
 #define XXH_INLINE_ALL  // short keys: the call would cost more than the hash
 #include <xxhash.h>

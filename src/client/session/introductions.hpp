@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "src/client/outbox.hpp"
+#include "src/client/session/outbox.hpp"
 
 namespace driftlock::client {
 

@@ -1,4 +1,4 @@
-#include "src/client/lock_moves.hpp"
+#include "src/client/session/lock_moves.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -6,9 +6,9 @@
 #include <deque>
 #include <optional>
 
-#include "src/client/flights.hpp"
-#include "src/client/held_locks.hpp"
-#include "src/client/outbox.hpp"
+#include "src/client/session/flights.hpp"
+#include "src/client/session/held_locks.hpp"
+#include "src/client/session/outbox.hpp"
 
 namespace driftlock::client {
 

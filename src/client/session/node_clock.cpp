@@ -1,4 +1,4 @@
-#include "src/client/node_clock.hpp"
+#include "src/client/session/node_clock.hpp"
 
 #include <cstdlib>
 

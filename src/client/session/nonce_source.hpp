@@ -6,8 +6,8 @@
 #include <random>
 #include <span>
 
-#include "src/lock/mac.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::client {
 

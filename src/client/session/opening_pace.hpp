@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "src/base/time.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::client {
 

@@ -1,6 +1,6 @@
-#include "src/client/outbox.hpp"
+#include "src/client/session/outbox.hpp"
 
-#include "src/client/held_locks.hpp"
+#include "src/client/session/held_locks.hpp"
 
 namespace driftlock::client {
 namespace {

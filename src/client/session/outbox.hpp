@@ -14,10 +14,10 @@
 #include <utility>
 
 #include "src/base/block_cache.hpp"
-#include "src/client/flight.hpp"
-#include "src/client/flights.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
+#include "src/client/session/flight.hpp"
+#include "src/client/session/flights.hpp"
 
 namespace driftlock::client {
 

@@ -1,9 +1,9 @@
-#include "src/client/request_records.hpp"
+#include "src/client/session/request_records.hpp"
 
 #include <algorithm>
 #include <bit>
 
-#include "src/lock/map_runs.hpp"
+#include "src/wire/map_runs.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <span>
 
-#include "src/client/flights.hpp"
-#include "src/client/held_locks.hpp"
 #include "src/client/local_time.hpp"
-#include "src/client/outbox.hpp"
+#include "src/client/session/flights.hpp"
+#include "src/client/session/held_locks.hpp"
+#include "src/client/session/outbox.hpp"
 
 namespace driftlock::client {
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "src/client/operation.hpp"
-#include "src/client/session_lease.hpp"
+#include "src/client/session/session_lease.hpp"
 
 namespace driftlock::client {
 

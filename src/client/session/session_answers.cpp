@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/client/request_records.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/request_records.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -1,8 +1,8 @@
 // SessionCore: what is given up, by the program or because no answer came.
 #include <algorithm>
 
-#include "src/client/request_records.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/request_records.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 

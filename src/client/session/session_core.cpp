@@ -1,8 +1,8 @@
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 #include <algorithm>
 
-#include "src/client/request_records.hpp"
+#include "src/client/session/request_records.hpp"
 
 namespace driftlock::client {
 

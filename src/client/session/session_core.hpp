@@ -21,21 +21,21 @@
 #include <utility>
 #include <vector>
 
-#include "src/client/early_locks.hpp"
-#include "src/client/flights.hpp"
-#include "src/client/held_locks.hpp"
-#include "src/client/introductions.hpp"
 #include "src/client/local_time.hpp"
-#include "src/client/lock_moves.hpp"
-#include "src/client/nonce_source.hpp"
-#include "src/client/opening_pace.hpp"
 #include "src/client/operation.hpp"
-#include "src/client/outbox.hpp"
-#include "src/client/outcomes.hpp"
-#include "src/client/sent_datagrams.hpp"
-#include "src/client/session_lease.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/seal.hpp"
+#include "src/client/session/early_locks.hpp"
+#include "src/client/session/flights.hpp"
+#include "src/client/session/held_locks.hpp"
+#include "src/client/session/introductions.hpp"
+#include "src/client/session/lock_moves.hpp"
+#include "src/client/session/nonce_source.hpp"
+#include "src/client/session/opening_pace.hpp"
+#include "src/client/session/outbox.hpp"
+#include "src/client/session/outcomes.hpp"
+#include "src/client/session/sent_datagrams.hpp"
+#include "src/client/session/session_lease.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/seal.hpp"
 
 namespace driftlock::client {
 

@@ -1,4 +1,4 @@
-#include "src/client/session_lease.hpp"
+#include "src/client/session/session_lease.hpp"
 
 #include <algorithm>
 #include <utility>

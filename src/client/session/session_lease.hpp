@@ -6,8 +6,8 @@
 
 #include "src/client/lease_view.hpp"
 #include "src/client/local_time.hpp"
-#include "src/client/node_clock.hpp"
-#include "src/lock/wire.hpp"
+#include "src/client/session/node_clock.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::client {
 

@@ -2,8 +2,8 @@
 // the node nothing, then with the one it answered.
 #include <algorithm>
 
-#include "src/client/request_records.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/request_records.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -2,7 +2,7 @@
 // an acquire goes with it, so the first answer of a new owner is the lock.
 //
 // Invariant: that acquire is the only flight until the session is open, and ends with its attempt.
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 namespace {

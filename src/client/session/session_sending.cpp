@@ -2,8 +2,8 @@
 // backoff until it is answered.
 #include <algorithm>
 
-#include "src/client/request_records.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/request_records.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 namespace {

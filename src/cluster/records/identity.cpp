@@ -1,6 +1,6 @@
-#include "src/cluster/identity.hpp"
+#include "src/cluster/records/identity.hpp"
 
-#include "src/cluster/bytes.hpp"
+#include "src/cluster/records/bytes.hpp"
 
 namespace driftlock::cluster {
 namespace {

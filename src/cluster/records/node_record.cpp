@@ -1,9 +1,9 @@
-#include "src/cluster/node_record.hpp"
+#include "src/cluster/records/node_record.hpp"
 
 #include <algorithm>
 #include <charconv>
 
-#include "src/cluster/bytes.hpp"
+#include "src/cluster/records/bytes.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/cluster/slot_map.hpp"
-#include "src/lock/endpoint.hpp"
+#include "src/cluster/records/slot_map.hpp"
+#include "src/wire/endpoint.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/peer_message.hpp"
+#include "src/cluster/records/peer_message.hpp"
 
 #include <algorithm>
 

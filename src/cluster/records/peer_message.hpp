@@ -11,9 +11,9 @@
 #include <optional>
 #include <span>
 
-#include "src/cluster/slot_map.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/wire.hpp"
+#include "src/cluster/records/slot_map.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::cluster {
 

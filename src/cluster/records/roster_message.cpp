@@ -1,10 +1,10 @@
-#include "src/cluster/roster_message.hpp"
+#include "src/cluster/records/roster_message.hpp"
 
 #include <algorithm>
 #include <string>
 
-#include "src/cluster/bytes.hpp"
-#include "src/cluster/peer_message.hpp"
+#include "src/cluster/records/bytes.hpp"
+#include "src/cluster/records/peer_message.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/cluster/slot_map.hpp"
-#include "src/lock/roster_news.hpp"
+#include "src/cluster/records/slot_map.hpp"
+#include "src/lock/failover/roster_news.hpp"
 
 namespace driftlock::cluster {
 

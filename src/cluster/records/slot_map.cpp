@@ -1,8 +1,8 @@
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 #include <algorithm>
 
-#include "src/cluster/bytes.hpp"
+#include "src/cluster/records/bytes.hpp"
 
 namespace driftlock::cluster {
 namespace {

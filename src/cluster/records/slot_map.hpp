@@ -17,7 +17,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/slots.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock::cluster {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,9 +1,9 @@
-#include "src/cluster/table_message.hpp"
+#include "src/cluster/records/table_message.hpp"
 
 #include <algorithm>
 #include <array>
 
-#include "src/cluster/peer_message.hpp"
+#include "src/cluster/records/peer_message.hpp"
 
 namespace driftlock::cluster {
 namespace {

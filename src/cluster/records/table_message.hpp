@@ -7,10 +7,10 @@
 #include <span>
 #include <vector>
 
-#include "src/cluster/slot_map.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/ownership.hpp"
-#include "src/lock/wire.hpp"
+#include "src/cluster/records/slot_map.hpp"
+#include "src/lock/failover/ownership.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::cluster {
 

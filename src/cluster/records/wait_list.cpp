@@ -1,10 +1,10 @@
-#include "src/cluster/wait_list.hpp"
+#include "src/cluster/records/wait_list.hpp"
 
 #include <algorithm>
 #include <set>
 #include <tuple>
 
-#include "src/cluster/peer_message.hpp"
+#include "src/cluster/records/peer_message.hpp"
 #include "src/lock/deadlock.hpp"
 
 namespace driftlock::cluster {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/cluster/slot_map.hpp"
+#include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
 

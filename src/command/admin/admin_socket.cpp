@@ -1,4 +1,4 @@
-#include "src/command/admin_socket.hpp"
+#include "src/command/admin/admin_socket.hpp"
 
 #include <sys/socket.h>
 #include <sys/time.h>

@@ -4,10 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "src/command/admin_socket.hpp"
-#include "src/command/clock_evidence.hpp"
-#include "src/command/hold.hpp"
-#include "src/command/live_clock.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/clock_evidence.hpp"
+#include "src/command/admin/live_clock.hpp"
+#include "src/command/run/hold.hpp"
 #include "src/lock/time_source.hpp"
 
 namespace driftlock::cli {

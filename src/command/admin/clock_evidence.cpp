@@ -1,9 +1,9 @@
-#include "src/command/clock_evidence.hpp"
+#include "src/command/admin/clock_evidence.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "src/command/admin_socket.hpp"
-#include "src/command/hold.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 

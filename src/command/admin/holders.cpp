@@ -2,11 +2,11 @@
 // asks at the node's admin socket, or with --mine by the protocol; the second is any client's.
 #include <nlohmann/json.hpp>
 
-#include "hw/election.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/election.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
-#include "src/command/admin_socket.hpp"
-#include "src/command/hold.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -1,11 +1,11 @@
-#include "src/command/live_clock.hpp"
+#include "src/command/admin/live_clock.hpp"
 
 #include <sodium/utils.h>
 
 #include <chrono>
 
 #include "src/base/printable.hpp"
-#include "src/command/admin_socket.hpp"
+#include "src/command/admin/admin_socket.hpp"
 #include "src/command/clock/words.hpp"
 #include "src/command/signals.hpp"
 

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
-#include "src/command/admin_socket.hpp"
-#include "src/command/hold.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {

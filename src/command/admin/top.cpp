@@ -10,8 +10,8 @@
 #include <map>
 #include <vector>
 
-#include "src/command/admin_socket.hpp"
-#include "src/command/hold.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {

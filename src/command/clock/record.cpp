@@ -6,12 +6,12 @@
 #include <memory>
 #include <vector>
 
-#include "hw/chrony_source.hpp"
-#include "hw/clock_recorder.hpp"
-#include "hw/phc_source.hpp"
-#include "hw/ptp4l_events.hpp"
-#include "hw/system_clock_source.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/clock_recorder.hpp"
+#include "hw/clock/ntp/chrony_source.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
+#include "hw/clock/ptp/ptp4l_events.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock::cli {
 namespace {

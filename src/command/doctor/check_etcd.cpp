@@ -4,7 +4,7 @@
 
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
-#include "src/node/etcd_coordinator.hpp"
+#include "src/node/etcd/etcd_coordinator.hpp"
 
 namespace driftlock::doctor {
 namespace {

@@ -1,7 +1,7 @@
 // Huge pages for packet buffers and tables.
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
-#include "src/node/port_device.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock::doctor {
 

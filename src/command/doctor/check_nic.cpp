@@ -5,7 +5,7 @@
 
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
-#include "src/node/port_device.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock::doctor {
 namespace {

@@ -1,8 +1,8 @@
 // The running node, by what it says at its admin socket.
 #include <unistd.h>
 
-#include "hw/key_file.hpp"
-#include "src/command/admin_socket.hpp"
+#include "hw/client/key_file.hpp"
+#include "src/command/admin/admin_socket.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 

@@ -4,10 +4,10 @@
 #include <pwd.h>
 #include <sys/stat.h>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
-#include "src/node/port_device.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock::doctor {
 namespace {

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 

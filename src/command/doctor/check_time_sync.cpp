@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <sys/timex.h>
 
-#include "hw/keeper_search.hpp"
+#include "hw/clock/keeper_search.hpp"
 #include "src/base/time.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"

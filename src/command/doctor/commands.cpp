@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/interface.hpp"
+#include "hw/os/interface.hpp"
 
 namespace driftlock::doctor {
 

@@ -5,10 +5,10 @@
 #include <cstdio>
 #include <ctime>
 
-#include "hw/phc_source.hpp"
-#include "hw/ptp4l_source.hpp"
-#include "hw/reference_bound.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/reference_bound.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 

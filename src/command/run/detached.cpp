@@ -1,4 +1,4 @@
-#include "src/command/detached.hpp"
+#include "src/command/run/detached.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,11 +10,11 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/report.hpp"
-#include "src/lock/long_name.hpp"
+#include "src/wire/long_name.hpp"
 
 namespace driftlock::cli {
 namespace {

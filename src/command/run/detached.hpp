@@ -8,7 +8,7 @@
 #include <string>
 
 #include "src/base/result.hpp"
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock::cli {
 

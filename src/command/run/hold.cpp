@@ -1,4 +1,4 @@
-#include "src/command/hold.hpp"
+#include "src/command/run/hold.hpp"
 
 #include <unistd.h>
 
@@ -6,12 +6,12 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/process_description.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/process_description.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
-#include "src/command/detached.hpp"
+#include "src/command/run/detached.hpp"
 
 namespace driftlock::cli {
 namespace {

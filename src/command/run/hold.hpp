@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/base/result.hpp"
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/settings.hpp"
 #include "src/command/signals.hpp"

@@ -1,4 +1,4 @@
-#include "src/command/process_tree.hpp"
+#include "src/command/run/process_tree.hpp"
 
 #include <dirent.h>
 #include <unistd.h>

@@ -19,9 +19,9 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
-#include "src/command/hold.hpp"
-#include "src/command/process_tree.hpp"
-#include "src/command/supervisor.hpp"
+#include "src/command/run/hold.hpp"
+#include "src/command/run/process_tree.hpp"
+#include "src/command/run/supervisor.hpp"
 
 namespace driftlock::cli {
 namespace {

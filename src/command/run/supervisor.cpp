@@ -1,4 +1,4 @@
-#include "src/command/supervisor.hpp"
+#include "src/command/run/supervisor.hpp"
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include <ctime>
 
 #include "src/base/printable.hpp"
-#include "src/command/process_tree.hpp"
+#include "src/command/run/process_tree.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "src/client/client.hpp"
+#include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/signals.hpp"
 

@@ -1,4 +1,4 @@
-#include "src/lock/horizon_plan.hpp"
+#include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock {
 

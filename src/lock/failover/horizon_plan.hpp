@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "src/lock/lease_horizon.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/lease_horizon.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/lock/reclaim_window.hpp"
+#include "src/lock/failover/reclaim_window.hpp"
 
 #include <algorithm>
 #include <bit>

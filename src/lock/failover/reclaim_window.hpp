@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "src/lock/engine_options.hpp"
-#include "src/lock/roster_news.hpp"
+#include "src/lock/failover/roster_news.hpp"
 
 namespace driftlock {
 

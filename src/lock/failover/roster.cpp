@@ -1,4 +1,4 @@
-#include "src/lock/roster.hpp"
+#include "src/lock/failover/roster.hpp"
 
 #include <algorithm>
 

@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "src/base/spsc_ring.hpp"
+#include "src/lock/failover/ownership.hpp"
+#include "src/lock/failover/roster_news.hpp"
 #include "src/lock/lease_clock.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/ownership.hpp"
-#include "src/lock/roster_news.hpp"
+#include "src/lock/tables/ledger.hpp"
 
 namespace driftlock {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/lock/slots.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 

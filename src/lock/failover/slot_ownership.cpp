@@ -1,9 +1,9 @@
-#include "src/lock/slot_ownership.hpp"
+#include "src/lock/failover/slot_ownership.hpp"
 
 #include <algorithm>
 
-#include "src/lock/map_runs.hpp"
-#include "src/lock/slots.hpp"
+#include "src/wire/map_runs.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 

@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "src/lock/engine_gauges.hpp"
+#include "src/lock/failover/ownership.hpp"
+#include "src/lock/failover/reclaim_window.hpp"
 #include "src/lock/leases.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/ownership.hpp"
-#include "src/lock/reclaim_window.hpp"
-#include "src/lock/requests.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

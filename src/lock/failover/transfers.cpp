@@ -1,4 +1,4 @@
-#include "src/lock/transfers.hpp"
+#include "src/lock/failover/transfers.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -7,7 +7,7 @@
 #include <memory_resource>
 #include <vector>
 
-#include "src/lock/ownership.hpp"
+#include "src/lock/failover/ownership.hpp"
 #include "src/lock/queues.hpp"
 #include "src/lock/sessions.hpp"
 

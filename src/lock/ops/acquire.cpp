@@ -1,5 +1,5 @@
 // LockOperations: a lock is asked for.
-#include "src/lock/lock_operations.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
 namespace {

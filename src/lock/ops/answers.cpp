@@ -1,4 +1,4 @@
-#include "src/lock/answers.hpp"
+#include "src/lock/ops/answers.hpp"
 
 #include <algorithm>
 

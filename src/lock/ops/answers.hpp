@@ -7,7 +7,7 @@
 #include "src/lock/early_grants.hpp"
 #include "src/lock/engine_io.hpp"
 #include "src/lock/groups.hpp"
-#include "src/lock/push_queue.hpp"
+#include "src/lock/tables/push_queue.hpp"
 
 namespace driftlock {
 

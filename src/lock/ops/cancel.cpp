@@ -2,7 +2,7 @@
 // come.
 #include <algorithm>
 
-#include "src/lock/lock_operations.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
 

@@ -1,10 +1,10 @@
-#include "src/lock/claimants.hpp"
+#include "src/lock/ops/claimants.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
 
-#include "src/lock/wrapped_time.hpp"
+#include "src/lock/tables/wrapped_time.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,8 +6,8 @@
 #include <span>
 
 #include "src/base/time.hpp"
-#include "src/lock/ledger.hpp"
-#include "src/lock/requests.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

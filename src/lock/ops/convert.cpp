@@ -1,5 +1,5 @@
 // LockOperations: a reader-writer lock that is held changes its mode.
-#include "src/lock/lock_operations.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
 

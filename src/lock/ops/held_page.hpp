@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <span>
 
-#include "src/lock/ledger.hpp"
-#include "src/lock/requests.hpp"
+#include "src/lock/tables/ledger.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

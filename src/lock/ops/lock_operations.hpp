@@ -6,10 +6,10 @@
 #include <cstdint>
 
 #include "src/lock/engine_io.hpp"
-#include "src/lock/operations.hpp"
+#include "src/lock/failover/transfers.hpp"
 #include "src/lock/queues.hpp"
 #include "src/lock/suspects.hpp"
-#include "src/lock/transfers.hpp"
+#include "src/wire/operations.hpp"
 
 namespace driftlock {
 

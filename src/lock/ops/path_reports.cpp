@@ -1,4 +1,4 @@
-#include "src/lock/path_reports.hpp"
+#include "src/lock/ops/path_reports.hpp"
 
 #include <algorithm>
 

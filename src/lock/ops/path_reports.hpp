@@ -8,7 +8,7 @@
 
 #include "src/lock/activity.hpp"
 #include "src/lock/engine_io.hpp"
-#include "src/lock/session_table.hpp"
+#include "src/lock/tables/session_table.hpp"
 
 namespace driftlock {
 

@@ -2,8 +2,8 @@
 // up again, by its ticket.
 #include <algorithm>
 
-#include "src/lock/lock_operations.hpp"
-#include "src/lock/ticket.hpp"
+#include "src/lock/failover/ticket.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
 

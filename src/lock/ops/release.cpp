@@ -1,7 +1,7 @@
 // LockOperations: a lock is given back, kept, or asked about.
 #include <algorithm>
 
-#include "src/lock/lock_operations.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
 

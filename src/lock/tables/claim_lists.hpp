@@ -12,7 +12,7 @@
 
 #include "src/base/assert.hpp"
 #include "src/base/prefetch.hpp"
-#include "src/lock/key_index.hpp"
+#include "src/lock/tables/key_index.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/claim_reserve.hpp"
+#include "src/lock/tables/claim_reserve.hpp"
 
 #include <algorithm>
 

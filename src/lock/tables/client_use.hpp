@@ -8,7 +8,7 @@
 
 #include "src/base/time.hpp"
 #include "src/base/token_bucket.hpp"
-#include "src/lock/keyring.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/descriptions.hpp"
+#include "src/lock/tables/descriptions.hpp"
 
 #include <xxhash.h>
 

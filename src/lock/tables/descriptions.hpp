@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "src/lock/long_name.hpp"
-#include "src/lock/requests.hpp"
+#include "src/wire/long_name.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 

@@ -9,9 +9,9 @@
 #include <span>
 #include <vector>
 
-#include "src/lock/key_index.hpp"
-#include "src/lock/session_table.hpp"
-#include "src/lock/wire.hpp"
+#include "src/lock/tables/key_index.hpp"
+#include "src/lock/tables/session_table.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

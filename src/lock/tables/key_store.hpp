@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
-#include "src/lock/lock_key.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/lock_key.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

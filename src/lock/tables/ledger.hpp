@@ -7,14 +7,14 @@
 #include <cstdint>
 #include <memory_resource>
 
-#include "src/lock/client_use.hpp"
-#include "src/lock/descriptions.hpp"
 #include "src/lock/engine_options.hpp"
-#include "src/lock/keyring.hpp"
-#include "src/lock/lock_table.hpp"
 #include "src/lock/namespaces.hpp"
-#include "src/lock/session_table.hpp"
-#include "src/lock/slots.hpp"
+#include "src/lock/tables/client_use.hpp"
+#include "src/lock/tables/descriptions.hpp"
+#include "src/lock/tables/lock_table.hpp"
+#include "src/lock/tables/session_table.hpp"
+#include "src/wire/keyring.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 

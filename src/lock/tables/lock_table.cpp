@@ -1,4 +1,4 @@
-#include "src/lock/lock_table.hpp"
+#include "src/lock/tables/lock_table.hpp"
 
 #define XXH_INLINE_ALL  // short keys: the call would cost more than the hash
 #include <xxhash.h>

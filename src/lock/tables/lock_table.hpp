@@ -19,10 +19,10 @@
 
 #include "src/base/prefetch.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/claim_lists.hpp"
-#include "src/lock/claim_reserve.hpp"
-#include "src/lock/key_index.hpp"
-#include "src/lock/key_store.hpp"
+#include "src/lock/tables/claim_lists.hpp"
+#include "src/lock/tables/claim_reserve.hpp"
+#include "src/lock/tables/key_index.hpp"
+#include "src/lock/tables/key_store.hpp"
 
 namespace driftlock {
 

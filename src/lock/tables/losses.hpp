@@ -6,7 +6,7 @@
 #include <memory_resource>
 #include <vector>
 
-#include "src/lock/key_index.hpp"
+#include "src/lock/tables/key_index.hpp"
 
 namespace driftlock {
 

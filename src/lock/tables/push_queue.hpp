@@ -10,7 +10,7 @@
 #include <memory_resource>
 #include <vector>
 
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/lock/session_table.hpp"
+#include "src/lock/tables/session_table.hpp"
 
 namespace driftlock {
 

@@ -13,10 +13,10 @@
 
 #include "src/base/prefetch.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/endpoint.hpp"
-#include "src/lock/lock_table.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/wire.hpp"
+#include "src/lock/tables/lock_table.hpp"
+#include "src/wire/endpoint.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 

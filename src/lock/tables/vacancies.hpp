@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
-#include "src/lock/lock_table.hpp"
+#include "src/lock/tables/lock_table.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/admin.hpp"
+#include "src/node/admin/admin.hpp"
 
 #include <fcntl.h>
 #include <grp.h>
@@ -16,7 +16,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

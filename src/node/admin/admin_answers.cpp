@@ -2,15 +2,15 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/lock/client_description.hpp"
-#include "src/node/admin.hpp"
-#include "src/node/admin_orders.hpp"
-#include "src/node/client_answers.hpp"
-#include "src/node/clock_answers.hpp"
-#include "src/node/cluster_answers.hpp"
-#include "src/node/history.hpp"
-#include "src/node/lock_look.hpp"
-#include "src/node/readiness.hpp"
+#include "src/node/admin/admin.hpp"
+#include "src/node/admin/admin_orders.hpp"
+#include "src/node/admin/client_answers.hpp"
+#include "src/node/admin/clock_answers.hpp"
+#include "src/node/admin/cluster_answers.hpp"
+#include "src/node/admin/readiness.hpp"
+#include "src/node/lcore/lock_look.hpp"
+#include "src/node/web/history.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,8 +1,8 @@
-#include "src/node/admin_orders.hpp"
+#include "src/node/admin/admin_orders.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/client_answers.hpp"
+#include "src/node/admin/client_answers.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -6,8 +6,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/lock/claimants.hpp"
-#include "src/node/findings.hpp"
+#include "src/lock/ops/claimants.hpp"
+#include "src/node/threads/findings.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,11 +1,11 @@
-#include "src/node/clock_answers.hpp"
+#include "src/node/admin/clock_answers.hpp"
 
 #include <sodium/utils.h>
 
 #include <nlohmann/json.hpp>
 
-#include "src/node/clock_thread.hpp"
-#include "src/node/metric_writer.hpp"
+#include "src/node/threads/clock_thread.hpp"
+#include "src/node/web/metric_writer.hpp"
 
 namespace driftlock {
 namespace {

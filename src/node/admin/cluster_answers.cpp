@@ -1,8 +1,8 @@
-#include "src/node/cluster_answers.hpp"
+#include "src/node/admin/cluster_answers.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "src/node/cluster_problems.hpp"
+#include "src/node/admin/cluster_problems.hpp"
 
 namespace driftlock {
 namespace {

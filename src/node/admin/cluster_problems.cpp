@@ -1,4 +1,4 @@
-#include "src/node/cluster_problems.hpp"
+#include "src/node/admin/cluster_problems.hpp"
 
 #include <algorithm>
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "src/node/cluster_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 

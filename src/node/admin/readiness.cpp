@@ -1,4 +1,4 @@
-#include "src/node/readiness.hpp"
+#include "src/node/admin/readiness.hpp"
 
 #include <algorithm>
 

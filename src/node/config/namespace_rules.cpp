@@ -1,4 +1,4 @@
-#include "src/node/namespace_rules.hpp"
+#include "src/node/config/namespace_rules.hpp"
 
 #include <algorithm>
 #include <charconv>

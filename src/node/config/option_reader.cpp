@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 namespace {

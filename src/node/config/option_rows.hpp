@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "hw/socket_address.hpp"
-#include "src/node/options.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/node/config/options.hpp"
 
 // A row's field is a lambda without captures, so that it is a plain function pointer.
 #define DRIFTLOCK_FIELD(type, member) ([](Options& options) -> type& { return options.member; })

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <array>
 
-#include "src/node/namespace_rules.hpp"
-#include "src/node/option_rows.hpp"
+#include "src/node/config/namespace_rules.hpp"
+#include "src/node/config/option_rows.hpp"
 
 namespace driftlock {
 namespace {

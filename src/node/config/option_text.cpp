@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 namespace {

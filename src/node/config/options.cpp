@@ -1,4 +1,4 @@
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 #include <arpa/inet.h>
 
@@ -8,9 +8,9 @@
 #include <set>
 #include <sstream>
 
-#include "hw/socket_address.hpp"
-#include "src/node/namespace_rules.hpp"
-#include "src/node/port_device.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/node/config/namespace_rules.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,11 +1,11 @@
-#include "src/node/port_device.hpp"
+#include "src/node/config/port_device.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
 
-#include "hw/interface.hpp"
-#include "hw/socket_address.hpp"
+#include "hw/os/interface.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 namespace {

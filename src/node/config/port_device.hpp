@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

@@ -1,5 +1,5 @@
 // The rows of section [port].
-#include "src/node/option_rows.hpp"
+#include "src/node/config/option_rows.hpp"
 
 namespace driftlock {
 namespace {

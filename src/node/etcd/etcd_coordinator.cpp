@@ -1,14 +1,14 @@
-#include "src/node/etcd_coordinator.hpp"
+#include "src/node/etcd/etcd_coordinator.hpp"
 
 #include <algorithm>
 #include <fstream>
 #include <initializer_list>
 #include <utility>
 
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 #include "src/base/printable.hpp"
-#include "src/node/etcd_grpc.hpp"
-#include "src/node/etcd_json.hpp"
+#include "src/node/etcd/etcd_grpc.hpp"
+#include "src/node/etcd/etcd_json.hpp"
 
 namespace driftlock {
 

@@ -19,9 +19,9 @@
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/cluster/coordinator.hpp"
-#include "src/node/etcd_space.hpp"
-#include "src/node/http_client.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/etcd/etcd_space.hpp"
+#include "src/node/etcd/http_client.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/etcd_grpc.hpp"
+#include "src/node/etcd/etcd_grpc.hpp"
 
 #include <algorithm>
 #include <protozero/pbf_reader.hpp>

@@ -1,4 +1,4 @@
-#include "src/node/etcd_json.hpp"
+#include "src/node/etcd/etcd_json.hpp"
 
 #include <sodium.h>
 

@@ -1,4 +1,4 @@
-#include "src/node/http_client.hpp"
+#include "src/node/etcd/http_client.hpp"
 
 #include <curl/curl.h>
 

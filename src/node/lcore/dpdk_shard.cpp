@@ -1,13 +1,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "hw/dpdk_port.hpp"
-#include "hw/dpdk_runtime.hpp"
-#include "hw/phc_source.hpp"
-#include "hw/socket_address.hpp"
-#include "src/node/dpdk_watch.hpp"
-#include "src/node/quiet_spell.hpp"
-#include "src/node/shard_thread.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
+#include "hw/dpdk/dpdk_runtime.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/node/lcore/dpdk_watch.hpp"
+#include "src/node/lcore/quiet_spell.hpp"
+#include "src/node/lcore/shard_thread.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,8 +1,8 @@
-#include "src/node/dpdk_watch.hpp"
+#include "src/node/lcore/dpdk_watch.hpp"
 
 #include <cstdio>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,8 +1,8 @@
 // DpdkWatch: the PortWatch of a port that does IP itself.
 #pragma once
 
-#include "src/node/port_watch.hpp"
-#include "src/node/shared_interface.hpp"
+#include "src/node/lcore/port_watch.hpp"
+#include "src/node/lcore/shared_interface.hpp"
 
 namespace driftlock {
 

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "src/lock/fast_path.hpp"
+#include "src/datapath/fast_path.hpp"
 
 namespace driftlock {
 

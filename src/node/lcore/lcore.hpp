@@ -8,13 +8,13 @@
 #include <memory>
 #include <vector>
 
+#include "src/datapath/fast_path.hpp"
 #include "src/lock/engine.hpp"
-#include "src/lock/fast_path.hpp"
-#include "src/lock/keyring.hpp"
-#include "src/lock/ownership.hpp"
-#include "src/node/shard.hpp"
+#include "src/lock/failover/ownership.hpp"
+#include "src/node/lcore/shard.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 

@@ -1,9 +1,9 @@
-#include "src/node/lock_look.hpp"
+#include "src/node/lcore/lock_look.hpp"
 
 #include <map>
 #include <utility>
 
-#include "src/lock/claimants.hpp"
+#include "src/lock/ops/claimants.hpp"
 
 namespace driftlock {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "src/datapath/fast_path.hpp"
 #include "src/lock/deadlock.hpp"
-#include "src/lock/fast_path.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/port_check.hpp"
+#include "src/node/lcore/port_check.hpp"
 
 #include <fcntl.h>
 
@@ -6,9 +6,9 @@
 #include <cstring>
 
 #include "bpf/port_steering.hpp"
-#include "hw/interface.hpp"
-#include "hw/socket_address.hpp"
-#include "src/node/port_device.hpp"
+#include "hw/os/interface.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock {
 namespace {

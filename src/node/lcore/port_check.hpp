@@ -2,7 +2,7 @@
 // begins an epoch, so that a service that waits for its interface uses none up.
 #pragma once
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 
 #include "src/base/counter.hpp"
 #include "src/base/result.hpp"
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/base/time.hpp"
 
 namespace driftlock {

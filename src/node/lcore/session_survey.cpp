@@ -1,9 +1,9 @@
-#include "src/node/session_survey.hpp"
+#include "src/node/lcore/session_survey.hpp"
 
 #include <cstdlib>
 #include <utility>
 
-#include "src/lock/claimants.hpp"
+#include "src/lock/ops/claimants.hpp"
 
 namespace driftlock {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "src/node/lcore.hpp"
+#include "src/node/lcore/lcore.hpp"
 
 namespace driftlock {
 

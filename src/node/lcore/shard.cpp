@@ -1,4 +1,4 @@
-#include "src/node/shard.hpp"
+#include "src/node/lcore/shard.hpp"
 
 #include <algorithm>
 

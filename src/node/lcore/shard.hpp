@@ -11,9 +11,9 @@
 
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
-#include "src/lock/fast_path.hpp"
-#include "src/node/options.hpp"
-#include "src/node/port_watch.hpp"
+#include "src/datapath/fast_path.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/lcore/port_watch.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
 

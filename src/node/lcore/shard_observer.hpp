@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "src/node/trace_points.hpp"
+#include "src/node/log/trace_points.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
 

@@ -11,13 +11,13 @@
 #include <mutex>
 #include <thread>
 
-#include "hw/cpu_binding.hpp"
-#include "hw/node_clock.hpp"
-#include "src/lock/backlog.hpp"
-#include "src/lock/fast_path_impl.hpp"
-#include "src/node/log.hpp"
-#include "src/node/shard.hpp"
-#include "src/node/shard_observer.hpp"
+#include "hw/clock/node_clock.hpp"
+#include "hw/os/cpu_binding.hpp"
+#include "src/datapath/backlog.hpp"
+#include "src/datapath/fast_path_impl.hpp"
+#include "src/node/lcore/shard.hpp"
+#include "src/node/lcore/shard_observer.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 

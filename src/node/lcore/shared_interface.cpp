@@ -1,4 +1,4 @@
-#include "src/node/shared_interface.hpp"
+#include "src/node/lcore/shared_interface.hpp"
 
 #include <arpa/inet.h>
 #include <linux/if_xdp.h>
@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "hw/own_descriptors.hpp"
-#include "src/node/log.hpp"
+#include "hw/os/own_descriptors.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -7,9 +7,9 @@
 #include <memory>
 
 #include "bpf/port_steering.hpp"
-#include "hw/dpdk_port.hpp"
-#include "hw/flow_rules.hpp"
-#include "src/node/port_device.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
+#include "hw/net/flow_rules.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock {
 

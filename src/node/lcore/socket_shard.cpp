@@ -1,14 +1,14 @@
 #include <net/if.h>
 #include <sched.h>
 
-#include "hw/cpu_quota.hpp"
-#include "hw/interface.hpp"
-#include "hw/monotonic_time.hpp"
-#include "hw/socket_port.hpp"
-#include "src/node/busy_spell.hpp"
-#include "src/node/quiet_spell.hpp"
-#include "src/node/shard_thread.hpp"
-#include "src/node/socket_stamps.hpp"
+#include "hw/net/socket_port.hpp"
+#include "hw/os/cpu_quota.hpp"
+#include "hw/os/interface.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "src/node/lcore/busy_spell.hpp"
+#include "src/node/lcore/quiet_spell.hpp"
+#include "src/node/lcore/shard_thread.hpp"
+#include "src/node/lcore/socket_stamps.hpp"
 
 namespace driftlock {
 namespace {

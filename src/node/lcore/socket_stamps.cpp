@@ -1,10 +1,10 @@
-#include "src/node/socket_stamps.hpp"
+#include "src/node/lcore/socket_stamps.hpp"
 
 #include <cerrno>
 #include <cstring>
 
-#include "hw/interface.hpp"
-#include "src/node/log.hpp"
+#include "hw/os/interface.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "hw/phc_source.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
 
 namespace driftlock {
 

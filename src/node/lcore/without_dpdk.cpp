@@ -1,5 +1,5 @@
 // The DPDK port under -Ddpdk=disabled.
-#include "src/node/shard.hpp"
+#include "src/node/lcore/shard.hpp"
 
 namespace driftlock {
 

@@ -1,11 +1,11 @@
-#include "src/node/audit_log.hpp"
+#include "src/node/log/audit_log.hpp"
 
 #include <pthread.h>
 
 #include <chrono>
 
-#include "src/lock/client_description.hpp"
-#include "src/node/trace_points.hpp"
+#include "src/node/log/trace_points.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {

@@ -18,7 +18,7 @@
 
 #include "src/base/token_bucket.hpp"
 #include "src/lock/audit_event.hpp"
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 

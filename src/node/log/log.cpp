@@ -1,5 +1,5 @@
 // The one file that sees spdlog and libsystemd.
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/base/printable.hpp"
-#include "src/node/log_budget.hpp"
+#include "src/node/log/log_budget.hpp"
 
 namespace driftlock {
 namespace {

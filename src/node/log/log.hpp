@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

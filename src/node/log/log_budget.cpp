@@ -1,4 +1,4 @@
-#include "src/node/log_budget.hpp"
+#include "src/node/log/log_budget.hpp"
 
 #include <chrono>
 #include <utility>

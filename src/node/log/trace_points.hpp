@@ -8,8 +8,8 @@
 #include <span>
 
 #include "src/lock/audit_event.hpp"
-#include "src/lock/session_table.hpp"
-#include "src/lock/wire.hpp"
+#include "src/lock/tables/session_table.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::trace {
 

@@ -1,4 +1,4 @@
-#include "src/node/former_peers.hpp"
+#include "src/node/state/former_peers.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <fstream>
 
-#include "hw/socket_address.hpp"
-#include "src/node/state_file.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/node/state/state_file.hpp"
 
 namespace driftlock {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "src/node/cluster_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 

@@ -1,12 +1,12 @@
-#include "src/node/keys.hpp"
+#include "src/node/state/keys.hpp"
 
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
 
-#include "hw/key_file.hpp"
-#include "src/node/log.hpp"
-#include "src/node/state_file.hpp"
+#include "hw/client/key_file.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/state/state_file.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "src/base/result.hpp"
 #include "src/lock/engine_options.hpp"
-#include "src/lock/keyring.hpp"
-#include "src/node/life.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/state/life.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/life.hpp"
+#include "src/node/state/life.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -17,10 +17,10 @@
 #include <system_error>
 #include <utility>
 
-#include "src/node/state_file.hpp"
+#include "src/node/state/state_file.hpp"
 
-#include "hw/descriptor.hpp"
-#include "src/lock/slots.hpp"
+#include "hw/os/descriptor.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 namespace {

@@ -13,9 +13,9 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
-#include "src/lock/lease_horizon.hpp"
-#include "src/lock/mac.hpp"
-#include "src/node/past.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
+#include "src/node/state/past.hpp"
+#include "src/wire/mac.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/past.hpp"
+#include "src/node/state/past.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
-#include "src/node/state_file.hpp"
-#include "hw/descriptor.hpp"
+#include "src/node/state/state_file.hpp"
+#include "hw/os/descriptor.hpp"
 
 #include <fcntl.h>
 #include <linux/magic.h>

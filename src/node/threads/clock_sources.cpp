@@ -1,18 +1,18 @@
-#include "src/node/clock_sources.hpp"
+#include "src/node/threads/clock_sources.hpp"
 
 #include <algorithm>
 
-#include "hw/chrony_source.hpp"
-#include "hw/clockbound_source.hpp"
-#include "hw/kept_clock_source.hpp"
-#include "hw/kept_phc_source.hpp"
-#include "hw/phc_source.hpp"
-#include "hw/ptp4l_source.hpp"
-#include "hw/reference_bound.hpp"
-#include "hw/system_clock_source.hpp"
-#include "hw/vmclock_source.hpp"
-#include "src/node/log.hpp"
-#include "src/node/rehearsal_source.hpp"
+#include "hw/clock/clockbound_source.hpp"
+#include "hw/clock/kept_clock_source.hpp"
+#include "hw/clock/ntp/chrony_source.hpp"
+#include "hw/clock/ptp/kept_phc_source.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/reference_bound.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/clock/vmclock_source.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/threads/rehearsal_source.hpp"
 
 namespace driftlock {
 namespace {

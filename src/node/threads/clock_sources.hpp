@@ -5,7 +5,7 @@
 
 #include "src/clock/source.hpp"
 #include "src/lock/time_source.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

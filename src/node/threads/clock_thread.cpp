@@ -1,13 +1,13 @@
-#include "src/node/clock_thread.hpp"
+#include "src/node/threads/clock_thread.hpp"
 
 #include <pthread.h>
 
 #include <chrono>
 
-#include "hw/system_clock_source.hpp"
-#include "hw/tick_counter.hpp"
-#include "hw/vmclock_source.hpp"
-#include "src/node/log.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/clock/vmclock_source.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

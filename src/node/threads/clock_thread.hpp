@@ -10,13 +10,13 @@
 #include <string>
 #include <thread>
 
-#include "hw/clock_recorder.hpp"
-#include "hw/clock_segment.hpp"
-#include "hw/clockbound_writer.hpp"
+#include "hw/clock/clock_recorder.hpp"
+#include "hw/clock/clock_segment.hpp"
+#include "hw/clock/clockbound_writer.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/clock_model.hpp"
 #include "src/clock/source.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 

@@ -1,7 +1,7 @@
 // ClusterThread: from the node's options to what it says of itself in the cluster.
 #include <sys/eventfd.h>
 
-#include "src/node/cluster_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/cluster_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 

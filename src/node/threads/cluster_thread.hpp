@@ -11,15 +11,15 @@
 #include <thread>
 #include <vector>
 
-#include "hw/peer_socket.hpp"
+#include "hw/net/peer_socket.hpp"
 #include "src/cluster/cluster_node.hpp"
-#include "src/cluster/wait_list.hpp"
-#include "src/node/doorbell.hpp"
-#include "src/node/etcd_coordinator.hpp"
-#include "src/node/gossip_thread.hpp"
-#include "src/node/keys.hpp"
-#include "src/node/lcore.hpp"
-#include "src/node/options.hpp"
+#include "src/cluster/records/wait_list.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/etcd/etcd_coordinator.hpp"
+#include "src/node/lcore/lcore.hpp"
+#include "src/node/state/keys.hpp"
+#include "src/node/threads/doorbell.hpp"
+#include "src/node/threads/gossip_thread.hpp"
 
 namespace driftlock {
 

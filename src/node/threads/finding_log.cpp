@@ -1,6 +1,6 @@
-#include "src/node/finding_log.hpp"
+#include "src/node/threads/finding_log.hpp"
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "src/node/findings.hpp"
+#include "src/node/threads/findings.hpp"
 
 namespace driftlock {
 

@@ -1,12 +1,12 @@
-#include "src/node/findings.hpp"
+#include "src/node/threads/findings.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
 
-#include "src/lock/client_description.hpp"
-#include "src/node/session_survey.hpp"
+#include "src/node/lcore/session_survey.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "src/lock/prediction_mode.hpp"
-#include "src/node/lcore.hpp"
+#include "src/node/lcore/lcore.hpp"
 #include "src/predict/score.hpp"
 
 namespace driftlock {

@@ -1,9 +1,9 @@
 // GossipThread, the other half: what it tells its node of the clocks, the log, and who asks.
 #include <algorithm>
 
-#include "hw/tick_counter.hpp"
-#include "src/node/gossip_thread.hpp"
-#include "src/node/log.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/threads/gossip_thread.hpp"
 
 namespace driftlock {
 namespace {

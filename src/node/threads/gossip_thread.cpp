@@ -1,4 +1,4 @@
-#include "src/node/gossip_thread.hpp"
+#include "src/node/threads/gossip_thread.hpp"
 
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -10,9 +10,9 @@
 #include <cmath>
 #include <sstream>
 
-#include "hw/key_file.hpp"
-#include "hw/tick_counter.hpp"
-#include "src/node/log.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -11,11 +11,11 @@
 #include <thread>
 #include <vector>
 
-#include "hw/gossip_socket.hpp"
+#include "hw/net/gossip_socket.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
-#include "src/cluster/clock_ensemble.hpp"
-#include "src/node/options.hpp"
+#include "src/gossip/clock_ensemble.hpp"
+#include "src/node/config/options.hpp"
 #include "src/predict/profile.hpp"
 
 namespace driftlock {

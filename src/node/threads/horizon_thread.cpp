@@ -1,12 +1,12 @@
-#include "src/node/horizon_thread.hpp"
+#include "src/node/threads/horizon_thread.hpp"
 
 #include <pthread.h>
 
 #include <chrono>
 #include <utility>
 
-#include "src/node/log.hpp"
-#include "src/node/state_file.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/state/state_file.hpp"
 
 namespace driftlock {
 namespace {

@@ -12,9 +12,9 @@
 #include <string>
 #include <thread>
 
-#include "src/lock/horizon_plan.hpp"
-#include "src/node/lcore.hpp"
-#include "src/node/life.hpp"
+#include "src/lock/failover/horizon_plan.hpp"
+#include "src/node/lcore/lcore.hpp"
+#include "src/node/state/life.hpp"
 
 namespace driftlock {
 

@@ -1,11 +1,11 @@
-#include "src/node/predictor_thread.hpp"
+#include "src/node/threads/predictor_thread.hpp"
 
 #include <pthread.h>
 
 #include <algorithm>
 #include <chrono>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "bpf/probe.hpp"
-#include "src/node/finding_log.hpp"
-#include "src/node/lcore.hpp"
-#include "src/node/options.hpp"
-#include "src/node/sample_recorder.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/lcore/lcore.hpp"
+#include "src/node/threads/finding_log.hpp"
+#include "src/node/threads/sample_recorder.hpp"
 #include "src/predict/predictor.hpp"
 #include "src/predict/renewal_policy.hpp"
 

@@ -1,9 +1,9 @@
-#include "src/node/rehearsal_source.hpp"
+#include "src/node/threads/rehearsal_source.hpp"
 
 #include <algorithm>
 #include <ctime>
 
-#include "hw/tick_counter.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

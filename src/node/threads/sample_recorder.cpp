@@ -1,9 +1,9 @@
-#include "src/node/sample_recorder.hpp"
+#include "src/node/threads/sample_recorder.hpp"
 
 #include <cerrno>
 #include <cstring>
 
-#include "src/node/log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 

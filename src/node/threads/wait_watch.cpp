@@ -1,12 +1,12 @@
-#include "src/node/wait_watch.hpp"
+#include "src/node/threads/wait_watch.hpp"
 
 #include <pthread.h>
 
 #include <algorithm>
 
 #include "src/base/printable.hpp"
-#include "src/node/lock_look.hpp"
-#include "src/node/log.hpp"
+#include "src/node/lcore/lock_look.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "src/node/cluster_thread.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "src/node/metric_writer.hpp"
-#include "src/node/metrics.hpp"
+#include "src/node/web/metric_writer.hpp"
+#include "src/node/web/metrics.hpp"
 
 namespace driftlock {
 

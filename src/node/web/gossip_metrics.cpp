@@ -1,5 +1,5 @@
-#include "src/node/metric_writer.hpp"
-#include "src/node/metrics.hpp"
+#include "src/node/web/metric_writer.hpp"
+#include "src/node/web/metrics.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/history.hpp"
+#include "src/node/web/history.hpp"
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "src/node/http_server.hpp"
+#include "src/node/web/http_server.hpp"
 
 #include <microhttpd.h>
 #include <sys/resource.h>

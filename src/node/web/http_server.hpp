@@ -9,7 +9,7 @@
 #include <mutex>
 #include <string>
 
-#include "hw/socket_address.hpp"
+#include "hw/os/socket_address.hpp"
 
 struct MHD_Connection;
 struct MHD_Daemon;

@@ -1,12 +1,12 @@
-#include "src/node/metrics.hpp"
+#include "src/node/web/metrics.hpp"
 
 #include <array>
 #include <type_traits>
 #include <vector>
 
-#include "src/node/clock_answers.hpp"
-#include "src/node/metric_writer.hpp"
-#include "src/node/process_metrics.hpp"
+#include "src/node/admin/clock_answers.hpp"
+#include "src/node/web/metric_writer.hpp"
+#include "src/node/web/process_metrics.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/process_metrics.hpp"
+#include "src/node/web/process_metrics.hpp"
 
 #include <sys/resource.h>
 #include <unistd.h>

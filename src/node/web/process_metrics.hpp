@@ -1,7 +1,7 @@
 // What Prometheus's own clients tell of their process, under the same names.
 #pragma once
 
-#include "src/node/metric_writer.hpp"
+#include "src/node/web/metric_writer.hpp"
 
 namespace driftlock {
 

@@ -1,8 +1,8 @@
-#include "src/node/status_page.hpp"
+#include "src/node/web/status_page.hpp"
 
 #include <array>
 
-#include "src/node/admin.hpp"
+#include "src/node/admin/admin.hpp"
 
 namespace driftlock {
 namespace {

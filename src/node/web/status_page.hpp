@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "src/node/history.hpp"
 #include "src/node/node_view.hpp"
+#include "src/node/web/history.hpp"
 
 namespace driftlock {
 

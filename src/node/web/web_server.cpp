@@ -1,13 +1,13 @@
-#include "src/node/web_server.hpp"
+#include "src/node/web/web_server.hpp"
 
 #include <prometheus/text_serializer.h>
 
 #include <charconv>
 
-#include "src/node/http_server.hpp"
-#include "src/node/metrics.hpp"
-#include "src/node/readiness.hpp"
-#include "src/node/status_page.hpp"
+#include "src/node/admin/readiness.hpp"
+#include "src/node/web/http_server.hpp"
+#include "src/node/web/metrics.hpp"
+#include "src/node/web/status_page.hpp"
 
 namespace driftlock {
 namespace {

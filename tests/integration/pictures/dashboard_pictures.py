@@ -127,7 +127,7 @@ def main():
         time.sleep(20)
         page = pathlib.Path(scratch) / "dashboard.html"
         page.write_text(draw(json.loads((monitoring / "grafana-dashboard.json").read_text()), prometheus,
-                             pathlib.Path(top).resolve() / "src/node/page"), encoding="utf-8")
+                             pathlib.Path(top).resolve() / "src/node/web/page"), encoding="utf-8")
         browser = stack.enter_context(Browser(cluster.hub))
         browser.open(f"file://{page}")
         browser.show_whole_page()

@@ -5,10 +5,10 @@
 #include <cstdlib>
 #include <future>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/port_transport.hpp"
-#include "hw/socket_port.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/port_transport.hpp"
+#include "hw/net/socket_port.hpp"
 
 #ifdef COUNTS_ALLOCATIONS
 namespace {

@@ -9,7 +9,7 @@
 #include <ctime>
 #include <vector>
 
-#include "hw/driftlock_clock.h"
+#include "src/api/driftlock_clock.h"
 
 namespace {
 

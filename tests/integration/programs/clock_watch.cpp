@@ -7,10 +7,10 @@
 #include <memory>
 #include <string>
 
-#include "hw/chrony_source.hpp"
-#include "hw/ptp4l_source.hpp"
-#include "hw/system_clock_source.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/ntp/chrony_source.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "tests/support/discipline.hpp"
 
 namespace {

@@ -27,10 +27,10 @@
 #include <string>
 #include <vector>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/client/cluster_core.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/client/routing/cluster_core.hpp"
 #include "tests/integration/programs/storm_io.hpp"
 
 namespace driftlock {

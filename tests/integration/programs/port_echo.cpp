@@ -11,9 +11,9 @@
 #include <cstdlib>
 #include <string>
 
-#include "hw/dpdk_port.hpp"
-#include "hw/dpdk_runtime.hpp"
-#include "hw/socket_port.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
+#include "hw/dpdk/dpdk_runtime.hpp"
+#include "hw/net/socket_port.hpp"
 
 namespace driftlock {
 namespace {

@@ -15,9 +15,9 @@
 #include <thread>
 #include <vector>
 
-#include "hw/key_file.hpp"
-#include "hw/udp_transport.hpp"
-#include "src/client/client.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 namespace {

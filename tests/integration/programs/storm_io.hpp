@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/udp_transport.hpp"
+#include "hw/client/udp_transport.hpp"
 
 namespace driftlock {
 

@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "src/client/cluster_core.hpp"
+#include "src/client/routing/cluster_core.hpp"
 #include "tests/sim/history/history.hpp"
 #include "tests/sim/simulator/clocks.hpp"
 #include "tests/sim/simulator/network.hpp"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/cluster/fusion.hpp"
+#include "src/gossip/fusion.hpp"
 
 namespace driftlock::sim {
 namespace {

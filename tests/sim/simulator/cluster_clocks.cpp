@@ -1,4 +1,4 @@
-// Follows src/node/gossip_thread.cpp; what is judged is judged in src/cluster.
+// Follows src/node/threads/gossip_thread.cpp; what is judged is judged in src/cluster.
 #include "tests/sim/simulator/cluster_clocks.hpp"
 
 #include <algorithm>

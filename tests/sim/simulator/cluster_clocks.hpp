@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "src/cluster/clock_ensemble.hpp"
+#include "src/gossip/clock_ensemble.hpp"
 #include "tests/sim/simulator/network.hpp"
 #include "tests/sim/simulator/node_thread.hpp"
 

@@ -17,14 +17,14 @@ CLUSTER_MUTATIONS = [
         (MAP, "std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};",
          "MUTANT ? kLongAgo : std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};")]),
     ("old-epoch-accepted", "what was held under an old epoch is held on when the slot comes back", [
-        ("src/lock/slot_ownership.cpp", "if (kept && before.epoch != after.epoch) returned_.set(slot);",
+        ("src/lock/failover/slot_ownership.cpp", "if (kept && before.epoch != after.epoch) returned_.set(slot);",
          "if (!MUTANT && kept && before.epoch != after.epoch) returned_.set(slot);")]),
     ("old-map-accepted", "a map that comes late takes the place of a newer one, old epochs and all", [
         (READING, "if (pair.mod_revision < revisions_.map) return;",
          "if (!MUTANT && pair.mod_revision < revisions_.map) return;"),
         (READING, "if (revisions_.map != 0 && contradicts(", "if (!MUTANT && revisions_.map != 0 && contradicts(")]),
     ("slot-epoch-not-raised", "a new owner goes on with the epoch of the one before", [
-        ("src/cluster/slot_map.cpp", "given_.emplace_back(owner, ++last_);",
+        ("src/cluster/records/slot_map.cpp", "given_.emplace_back(owner, ++last_);",
          "given_.emplace_back(owner, MUTANT ? last_ : ++last_);")]),
     ("serves-past-its-lease", "an owner serves on past the end of its ownership lease", [
         (MEMBER, "return may ? lease_.end() : kLongAgo;",
@@ -57,18 +57,18 @@ CLUSTER_MUTATIONS = [
          "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
          "  const std::optional<MoveStage> next")]),
     ("divided-group-believed", "a group's late grant is believed although the rest of it has been given back", [
-        ("src/client/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
+        ("src/client/session/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
          "if (MUTANT || !flight.answer || news != FlightNews::kGranted)")]),
     ("late-grant-extended", "a grant that arrives after its slot has moved is extended by the former owner", [
-        ("src/client/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
+        ("src/client/routing/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
          "if (MUTANT || (!elsewhere && !reowned)) return;")]),
     ("moved-hold-granted-again", "a late answer grants a hold once more that its next owner has counted once", [
-        ("src/client/session_answers.cpp", "if (flight.moved_tokens.empty() ||",
+        ("src/client/session/session_answers.cpp", "if (flight.moved_tokens.empty() ||",
          "if (MUTANT || flight.moved_tokens.empty() ||")]),
     ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
-        ("src/client/session_sending.cpp", "flights_.may_change(name)", "(!MUTANT && flights_.may_change(name))")]),
+        ("src/client/session/session_sending.cpp", "flights_.may_change(name)", "(!MUTANT && flights_.may_change(name))")]),
     ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
-        ("src/client/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
+        ("src/client/routing/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
          "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),
     ("clock-read-once-a-turn", "whatever a thread hears in a turn is judged by the clock at its beginning", [
         ("tests/sim/simulator/cluster_member.cpp", "  return node_.read();", "  return MUTANT ? turn_began_ : node_.read();")]),
@@ -77,28 +77,28 @@ CLUSTER_MUTATIONS = [
          "saturating_add(before.lease_end_tai_ns, MUTANT ? 0 : before.grace_ns);"),
         (JOINING, "++found_.renewals >= 2", "++found_.renewals >= (MUTANT ? 1'000'000U : 2U)")]),
     ("epochs-of-the-map-alone", "new epochs are above those of a map that was put back, and of nothing else", [
-        ("src/cluster/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
+        ("src/cluster/records/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
         (JOIN, "if (!resumption_.allow_for_unheard(", "if (MUTANT || !resumption_.allow_for_unheard(")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
-        ("src/client/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
+        ("src/client/routing/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
-        ("src/cluster/clock_ensemble.cpp", "    margin_.guard_ns = margin.guard_ns;",
+        ("src/gossip/clock_ensemble.cpp", "    margin_.guard_ns = margin.guard_ns;",
          "    if (MUTANT) return;\n    margin_.guard_ns = margin.guard_ns;"),
-        ("src/cluster/membership.cpp", "find(options_.self)) own->told = 0;",
+        ("src/gossip/membership.cpp", "find(options_.self)) own->told = 0;",
          "find(options_.self)) own->told = MUTANT ? own->told : 0U;"),
-        ("src/cluster/clock_margin.cpp", "if (common && margin.suspected", "if (!MUTANT && common && margin.suspected")]),
+        ("src/gossip/clock_margin.cpp", "if (common && margin.suspected", "if (!MUTANT && common && margin.suspected")]),
     ("promise-not-kept", "a node takes over although it has promised not to", [
         (MAP, "peer.promised_end_ns});", "MUTANT ? kLongAgo : peer.promised_end_ns});")]),
     ("margins-not-widened", "a node does not widen its bound by what the cluster's clocks say", [
-        ("src/cluster/clock_margin.cpp", "if (!margin.known || snapshot.state",
+        ("src/gossip/clock_margin.cpp", "if (!margin.known || snapshot.state",
          "if (MUTANT || !margin.known || snapshot.state")]),
     ("moved-lock-extended", "a lock that moves is extended by its old owner all the same", [
-        ("src/client/lock_moves.cpp", "  held.view->detach();\n  return held_.moving",
+        ("src/client/session/lock_moves.cpp", "  held.view->detach();\n  return held_.moving",
          "  if (!MUTANT) held.view->detach();\n  return held_.moving")]),
     ("bounds-averaged", "the bounds of clocks are averaged, not intersected", [
-        ("src/cluster/fusion.cpp",
+        ("src/gossip/fusion.cpp",
          "bounds.size() > faulty_max && intersect(bounds, bounds.size() - faulty_max, fused.hard);",
          """bounds.size() > faulty_max && (MUTANT ? [&] {
         const auto count = static_cast<Nanoseconds>(bounds.size());
@@ -123,14 +123,14 @@ CLUSTER_MUTATIONS = [
     ("roster-not-whole", "a standby goes by a copy that its owner has stopped waiting for", [
         (STANDBY, "record.lease_end_tai_ns <= end_ns;", "(MUTANT || record.lease_end_tai_ns <= end_ns);")]),
     ("quiet-locks-forgotten", "the locks of a quiet session are granted while it is silent", [
-        ("src/lock/reclaim_window.cpp", "if (epochs[slot_of(lock)] != 0)", "if (!MUTANT && epochs[slot_of(lock)] != 0)")]),
+        ("src/lock/failover/reclaim_window.cpp", "if (epochs[slot_of(lock)] != 0)", "if (!MUTANT && epochs[slot_of(lock)] != 0)")]),
     ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
         (STANDBY, "if (lease.term_ns == 0) continue;", "if (MUTANT || lease.term_ns == 0) continue;")]),
     ("any-slot-vouched-for", "a roster counts for a slot whose earlier holders its owner did not know", [
         (STANDBY, "if (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch) continue;",
          "if (!MUTANT && (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch)) continue;")]),
     ("complete-too-early", "a client says that it has reclaimed all while some locks are on their way", [
-        ("src/client/cluster_reclaims.cpp", "if (locks_moving() != 0 ||", "if ((!MUTANT && locks_moving() != 0) ||")]),
+        ("src/client/routing/cluster_reclaims.cpp", "if (locks_moving() != 0 ||", "if ((!MUTANT && locks_moving() != 0) ||")]),
     ("open-twice", "a recorded open begins another session", [
         ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
     ("pass-twice", "a recorded open with a pass begins another session", [

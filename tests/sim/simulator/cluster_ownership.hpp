@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "src/lock/ownership.hpp"
+#include "src/lock/failover/ownership.hpp"
 #include "tests/sim/simulator/events.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 

@@ -28,28 +28,28 @@ sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
 python3 = find_program('python3')
 if get_option('mutants')
   mutant_files = [
-    'src/client/cluster_core.cpp', 'src/client/cluster_map.cpp', 'src/client/cluster_moves.cpp',
-    'src/client/cluster_early_grants.cpp', 'src/client/cluster_outcomes.cpp', 'src/client/cluster_reclaims.cpp',
-    'src/client/early_locks.cpp', 'src/client/flights.cpp', 'src/client/held_locks.cpp',
-    'src/client/lock_moves.cpp', 'src/client/node_clock.cpp', 'src/client/request_records.cpp',
-    'src/client/session_answers.cpp', 'src/client/session_cancelling.cpp',
-    'src/client/session_core.cpp', 'src/client/session_lease.cpp', 'src/client/session_opening.cpp',
-    'src/client/session_sending.cpp',
-    'src/cluster/clock_ensemble.cpp', 'src/cluster/clock_margin.cpp', 'src/cluster/duties.cpp',
-    'src/cluster/fusion.cpp', 'src/cluster/hand_over.cpp', 'src/cluster/member.cpp',
+    'src/client/routing/cluster_core.cpp', 'src/client/routing/cluster_map.cpp', 'src/client/routing/cluster_moves.cpp',
+    'src/client/routing/cluster_early_grants.cpp', 'src/client/routing/cluster_outcomes.cpp', 'src/client/routing/cluster_reclaims.cpp',
+    'src/client/session/early_locks.cpp', 'src/client/session/flights.cpp', 'src/client/session/held_locks.cpp',
+    'src/client/session/lock_moves.cpp', 'src/client/session/node_clock.cpp', 'src/client/session/request_records.cpp',
+    'src/client/session/session_answers.cpp', 'src/client/session/session_cancelling.cpp',
+    'src/client/session/session_core.cpp', 'src/client/session/session_lease.cpp', 'src/client/session/session_opening.cpp',
+    'src/client/session/session_sending.cpp',
+    'src/gossip/clock_ensemble.cpp', 'src/gossip/clock_margin.cpp', 'src/cluster/duties.cpp',
+    'src/gossip/fusion.cpp', 'src/cluster/hand_over.cpp', 'src/cluster/member.cpp',
     'src/cluster/member_join.cpp', 'src/cluster/member_map.cpp', 'src/cluster/moves.cpp',
     'src/cluster/client_reach.cpp', 'src/cluster/cluster_node.cpp', 'src/cluster/joining.cpp',
     'src/cluster/ownership_lease.cpp',
-    'src/cluster/member_reading.cpp', 'src/cluster/membership.cpp', 'src/cluster/slot_map.cpp',
+    'src/cluster/member_reading.cpp', 'src/gossip/membership.cpp', 'src/cluster/records/slot_map.cpp',
     'src/cluster/peer_channel.cpp', 'src/cluster/roster_sender.cpp', 'src/cluster/standby.cpp',
-    'src/lock/open_gate.cpp', 'src/lock/reclaim_window.cpp', 'src/lock/roster.cpp',
+    'src/lock/open_gate.cpp', 'src/lock/failover/reclaim_window.cpp', 'src/lock/failover/roster.cpp',
     # All that include a changed header of the engine.
-    'src/lock/acquire.cpp', 'src/lock/answers.cpp', 'src/lock/cancel.cpp', 'src/lock/convert.cpp',
-    'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/grant_again.cpp',
+    'src/lock/ops/acquire.cpp', 'src/lock/ops/answers.cpp', 'src/lock/ops/cancel.cpp', 'src/lock/ops/convert.cpp',
+    'src/lock/early_grants.cpp', 'src/lock/engine.cpp', 'src/lock/ops/grant_again.cpp',
     'src/lock/groups.cpp', 'src/lock/holds.cpp',
-    'src/lock/leases.cpp', 'src/lock/path_reports.cpp', 'src/lock/queues.cpp', 'src/lock/reclaim.cpp',
-    'src/lock/release.cpp', 'src/lock/rights.cpp', 'src/lock/sessions.cpp',
-    'src/lock/slot_ownership.cpp', 'src/lock/suspects.cpp', 'src/lock/transfers.cpp', 'src/lock/waits.cpp',
+    'src/lock/leases.cpp', 'src/lock/ops/path_reports.cpp', 'src/lock/queues.cpp', 'src/lock/ops/reclaim.cpp',
+    'src/lock/ops/release.cpp', 'src/lock/rights.cpp', 'src/lock/sessions.cpp',
+    'src/lock/failover/slot_ownership.cpp', 'src/lock/suspects.cpp', 'src/lock/failover/transfers.cpp', 'src/lock/waits.cpp',
     'tests/sim/simulator/client.cpp', 'tests/sim/simulator/cluster_member.cpp', 'tests/sim/simulator/node.cpp', 'tests/sim/simulator/oracle.cpp', 'tests/sim/simulator/world.cpp']
   mutant_outputs = ['mutant_table.cpp']
   mutant_inputs = []
@@ -61,9 +61,9 @@ if get_option('mutants')
     command: [python3, files('mutate.py'), meson.project_source_root(), '@OUTDIR@', mutant_files],
     output: mutant_outputs,
     depend_files: files(mutant_inputs) + files('mutations.py', 'cluster_mutations.py',
-      '../../../src/client/lease_view.hpp', '../../../src/client/node_clock.hpp',
-      '../../../src/lock/fast_path_impl.hpp', '../../../src/lock/leases.hpp',
-      '../../../src/lock/slot_ownership.hpp', '../../../src/lock/waits.hpp'))
+      '../../../src/client/lease_view.hpp', '../../../src/client/session/node_clock.hpp',
+      '../../../src/datapath/fast_path_impl.hpp', '../../../src/lock/leases.hpp',
+      '../../../src/lock/failover/slot_ownership.hpp', '../../../src/lock/waits.hpp'))
   mutant_product = [mutant_sources[0]]
   mutant_simulator = []
   foreach index : range(mutant_files.length())

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "src/lock/lock_table.hpp"
+#include "src/lock/tables/lock_table.hpp"
 #include "tests/sim/simulator/keys.hpp"
 
 namespace driftlock::sim {

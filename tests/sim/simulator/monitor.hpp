@@ -15,9 +15,9 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/lock/lease_horizon.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/slots.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
+#include "src/wire/requests.hpp"
+#include "src/wire/slots.hpp"
 #include "tests/sim/simulator/events.hpp"
 
 namespace driftlock::sim {

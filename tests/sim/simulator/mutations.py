@@ -4,23 +4,23 @@ MUTANT is true while the bug is switched on. Each text must occur exactly once i
 does not any more, mutate.py says so, and the bug has to be put in again.
 """
 
-ACQUIRE = "src/lock/acquire.cpp"
+ACQUIRE = "src/lock/ops/acquire.cpp"
 SESSIONS = "src/lock/sessions.cpp"
 ENGINE = "src/lock/engine.cpp"
-OWNERSHIP = "src/lock/slot_ownership.hpp"
+OWNERSHIP = "src/lock/failover/slot_ownership.hpp"
 SUSPECTS = "src/lock/suspects.cpp"
 EARLY = "src/lock/early_grants.cpp"
-TAKING = "src/client/early_locks.cpp"
+TAKING = "src/client/session/early_locks.cpp"
 
 MUTATIONS = [
     ("skip-mac", "the node does not look at the MAC", [
-        ("src/lock/fast_path_impl.hpp", "if (!equal_mac(mac, wire::load<Mac>(theirs))) {",
+        ("src/datapath/fast_path_impl.hpp", "if (!equal_mac(mac, wire::load<Mac>(theirs))) {",
          "if (!MUTANT && !equal_mac(mac, wire::load<Mac>(theirs))) {")]),
     ("client-skips-mac", "the client does not look at the MAC", [
-        ("src/client/session_answers.cpp", "!genuine",
+        ("src/client/session/session_answers.cpp", "!genuine",
          "(!MUTANT && !genuine)")]),
     ("release-ignores-token", "a late release frees a newer hold", [
-        ("src/lock/release.cpp", "lock == kNil ? kNil : ledger_.holder_of(lock, session_index, request.token);",
+        ("src/lock/ops/release.cpp", "lock == kNil ? kNil : ledger_.holder_of(lock, session_index, request.token);",
          """lock == kNil ? kNil
       : MUTANT     ? ledger_.holder_of(lock, session_index)
                    : ledger_.holder_of(lock, session_index, request.token);""")]),
@@ -45,7 +45,7 @@ MUTATIONS = [
         (ACQUIRE, "      return {kRwPermits, kRwPermits};",
          "      return {static_cast<std::uint16_t>(MUTANT ? kRwPermits - 4 : kRwPermits), kRwPermits};")]),
     ("no-cancel-ahead", "a cancel that overtakes its acquire is forgotten", [
-        ("src/lock/cancel.cpp", "  if (sequence == other.sequence + 1 && !waits) {",
+        ("src/lock/ops/cancel.cpp", "  if (sequence == other.sequence + 1 && !waits) {",
          """  if (MUTANT && sequence == other.sequence + 1) {
   } else if (sequence == other.sequence + 1 && !waits) {""")]),
     ("epoch-not-raised", "a restarted node goes on with its old epoch", [
@@ -54,10 +54,10 @@ MUTATIONS = [
         (OWNERSHIP, "if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;",
          "if (has_unknown_holders(now, duty) && !MUTANT) return wire::Status::kNotReady;")]),
     ("lease-from-receipt", "an unsynchronized client counts from the receipt of the answer", [
-        ("src/client/node_clock.cpp", "    upper_local_ns_ = exchange.sent_local_ns;",
+        ("src/client/session/node_clock.cpp", "    upper_local_ns_ = exchange.sent_local_ns;",
          """    upper_local_ns_ = MUTANT ? exchange.received_local_ns : exchange.sent_local_ns;""")]),
     ("drift-ignored", "the client takes its counter for perfect", [
-        ("src/client/node_clock.hpp", "drift_bound_(drift_bound)",
+        ("src/client/session/node_clock.hpp", "drift_bound_(drift_bound)",
          "drift_bound_(MUTANT ? 0.0 : drift_bound)")]),
     ("belief-not-rechecked", "a holder believes until it is told, not until its lease is over", [
         ("src/client/lease_view.hpp",
@@ -79,7 +79,7 @@ MUTATIONS = [
         (OWNERSHIP, "const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);",
          "const Nanoseconds ahead_ns = MUTANT ? 0 : set_ahead_before_ns_.load(std::memory_order_relaxed);")]),
     ("lease-follows-the-clock-back", "a client's lease lasts an hour longer where the node's clock is set back", [
-        ("src/client/session_lease.cpp", "  if (afresh) {", "  if (afresh && MUTANT) {\n  } else if (afresh) {")]),
+        ("src/client/session/session_lease.cpp", "  if (afresh) {", "  if (afresh && MUTANT) {\n  } else if (afresh) {")]),
     ("long-leases-forgotten", "a restarted node does not know of leases that were longer than usual", [
         (OWNERSHIP, "    return longer_.empty() ? alone_ : lone_duty_of_slot(slot_of(name));",
          "    return longer_.empty() || MUTANT ? alone_ : lone_duty_of_slot(slot_of(name));"),

@@ -1,5 +1,5 @@
 #include "tests/sim/simulator/network.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::sim {
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "src/lock/port.hpp"
+#include "src/datapath/port.hpp"
 #include "tests/sim/simulator/events.hpp"
 #include "tests/sim/simulator/random.hpp"
 

@@ -1,6 +1,6 @@
 #include "tests/sim/simulator/node.hpp"
 
-#include "src/lock/fast_path_impl.hpp"
+#include "src/datapath/fast_path_impl.hpp"
 
 namespace driftlock {
 template class FastPath<Backlog<sim::SimPort>, sim::NodeTime, sim::SimPredictor>;

@@ -9,10 +9,10 @@
 #include <set>
 #include <vector>
 
-#include "src/lock/backlog.hpp"
+#include "src/datapath/backlog.hpp"
+#include "src/datapath/fast_path.hpp"
 #include "src/lock/engine.hpp"
-#include "src/lock/fast_path.hpp"
-#include "src/lock/horizon_plan.hpp"
+#include "src/lock/failover/horizon_plan.hpp"
 #include "tests/sim/simulator/clocks.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 #include "tests/sim/simulator/network.hpp"

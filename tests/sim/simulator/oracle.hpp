@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/client/lease_view.hpp"
-#include "src/lock/wire.hpp"
+#include "src/wire/wire.hpp"
 #include "tests/sim/simulator/events.hpp"
 #include "tests/sim/simulator/keys.hpp"
 

@@ -1,8 +1,8 @@
 // A client that takes grants in advance, with a real node.
 #include <gtest/gtest.h>
 
-#include "src/client/cluster_core.hpp"
-#include "tests/unit/client_world.hpp"
+#include "src/client/routing/cluster_core.hpp"
+#include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,5 +1,5 @@
 // What becomes of a client's locks when their slots have other owners.
-#include "tests/unit/client_cluster_world.hpp"
+#include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -7,8 +7,8 @@
 #include <functional>
 #include <string>
 
-#include "src/client/cluster_core.hpp"
-#include "tests/unit/fake_node.hpp"
+#include "src/client/routing/cluster_core.hpp"
+#include "tests/unit/datapath/fake_node.hpp"
 
 namespace driftlock::test {
 

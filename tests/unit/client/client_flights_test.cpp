@@ -1,7 +1,7 @@
 // Flights: which of the operations under way are due to be sent.
 #include <gtest/gtest.h>
 
-#include "src/client/flights.hpp"
+#include "src/client/session/flights.hpp"
 
 namespace driftlock::client {
 namespace {

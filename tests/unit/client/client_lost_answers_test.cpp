@@ -1,7 +1,7 @@
 // A client's session with one node, when answers are lost or late.
 #include <gtest/gtest.h>
 
-#include "tests/unit/client_world.hpp"
+#include "tests/unit/client/client_world.hpp"
 
 namespace driftlock::test {
 namespace {

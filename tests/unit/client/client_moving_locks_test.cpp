@@ -1,5 +1,5 @@
 // A client whose locks move to another owner while operations on them are under way.
-#include "tests/unit/client_cluster_world.hpp"
+#include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

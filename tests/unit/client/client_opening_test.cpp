@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "src/client/session_core.hpp"
+#include "src/client/session/session_core.hpp"
 
 namespace driftlock {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <random>
 
-#include "src/client/outbox.hpp"
+#include "src/client/session/outbox.hpp"
 
 namespace driftlock::client {
 namespace {

@@ -5,10 +5,10 @@
 #include <string>
 
 #include "src/client/fence.hpp"
-#include "src/client/hold_times.hpp"
-#include "src/client/node_clock.hpp"
-#include "src/client/opening_pace.hpp"
 #include "src/client/operation.hpp"
+#include "src/client/session/hold_times.hpp"
+#include "src/client/session/node_clock.hpp"
+#include "src/client/session/opening_pace.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,5 +1,5 @@
 // A client with a session at one node of a cluster needs no handshake with the others.
-#include "tests/unit/client_cluster_world.hpp"
+#include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

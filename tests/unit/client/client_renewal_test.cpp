@@ -1,7 +1,7 @@
 // A client that is asked to renew.
 #include <gtest/gtest.h>
 
-#include "tests/unit/client_world.hpp"
+#include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <set>
 
-#include "tests/unit/client_world.hpp"
+#include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
 namespace {

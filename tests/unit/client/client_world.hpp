@@ -10,8 +10,8 @@
 #include <random>
 #include <vector>
 
-#include "src/client/session_core.hpp"
-#include "tests/unit/fake_node.hpp"
+#include "src/client/session/session_core.hpp"
+#include "tests/unit/datapath/fake_node.hpp"
 
 namespace driftlock::test {
 

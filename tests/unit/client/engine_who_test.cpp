@@ -1,9 +1,9 @@
 // Who has a lock, in words for people: descriptions of clients, full names of locks, and what a
 // query with room for it tells.
 #include "src/base/printable.hpp"
-#include "src/client/answer_pages.hpp"
-#include "src/lock/client_description.hpp"
-#include "tests/unit/engine_fixture.hpp"
+#include "src/client/blocking/answer_pages.hpp"
+#include "src/wire/client_description.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "src/client/session_lease.hpp"
+#include "src/client/session/session_lease.hpp"
 
 namespace driftlock::client {
 namespace {

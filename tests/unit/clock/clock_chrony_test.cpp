@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "hw/chrony_message.hpp"
+#include "hw/clock/ntp/chrony_message.hpp"
 
 namespace driftlock {
 namespace {

@@ -10,11 +10,11 @@
 #include <fstream>
 #include <vector>
 
-#include "hw/clockbound_source.hpp"
-#include "hw/kept_phc_source.hpp"
-#include "hw/reference_bound.hpp"
-#include "hw/tick_counter.hpp"
-#include "hw/vmclock_source.hpp"
+#include "hw/clock/clockbound_source.hpp"
+#include "hw/clock/ptp/kept_phc_source.hpp"
+#include "hw/clock/reference_bound.hpp"
+#include "hw/clock/vmclock_source.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/clock/clock_model.hpp"
 
 namespace driftlock {

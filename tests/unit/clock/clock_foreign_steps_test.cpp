@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "hw/foreign_steps.hpp"
+#include "hw/clock/foreign_steps.hpp"
 
 namespace driftlock {
 namespace {

@@ -11,8 +11,8 @@
 #include <thread>
 #include <vector>
 
-#include "hw/kept_clock_source.hpp"
-#include "hw/socket_address.hpp"
+#include "hw/clock/kept_clock_source.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 namespace {

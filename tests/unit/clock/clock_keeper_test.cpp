@@ -8,8 +8,8 @@
 #include <fstream>
 #include <thread>
 
-#include "hw/kept_clock_source.hpp"
-#include "hw/socket_address.hpp"
+#include "hw/clock/kept_clock_source.hpp"
+#include "hw/os/socket_address.hpp"
 
 namespace driftlock {
 namespace {

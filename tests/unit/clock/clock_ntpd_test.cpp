@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/ntpd_source.hpp"
+#include "hw/clock/ntp/ntpd_source.hpp"
 
 namespace driftlock {
 namespace {

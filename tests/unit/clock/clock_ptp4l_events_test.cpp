@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "hw/ptp4l_events.hpp"
+#include "hw/clock/ptp/ptp4l_events.hpp"
 
 namespace driftlock {
 namespace {

@@ -11,9 +11,9 @@
 #include <thread>
 #include <vector>
 
-#include "hw/pmc_message.hpp"
-#include "hw/ptp4l_source.hpp"
-#include "hw/system_clock_source.hpp"
+#include "hw/clock/ptp/pmc_message.hpp"
+#include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/system_clock_source.hpp"
 
 namespace driftlock {
 namespace {

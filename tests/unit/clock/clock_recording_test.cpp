@@ -4,9 +4,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "hw/clock_recorder.hpp"
-#include "hw/clockbound_writer.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/clock_recorder.hpp"
+#include "hw/clock/clockbound_writer.hpp"
+#include "hw/os/tick_counter.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/command/clock/analysis/decisions.hpp"
 #include "src/command/clock/read/recording_reader.hpp"

@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "hw/clock_segment.hpp"
-#include "hw/driftlock_clock.h"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/clock_segment.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/api/driftlock_clock.h"
 
 namespace driftlock {
 namespace {

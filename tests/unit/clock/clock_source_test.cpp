@@ -8,10 +8,10 @@
 #include <filesystem>
 #include <fstream>
 
-#include "hw/phc_conversion.hpp"
-#include "hw/phc_source.hpp"
-#include "hw/system_clock_source.hpp"
-#include "hw/tick_counter.hpp"
+#include "hw/clock/ptp/phc_conversion.hpp"
+#include "hw/clock/ptp/phc_source.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "hw/sync_offsets.hpp"
+#include "hw/clock/ptp/sync_offsets.hpp"
 
 namespace driftlock {
 namespace {

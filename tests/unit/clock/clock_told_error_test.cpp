@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "hw/told_error.hpp"
+#include "hw/clock/told_error.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "hw/device_clock.hpp"
-#include "hw/hardware_stamps.hpp"
-#include "hw/stamp_clock.hpp"
+#include "hw/clock/device_clock.hpp"
+#include "hw/clock/hardware_stamps.hpp"
+#include "hw/clock/stamp_clock.hpp"
 #include "src/base/time.hpp"
 
 namespace driftlock {

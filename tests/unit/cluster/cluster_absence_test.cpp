@@ -1,6 +1,6 @@
 // A node that comes back to the coordinator and misses a peer. ClusterWorld checks at every step
 // that epochs rise, and that nothing fresh is granted under an earlier owner's lease.
-#include "tests/unit/cluster_world.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "tests/unit/cluster_world.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

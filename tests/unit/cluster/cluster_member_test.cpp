@@ -1,7 +1,7 @@
 // What a cluster's members promise: one owner at a time, horizons respected, whatever fails.
 #include <gtest/gtest.h>
 
-#include "tests/unit/cluster_world.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -2,7 +2,7 @@
 // stand still, where two machines have one node id, and where the coordinator is put back.
 #include <gtest/gtest.h>
 
-#include "tests/unit/cluster_world.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

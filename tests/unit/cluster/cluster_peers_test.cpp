@@ -1,11 +1,11 @@
 // What nodes take from each other, and how seldom they write to the coordinator.
 #include <gtest/gtest.h>
 
-#include "src/cluster/bytes.hpp"
 #include "src/cluster/client_reach.hpp"
 #include "src/cluster/peer_channel.hpp"
-#include "src/node/etcd_space.hpp"
-#include "tests/unit/cluster_world.hpp"
+#include "src/cluster/records/bytes.hpp"
+#include "src/node/etcd/etcd_space.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "src/cluster/roster_sender.hpp"
 #include "src/cluster/standby.hpp"
-#include "tests/unit/cluster_world.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
 namespace {

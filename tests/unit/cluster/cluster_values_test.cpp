@@ -4,9 +4,9 @@
 #include <set>
 
 #include "src/cluster/duties.hpp"
-#include "src/cluster/node_record.hpp"
-#include "src/cluster/peer_message.hpp"
 #include "src/cluster/placement.hpp"
+#include "src/cluster/records/node_record.hpp"
+#include "src/cluster/records/peer_message.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -1,11 +1,11 @@
-#include "src/lock/backlog.hpp"
+#include "src/datapath/backlog.hpp"
 
 #include <gtest/gtest.h>
 
 #include <map>
 #include <memory>
 
-#include "tests/unit/fake_node.hpp"
+#include "tests/unit/datapath/fake_node.hpp"
 
 namespace driftlock {
 namespace {

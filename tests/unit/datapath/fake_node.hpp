@@ -9,8 +9,8 @@
 #include <memory_resource>
 #include <vector>
 
+#include "src/datapath/fast_path_impl.hpp"
 #include "src/lock/engine.hpp"
-#include "src/lock/fast_path_impl.hpp"
 
 namespace driftlock::test {
 

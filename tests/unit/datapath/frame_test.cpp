@@ -1,4 +1,4 @@
-#include "src/lock/frame.hpp"
+#include "src/datapath/frame.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // ClockEnsemble: three nodes that gossip, one of which has a clock that is off and does not know.
-#include "src/cluster/clock_ensemble.hpp"
+#include "src/gossip/clock_ensemble.hpp"
 
 #include <gtest/gtest.h>
 

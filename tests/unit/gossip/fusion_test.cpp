@@ -1,8 +1,8 @@
-#include "src/cluster/fusion.hpp"
+#include "src/gossip/fusion.hpp"
 
 #include <gtest/gtest.h>
 
-#include "src/cluster/adjustment.hpp"
+#include "src/gossip/adjustment.hpp"
 
 namespace driftlock {
 namespace {

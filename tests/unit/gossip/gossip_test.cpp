@@ -1,5 +1,5 @@
 // Gossip: wire, link, membership, statements, and nodes that talk to each other.
-#include "src/cluster/gossip.hpp"
+#include "src/gossip/gossip.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <deque>
 #include <memory>
 
-#include "src/cluster/rate_memory.hpp"
+#include "src/gossip/rate_memory.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,5 +1,5 @@
 // Steering rules, against a table that behaves as linux/ethtool.h describes a driver's.
-#include "hw/flow_rules.hpp"
+#include "hw/net/flow_rules.hpp"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -2,9 +2,9 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 
-#include "hw/socket_address.hpp"
-#include "src/client/owner_addresses.hpp"
-#include "src/lock/ip_host.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/client/routing/owner_addresses.hpp"
+#include "src/datapath/ip_host.hpp"
 
 namespace driftlock {
 namespace {

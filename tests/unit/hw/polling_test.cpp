@@ -8,9 +8,9 @@
 #include <system_error>
 #include <vector>
 
-#include "hw/cpu_quota.hpp"
+#include "hw/os/cpu_quota.hpp"
 #include "src/base/poll_budget.hpp"
-#include "src/node/busy_spell.hpp"
+#include "src/node/lcore/busy_spell.hpp"
 
 namespace driftlock {
 namespace {

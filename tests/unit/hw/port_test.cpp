@@ -3,9 +3,9 @@
 #include <cstring>
 #include <string_view>
 
-#include "hw/socket_port.hpp"
-#include "hw/tick_counter.hpp"
-#include "src/lock/wire.hpp"
+#include "hw/net/socket_port.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

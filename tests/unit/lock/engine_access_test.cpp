@@ -1,5 +1,5 @@
 // What a client may lock, and what becomes of its sessions when that, or its key, changes.
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,5 +1,5 @@
 // Grants in advance: never two holders, whatever the session does with them.
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,7 +1,7 @@
 // "List the locks that I hold": pages of what one client has, in whatever session.
 #include <set>
 
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

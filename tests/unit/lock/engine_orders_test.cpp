@@ -1,5 +1,5 @@
 // What the predictor may and may not do to sessions: no order breaks a promise.
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,5 +1,5 @@
 // What a probe reports of a session: by whom it is taken, and that it is taken once.
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,7 +1,7 @@
 // Every operation under every role; opens that are sent again; keys that are changed.
 #include <set>
 
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

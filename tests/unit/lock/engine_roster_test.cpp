@@ -2,7 +2,7 @@
 // of a failed owner.
 #include <gtest/gtest.h>
 
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,5 +1,5 @@
 // Early grants in the answer to a release: when they are made, and when they stop.
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,8 +1,8 @@
-#include "src/lock/lease_horizon.hpp"
+#include "src/lock/failover/lease_horizon.hpp"
 
 #include <gtest/gtest.h>
 
-#include "src/lock/horizon_plan.hpp"
+#include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock::test {
 namespace {

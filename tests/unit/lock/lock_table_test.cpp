@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "src/lock/claim_lists.hpp"
-#include "src/lock/key_index.hpp"
-#include "src/lock/lock_table.hpp"
+#include "src/lock/tables/claim_lists.hpp"
+#include "src/lock/tables/key_index.hpp"
+#include "src/lock/tables/lock_table.hpp"
 
 namespace driftlock {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "src/lock/timer_wheel.hpp"
+#include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,5 +1,5 @@
 #include "engine_fixture.hpp"
-#include "src/node/audit_log.hpp"
+#include "src/node/log/audit_log.hpp"
 
 namespace driftlock::test {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/life.hpp"
+#include "src/node/state/life.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "src/node/lock_look.hpp"
+#include "src/node/lcore/lock_look.hpp"
 
 #include "engine_fixture.hpp"
 

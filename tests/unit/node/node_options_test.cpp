@@ -3,8 +3,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "src/node/namespace_rules.hpp"
-#include "src/node/options.hpp"
+#include "src/node/config/namespace_rules.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/node/state_file.hpp"
+#include "src/node/state/state_file.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -8,7 +8,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "src/node/life.hpp"
+#include "src/node/state/life.hpp"
 
 namespace driftlock {
 namespace {

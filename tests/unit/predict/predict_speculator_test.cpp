@@ -1,6 +1,6 @@
 // The speculator on a real engine: what it does before a lock is fought over.
 #include "src/predict/speculator.hpp"
-#include "tests/unit/engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace {

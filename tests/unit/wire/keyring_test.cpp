@@ -1,4 +1,4 @@
-#include "src/lock/keyring.hpp"
+#include "src/wire/keyring.hpp"
 
 #include <gtest/gtest.h>
 

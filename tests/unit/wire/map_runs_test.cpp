@@ -1,9 +1,9 @@
 // The map of slots in runs.
-#include "src/lock/map_runs.hpp"
+#include "src/wire/map_runs.hpp"
 
 #include <gtest/gtest.h>
 
-#include "src/lock/slots.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock::wire {
 namespace {

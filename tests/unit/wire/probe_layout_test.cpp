@@ -1,10 +1,10 @@
-// The probe reads the protocol's header in C: its offsets are those of src/lock/wire.hpp.
+// The probe reads the protocol's header in C: its offsets are those of src/wire/wire.hpp.
 #include <gtest/gtest.h>
 
 #include <cstddef>
 
 #include "bpf/lock_probe.h"
-#include "src/lock/requests.hpp"
+#include "src/wire/requests.hpp"
 
 namespace driftlock {
 namespace {

@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "src/lock/long_name.hpp"
-#include "src/lock/mac.hpp"
-#include "src/lock/requests.hpp"
-#include "src/lock/slots.hpp"
+#include "src/wire/long_name.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/requests.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 namespace {

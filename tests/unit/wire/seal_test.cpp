@@ -1,5 +1,5 @@
 // Encryption against docs/encryption-vectors.json, which the Python client is held to as well.
-#include "src/lock/seal.hpp"
+#include "src/wire/seal.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 
 namespace driftlock {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <vector>
 
-#include "src/lock/mac.hpp"
-#include "src/lock/mac_batch.hpp"
-#include "src/lock/ticket.hpp"
-#include "src/lock/wire.hpp"
+#include "src/lock/failover/ticket.hpp"
+#include "src/wire/mac.hpp"
+#include "src/wire/mac_batch.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {

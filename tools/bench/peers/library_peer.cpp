@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <latch>
 
-#include "hw/connect.hpp"
-#include "hw/key_file.hpp"
-#include "hw/port_transport.hpp"
-#include "hw/udp_transport.hpp"
+#include "hw/client/connect.hpp"
+#include "hw/client/key_file.hpp"
+#include "hw/client/port_transport.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "tools/bench/rig.hpp"
 
 namespace driftlock::bench {

@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-#include "hw/key_file.hpp"
+#include "hw/client/key_file.hpp"
 #include "tools/bench/load_client.hpp"
 
 namespace driftlock::bench {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "hw/dpdk_port.hpp"
-#include "hw/dpdk_runtime.hpp"
+#include "hw/dpdk/dpdk_port.hpp"
+#include "hw/dpdk/dpdk_runtime.hpp"
 #include "tools/bench/peers/pairs.hpp"
 
 namespace driftlock::bench {

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <map>
 
-#include "src/predict/random.hpp"
+#include "src/base/random.hpp"
 
 namespace driftlock {
 namespace {

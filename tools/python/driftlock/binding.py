@@ -1,4 +1,4 @@
-"""libdriftlock's functions for this package (hw/python_binding.cpp), where the library is installed."""
+"""libdriftlock's functions for this package (src/api/python_binding.cpp), where the library is installed."""
 
 import ctypes
 import functools

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes C++ of the status page's files: find_page_file() of src/node/status_page.hpp.
+"""Makes C++ of the status page's files: find_page_file() of src/node/web/status_page.hpp.
 
 usage: embed.py FILE... OUT.cpp. index.html is served as /, NAME as /page/NAME.
 """
@@ -13,7 +13,7 @@ TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 def main():
     *files, out = [pathlib.Path(name) for name in sys.argv[1:]]
     lines = ["// Made by embed.py.", "#include <array>", "",
-             '#include "src/node/status_page.hpp"', "", "namespace driftlock {", "namespace {", ""]
+             '#include "src/node/web/status_page.hpp"', "", "namespace driftlock {", "namespace {", ""]
     rows = []
     for number, file in enumerate(files):
         path = "/" if file.name == "index.html" else "/page/" + file.name

@@ -1,0 +1,2 @@
+// Forwards programs that include the header by this path.
+#include "hw/dpdk/dpdk_runtime.hpp"

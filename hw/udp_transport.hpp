@@ -1,0 +1,2 @@
+// Forwards programs that include the header by this path.
+#include "hw/client/udp_transport.hpp"
