@@ -9,17 +9,21 @@ project('driftlock', ['c', 'cpp'],
     'warning_level=3',
     'buildtype=debugoptimized',
     'b_ndebug=false',
+    'unity=on',  # one translation unit for each folder: headers are most of what a compiler reads
+    'unity_size=50',
   ])
 
 cpp = meson.get_compiler('cpp')
 add_project_arguments(
   cpp.get_supported_arguments([
+    '-fno-semantic-interposition',  # lets position-independent code inline its own functions
     '-Wshadow',
     '-Wconversion',
     '-Wno-sign-conversion',
     '-Wnon-virtual-dtor',
     '-Wold-style-cast',
     '-Wimplicit-fallthrough',
+    '-Wno-subobject-linkage',  # GCC takes the sources of a unity build for headers
     '-Wno-psabi',  # keys and seeds are aligned for AVX2; nobody links with what GCC 4.5 built
   ]),
   language: 'cpp')
@@ -39,6 +43,11 @@ endif
 
 # Headers are named from the top of the tree: "src/base/result.hpp", "hw/dpdk/dpdk_port.hpp".
 root_include = include_directories('.')
+
+version_arg = '-DDRIFTLOCK_VERSION="' + meson.project_version() + '"'
+
+# For targets that serve no request: options, JSON, commands. Release builds optimize them like the rest.
+wiring = get_option('optimization') in ['1', '2'] ? ['optimization=0'] : []
 
 subdir('tools/dependencies')
 

@@ -5,16 +5,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include "hw/os/errno_error.hpp"
 
 namespace driftlock {
 namespace {
 
 constexpr std::uint32_t kUnansweredMin = 3;  // fewer are ordinary losses
 constexpr Nanoseconds kPatienceMaxNs = 2 * kSecond;
-
-Error failure(const char* what) {
-  return Error{std::string(what) + ": " + std::strerror(errno)};
-}
 
 // What the kernel says where a socket's source address or interface is gone.
 bool is_stale(int error) {
@@ -53,7 +50,7 @@ Status NodePath::send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns
     held.unlock();
     if (::send(socket->get(), datagram.data(), datagram.size(), MSG_NOSIGNAL) >= 0) return done();
     const bool stale = is_stale(errno);
-    Error error = failure("send");
+    Error error = errno_error("send");
     held.lock();
     if (!first || !stale || !reconnect().ok()) return error;
   }
@@ -63,7 +60,7 @@ Result<std::size_t> NodePath::receive(std::span<std::uint8_t> buffer) {
   for (const Descriptor* each : {socket_.get(), former_.get()}) {
     if (each == nullptr) continue;
     const ssize_t bytes = recv(each->get(), buffer.data(), buffer.size(), 0);
-    if (bytes < 0 && errno != EAGAIN && errno != EINTR) return failure("receive");
+    if (bytes < 0 && errno != EAGAIN && errno != EINTR) return errno_error("receive");
     if (bytes <= 0) continue;
     unanswered_ = 0;
     if (each == socket_.get()) patience_ns_ = kPatienceMinNs;

@@ -11,6 +11,7 @@
 #include "hw/client/process_description.hpp"
 #include "hw/client/system_transport.hpp"
 #include "hw/client/udp_transport.hpp"
+#include "src/datapath/port.hpp"
 
 namespace driftlock {
 

@@ -7,27 +7,24 @@
 
 #include <cerrno>
 #include <cstring>
+#include "hw/os/errno_error.hpp"
 
 namespace driftlock {
 namespace {
 
 constexpr double kBlock_s = 10.0;  // what a crash can lose
 
-Error failed(const std::string& path) {
-  return Error{path + ": " + std::strerror(errno)};
-}
-
 // Somebody's other file is not written to.
 Status claim(int file, const std::string& path) {
   if (flock(file, LOCK_EX | LOCK_NB) != 0) return Error{path + ": another process records into it"};
   std::array<char, kRecordingMagic.size()> begin{};
   const ssize_t bytes = pread(file, begin.data(), begin.size(), 0);
-  if (bytes < 0) return failed(path);
+  if (bytes < 0) return errno_error(path);
   if (!kRecordingMagic.starts_with(std::string_view(begin.data(), bytes))) {
     return Error{path + " exists, and is no compact recording of a clock: name another file"};
   }
   const bool torn = std::cmp_less(bytes, begin.size());
-  return torn && ftruncate(file, 0) != 0 ? failed(path) : done();
+  return torn && ftruncate(file, 0) != 0 ? errno_error(path) : done();
 }
 
 }  // namespace
@@ -125,7 +122,7 @@ void ClockRecorder::run() {
 Status ClockRecorder::open_file() {
   if (file_ >= 0) ::close(file_);
   file_ = open(path_.c_str(), O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-  if (file_ < 0) return failed(path_);
+  if (file_ < 0) return errno_error(path_);
   Status claimed = claim(file_, path_);
   if (!claimed.ok()) ::close(std::exchange(file_, -1));
   return claimed;
@@ -136,7 +133,7 @@ Status ClockRecorder::write(std::string_view bytes) {
   if (Status opened = open_file(); !opened.ok()) return opened;
   off_t size = lseek(file_, 0, SEEK_END);
   if (size > 0 && size + bytes.size() > bytes_max_ / 2) {
-    if (rename(path_.c_str(), (path_ + ".1").c_str()) != 0) return failed(path_ + ".1");
+    if (rename(path_.c_str(), (path_ + ".1").c_str()) != 0) return errno_error(path_ + ".1");
     if (Status opened = open_file(); !opened.ok()) return opened;
     size = 0;
   }
@@ -146,8 +143,8 @@ Status ClockRecorder::write(std::string_view bytes) {
     bytes.remove_prefix(taken);
   }
   if (bytes.empty() && fdatasync(file_) == 0) return done();
-  const Error error = failed(path_);
-  return ftruncate(file_, size) == 0 ? error : failed(path_);  // all of it is written again
+  const Error error = errno_error(path_);
+  return ftruncate(file_, size) == 0 ? error : errno_error(path_);  // all of it is written again
 }
 
 }  // namespace driftlock

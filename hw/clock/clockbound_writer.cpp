@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "hw/os/errno_error.hpp"
 #include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
@@ -99,10 +100,6 @@ Nanoseconds read_ns(clockid_t clock) {
   return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
 }
 
-Error failed(const std::string& path) {
-  return Error{path + ": " + std::strerror(errno)};
-}
-
 }  // namespace
 
 ClockBound to_clockbound(int layout, const ClockSnapshot& snapshot, const SystemInstant& now,
@@ -138,18 +135,18 @@ ClockBound to_clockbound(int layout, const ClockSnapshot& snapshot, const System
 
 Status ClockBoundWriter::map(Segment& segment, const std::string& path) {
   segment.file = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
-  if (segment.file < 0) return failed(path);
+  if (segment.file < 0) return errno_error(path);
   if (flock(segment.file, LOCK_EX | LOCK_NB) != 0) return Error{path + ": another node writes it"};
   std::array<std::uint32_t, 2> magic{};
-  if (pread(segment.file, magic.data(), sizeof(magic), 0) < 0) return failed(path);
+  if (pread(segment.file, magic.data(), sizeof(magic), 0) < 0) return errno_error(path);
   if (magic != kMagic && magic[0] != 0)
     return Error{path + " exists, and is no segment of ClockBound's"};
   // Room is taken now: a store into a full file system would be SIGBUS.
   errno = posix_fallocate(segment.file, 0, bytes_of(segment.layout));
-  if (errno != 0 || fchmod(segment.file, 0644) != 0) return failed(path);
+  if (errno != 0 || fchmod(segment.file, 0644) != 0) return errno_error(path);
   void* memory =
       mmap(nullptr, bytes_of(segment.layout), PROT_READ | PROT_WRITE, MAP_SHARED, segment.file, 0);
-  if (memory == MAP_FAILED) return failed(path);
+  if (memory == MAP_FAILED) return errno_error(path);
   segment.memory = memory;
   return done();
 }
@@ -157,7 +154,7 @@ Status ClockBoundWriter::map(Segment& segment, const std::string& path) {
 Result<std::unique_ptr<ClockBoundWriter>> ClockBoundWriter::create(const std::string& directory,
                                                                    Nanoseconds valid_ns) {
   const bool made = mkdir(directory.c_str(), 0755) == 0;
-  if (made ? chmod(directory.c_str(), 0755) != 0 : errno != EEXIST) return failed(directory);
+  if (made ? chmod(directory.c_str(), 0755) != 0 : errno != EEXIST) return errno_error(directory);
   std::unique_ptr<ClockBoundWriter> writer(new ClockBoundWriter(valid_ns));
   Status mapped = map(writer->segments_[0], directory + "/shm0");
 #if defined(__x86_64__)  // elsewhere the node's ticks are not the counter that clients read

@@ -11,17 +11,14 @@
 #include <cstring>
 #include <ctime>
 
+#include "hw/os/monotonic_time.hpp"
 #include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 namespace {
 
 // An older stamp has waited for a stopped process; one from the future was taken before a step.
-constexpr Nanoseconds kStampAgeMax = 50 * kMillisecond;
-
-Nanoseconds to_ns(const timespec& time) {
-  return Nanoseconds{time.tv_sec} * kSecond + time.tv_nsec;
-}
+constexpr Nanoseconds kGossipStampAgeMax = 50 * kMillisecond;
 
 bool kernel_stamp(msghdr& message, timespec& stamp) {
   for (cmsghdr* part = CMSG_FIRSTHDR(&message); part != nullptr;
@@ -68,7 +65,7 @@ GossipSocket::Received GossipSocket::receive(std::span<std::uint8_t> buffer) {
     return received;
   }
   const Nanoseconds age_ns = to_ns(now) - to_ns(stamp);
-  if (age_ns < 0 || age_ns > kStampAgeMax) {
+  if (age_ns < 0 || age_ns > kGossipStampAgeMax) {
     received.stamp = StampSource::kTsc;
     return received;
   }

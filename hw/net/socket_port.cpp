@@ -12,6 +12,7 @@
 #include <ctime>
 #include <string>
 
+#include "hw/os/monotonic_time.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
 #include "src/wire/wire.hpp"
@@ -26,10 +27,6 @@ constexpr Nanoseconds kGatherNs = 300 * kMicrosecond;
 constexpr std::size_t kFloodMin = 4;  // datagrams between two sleeps: fewer are no flood
 // A stamp is believed where it lies at most a second before the burst, and not after it.
 constexpr Nanoseconds kStampAgeMax = kSecond;
-
-std::int64_t to_ns(const timespec& time) {
-  return std::int64_t{time.tv_sec} * kSecond + time.tv_nsec;
-}
 
 void ask_for_buffer(const Descriptor& socket, int option, int forced_option, int bytes) {
   // The forced one needs CAP_NET_ADMIN and passes the kernel's limit; a smaller buffer is no error.

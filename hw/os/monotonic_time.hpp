@@ -7,6 +7,10 @@
 
 namespace driftlock {
 
+[[nodiscard]] inline Nanoseconds to_ns(const timespec& time) {
+  return Nanoseconds{time.tv_sec} * kSecond + time.tv_nsec;
+}
+
 [[nodiscard]] inline Nanoseconds monotonic_ns() {
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC, &now);

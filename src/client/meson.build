@@ -1,34 +1,6 @@
-client_lib = static_library('driftlock_client',
-  'answer_pages.cpp',
-  'client.cpp',
-  'client_calls.cpp',
-  'client_io.cpp',
-  'client_thread.cpp',
-  'cluster_core.cpp',
-  'cluster_early_grants.cpp',
-  'cluster_map.cpp',
-  'cluster_moves.cpp',
-  'cluster_outcomes.cpp',
-  'cluster_reclaims.cpp',
-  'cluster_servers.cpp',
-  'early_locks.cpp',
-  'flights.cpp',
-  'held_locks.cpp',
-  'hold_times.cpp',
-  'lock_moves.cpp',
-  'node_clock.cpp',
-  'outbox.cpp',
-  'request_records.cpp',
-  'session_answers.cpp',
-  'session_cancelling.cpp',
-  'session_core.cpp',
-  'session_lease.cpp',
-  'session_opening.cpp',
-  'session_passes.cpp',
-  'session_sending.cpp',
-  'thread_holds.cpp',
-  include_directories: root_include,
-  dependencies: [base_dep, lock_dep, threads_dep],
-  cpp_args: '-fno-semantic-interposition',  # see src/lock
-  pic: true)
-client_dep = declare_dependency(link_with: client_lib, dependencies: [base_dep, lock_dep, threads_dep])
+subdir('session')
+subdir('routing')
+subdir('blocking')
+
+client_lib = static_library('driftlock_client', link_whole: [client_session_lib, client_routing_lib, client_blocking_lib])
+client_dep = declare_dependency(link_with: client_lib, dependencies: [wire_dep, threads_dep])

@@ -5,11 +5,11 @@
 namespace driftlock {
 namespace {
 
-constexpr double kMemory = 4096.0;  // readings
-constexpr double kEvidence = 64.0;  // readings before a line may be used
+constexpr double kNearMemory = 4096.0;  // readings
+constexpr double kNearEvidence = 64.0;  // readings before a line may be used
 // Of the filters' squares: below it a line is better. Over a longer way luck does more.
 constexpr std::array<double, NearForecasts::kDistances> kClearly{0.97, 0.9, 0.8, 0.7, 0.7};
-constexpr double kBoundSquared = 20.25;  // of the statistical bound, in sigmas
+constexpr double kNearBoundSquared = 20.25;  // of the statistical bound, in sigmas
 
 // What an error to come may be, squared, by the largest seen. Where that is far beyond what Gauss
 // would have, errors come in bursts, and the next one may be twice as large.
@@ -17,7 +17,7 @@ constexpr double kBoundSquared = 20.25;  // of the statistical bound, in sigmas
 double least_of(double largest, double mean, double further) {
   constexpr double kBurst = 30.0;
   const double another = largest > kBurst * mean ? 4.0 * further * further : 1.5;
-  return another * largest / kBoundSquared;
+  return another * largest / kNearBoundSquared;
 }
 
 }  // namespace
@@ -33,7 +33,7 @@ void NearForecasts::start(double now_s, double offset_ns) {
 }
 
 void NearForecasts::score(double now_s, double offset_ns) {
-  constexpr double kDiscount = 1.0 - 1.0 / kMemory;
+  constexpr double kDiscount = 1.0 - 1.0 / kNearMemory;
   if (!running_) before_run_ = scores_;
   for (std::size_t d = 0; d < kDistances; ++d) {
     const std::size_t back = samples(d) - 1;
@@ -78,10 +78,10 @@ void NearForecasts::judged(bool suspicious) {
   running_ = suspicious;
   if (suspicious) return;
   for (Score& score : scores_) {
-    if (score.count < kEvidence)
+    if (score.count < kNearEvidence)
       continue;  // the first forecasts are guesses, and published as such
     score.largest_of_filters =
-        std::max(score.largest_of_filters * (1.0 - 1.0 / kMemory), score.latest_of_filters);
+        std::max(score.largest_of_filters * (1.0 - 1.0 / kNearMemory), score.latest_of_filters);
     score.latest_of_filters = 0.0;
   }
 }
@@ -105,7 +105,7 @@ NearForecasts::Choice NearForecasts::choose(double now_s, double ahead_s) const 
          interval_s_ * static_cast<double>(samples(d)) * kNearest < age_s + ahead_s) {
     ++d;
   }
-  if (d == kDistances || scores_[d].count < kEvidence) return {};
+  if (d == kDistances || scores_[d].count < kNearEvidence) return {};
   const double further =
       std::max((age_s + ahead_s) / (interval_s_ * static_cast<double>(samples(d))), 1.0);
   const Score& score = scores_[d];

@@ -2,29 +2,19 @@
 subdir('text')
 subdir('clock')
 subdir('doctor')
+subdir('run')
+subdir('admin')
 
 command_lib = static_library('driftlock_command',
-  'admin_socket.cpp',
   'arguments.cpp',
-  'ask.cpp',
-  'clock_evidence.cpp',
-  'cluster.cpp',
-  'detached.cpp',
-  'hold.cpp',
-  'holders.cpp',
   'keygen.cpp',
-  'live_clock.cpp',
   'main.cpp',
-  'manage.cpp',
   'probe.cpp',
-  'process_tree.cpp',
   'report.cpp',
-  'run.cpp',
   'settings.cpp',
   'signals.cpp',
-  'supervisor.cpp',
-  'top.cpp',
-  cpp_args: ['-DDRIFTLOCK_VERSION="' + meson.project_version() + '"'],
-  include_directories: root_include,
-  dependencies: [bpf_dep, client_dep, clock_commands_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep])
+  link_with: [command_run_lib, command_admin_lib],
+  dependencies: [bpf_dep, clock_commands_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
+  cpp_args: version_arg,
+  override_options: wiring)
 install_man('driftlock.1')

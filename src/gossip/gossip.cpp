@@ -14,7 +14,6 @@ using gossip::Type;
 
 namespace {
 
-constexpr std::size_t kQuestionsMax = 64;
 constexpr std::size_t kAlertPeersMax = 8;
 constexpr std::uint8_t kOwnOnly = 1;
 

@@ -137,6 +137,8 @@ class Gossip {
   [[nodiscard]] const ClockLink* link(NodeId id) const;
 
  private:
+  static constexpr std::size_t kQuestionsMax = 64;
+
   struct LinkEntry {
     NodeId id = kNobody;
     std::uint32_t epoch = 0;

@@ -12,7 +12,6 @@ using gossip::Type;
 
 namespace {
 
-constexpr std::size_t kQuestionsMax = 64;
 constexpr std::size_t kAlertsMax = 64;
 constexpr std::size_t kClosuresMax = 64;
 

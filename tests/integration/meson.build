@@ -12,7 +12,7 @@ foreach kind : ['socket', 'af_packet', 'af_xdp']
 endforeach
 
 relay = executable('relay', 'programs/relay.cpp')
-lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', include_directories: root_include,
+lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', override_options: wiring,
   dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
 foreach kind : ['socket', 'af_xdp']
   test('lossy_network_' + kind, python,
@@ -20,7 +20,7 @@ foreach kind : ['socket', 'af_xdp']
     suite: 'integration', is_parallel: false, timeout: 600)
 endforeach
 
-flooder = executable('flooder', 'programs/flooder.cpp', include_directories: root_include, dependencies: [lock_dep])
+flooder = executable('flooder', 'programs/flooder.cpp', include_directories: root_include, dependencies: [datapath_dep])
 foreach kind : ['socket', 'af_xdp']
   test('flood_' + kind, python,
     args: [files('security/flood_test.py'), driftlockd, lock_storm, flooder, driftlock_exe, kind],
@@ -28,9 +28,9 @@ foreach kind : ['socket', 'af_xdp']
 endforeach
 
 probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
-  include_directories: root_include, dependencies: [bpf_dep])
+  override_options: wiring, dependencies: [bpf_dep])
 probe_client = executable('probe_client', 'programs/probe_client.cpp',
-  include_directories: root_include, dependencies: [lock_dep])
+  override_options: wiring, dependencies: [datapath_dep])
 test('probe', python, args: [files('prediction/probe_test.py'), probe_watch, probe_client],
   suite: 'integration', is_parallel: false, timeout: 120)
 
@@ -47,22 +47,22 @@ test('quickstart', find_program('bash'),
   suite: 'integration', is_parallel: false, timeout: 600)
 
 crossed_clients = executable('crossed_clients', 'programs/crossed_clients.cpp',
-  include_directories: root_include, dependencies: [hw_client_dep, client_dep, threads_dep])
+  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 turn_client = executable('turn_client', 'programs/turn_client.cpp',
-  include_directories: root_include, dependencies: [hw_client_dep, client_dep, threads_dep])
+  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 test('advance', python, args: [files('prediction/advance_test.py'), driftlockd, driftlock_exe, turn_client],
   suite: 'integration', is_parallel: false, timeout: 180)
 
 restart_storm = executable('restart_storm', 'programs/restart_storm.cpp',
-  include_directories: root_include, dependencies: [hw_client_dep, client_dep, threads_dep])
+  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 soak_clients = executable('soak_clients', 'programs/soak_clients.cpp',  # for tools/soak
-  include_directories: root_include, dependencies: [hw_client_dep, client_dep, threads_dep])
+  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 cluster_storm = executable('cluster_storm', 'programs/cluster_storm.cpp',
-  include_directories: root_include,
-  dependencies: [hw_client_dep, client_dep, lock_dep, threads_dep])
+  override_options: wiring,
+  dependencies: [hw_client_dep, client_dep, datapath_dep, threads_dep])
 test('cluster', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen,no_clients'],
   suite: 'integration', is_parallel: false, timeout: 300)
@@ -186,7 +186,7 @@ test('fenced_database', python,
   args: [files('locking/fenced_database_test.py'), driftlockd, driftlock_exe],
   kwargs: mostly_waits, timeout: 240)
 clock_watch = executable('clock_watch', 'programs/clock_watch.cpp', discipline_source,
-  include_directories: root_include, dependencies: [hw_dep, clock_dep])
+  override_options: wiring, dependencies: [hw_dep, clock_dep])
 test('linuxptp_config', python,
   args: [files('clocks/linuxptp_config.py'), meson.project_source_root() / 'hw/linuxptp'],
   suite: 'integration', is_parallel: false, timeout: 120)
@@ -198,8 +198,8 @@ test('clock_files', python, args: [files('clocks/clock_files_test.py'), driftloc
   suite: 'integration', timeout: 180)
 test('clock_live', python, args: [files('clocks/clock_live_test.py'), driftlockd, driftlock_exe],
   suite: 'integration', is_parallel: false, timeout: 180)
-clock_truth = executable('clock_truth', 'programs/clock_truth.cpp', include_directories: root_include,
-  dependencies: [driftlock_clock_dep])
+clock_truth = executable('clock_truth', 'programs/clock_truth.cpp', override_options: wiring,
+  dependencies: [base_dep, driftlock_clock_dep])
 test('cluster_clocks', python,
   args: [files('clocks/cluster_clocks.py'), driftlockd, driftlock_exe, clock_truth],
   suite: 'integration', is_parallel: false, timeout: 300)

@@ -10,7 +10,6 @@ test('structure', python3, args: [files('check_structure.py'), meson.project_sou
 test('format', bash, args: [files('check_format.sh'), meson.project_source_root()], suite: 'lint')
 test('new_python', python3, args: [files('check_new_python.py'), meson.project_source_root()], suite: 'lint')
 test('new_shell', bash, args: [files('check_shell.sh'), meson.project_source_root()], suite: 'lint')
-test('unity_compiler', python3, args: [files('unity_compiler_test.py', '../../tools/unity_compiler.py')], suite: 'lint')
 test('version', find_program('../../tools/release'), args: '--check', suite: 'lint')
 test('new_cpp', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root(), '--new'],

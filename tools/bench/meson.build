@@ -1,12 +1,12 @@
 bench_load_lib = static_library('driftlock_bench_load', 'lock_load.cpp',
-  include_directories: root_include, dependencies: [lock_dep])
-bench_load_dep = declare_dependency(link_with: bench_load_lib, dependencies: [lock_dep])
+  include_directories: root_include, dependencies: [datapath_dep])
+bench_load_dep = declare_dependency(link_with: bench_load_lib, dependencies: [datapath_dep])
 
 bench_rig_deps = [hw_dep, hw_dpdk_dep, hw_rings_dep, methods_dep, threads_dep, cli11_dep, json_dep]
 
 # 1M sessions and 16M locks: 1.6 GB. A sixteenth of it at every test run.
 bench_capacity = executable('bench_capacity', 'capacity.cpp',
-  include_directories: root_include, dependencies: [lock_dep, hw_dep])
+  include_directories: root_include, dependencies: [datapath_dep, hw_dep])
 benchmark('capacity', bench_capacity, timeout: 300)
 test('capacity', bench_capacity, args: ['65536', '1048576'], suite: 'sim', timeout: 120)
 
@@ -40,8 +40,8 @@ benchmark('hop', bench_hop, timeout: 120)
 test('bench_hop', bench_hop, suite: 'bench', is_parallel: false, timeout: 120)
 
 bench_population_lib = static_library('driftlock_bench_population', 'population.cpp',
-  include_directories: root_include, dependencies: [lock_dep])
-bench_population_dep = declare_dependency(link_with: bench_population_lib, dependencies: [lock_dep])
+  include_directories: root_include, dependencies: [datapath_dep])
+bench_population_dep = declare_dependency(link_with: bench_population_lib, dependencies: [datapath_dep])
 bench_hot_lock = executable('bench_hot_lock', 'hot_lock.cpp',
   include_directories: root_include, dependencies: [bench_population_dep, bench_rig_deps])
 
@@ -62,7 +62,7 @@ bench_pairs = executable('bench_pairs',
   'peers/etcd_peer.cpp', 'peers/grpc_connection.cpp', 'peers/library_peer.cpp', 'peers/loopback.cpp',
   'peers/main.cpp',
   'peers/node_peer.cpp', 'peers/scripted_peer.cpp',
-  include_directories: root_include,
+  override_options: ['unity=off'],  # the peers use the same local names
   dependencies: [bench_load_dep, bench_rig_deps, hw_client_dep, nghttp2_dep])
 
 # That they run; what they say of a busy machine is of no interest.
@@ -95,7 +95,7 @@ benchmark('peers', find_program('python3'), args: [files('peers.py'), driftlockd
 # Needs root: skips without.
 bench_probe_cost = executable('bench_probe_cost', 'probe_cost.cpp', bpf_skeletons['probe_cost'],
   include_directories: [root_include, skeleton_include], implicit_include_directories: false,
-  dependencies: [lock_dep, libbpf_dep])
+  dependencies: [datapath_dep, libbpf_dep])
 benchmark('probe_cost', bench_probe_cost, timeout: 120)
 
 test('bench_plot', find_program('../../tests/integration/run'),

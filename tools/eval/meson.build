@@ -18,7 +18,7 @@ driftlock_eval = executable('driftlock-eval',
   'warnings.cpp',
   'worker.cpp',
   'worker_habits.cpp',
-  include_directories: root_include,
+  override_options: ['unity=off'],  # each study has its own Options and run()
   dependencies: [cluster_dep, methods_dep, client_dep, hw_client_dep, text_dep, cli11_dep, json_dep, threads_dep],
   install: true,
   install_tag: 'evaluation')

@@ -27,7 +27,7 @@ constexpr std::uint8_t kReadVariables = 2;
 constexpr std::uint8_t kResponse = 0x80;
 constexpr std::string_view kVariables = "leap,stratum,refid,rootdelay,rootdisp,offset,reftime,tc";
 
-std::uint16_t u16(std::span<const std::uint8_t> bytes, std::size_t at) {
+std::uint16_t field16(std::span<const std::uint8_t> bytes, std::size_t at) {
   return static_cast<std::uint16_t>(bytes[at] << 8 | bytes[at + 1]);
 }
 
@@ -79,11 +79,12 @@ std::optional<NtpdState> parse_ntpd_answer(std::span<const std::uint8_t> message
                                            std::uint16_t sequence) {
   constexpr std::uint8_t kMode = 0x07;
   if (message.size() < kDataAt || (message[0] & kMode) != (kVersion2Mode6 & kMode) ||
-      message[1] != (kResponse | kReadVariables) || u16(message, 2) != sequence ||
-      u16(message, 8) != 0 || kDataAt + u16(message, 10) > message.size()) {
+      message[1] != (kResponse | kReadVariables) || field16(message, 2) != sequence ||
+      field16(message, 8) != 0 || kDataAt + field16(message, 10) > message.size()) {
     return std::nullopt;
   }
-  const std::string text(message.begin() + kDataAt, message.begin() + kDataAt + u16(message, 10));
+  const std::string text(message.begin() + kDataAt,
+                         message.begin() + kDataAt + field16(message, 10));
   const auto number = [&](const char* name) {
     const std::string value = value_of(text, name);
     return value.empty() ? std::nan("") : std::strtod(value.c_str(), nullptr);

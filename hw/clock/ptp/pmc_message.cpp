@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include "hw/clock/big_endian.hpp"
 
 namespace driftlock {
 namespace {
@@ -19,12 +20,6 @@ constexpr std::uint8_t kResponse = 2;
 constexpr std::uint16_t kManagementTlv = 1;
 
 using Bytes = std::span<const std::uint8_t>;
-
-std::uint64_t big_endian(Bytes bytes, std::size_t at, std::size_t size) {
-  std::uint64_t value = 0;
-  for (std::size_t i = 0; i < size; ++i) value = value << 8 | bytes[at + i];
-  return value;
-}
 
 std::uint16_t u16(Bytes bytes, std::size_t at) {
   return static_cast<std::uint16_t>(big_endian(bytes, at, 2));

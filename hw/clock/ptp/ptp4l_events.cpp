@@ -11,6 +11,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include "hw/clock/big_endian.hpp"
 
 namespace driftlock {
 namespace {
@@ -24,12 +25,6 @@ constexpr std::size_t kTlvsAt = 44;  // 34 bytes of header, 10 of target port
 constexpr std::size_t kPortBytes = 10;
 constexpr std::size_t kSyncBytes = 34;
 constexpr std::size_t kDelayBytes = 30;
-
-std::uint64_t big_endian(Bytes bytes, std::size_t at, std::size_t size) {
-  std::uint64_t value = 0;
-  for (std::size_t i = 0; i < size; ++i) value = value << 8 | bytes[at + i];
-  return value;
-}
 
 // 48 bits of seconds, 32 of nanoseconds.
 Nanoseconds timestamp_ns(Bytes bytes, std::size_t at) {

@@ -6,7 +6,6 @@
 namespace driftlock::client {
 namespace {
 
-constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
 constexpr std::uint32_t kRedirectsAtOnce = 3;
 
 std::span<const std::uint8_t> key_of(const Operation& operation) {

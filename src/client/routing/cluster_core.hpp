@@ -86,6 +86,9 @@ class ClusterCore {
   [[nodiscard]] SessionCounters counters() const;
 
  private:
+  static constexpr Nanoseconds kMapAgainNs = 15 * kMillisecond;
+  static constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
+
   static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // before it is tried again
 
   struct Routed;

@@ -7,7 +7,6 @@
 namespace driftlock::client {
 namespace {
 
-constexpr Nanoseconds kMapAgainNs = 15 * kMillisecond;
 constexpr std::uint32_t kMapDoublings =
     4;  // of it while an owner stays silent, and nothing changes
 constexpr Nanoseconds kMapPatienceNs = 100 * kMillisecond;

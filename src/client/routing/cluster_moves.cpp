@@ -5,12 +5,6 @@
 #include "src/client/routing/cluster_core.hpp"
 
 namespace driftlock::client {
-namespace {
-
-constexpr Nanoseconds kMapAgainNs = 15 * kMillisecond;
-constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
-
-}  // namespace
 
 std::size_t ClusterCore::locks_held() const {
   std::size_t count = homeless_.size();

@@ -228,6 +228,8 @@ class SessionCore {
   [[nodiscard]] HoldTimes& hold_times() { return held_.hold_times(); }
 
  private:
+  static constexpr double kSpread = 0.25;
+
   enum class Phase : std::uint8_t { kIdle, kOpening, kOpen, kClosing };
   static constexpr Nanoseconds kElsewhereNs = 20 * kMillisecond;  // before a release is tried again
   static constexpr double kRenewalSpread = 0.1;

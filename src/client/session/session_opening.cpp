@@ -8,7 +8,6 @@
 namespace driftlock::client {
 namespace {
 
-constexpr double kSpread = 0.25;
 constexpr std::uint32_t kHintsForReopen = 2;
 
 // Nothing where it was to be encrypted and the node cannot do that.

@@ -6,11 +6,6 @@
 #include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
-namespace {
-
-constexpr double kSpread = 0.25;
-
-}  // namespace
 
 Nanoseconds SessionCore::retry_ns(std::uint32_t tries) {
   Nanoseconds base = options_.retry_first_ns;

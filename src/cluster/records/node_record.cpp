@@ -8,7 +8,7 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr std::uint32_t kMagic = 0x324E4C44;  // "DLN2"
+constexpr std::uint32_t kRecordMagic = 0x324E4C44;  // "DLN2"
 
 // The first version refuses a record with further fields, but takes any name. So these follow the
 // name, which has no blanks, in hexadecimal digits.
@@ -84,7 +84,7 @@ bool NodeRecord::shares_keys_with(const NodeRecord& other) const {
 // Earlier versions know one end, for serving and for standing: they are told the later.
 std::string encode(const NodeRecord& record) {
   Writer writer;
-  writer.put(kMagic).put(record.id).text(long_name(record));
+  writer.put(kRecordMagic).put(record.id).text(long_name(record));
   writer.put(record.ipv4).put(record.udp_port);
   writer.put(record.shards).put(record.peer_ipv4).put(record.peer_port);
   writer.put(record.gossip_ipv4).put(record.gossip_port);
@@ -96,7 +96,8 @@ std::string encode(const NodeRecord& record) {
 
 Result<NodeRecord> decode_node_record(std::string_view bytes) {
   Reader reader(bytes);
-  if (reader.get<std::uint32_t>() != kMagic) return Error{"this is no node record of driftlock's"};
+  if (reader.get<std::uint32_t>() != kRecordMagic)
+    return Error{"this is no node record of driftlock's"};
   NodeRecord record;
   record.id = reader.get<NodeId>();
   record.name = reader.text();

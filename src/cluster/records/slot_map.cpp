@@ -7,7 +7,7 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr std::uint32_t kMagic = 0x314D4C44;  // "DLM1"
+constexpr std::uint32_t kMapMagic = 0x314D4C44;  // "DLM1"
 
 }  // namespace
 
@@ -36,7 +36,7 @@ std::uint32_t NewEpochs::of(const OwnerEndpoint& owner) {
 
 std::string encode(const SlotMap& map) {
   Writer writer;
-  writer.put(kMagic).put(map.version).put(kSlotCount);
+  writer.put(kMapMagic).put(map.version).put(kSlotCount);
   for (const SlotEntry& slot : map.slots) {
     writer.put(slot.owner.node).put(slot.owner.shard).put(slot.epoch);
     writer.put(slot.leases_until_tai_ns).put(static_cast<std::uint8_t>(slot.handed_over));
@@ -47,7 +47,7 @@ std::string encode(const SlotMap& map) {
 Result<SlotMap> decode_slot_map(std::string_view bytes) {
   Reader reader(bytes);
   SlotMap map;
-  const bool known = reader.get<std::uint32_t>() == kMagic;
+  const bool known = reader.get<std::uint32_t>() == kMapMagic;
   map.version = reader.get<std::uint64_t>();
   const bool sized = reader.get<std::uint32_t>() == kSlotCount;
   if (!known || !sized || map.version == 0) return Error{"this is no slot map of driftlock's"};

@@ -100,7 +100,7 @@ json rates(const Look& before, const Look& now) {
 }
 
 // Lock names are whatever bytes a client chose; a terminal would obey some of them.
-std::string printable(std::string name) {
+std::string name_cell(std::string name) {
   for (char& c : name) {
     if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) c = '?';
   }
@@ -169,7 +169,7 @@ void describe_busiest(const std::vector<json>& clients, std::vector<std::string>
   lines.emplace_back("");
 }
 
-std::string describe_clock(const json& clock) {
+std::string clock_line(const json& clock) {
   const std::string line = "clock     " + text(clock, "state");
   if (!clock.contains("half_width_ns")) return line + "  no bound: nothing is granted";
   return line + "  +-" + format_duration(number(clock, "half_width_ns")) + "  sigma " +
@@ -189,7 +189,7 @@ std::string describe_lock(const json& lock) {
   std::array<char, 256> line{};
   std::snprintf(line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
                 static_cast<int>(kKeyWidth),
-                printable(text(lock, "namespace") + ":" + text(lock, "key")).c_str(),
+                name_cell(text(lock, "namespace") + ":" + text(lock, "key")).c_str(),
                 text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
                 format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
                 format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
@@ -207,7 +207,7 @@ std::vector<std::string> describe(const Look& now, const json& rate,
                : "  NOT READY: " + (status.contains("not_ready_because")
                                         ? shown(status, "not_ready_because")
                                         : "older leases may run")),
-      describe_clock(member(status, "clock")),
+      clock_line(member(status, "clock")),
       "a second  grants " + text(rate, "grants") + "  releases " + text(rate, "releases") +
           "  refusals " + text(rate, "refusals") + "  rejected datagrams " + text(rate, "rejected"),
       "now       sessions " + text(status, "sessions") + "  locks " + text(status, "locks") +

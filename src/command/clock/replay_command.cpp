@@ -15,7 +15,7 @@ namespace {
 // A faster clock than this is none, and its record in the wrong unit.
 constexpr double kFastest = 0.01;
 
-constexpr const char* kCommand = "replay";
+constexpr const char* kReplayCommand = "replay";
 
 // Against what the hard bound supposes of an oscillator (docs/timekeeping.md).
 Status check_pace(const ClockRecord& record, const ReplayOptions& options) {
@@ -38,7 +38,7 @@ Status check_pace(const ClockRecord& record, const ReplayOptions& options) {
                   record.file.c_str(), fast, steps.size() + 1, kFastest)};
   }
   if (const std::size_t wild = beyond(median(steps), options.worst_case_drift_ppb)) {
-    tell(kCommand,
+    tell(kReplayCommand,
          formatted("%zu of %zu steps are further from the usual rate than "
                    "--max-drift (%g ppb): these are readings with noise of their own, not an "
                    "oscillator, and the hard bound promises nothing there",
@@ -57,11 +57,12 @@ void drop_empty_horizons(ReplayResult& result) {
     for (BaselineResult& line : result.baselines) line.rms_ns.erase(line.rms_ns.begin() + i);
   }
   if (!dropped.empty())
-    tell(kCommand, "the record is too short for forecasts of " + joined(dropped, ", "));
+    tell(kReplayCommand, "the record is too short for forecasts of " + joined(dropped, ", "));
 }
 
 int print_decisions(const DecisionReplay& replay, bool json) {
-  if (replay.turns == 0) return refuse(kCommand, {"the recording has no whole block of format 2"});
+  if (replay.turns == 0)
+    return refuse(kReplayCommand, {"the recording has no whole block of format 2"});
   if (json) {
     nlohmann::json changes = nlohmann::json::array();
     for (const DecisionReplay::Change& change : replay.changes) {
@@ -89,9 +90,9 @@ int print_decisions(const DecisionReplay& replay, bool json) {
                 replay.turns, counted(replay.runs, "run").c_str(), replay.same, replay.different);
   }
   if (replay.damaged_bytes != 0)
-    tell(kCommand, counted(replay.damaged_bytes, "damaged byte") + " left out");
+    tell(kReplayCommand, counted(replay.damaged_bytes, "damaged byte") + " left out");
   if (replay.unchecked != 0) {
-    tell(kCommand,
+    tell(kReplayCommand,
          counted(replay.unchecked, "decision") +
              " shown as recorded and not replayed: earlier samples of their run are missing");
   }
@@ -210,19 +211,19 @@ void print_run(OscillatorNoise noise, const FaultRunResult& run, bool json) {
 
 int replay_command(const ReplayCommandOptions& options, bool json) {
   Result<ClockFile> file = ClockFile::open(options.series);
-  if (!file.ok()) return refuse(kCommand, file.error());
+  if (!file.ok()) return refuse(kReplayCommand, file.error());
   if (!file->recording().empty() && !options.forecasts)
     return print_decisions(replay_decisions(file->recording()), json);
   Result<ClockRecords> records = file->read();
   const Status read = records.ok() ? keep_phase_records(*records) : records.error();
-  if (!read.ok()) return refuse(kCommand, read.error());
+  if (!read.ok()) return refuse(kReplayCommand, read.error());
   nlohmann::json results = nlohmann::json::array();
   for (const ClockRecord& record : *records) {
-    tell_reading(kCommand, record);
+    tell_reading(kReplayCommand, record);
     ReplayOptions replay_options = options.replay;
     replay_options.interval_s = record.interval_s;
     if (const Status pace = check_pace(record, replay_options); !pace.ok())
-      return refuse(kCommand, pace.error());
+      return refuse(kReplayCommand, pace.error());
     ReplayResult result = replay_stretches(record.stretches_ns, replay_options);
     drop_empty_horizons(result);
     if (!json) print_heading(*records, record);

@@ -13,7 +13,7 @@ namespace driftlock::cli {
 namespace {
 
 using nlohmann::json;
-constexpr const char* kCommand = "report";
+constexpr const char* kReportCommand = "report";
 constexpr int kExitUnreachable = 3;
 constexpr std::size_t kForecastValuesMax =
     250'000;  // of a report: the model takes most of its time
@@ -34,7 +34,7 @@ std::vector<Assessment> assess_all(ClockRecords& records, double lease_ns) {
   const std::size_t share = std::max<std::size_t>(kForecastValuesMax / records.size(), 1000);
   std::vector<Assessment> clocks;
   for (ClockRecord& record : records) {
-    tell_reading(kCommand, record);
+    tell_reading(kReportCommand, record);
     const std::size_t stride = (record.readings.size() + share - 1) / share;
     clocks.push_back(assess(std::move(record), lease_ns, stride));
   }
@@ -101,11 +101,11 @@ json clock_json(const Assessment& clock) {
 }
 
 int report(Result<ClockRecords> records, const ReportOptions& options, bool as_json) {
-  if (!records.ok()) return refuse(kCommand, records.error());
+  if (!records.ok()) return refuse(kReportCommand, records.error());
   const std::vector<Assessment> clocks = assess_all(*records, options.lease_ms * 1e6);
   const Document document = compose_report(clocks);
   const auto paths = write_files(document, options);
-  if (!paths.ok()) return refuse(kCommand, paths.error());
+  if (!paths.ok()) return refuse(kReportCommand, paths.error());
   if (as_json) {
     json all{{"files", paths.value()}, {"lease_ms", options.lease_ms}};
     for (const Assessment& clock : clocks) all["clocks"].push_back(clock_json(clock));
@@ -126,8 +126,8 @@ int report_command(const ReportOptions& options, const FetchRecording& fetch, bo
   if (!options.files.empty()) return report(read_files(options), options, json);
   Result<std::string> recording = fetch();
   if (!recording.ok()) {
-    tell(kCommand, "no file is named (- is the standard input), so the node was asked: " +
-                       recording.error().message);
+    tell(kReportCommand, "no file is named (- is the standard input), so the node was asked: " +
+                             recording.error().message);
     return kExitUnreachable;
   }
   SeriesOptions series = options.series;

@@ -11,7 +11,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "bpf";
+constexpr const char* kBpfCheck = "bpf";
 
 Findings abandoned_probes() {
   Findings findings;
@@ -26,7 +26,8 @@ Findings abandoned_probes() {
     }
     if (mend.empty()) continue;
     findings.push_back(
-        {kName, Level::kWarning, "a probe that was killed has left its tc filters on " + interface,
+        {kBpfCheck, Level::kWarning,
+         "a probe that was killed has left its tc filters on " + interface,
          "they keep some 8 MB of the kernel's memory until the next probe there removes them", mend,
          true});
   }
@@ -45,7 +46,7 @@ Findings check_bpf(const Site& site) {
   int minor = 0;
   if (uname(&kernel) == 0) std::sscanf(kernel.release, "%d.%d", &major, &minor);
   if (major * 1000 + minor < 5012) {
-    findings.push_back({kName,
+    findings.push_back({kBpfCheck,
                         level,
                         std::string("kernel ") + kernel.release + " is older than 5.12",
                         "the probe's atomic operations are not known to it",
@@ -53,7 +54,7 @@ Findings check_bpf(const Site& site) {
   }
   if (!exists("/sys/kernel/btf/vmlinux")) {
     findings.push_back(
-        {kName,
+        {kBpfCheck,
          level,
          "the kernel has no BTF (/sys/kernel/btf/vmlinux)",
          "the probe cannot be fitted to this kernel and does not load",
@@ -61,7 +62,7 @@ Findings check_bpf(const Site& site) {
   }
   if (read_number("/proc/sys/net/core/bpf_jit_enable").value_or(1) == 0) {
     findings.push_back(
-        {kName,
+        {kBpfCheck,
          Level::kWarning,
          "BPF is interpreted",
          "a packet costs the probe ten times as much",
@@ -70,14 +71,14 @@ Findings check_bpf(const Site& site) {
          true});
   }
   if (read_number("/proc/sys/kernel/bpf_stats_enabled").value_or(0) != 0) {
-    findings.push_back({kName,
+    findings.push_back({kBpfCheck,
                         Level::kNote,
                         "kernel.bpf_stats_enabled is 1",
                         "every packet costs some 25 ns more for being counted",
                         {"sysctl -q -w kernel.bpf_stats_enabled=0"}});
   }
   if (findings.empty()) {
-    findings.push_back({kName, Level::kGood, "BTF and JIT are there", "", {}});
+    findings.push_back({kBpfCheck, Level::kGood, "BTF and JIT are there", "", {}});
   }
   return findings;
 }

@@ -7,7 +7,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "cpu";
+constexpr const char* kCpuCheck = "cpu";
 
 Finding check_isolation(int cpu) {
   const std::string number = std::to_string(cpu);
@@ -16,9 +16,9 @@ Finding check_isolation(int cpu) {
   const std::set<int> tickless =
       parse_list(read_line("/sys/devices/system/cpu/nohz_full").value_or(""));
   if (isolated.count(cpu) != 0 && tickless.count(cpu) != 0) {
-    return {kName, Level::kGood, "processor " + number + " is isolated and tickless", "", {}};
+    return {kCpuCheck, Level::kGood, "processor " + number + " is isolated and tickless", "", {}};
   }
-  return {kName,
+  return {kCpuCheck,
           Level::kWarning,
           "processor " + number + " (port.cpu) is " +
               (isolated.count(cpu) == 0 ? "shared with other programs" : "not tickless"),
@@ -32,12 +32,12 @@ Finding check_isolation(int cpu) {
 
 Findings check_cpu(const Site& site) {
   if (!site.polls())
-    return {{kName, Level::kNote, "a socket's thread needs none of its own", "", {}}};
+    return {{kCpuCheck, Level::kNote, "a socket's thread needs none of its own", "", {}}};
   const auto cpu = static_cast<int>(site.options.port.cpu);
   const long processors = sysconf(_SC_NPROCESSORS_ONLN);
   if (cpu < 0) {
     return {
-        {kName,
+        {kCpuCheck,
          Level::kWarning,
          "port.cpu is not set",
          "the thread that polls moves from processor to processor, and loses its caches each time",
@@ -45,7 +45,7 @@ Findings check_cpu(const Site& site) {
           (site.config.empty() ? std::string("driftlockd.toml") : site.config)}}};
   }
   if (cpu >= processors) {
-    return {{kName,
+    return {{kCpuCheck,
              Level::kError,
              "port.cpu is " + std::to_string(cpu) + ", and there are " +
                  std::to_string(processors) + " processors",
@@ -56,7 +56,7 @@ Findings check_cpu(const Site& site) {
   const std::string governor =
       "/sys/devices/system/cpu/cpu" + std::to_string(cpu) + "/cpufreq/scaling_governor";
   if (const auto chosen = read_line(governor); chosen && *chosen != "performance") {
-    findings.push_back({kName,
+    findings.push_back({kCpuCheck,
                         Level::kWarning,
                         "processor " + std::to_string(cpu) + " is governed by " + *chosen,
                         "its frequency falls when few requests come, and the next ones wait longer",

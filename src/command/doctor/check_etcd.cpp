@@ -9,7 +9,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "etcd";
+constexpr const char* kEtcdCheck = "etcd";
 
 // Empty where etcd does it.
 std::string try_request(EtcdCoordinator& etcd, const cluster::CoordinatorRequest& request) {
@@ -42,13 +42,13 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   cluster.grace_ms = 0;  // no copies of a request
   Result<EtcdOptions> options = etcd_options(cluster);
   if (!options.ok())
-    return {kName, Level::kError, options.error().message, "driftlockd does not start"};
+    return {kEtcdCheck, Level::kError, options.error().message, "driftlockd does not start"};
   const std::string prefix = std::exchange(options->watch_prefix, "");
   EtcdCoordinator etcd(*options);
   const std::string command = "etcdctl --endpoints=" + quoted(endpoint) + " endpoint status";
   if (const std::string trouble = try_as_node(etcd, prefix); !trouble.empty()) {
     const bool learner = trouble.find("for learner") != std::string::npos;
-    return {kName,
+    return {kEtcdCheck,
             learner ? Level::kWarning : Level::kError,
             endpoint + " does not answer the node, or refuses it",
             trouble,
@@ -56,14 +56,15 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   }
   while (!etcd.has_measured()) etcd.wait({}, kSecond);
   if (!etcd.warning().empty())
-    return {kName, Level::kWarning, endpoint + " is nearly full", etcd.warning(), {command}};
+    return {kEtcdCheck, Level::kWarning, endpoint + " is nearly full", etcd.warning(), {command}};
   if (site.options.cluster.etcd_compact) {
     etcd.try_compaction();
     while (!etcd.has_tried_compaction()) etcd.wait({}, kSecond);
     if (!etcd.warning().empty())
-      return {kName, Level::kWarning, endpoint + " does not let the node compact", etcd.warning()};
+      return {kEtcdCheck, Level::kWarning, endpoint + " does not let the node compact",
+              etcd.warning()};
   }
-  return {kName, Level::kGood,
+  return {kEtcdCheck, Level::kGood,
           endpoint + " is healthy, and lets the node write by " +
               (etcd.speaks_grpc() ? "gRPC" : "its JSON gateway"),
           ""};
@@ -76,7 +77,7 @@ Findings check_etcd(const Site& site) {
   std::string endpoints = site.etcd;
   if (endpoints.empty() && cluster.coordinator == "etcd") endpoints = cluster.etcd_endpoints;
   if (endpoints.empty()) {
-    return {{kName,
+    return {{kEtcdCheck,
              Level::kNote,
              "no etcd is named: --etcd HOST:PORT has it checked",
              "one node alone needs none",

@@ -5,7 +5,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "irq_affinity";
+constexpr const char* kIrqCheck = "irq_affinity";
 
 bool may_interrupt(const std::string& irq, int cpu) {
   return parse_list(read_line("/proc/irq/" + irq + "/smp_affinity_list").value_or("")).count(cpu) !=
@@ -38,15 +38,15 @@ Findings check_irq(const Site& site) {
   Findings findings;
   if (running_programs().count("irqbalance") != 0) {
     findings.push_back(
-        {kName,
+        {kIrqCheck,
          Level::kWarning,
          "irqbalance runs",
          "it moves interrupts to the lcore's processor whenever that looks idle to it",
          {"systemctl disable --now irqbalance"},
          true});
   }
-  Finding busy{kName, Level::kWarning, "", "each interrupt takes microseconds from the lcore", {},
-               true};
+  Finding busy{
+      kIrqCheck, Level::kWarning, "", "each interrupt takes microseconds from the lcore", {}, true};
   int count = 0;
   for (const std::string& line : read_lines("/proc/interrupts")) {
     const std::string irq = number_of(line);
@@ -59,7 +59,8 @@ Findings check_irq(const Site& site) {
               " (port.cpu)";
   if (count > 0) findings.push_back(busy);
   if (findings.empty()) {
-    findings.push_back({kName, Level::kGood, "none at processor " + std::to_string(cpu), "", {}});
+    findings.push_back(
+        {kIrqCheck, Level::kGood, "none at processor " + std::to_string(cpu), "", {}});
   }
   return findings;
 }

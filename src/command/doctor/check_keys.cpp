@@ -10,7 +10,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "keys";
+constexpr const char* kKeysCheck = "keys";
 
 std::string name_of(uid_t uid) {
   const passwd* entry = getpwuid(uid);
@@ -21,7 +21,7 @@ std::string name_of(uid_t uid) {
 void check_owner(const Site& site, const std::string& path, const struct stat& state,
                  Findings& findings) {
   if (site.user.empty() || name_of(state.st_uid) == site.user) return;
-  findings.push_back({kName,
+  findings.push_back({kKeysCheck,
                       Level::kError,
                       path + " belongs to " + name_of(state.st_uid) + ", not to " + site.user,
                       "the service cannot read it",
@@ -36,7 +36,7 @@ void check_key_file(const Site& site, Findings& findings) {
     const std::string owner =
         site.user.empty() ? "" : " && chown " + site.user + ": " + quoted(path);
     findings.push_back(
-        {kName,
+        {kKeysCheck,
          Level::kError,
          "there is no " + path + " (auth.keys_file)",
          "driftlockd does not start: nobody could open a session",
@@ -45,7 +45,7 @@ void check_key_file(const Site& site, Findings& findings) {
     return;
   }
   if ((state.st_mode & 077) != 0) {
-    findings.push_back({kName,
+    findings.push_back({kKeysCheck,
                         Level::kError,
                         path + " can be read by others than its owner",
                         "whoever reads a key is that client, and takes and frees its locks",
@@ -54,7 +54,7 @@ void check_key_file(const Site& site, Findings& findings) {
   }
   check_owner(site, path, state, findings);
   if (access(path.c_str(), R_OK) != 0) {
-    findings.push_back({kName,
+    findings.push_back({kKeysCheck,
                         Level::kNote,
                         path + " cannot be read by you: its content is unseen",
                         "",
@@ -62,7 +62,7 @@ void check_key_file(const Site& site, Findings& findings) {
   } else if ((state.st_mode & 077) == 0) {
     const auto keys = load_key_file(path);
     if (!keys.ok()) {
-      findings.push_back({kName,
+      findings.push_back({kKeysCheck,
                           Level::kError,
                           keys.error().message,
                           "driftlockd does not start",
@@ -80,7 +80,7 @@ void check_shared_key(const Site& site, Findings& findings) {
   const auto key = load_shared_keys(path);
   struct stat state {};
   if (!key.ok()) {
-    findings.push_back({kName,
+    findings.push_back({kKeysCheck,
                         Level::kError,
                         key.error().message,
                         "driftlockd does not start: it could not speak with the other nodes",
@@ -94,7 +94,7 @@ void check_state(const Site& site, Findings& findings) {
   const std::string& path = site.options.node.state_directory;
   struct stat state {};
   if (stat(path.c_str(), &state) != 0) {
-    findings.push_back({kName,
+    findings.push_back({kKeysCheck,
                         Level::kNote,
                         "there is no " + path + " (node.state_directory) yet",
                         "the node makes it at its first start",
@@ -102,7 +102,7 @@ void check_state(const Site& site, Findings& findings) {
     return;
   }
   if ((state.st_mode & 077) != 0) {
-    findings.push_back({kName,
+    findings.push_back({kKeysCheck,
                         Level::kError,
                         path + " is open to others than its owner",
                         "the keys that sign tickets lie there",
@@ -121,7 +121,7 @@ Findings check_keys(const Site& site) {
   check_state(site, findings);
   if (findings.empty()) {
     findings.push_back(
-        {kName, Level::kGood, site.options.auth.keys_file + " is its owner's alone", "", {}});
+        {kKeysCheck, Level::kGood, site.options.auth.keys_file + " is its owner's alone", "", {}});
   }
   return findings;
 }

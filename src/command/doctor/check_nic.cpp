@@ -10,7 +10,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "nic";
+constexpr const char* kNicCheck = "nic";
 // A datagram of 1216 bytes with its IPv6 headers (docs/protocol.md).
 constexpr int kMtuMin = 1264;
 
@@ -26,10 +26,10 @@ void check_af_xdp(const Site& site, Findings& findings) {
   const std::string interface = quoted(site.interface);
   const ReceiveQueues queues = receive_queues_of(site.interface);
   if (driver_of(site.interface) == "bonding") {
-    findings.push_back({kName, Level::kError, site.interface + " is a bond",
+    findings.push_back({kNicCheck, Level::kError, site.interface + " is a bond",
                         "AF_XDP gets nothing there: use net_af_packet0, or a kernel socket"});
   } else if (queues.count < port.lcores) {
-    findings.push_back({kName,
+    findings.push_back({kNicCheck,
                         Level::kError,
                         site.interface + " has fewer receive queues than port.lcores",
                         "driftlockd does not start",
@@ -37,7 +37,7 @@ void check_af_xdp(const Site& site, Findings& findings) {
                          std::to_string(port.lcores)}});
   } else if (PortDevice(port).queue_count() < queues.count) {
     findings.push_back(
-        {kName, Level::kWarning,
+        {kNicCheck, Level::kWarning,
          "port.device names only some of the " + std::to_string(queues.count) + " receive queues",
          "what comes to the others is not answered: remove start_queue and queue_count"});
   }
@@ -45,7 +45,7 @@ void check_af_xdp(const Site& site, Findings& findings) {
   if (port.vlan != 0 && is_nic && !has_vlan_interface(site.interface, port.vlan)) {
     const std::string vlan = std::to_string(port.vlan);
     findings.push_back(
-        {kName,
+        {kNicCheck,
          Level::kWarning,
          "the kernel knows no VLAN " + vlan + " on " + site.interface,
          "most NICs drop the frames of such a VLAN; add it to the network's configuration, without "
@@ -59,7 +59,7 @@ void check_af_xdp(const Site& site, Findings& findings) {
 
 Findings check_nic(const Site& site) {
   if (site.interface.empty()) {
-    return {{kName,
+    return {{kNicCheck,
              Level::kNote,
              "no interface is named: --interface has the NIC checked",
              "a node on a kernel socket serves whatever interface has its address",
@@ -68,7 +68,7 @@ Findings check_nic(const Site& site) {
   const std::string interface = quoted(site.interface);
   const auto flags = flags_of(site.interface);
   if (!flags) {
-    return {{kName,
+    return {{kNicCheck,
              Level::kError,
              "there is no interface '" + site.interface + "'",
              "the node cannot serve there",
@@ -77,14 +77,14 @@ Findings check_nic(const Site& site) {
   Findings findings;
   const std::string driver = driver_of(site.interface).value_or("unknown");
   if ((*flags & IFF_UP) == 0) {
-    findings.push_back({kName,
+    findings.push_back({kNicCheck,
                         Level::kError,
                         site.interface + " is down",
                         "no datagram comes in or goes out",
                         {"ip link set " + interface + " up"},
                         true});
   } else if ((*flags & IFF_RUNNING) == 0) {
-    findings.push_back({kName,
+    findings.push_back({kNicCheck,
                         Level::kError,
                         site.interface + " has no carrier",
                         "the cable, or the switch's port, is not there",
@@ -92,7 +92,7 @@ Findings check_nic(const Site& site) {
   }
   if (const auto mtu = mtu_of(site.interface); mtu && *mtu < kMtuMin) {
     findings.push_back(
-        {kName,
+        {kNicCheck,
          Level::kError,
          site.interface + " has an MTU of " + std::to_string(*mtu) + ", less than " +
              std::to_string(kMtuMin),
@@ -102,7 +102,8 @@ Findings check_nic(const Site& site) {
   }
   if (PortDevice(site.options.port).is_af_xdp()) check_af_xdp(site, findings);
   if (findings.empty()) {
-    findings.push_back({kName, Level::kGood, site.interface + " is up, driver " + driver, "", {}});
+    findings.push_back(
+        {kNicCheck, Level::kGood, site.interface + " is up, driver " + driver, "", {}});
   }
   return findings;
 }

@@ -12,10 +12,10 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "pci";
+constexpr const char* kPciCheck = "pci";
 constexpr const char* kNoStart = "driftlockd does not start";
 
-bool may_write(const std::string& user, const std::string& path) {
+bool may_open_device(const std::string& user, const std::string& path) {
   const passwd* who = getpwnam(user.c_str());
   struct stat state {};
   if (who == nullptr || stat(path.c_str(), &state) != 0) return false;
@@ -33,7 +33,7 @@ std::vector<std::string> udev_rule(const std::string& name, const std::string& s
 
 Finding closed_to_service(const Site& site, const std::string& address,
                           const std::string& subsystem, const std::string& match) {
-  return {kName,
+  return {kPciCheck,
           Level::kError,
           "the service, which runs as " + site.user + ", may not open " + address,
           kNoStart,
@@ -45,7 +45,7 @@ void check_bifurcated(const Site& site, const std::string& address, Findings& fi
   const std::vector<std::string> verbs = names_in(pci_path(address) + "/infiniband_verbs");
   if (verbs.empty()) {
     const std::string modules = "ib_uverbs " + pci_driver(address).substr(0, 4) + "_ib";
-    findings.push_back({kName,
+    findings.push_back({kPciCheck,
                         Level::kError,
                         address + " has no device in /dev/infiniband",
                         kNoStart,
@@ -54,12 +54,12 @@ void check_bifurcated(const Site& site, const std::string& address, Findings& fi
                         true});
   }
   if (!site.user.empty() &&
-      (verbs.empty() || !may_write(site.user, "/dev/infiniband/" + verbs.front()))) {
+      (verbs.empty() || !may_open_device(site.user, "/dev/infiniband/" + verbs.front()))) {
     findings.push_back(
         closed_to_service(site, address, "infiniband_verbs", "KERNELS==\"" + address + "\""));
   }
   if (!kernel_has_address(host_addresses(site.options.port.address).at(0))) {
-    findings.push_back({kName, Level::kWarning,
+    findings.push_back({kPciCheck, Level::kWarning,
                         "the node takes all traffic of " + address + " from the kernel, PTP too",
                         "to share the port, give its interface port.address: the node then takes "
                         "its UDP ports alone"});
@@ -70,7 +70,7 @@ void check_vfio(const Site& site, const std::string& address, Findings& findings
   const std::string group = pci_iommu_group(address);
   if (group.empty()) {
     findings.push_back(
-        {kName, Level::kError, address + " is behind no IOMMU",
+        {kPciCheck, Level::kError, address + " is behind no IOMMU",
          "vfio needs one: turn it on in the firmware, and boot with intel_iommu=on iommu=pt"});
     return;
   }
@@ -80,14 +80,14 @@ void check_vfio(const Site& site, const std::string& address, Findings& findings
     for (const std::string& interface : names_in(pci_path(address) + "/net"))
       in_use = in_use || (flags_of(interface).value_or(0) & IFF_UP) != 0;
     findings.push_back(
-        {kName,
+        {kPciCheck,
          Level::kError,
          address + " is not bound to vfio-pci",
          in_use ? "its interface is up, and would be gone: set that down first" : kNoStart,
          {"modprobe vfio-pci", "driverctl set-override " + quoted(address) + " vfio-pci"},
          !in_use});
   }
-  if (!site.user.empty() && !may_write(site.user, "/dev/vfio/" + group)) {
+  if (!site.user.empty() && !may_open_device(site.user, "/dev/vfio/" + group)) {
     // A group's number may be another after the next boot.
     findings.push_back(closed_to_service(
         site, address, "vfio", "TEST==\"/sys/kernel/iommu_groups/%k/devices/" + address + "\""));
@@ -103,14 +103,14 @@ Findings check_pci(const Site& site) {
     const std::string driver = pci_driver(address);
     if (!exists(pci_path(address))) {
       findings.push_back(
-          {kName, Level::kError, "there is no PCI device " + address, kNoStart, {"lspci -D"}});
+          {kPciCheck, Level::kError, "there is no PCI device " + address, kNoStart, {"lspci -D"}});
     } else if (driver.starts_with("mlx")) {
       check_bifurcated(site, address, findings);
     } else if (driver.find("uio") == std::string::npos) {
       check_vfio(site, address, findings);
     }
     if (findings.size() == before)
-      findings.push_back({kName, Level::kGood, address + " is ready for DPDK", ""});
+      findings.push_back({kPciCheck, Level::kGood, address + " is ready for DPDK", ""});
   }
   return findings;
 }

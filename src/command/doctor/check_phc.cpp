@@ -8,7 +8,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "phc";
+constexpr const char* kPhcCheck = "phc";
 
 // Either path may be a link, as /dev/ptp_ena is.
 bool is_same_device(const std::string& one, const std::string& other) {
@@ -22,7 +22,7 @@ void check_access(const Site& site, const std::string& device, Level level, Find
   struct stat state {};
   if (stat(device.c_str(), &state) == 0 && (state.st_mode & (S_IRGRP | S_IROTH)) == 0 &&
       state.st_uid == 0 && !site.user.empty()) {
-    findings.push_back({kName,
+    findings.push_back({kPhcCheck,
                         level,
                         device + " can be read by root alone",
                         "the service, which runs as " + site.user + ", cannot read the clock",
@@ -42,14 +42,17 @@ Findings check_device(const Site& site) {
   const std::string of_nic = phc >= 0 ? "/dev/ptp" + std::to_string(phc) : "";
   if (site.options.clock.source != "phc") {
     if (of_nic.empty()) {
-      return {
-          {kName, Level::kNote, "no PTP clock is used", "the kernel's clock is the node's", {}}};
+      return {{kPhcCheck,
+               Level::kNote,
+               "no PTP clock is used",
+               "the kernel's clock is the node's",
+               {}}};
     }
     // A socket needs it for the NIC's stamps.
     if (!site.polls() && site.options.port.stamps != "off" && abilities->hardware_receive)
       check_access(site, of_nic, Level::kWarning, findings);
     if (!findings.empty()) return findings;
-    return {{kName,
+    return {{kPhcCheck,
              Level::kNote,
              site.interface + " has a PTP clock, " + of_nic + ", not used",
              "kept by ptp4l or by itself (Amazon's ENA) it makes the bound of every time narrower; "
@@ -58,21 +61,22 @@ Findings check_device(const Site& site) {
   }
   const std::string& device = site.options.clock.phc_device;
   if (!exists(device)) {
-    return {{kName,
+    return {{kPhcCheck,
              Level::kError,
              "clock.phc_device " + device + " is not there",
              "driftlockd does not start",
              {"ls -l /dev/ptp*", "modprobe ptp"}}};
   }
   if (!of_nic.empty() && !is_same_device(of_nic, device)) {
-    findings.push_back({kName,
+    findings.push_back({kPhcCheck,
                         Level::kWarning,
                         device + " is not the clock of " + site.interface + ", which is " + of_nic,
                         "stamps of that NIC are on another clock",
                         {"ethtool -T " + quoted(site.interface)}});
   }
   check_access(site, device, Level::kError, findings);
-  if (findings.empty()) findings.push_back({kName, Level::kGood, device + " can be read", "", {}});
+  if (findings.empty())
+    findings.push_back({kPhcCheck, Level::kGood, device + " can be read", "", {}});
   return findings;
 }
 

@@ -14,7 +14,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "ports";
+constexpr const char* kPortsCheck = "ports";
 
 // 0, or why it cannot be bound.
 int try_to_bind(int type, const SocketAddress& local) {
@@ -45,14 +45,14 @@ void check_address(const char* key, int type, const SocketAddress& local, Findin
   const std::uint16_t port = local.endpoint().udp_port;
   const int failed = try_to_bind(type, local);
   if (failed == EADDRINUSE) {
-    findings.push_back({kName,
+    findings.push_back({kPortsCheck,
                         Level::kError,
                         place + " (" + key + ") is taken by another program",
                         "driftlockd does not start",
                         {std::string("ss -H -l -n -p -") + (type == SOCK_DGRAM ? "u" : "t") +
                          " 'sport = :" + std::to_string(port) + "'"}});
   } else if (failed == EADDRNOTAVAIL) {
-    findings.push_back({kName,
+    findings.push_back({kPortsCheck,
                         Level::kError,
                         "no interface has the address " + address + " (" + key + ")",
                         "driftlockd does not start",
@@ -72,7 +72,7 @@ void check_one(const char* key, int type, const std::string& addresses, std::int
 Findings check_ports(const Site& site) {
   const Options& options = site.options;
   if (answers(options.admin.socket)) {
-    return {{kName, Level::kGood, "a node listens at " + options.admin.socket, "", {}}};
+    return {{kPortsCheck, Level::kGood, "a node listens at " + options.admin.socket, "", {}}};
   }
   Findings findings;
   if (!site.polls()) {
@@ -93,7 +93,7 @@ Findings check_ports(const Site& site) {
               options.cluster.peer_port, findings);
   }
   if (findings.empty()) {
-    findings.push_back({kName, Level::kGood, "free; no node runs", "", {}});
+    findings.push_back({kPortsCheck, Level::kGood, "free; no node runs", "", {}});
   }
   return findings;
 }

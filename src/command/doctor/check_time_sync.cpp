@@ -11,7 +11,7 @@
 namespace driftlock::doctor {
 namespace {
 
-constexpr const char* kName = "time_sync";
+constexpr const char* kTimeSyncCheck = "time_sync";
 
 // Programs that steer CLOCK_REALTIME.
 std::vector<std::string> steering(const std::set<std::string>& programs) {
@@ -50,7 +50,7 @@ void check_evidence(const Site& site, Findings& findings) {
   const bool states = found.trouble.empty();
   if (states || site.options.clock.source != "system") {
     findings.push_back(
-        {kName,
+        {kTimeSyncCheck,
          Level::kGood,
          "the kernel's clock is synchronized by " + name + ", which states its errors",
          "",
@@ -59,14 +59,14 @@ void check_evidence(const Site& site, Findings& findings) {
   }
   const std::int64_t assumed_ns = site.options.clock.unstated_error_ns;
   if (keeper != ClockKeeper::kUnknown && keeper != ClockKeeper::kTimesyncd) {
-    findings.push_back({kName,
+    findings.push_back({kTimeSyncCheck,
                         Level::kWarning,
                         "the node cannot ask " + name + " for the clock's error: " + found.trouble,
                         "it uses the kernel's maximum error, or assumes " + in_ms(assumed_ns),
                         {}});
     return;
   }
-  findings.push_back({kName,
+  findings.push_back({kTimeSyncCheck,
                       Level::kNote,
                       "the kernel's clock is synchronized by " + name +
                           ", which states no error: " + in_ms(assumed_ns) +
@@ -83,7 +83,7 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers, Fin
   const bool trusted = site.options.clock.trust_unsynchronized;
   if (!synchronized && site.options.clock.source == "system") {
     findings.push_back(
-        {kName, trusted ? Level::kWarning : Level::kError,
+        {kTimeSyncCheck, trusted ? Level::kWarning : Level::kError,
          "the kernel's clock is not synchronized" +
              (keepers.empty() ? std::string(", and no NTP or PTP daemon sets it")
                               : ", although " + keepers.front() + " runs"),
@@ -98,7 +98,7 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers, Fin
     return;
   }
   if (synchronized && state.tai == 0) {
-    findings.push_back({kName,
+    findings.push_back({kTimeSyncCheck,
                         Level::kNote,
                         "the kernel was never told TAI - UTC",
                         "clock.tai_offset_s (" + std::to_string(site.options.clock.tai_offset_s) +
@@ -127,7 +127,7 @@ Findings check_time_sync(const Site& site) {
   const std::set<std::string> programs = running_programs();
   const std::vector<std::string> keepers = steering(programs);
   if (keepers.size() > 1) {
-    findings.push_back({kName,
+    findings.push_back({kTimeSyncCheck,
                         Level::kError,
                         keepers[0] + " and " + keepers[1] + " both steer the kernel's clock",
                         "it swings between them, and its rate can be forecast by nobody",
@@ -138,7 +138,7 @@ Findings check_time_sync(const Site& site) {
       site.options.clock.source == "phc" || !site.options.clock.ptp4l_socket.empty();
   if (wants_ptp && programs.count("ptp4l") == 0) {
     findings.push_back(
-        {kName,
+        {kTimeSyncCheck,
          Level::kError,
          "ptp4l does not run",
          "no daemon disciplines the PTP clock: the node goes into HOLDOVER, then LOST",
@@ -147,14 +147,14 @@ Findings check_time_sync(const Site& site) {
   }
   const std::string& socket = site.options.clock.ptp4l_socket;
   if (!socket.empty() && !exists(socket)) {
-    findings.push_back({kName,
+    findings.push_back({kTimeSyncCheck,
                         Level::kError,
                         "clock.ptp4l_socket " + socket + " is not there",
                         "the node cannot ask ptp4l what its clock is worth",
                         {"grep uds_address /etc/driftlock/ptp4l.conf /etc/linuxptp/ptp4l.conf"}});
   }
   if (!socket.empty() && !may_write(site.user, socket)) {
-    findings.push_back({kName,
+    findings.push_back({kTimeSyncCheck,
                         Level::kError,
                         site.user + " may not use " + socket,
                         "the service cannot ask ptp4l, and is LOST",

@@ -19,7 +19,7 @@ doctor_lib = static_library('driftlock_doctor',
   'examine.cpp',
   'machine.cpp',
   'selftest.cpp',
-  include_directories: root_include,
+  override_options: wiring,
   dependencies: [node_options_dep, hw_dep, hw_client_dep, bpf_dep, etcd_dep, json_dep])
 doctor_dep = declare_dependency(link_with: doctor_lib,
   dependencies: [node_options_dep, hw_dep, hw_client_dep])

@@ -10,8 +10,8 @@
 namespace driftlock {
 namespace {
 
-constexpr double kPerSecond = 10.0;
-constexpr double kAtOnce = 50.0;
+constexpr double kAuditPerSecond = 10.0;
+constexpr double kAuditAtOnce = 50.0;
 constexpr double kGrantsPerSecond = 1000.0;
 constexpr double kGrantsAtOnce = 10'000.0;
 constexpr Nanoseconds kToldEvery = 10 * kSecond;
@@ -89,8 +89,8 @@ void AuditLog::write(std::string_view event, std::vector<LogField> fields, Nanos
   const std::lock_guard lock(mutex_);
   Kind& kind = kinds_.try_emplace(std::string(event)).first->second;
   const bool grant = event == kGranted;  // told only where somebody wants all of them
-  if (!kind.budget.take(now_ns, grant ? kGrantsPerSecond : kPerSecond,
-                        grant ? kGrantsAtOnce : kAtOnce)) {
+  if (!kind.budget.take(now_ns, grant ? kGrantsPerSecond : kAuditPerSecond,
+                        grant ? kGrantsAtOnce : kAuditAtOnce)) {
     kind.leave_out(1, now_ns);
     return;
   }

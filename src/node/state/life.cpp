@@ -20,19 +20,16 @@
 #include "src/node/state/state_file.hpp"
 
 #include "hw/os/descriptor.hpp"
+#include "hw/os/errno_error.hpp"
+#include "src/cluster/records/slot_map.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
 namespace {
 
-constexpr std::uint64_t kEpochEnd = 1U << 23;  // tokens have 23 bits for it
-constexpr std::size_t kRecordBytes = 4096;     // always as long: see replace_file()
-constexpr const char* kNewService = "/new";    // an operator's word, good once
+constexpr std::size_t kRecordBytes = 4096;   // always as long: see replace_file()
+constexpr const char* kNewService = "/new";  // an operator's word, good once
 constexpr const char* kCopied = "the state directory was copied or restored";
-
-Error failed(const std::string& what) {
-  return Error{what + ": " + std::strerror(errno)};
-}
 
 // With the second one that replace_file() has beside it.
 void remove_file(const std::string& path) {
@@ -117,7 +114,7 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   if (error) return Error{option + "cannot make " + directory + ": " + error.message()};
   const std::string lock_path = directory + "/lock";
   const int lock = open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock < 0) return failed(option + "cannot open " + lock_path);
+  if (lock < 0) return errno_error(option + "cannot open " + lock_path);
   std::unique_ptr<Life> life(new Life(directory, lock));
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     return Error{option + "another driftlockd uses " + directory};
@@ -127,7 +124,8 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   }
   life->past_ = past;
   life->judge_past();
-  if (life->last_epoch_ + lcores >= kEpochEnd) return Error{option + "the epochs are used up"};
+  if (life->last_epoch_ + lcores >= cluster::kEpochEnd)
+    return Error{option + "the epochs are used up"};
   life->epoch_ = life->last_epoch_ + 1;
   life->last_epoch_ += lcores;
   const bool one_word = standby.find_first_of(" \t\n") == std::string::npos;
@@ -262,7 +260,7 @@ Status Life::find_home(const std::string& place, std::uint64_t home) {
     return done();
   }
   if (getrandom(&home_, sizeof(home_), 0) == sizeof(home_)) return done();
-  return failed("the kernel gives no random bytes");
+  return errno_error("the kernel gives no random bytes");
 }
 
 Status Life::read() {
@@ -320,9 +318,9 @@ Status Life::read_secrets() {
     return Error{path +
                  " is damaged: remove it (tickets of earlier incarnations are lost with it)"};
   }
-  if (errno != ENOENT) return failed("cannot read " + path);
+  if (errno != ENOENT) return errno_error("cannot read " + path);
   if (getrandom(&secrets_, sizeof(secrets_), 0) != sizeof(secrets_)) {
-    return failed("the kernel gives no random bytes");
+    return errno_error("the kernel gives no random bytes");
   }
   const std::string_view bytes(reinterpret_cast<const char*>(&secrets_), sizeof(secrets_));
   const Status written = replace_file(directory_, "secrets", bytes, 0600);

@@ -10,13 +10,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include "hw/os/errno_error.hpp"
 
 namespace driftlock {
 namespace {
-
-Error failed(const std::string& what) {
-  return Error{what + ": " + std::strerror(errno)};
-}
 
 // Not every file system exchanges names; then the second file is gone, and made anew next time.
 bool take_place(const std::string& fresh, const std::string& path) {
@@ -32,17 +29,17 @@ Status replace_file(const std::string& directory, const std::string& name, std::
   const std::string fresh = path + ".new";
   {
     const Descriptor file(open(fresh.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, mode));
-    if (!file.is_open()) return failed("cannot write " + fresh);
+    if (!file.is_open()) return errno_error("cannot write " + fresh);
     const auto size = static_cast<off_t>(content.size());
     if (pwrite(file.get(), content.data(), content.size(), 0) != size ||
         ftruncate(file.get(), size) != 0 || fsync(file.get()) != 0) {
-      return failed("cannot write " + fresh);
+      return errno_error("cannot write " + fresh);
     }
   }
-  if (!take_place(fresh, path)) return failed("cannot replace " + path);
+  if (!take_place(fresh, path)) return errno_error("cannot replace " + path);
   const Descriptor folder(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!folder.is_open() || fsync(folder.get()) != 0) {
-    return failed("cannot sync " + directory);
+    return errno_error("cannot sync " + directory);
   }
   return done();
 }

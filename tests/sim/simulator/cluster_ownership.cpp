@@ -1,11 +1,10 @@
 #include "tests/sim/simulator/cluster_ownership.hpp"
 
 #include <algorithm>
+#include "src/lock/engine_options.hpp"
 
 namespace driftlock::sim {
 namespace {
-
-constexpr int kTokenCounterBits = 40;  // docs/protocol.md: the epoch stands above
 
 std::string node_name(std::uint32_t node) {
   return "node " + std::to_string(node + 1);

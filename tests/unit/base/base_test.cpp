@@ -9,7 +9,7 @@
 #include "src/base/time.hpp"
 
 namespace driftlock {
-namespace {
+namespace base_test {
 
 TEST(Interval, OrdersOnlyWhatCannotOverlap) {
   const Interval a{10, 20};
@@ -94,5 +94,5 @@ TEST(LatencyHistogram, PutsEachDurationUnderItsBound) {
             LatencyHistogram::kBuckets);
 }
 
-}  // namespace
+}  // namespace base_test
 }  // namespace driftlock

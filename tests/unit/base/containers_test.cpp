@@ -8,7 +8,7 @@
 #include "src/base/id_index.hpp"
 
 namespace driftlock {
-namespace {
+namespace containers_test {
 
 TEST(IdIndex, FindsWhatAMapFinds) {
   std::mt19937_64 random(1);
@@ -49,5 +49,5 @@ TEST(BlockCache, GivesAFreedBlockToTheNextOfItsSize) {
   EXPECT_EQ(reinterpret_cast<std::uintptr_t>(&first.emplace_back(2)), address);
 }
 
-}  // namespace
+}  // namespace containers_test
 }  // namespace driftlock

@@ -5,7 +5,7 @@
 #include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
-namespace {
+namespace client_advance_test {
 
 using client::Completion;
 using client::Event;
@@ -222,5 +222,5 @@ TEST_F(ClientAdvances, ASessionOfAFixedTermTakesThemToo) {
             wire::kTakesAdvances | wire::kFixedTerm);
 }
 
-}  // namespace
+}  // namespace client_advance_test
 }  // namespace driftlock

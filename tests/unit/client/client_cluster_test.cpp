@@ -2,7 +2,7 @@
 #include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace client_cluster_test {
 
 TEST_F(ClientInCluster, LocksFollowTheirSlots) {
   begin(12);
@@ -221,5 +221,5 @@ TEST_F(ClientInCluster, WhatIsReleasedOnItsWayIsFree) {
   EXPECT_EQ(nodes_[2].engine->gauges().holders.read(), 3U);
 }
 
-}  // namespace
+}  // namespace client_cluster_test
 }  // namespace driftlock::test

@@ -4,7 +4,7 @@
 #include "src/client/session/flights.hpp"
 
 namespace driftlock::client {
-namespace {
+namespace client_flights_test {
 
 using Ids = std::vector<OperationId>;
 
@@ -59,5 +59,5 @@ TEST_F(DueFlights, IncludeOneThatIsHurriedAndNoneThatHasEnded) {
   EXPECT_EQ(send(20), Ids{1});
 }
 
-}  // namespace
+}  // namespace client_flights_test
 }  // namespace driftlock::client

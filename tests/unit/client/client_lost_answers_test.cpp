@@ -4,7 +4,7 @@
 #include "tests/unit/client/client_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace client_lost_answers_test {
 
 using client::Completion;
 using client::Operation;
@@ -86,5 +86,5 @@ TEST(LostAnswers, AReleaseThatWasGivenUpIsNotCancelled) {
   EXPECT_FALSE(core.next_completion(completion));
 }
 
-}  // namespace
+}  // namespace client_lost_answers_test
 }  // namespace driftlock::test

@@ -2,7 +2,7 @@
 #include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace client_moving_locks_test {
 
 TEST_F(ClientInCluster, AReleaseThatMeetsAnOwnerWithoutItsLeaseIsHeardLater) {
   for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) give(slot, 0, 1);
@@ -401,5 +401,5 @@ TEST_F(ClientInCluster, AnAcquireStaysBehindADowngradeThatIsAskedForAgain) {
   EXPECT_NE(done_[1].reply.status, wire::Status::kOk);
 }
 
-}  // namespace
+}  // namespace client_moving_locks_test
 }  // namespace driftlock::test

@@ -7,7 +7,7 @@
 #include "src/client/session/session_core.hpp"
 
 namespace driftlock {
-namespace {
+namespace client_opening_test {
 
 using client::SessionCore;
 using client::SessionOptions;
@@ -53,5 +53,5 @@ TEST(ClientOpening, ALateAnswerToAnEarlierAttemptOpensNothing) {
   EXPECT_TRUE(core.is_open());
 }
 
-}  // namespace
+}  // namespace client_opening_test
 }  // namespace driftlock

@@ -6,7 +6,7 @@
 #include "src/client/session/outbox.hpp"
 
 namespace driftlock::client {
-namespace {
+namespace client_outbox_test {
 
 using Ids = std::vector<OperationId>;
 using wire::Op;
@@ -155,5 +155,5 @@ TEST(Room, IsThereWhereASlotIsFound) {
   }
 }
 
-}  // namespace
+}  // namespace client_outbox_test
 }  // namespace driftlock::client

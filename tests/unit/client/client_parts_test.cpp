@@ -11,7 +11,7 @@
 #include "src/client/session/opening_pace.hpp"
 
 namespace driftlock {
-namespace {
+namespace client_parts_test {
 
 TEST(NodeTime, BoundsHoldTheTruthUnderDriftAndDelay) {
   std::mt19937_64 random(1);
@@ -101,5 +101,5 @@ TEST(OpeningPace, GrowsWhereSessionsEndAsSoonAsTheyAreOpen) {
   EXPECT_EQ(client::OpeningPace::after_refusal(wire::Status::kFull, 0), kSecond / 2);
 }
 
-}  // namespace
+}  // namespace client_parts_test
 }  // namespace driftlock

@@ -2,7 +2,7 @@
 #include "tests/unit/client/client_cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace client_passes_test {
 
 // Node 2 has the slot of lock 100, and no session of the client.
 class Passes : public ClientInCluster {
@@ -89,5 +89,5 @@ TEST_F(Passes, ARefusedPassCostsTheUsualHandshake) {
   EXPECT_EQ(opens[static_cast<int>(wire::Status::kBadRequest)].read(), 0U);
 }
 
-}  // namespace
+}  // namespace client_passes_test
 }  // namespace driftlock::test

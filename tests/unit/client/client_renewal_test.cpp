@@ -4,7 +4,7 @@
 #include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
-namespace {
+namespace client_renewal_test {
 
 using client::Completion;
 using client::Operation;
@@ -106,5 +106,5 @@ TEST_F(ClientRenewal, AFixedTermIsNeverShortened) {
   EXPECT_EQ(order(core, OrderKind::kAskLow).result, OrderResult::kNotHolder);
 }
 
-}  // namespace
+}  // namespace client_renewal_test
 }  // namespace driftlock

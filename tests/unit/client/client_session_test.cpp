@@ -7,7 +7,7 @@
 #include "tests/unit/client/client_world.hpp"
 
 namespace driftlock {
-namespace {
+namespace client_session_test {
 
 using client::Completion;
 using client::Event;
@@ -496,5 +496,5 @@ TEST(ClientFaults, EveryOperationActsOnce) {
   }
 }
 
-}  // namespace
+}  // namespace client_session_test
 }  // namespace driftlock

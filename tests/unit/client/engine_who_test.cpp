@@ -6,7 +6,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_who_test {
 
 class Who : public EngineFixture {
  protected:
@@ -115,5 +115,5 @@ TEST(ClientDescription, FitsWhatANodeTakes) {
   EXPECT_TRUE(ClientDescription::of("no lines of ours").empty());
 }
 
-}  // namespace
+}  // namespace engine_who_test
 }  // namespace driftlock::test

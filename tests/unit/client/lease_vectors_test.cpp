@@ -9,10 +9,10 @@
 #include "src/client/session/session_lease.hpp"
 
 namespace driftlock::client {
-namespace {
+namespace lease_vectors_test {
 
 TEST(LeaseVectors, EveryLeaseIsOverWhenTheyTell) {
-  std::ifstream file(std::getenv("DRIFTLOCK_LEASE_VECTORS"));
+  std::ifstream file(DRIFTLOCK_SOURCE_ROOT "/docs/lease-vectors.json");
   const nlohmann::json vectors = nlohmann::json::parse(file);
   ASSERT_GE(vectors["cases"].size(), 10U);
   for (const nlohmann::json& each : vectors["cases"]) {
@@ -35,5 +35,5 @@ TEST(LeaseVectors, EveryLeaseIsOverWhenTheyTell) {
   }
 }
 
-}  // namespace
+}  // namespace lease_vectors_test
 }  // namespace driftlock::client

@@ -5,7 +5,7 @@
 #include "hw/clock/ntp/chrony_message.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_chrony_test {
 
 // A reply as chronyd 4.3 sends it, with the fields that matter.
 std::vector<std::uint8_t> reply(std::uint32_t sequence) {
@@ -110,5 +110,5 @@ TEST(ChronyMessage, ServersThatAreGoneAreNoReference) {
   EXPECT_TRUE(judge_chrony_silence(unreachable).silent);
 }
 
-}  // namespace
+}  // namespace clock_chrony_test
 }  // namespace driftlock

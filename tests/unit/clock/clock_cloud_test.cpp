@@ -18,7 +18,7 @@
 #include "src/clock/clock_model.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_cloud_test {
 
 class Bytes {
  public:
@@ -300,5 +300,5 @@ TEST(KeptPhc, AContradictionWidensTheBoundAndIsTold) {
   EXPECT_NE(evidence.contradiction.find("300 ms"), std::string::npos) << evidence.contradiction;
 }
 
-}  // namespace
+}  // namespace clock_cloud_test
 }  // namespace driftlock

@@ -10,7 +10,7 @@
 #include "src/command/clock/replay/replay.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_estimator_test {
 
 // A frequency that wanders at random, as phase in ns, one value a second.
 std::vector<double> wandering_clock(std::size_t samples, double white_ns, double walk) {
@@ -214,5 +214,5 @@ TEST(FaultRun, TheHardBoundHoldsThroughFaults) {
   }
 }
 
-}  // namespace
+}  // namespace clock_estimator_test
 }  // namespace driftlock

@@ -3,7 +3,7 @@
 #include "hw/clock/foreign_steps.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_foreign_steps_test {
 
 Interval booted(Nanoseconds ms) {
   return Interval::around(ms * kMillisecond, kMicrosecond);
@@ -27,5 +27,5 @@ TEST(ForeignSteps, TheKeepersOwnAndLeapSecondsAreNone) {
   EXPECT_EQ(steps.update(booted(-3800), 1e-5, 0.0), 0);
 }
 
-}  // namespace
+}  // namespace clock_foreign_steps_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include "src/clock/kalman.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_kalman_test {
 
 TEST(Kalman, PredictMovesOffsetByFrequencyAndDrift) {
   KalmanFilter<3> filter;
@@ -102,5 +102,5 @@ TEST(Kalman, FindsFrequencyAndIsHonestAboutIt) {
   EXPECT_DOUBLE_EQ(filter.covariance(0, 1), filter.covariance(1, 0));
 }
 
-}  // namespace
+}  // namespace clock_kalman_test
 }  // namespace driftlock

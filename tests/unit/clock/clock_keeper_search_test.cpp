@@ -15,7 +15,7 @@
 #include "hw/os/socket_address.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_keeper_search_test {
 
 using Message = std::vector<std::uint8_t>;
 using Answer = std::function<Message(const Message&)>;
@@ -172,5 +172,5 @@ TEST_F(KeeperSearch, WhatCannotBeAskedIsReportedOnce) {
   }
 }
 
-}  // namespace
+}  // namespace clock_keeper_search_test
 }  // namespace driftlock

@@ -12,7 +12,7 @@
 #include "hw/os/socket_address.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_keeper_test {
 
 TEST(ClockKeeper, IsWhoSetsTheClockAndNotWhoMeasuresIt) {
   EXPECT_EQ(keeper_of("chronyd", {"-F", "1"}), ClockKeeper::kChronyd);
@@ -173,5 +173,5 @@ TEST(SystemClock, ErrorsAreStatedWhateverTheFlagSays) {
   EXPECT_TRUE(state.errors_forgotten());
 }
 
-}  // namespace
+}  // namespace clock_keeper_test
 }  // namespace driftlock

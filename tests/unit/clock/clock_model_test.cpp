@@ -5,7 +5,7 @@
 #include "tests/support/discipline.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_model_test {
 
 constexpr Nanoseconds kStart = 1'700'000'000 * kSecond;
 
@@ -231,5 +231,5 @@ TEST(ClockModel, AWideSampleThatEndsARunOfSteppedOnesLeavesBothTimesInTheBound) 
   EXPECT_TRUE(model.status().hard.contains(now_ns));
 }
 
-}  // namespace
+}  // namespace clock_model_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include "hw/clock/ntp/ntpd_source.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_ntpd_test {
 
 std::vector<std::uint8_t> answer(std::uint16_t sequence, const std::string& text) {
   std::vector<std::uint8_t> message(12 + text.size(), 0);
@@ -97,5 +97,5 @@ TEST(Ntpd, WhatIsNoAnswerIsRefused) {
   EXPECT_FALSE(parse_ntpd_answer(refused, 7));
 }
 
-}  // namespace
+}  // namespace clock_ntpd_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include "hw/clock/ptp/ptp4l_events.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_ptp4l_events_test {
 
 // As ptp4l 3.1.1 sent them to a socket.
 constexpr const char* kSync =
@@ -52,5 +52,5 @@ TEST(Ptp4lEvents, RefusesWhatIsCutShortOrNoSignal) {
   EXPECT_FALSE(parse_ptp4l_events(other, events));
 }
 
-}  // namespace
+}  // namespace clock_ptp4l_events_test
 }  // namespace driftlock

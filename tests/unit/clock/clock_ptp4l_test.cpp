@@ -16,7 +16,7 @@
 #include "hw/clock/system_clock_source.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_ptp4l_test {
 
 // An answer of ptp4l: header, management part and one TLV around `data`.
 std::vector<std::uint8_t> answer(PmcId id, std::uint16_t sequence,
@@ -265,5 +265,5 @@ TEST(Ptp4l, SaysThatNobodyListens) {
   EXPECT_NE(sample.error().message.find("does not listen"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace clock_ptp4l_test
 }  // namespace driftlock

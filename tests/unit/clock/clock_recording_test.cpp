@@ -13,7 +13,7 @@
 #include "src/command/clock/series.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_recording_test {
 
 constexpr Nanoseconds kStartNs = 1'800'000'000 * kSecond;
 constexpr Nanoseconds kLeapNs = 37 * kSecond;
@@ -221,5 +221,5 @@ TEST(OffsetTrend, TellsRateAndScatterOfOneReference) {
   EXPECT_FALSE(trend.upstream().frequency_ppb);
 }
 
-}  // namespace
+}  // namespace clock_recording_test
 }  // namespace driftlock

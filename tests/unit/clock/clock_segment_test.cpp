@@ -10,7 +10,7 @@
 #include "src/api/driftlock_clock.h"
 
 namespace driftlock {
-namespace {
+namespace clock_segment_test {
 
 std::string path_of(const char* role) {
   return std::filesystem::temp_directory_path() /
@@ -68,5 +68,5 @@ TEST(ClockSegment, RefusesWhatIsNone) {
   std::filesystem::remove(path);
 }
 
-}  // namespace
+}  // namespace clock_segment_test
 }  // namespace driftlock

@@ -9,7 +9,7 @@
 #include "src/command/clock/replay/replay.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_slewed_test {
 
 // As chronyd keeps a clock: at each poll an offset is measured, and slewed away by a rate that
 // begins and ends at once.
@@ -116,5 +116,5 @@ TEST(Replay, ForecastsOverAJumpAreCountedApart) {
   for (const HorizonResult& at : result.horizons) EXPECT_GE(at.statistical_coverage, 0.999);
 }
 
-}  // namespace
+}  // namespace clock_slewed_test
 }  // namespace driftlock

@@ -14,7 +14,7 @@
 #include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_source_test {
 
 std::string open_error(const std::string& device) {
   PhcOptions options;
@@ -113,5 +113,5 @@ TEST(SystemClock, ReadsThisMachine) {
   EXPECT_NE(source.name().find("system"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace clock_source_test
 }  // namespace driftlock

@@ -9,7 +9,7 @@
 #include "src/command/clock/replay/stability.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_stability_test {
 
 std::vector<double> phase_of(const std::vector<double>& frequency) {
   std::vector<double> phase{0.0};
@@ -99,5 +99,5 @@ TEST(Stability, FitFindsTheNoiseItWasGiven) {
   EXPECT_NEAR(fit.process.q2, 1e-4, 1e-5);
 }
 
-}  // namespace
+}  // namespace clock_stability_test
 }  // namespace driftlock

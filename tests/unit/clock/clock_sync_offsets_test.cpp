@@ -3,7 +3,7 @@
 #include "hw/clock/ptp/sync_offsets.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_sync_offsets_test {
 
 // ptp4l with software stamps in the lab, while it settled. The last Sync was held up: the clock was
 // still 4 ms off. Then the link was cut.
@@ -31,5 +31,5 @@ TEST(SyncOffsets, OnlyNewSyncsDisplaceOldOnes) {
   EXPECT_EQ(offsets.worst_ns(0, 1e9), 10);
 }
 
-}  // namespace
+}  // namespace clock_sync_offsets_test
 }  // namespace driftlock

@@ -3,7 +3,7 @@
 #include "hw/clock/told_error.hpp"
 
 namespace driftlock {
-namespace {
+namespace clock_told_error_test {
 
 constexpr Nanoseconds kStart = 100 * kSecond;
 
@@ -48,5 +48,5 @@ TEST(ToldError, GrowsByTheOscillatorsDriftBetweenLongPolls) {
   EXPECT_EQ(told.written_ns(), 900 * kMillisecond);
 }
 
-}  // namespace
+}  // namespace clock_told_error_test
 }  // namespace driftlock

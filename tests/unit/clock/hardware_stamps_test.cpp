@@ -12,7 +12,7 @@
 #include "src/base/time.hpp"
 
 namespace driftlock {
-namespace {
+namespace hardware_stamps_test {
 
 TEST(DeviceClock, MapsADeviceThatRunsAtItsOwnRate) {
   // 156.25 MHz against 2.3 GHz, readings off by up to 20 ticks.
@@ -225,5 +225,5 @@ TEST(HardwareStamps, ReadsASlowDeviceSeldom) {
   EXPECT_LE(reads, 11);  // a thousandth of 10 s
 }
 
-}  // namespace
+}  // namespace hardware_stamps_test
 }  // namespace driftlock

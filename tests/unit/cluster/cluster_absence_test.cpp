@@ -3,7 +3,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_absence_test {
 
 class MissedPeer : public ::testing::Test {
  protected:
@@ -99,5 +99,5 @@ TEST_F(MissedPeer, IsNoneWhereAllAreHeardAfterALongOutage) {
   EXPECT_EQ(world_.member(0).map(), before);
 }
 
-}  // namespace
+}  // namespace cluster_absence_test
 }  // namespace driftlock::test

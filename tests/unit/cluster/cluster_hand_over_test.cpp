@@ -8,7 +8,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_hand_over_test {
 
 const SecretKey kKey{{9, 8, 7, 6}};
 
@@ -167,5 +167,5 @@ TEST_F(HandOverTest, OneAtATime) {
   EXPECT_TRUE(receiver_.must_forget());
 }
 
-}  // namespace
+}  // namespace cluster_hand_over_test
 }  // namespace driftlock::test

@@ -4,7 +4,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_member_test {
 
 bool settled(ClusterWorld& world, std::initializer_list<std::size_t> nodes) {
   std::uint32_t total = 0;
@@ -256,5 +256,5 @@ TEST_P(ClusterStorm, NoTwoOwners) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClusterStorm, ::testing::Range(1, 13));
 
-}  // namespace
+}  // namespace cluster_member_test
 }  // namespace driftlock::test

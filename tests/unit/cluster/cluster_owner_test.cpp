@@ -5,7 +5,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_owner_test {
 
 // Two nodes whose requests reach the coordinator when the test says so.
 class LateSwap : public ::testing::Test {
@@ -406,5 +406,5 @@ TEST_F(EarlierVersion, APeerThatTellsNoEpochIsHeard) {
   EXPECT_EQ(member(2).highest_epoch(), known);
 }
 
-}  // namespace
+}  // namespace cluster_owner_test
 }  // namespace driftlock::test

@@ -7,7 +7,7 @@
 #include "src/cluster/ownership_lease.hpp"
 
 namespace driftlock::cluster {
-namespace {
+namespace cluster_parts_test {
 
 constexpr Nanoseconds kStartNs = 1000 * kSecond;
 
@@ -130,5 +130,5 @@ TEST(DiskWatch, AHorizonThatStaysBehindCountsButAPauseDoesNot) {
   EXPECT_FALSE(run(12'000, 15'000, 30'000));
 }
 
-}  // namespace
+}  // namespace cluster_parts_test
 }  // namespace driftlock::cluster

@@ -8,7 +8,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_peers_test {
 
 using cluster::Arrival;
 using cluster::ClientReach;
@@ -204,5 +204,5 @@ TEST(EtcdSpace, HistoryStaysFlatForAYear) {
   }
 }
 
-}  // namespace
+}  // namespace cluster_peers_test
 }  // namespace driftlock::test

@@ -6,7 +6,7 @@
 #include "src/cluster/records/identity.hpp"
 
 namespace driftlock::cluster {
-namespace {
+namespace cluster_requests_test {
 
 constexpr MoveEvent kEvents[] = {MoveEvent::kOffer, MoveEvent::kStop,   MoveEvent::kGive,
                                  MoveEvent::kAsk,   MoveEvent::kGiveUp, MoveEvent::kNewerMap};
@@ -123,5 +123,5 @@ TEST(Identity, SurvivesItsCoding) {
   EXPECT_FALSE(decode_identity(encode(identity) + "x").ok());
 }
 
-}  // namespace
+}  // namespace cluster_requests_test
 }  // namespace driftlock::cluster

@@ -6,7 +6,7 @@
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace cluster_standby_test {
 
 EngineOptions with_standby() {
   EngineOptions options;
@@ -160,5 +160,5 @@ TEST_F(Rosters, PartsOfTwoRoundsMakeNoCopy) {
   EXPECT_EQ(standby.received(late_last_part).value().kept, 0U);
 }
 
-}  // namespace
+}  // namespace cluster_standby_test
 }  // namespace driftlock::test

@@ -9,7 +9,7 @@
 #include "src/cluster/records/peer_message.hpp"
 
 namespace driftlock::cluster {
-namespace {
+namespace cluster_values_test {
 
 SlotMap owned_by_one() {
   SlotMap map;
@@ -194,5 +194,5 @@ TEST(PeerMessage, IsForOneNodeUnderOneKey) {
   EXPECT_FALSE(decode_peer_message(bytes, 5, key).has_value());
 }
 
-}  // namespace
+}  // namespace cluster_values_test
 }  // namespace driftlock::cluster

@@ -8,7 +8,7 @@
 #include "tests/unit/datapath/fake_node.hpp"
 
 namespace driftlock {
-namespace {
+namespace backlog_test {
 
 class BacklogTest : public ::testing::Test {
  protected:
@@ -171,5 +171,5 @@ TEST_F(BacklogTest, GivesBackWhatStillWaits) {
   EXPECT_TRUE(backlog_->waiting());
 }
 
-}  // namespace
+}  // namespace backlog_test
 }  // namespace driftlock

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace driftlock {
-namespace {
+namespace fast_path_test {
 
 using wire::Header;
 using wire::Op;
@@ -269,5 +269,5 @@ TEST_F(FastPathTest, NeverAnswersAnErrorOrAReply) {
   EXPECT_TRUE(port_.sent.empty());
 }
 
-}  // namespace
+}  // namespace fast_path_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include <vector>
 
 namespace driftlock::frame {
-namespace {
+namespace frame_test {
 
 using Bytes = std::vector<std::uint8_t>;
 
@@ -322,5 +322,5 @@ TEST(Neighbour, RefusesEveryTruncationAndChangesNothing) {
   }
 }
 
-}  // namespace
+}  // namespace frame_test
 }  // namespace driftlock::frame

@@ -7,7 +7,7 @@
 #include <memory>
 
 namespace driftlock {
-namespace {
+namespace clock_ensemble_test {
 
 constexpr Nanoseconds kStart = 1'800'000'000 * kSecond;
 constexpr Nanoseconds kHalfWidth = 2 * kMicrosecond;
@@ -147,5 +147,5 @@ TEST_F(ClockEnsembleTest, AGuardEndsThoughNobodyIsHeardAnyMore) {
   EXPECT_TRUE(node(2).ensemble->may_take_ownership());
 }
 
-}  // namespace
+}  // namespace clock_ensemble_test
 }  // namespace driftlock

@@ -5,7 +5,7 @@
 #include "src/gossip/adjustment.hpp"
 
 namespace driftlock {
-namespace {
+namespace fusion_test {
 
 using gossip::Reason;
 using gossip::Stage;
@@ -186,5 +186,5 @@ TEST(Adjustment, ClientsWithWrongClocksDoNotStopANode) {
   EXPECT_EQ(among_peers.guard_ns(), 0);
 }
 
-}  // namespace
+}  // namespace fusion_test
 }  // namespace driftlock

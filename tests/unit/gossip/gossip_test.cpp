@@ -10,7 +10,7 @@
 #include "src/gossip/rate_memory.hpp"
 
 namespace driftlock {
-namespace {
+namespace gossip_test {
 
 using gossip::MemberState;
 using gossip::Rejection;
@@ -315,5 +315,5 @@ TEST(RateMemoryTest, ARunawaySourceDoesNotTakeTheRateWithIt) {
   }
 }
 
-}  // namespace
+}  // namespace gossip_test
 }  // namespace driftlock

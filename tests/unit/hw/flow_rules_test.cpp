@@ -8,7 +8,7 @@
 #include <map>
 
 namespace driftlock {
-namespace {
+namespace flow_rules_test {
 
 class FlowRulesTest : public testing::Test {
  protected:
@@ -74,5 +74,5 @@ TEST_F(FlowRulesTest, AreAllOrNone) {
   EXPECT_EQ(table_.size(), 1U);
 }
 
-}  // namespace
+}  // namespace flow_rules_test
 }  // namespace driftlock

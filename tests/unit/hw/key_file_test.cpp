@@ -8,7 +8,7 @@
 #include <fstream>
 
 namespace driftlock {
-namespace {
+namespace key_file_test {
 
 class SharedKeyFile : public testing::Test {
  protected:
@@ -138,5 +138,5 @@ TEST_F(KeyFile, ARuleThatCannotBeReadIsRefused) {
       << "what was to be closed would be open";
 }
 
-}  // namespace
+}  // namespace key_file_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include "src/datapath/ip_host.hpp"
 
 namespace driftlock {
-namespace {
+namespace network_test {
 
 Endpoint host(const std::string& text) {
   return parse_addresses(text).at(0).endpoint();
@@ -100,5 +100,5 @@ TEST(OwnerAddresses, KeepToTheFamilyThatAnswered) {
   }
 }
 
-}  // namespace
+}  // namespace network_test
 }  // namespace driftlock

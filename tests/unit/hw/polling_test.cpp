@@ -13,7 +13,7 @@
 #include "src/node/lcore/busy_spell.hpp"
 
 namespace driftlock {
-namespace {
+namespace polling_test {
 
 constexpr Nanoseconds kBegin = 1000 * kSecond;
 
@@ -130,5 +130,5 @@ TEST(CpuQuota, NoneWithoutControlGroups) {
   EXPECT_FALSE(has_quota("", {}));
 }
 
-}  // namespace
+}  // namespace polling_test
 }  // namespace driftlock

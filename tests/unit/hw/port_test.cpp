@@ -8,7 +8,7 @@
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
-namespace {
+namespace port_test {
 
 constexpr std::uint32_t kLoopback = 0x7F000001;
 constexpr Nanoseconds kPatience = 5 * kSecond;
@@ -128,5 +128,5 @@ TEST(SocketPort, SaysWhatToDoWhereThePortIsTaken) {
   EXPECT_NE(second.error().message.find("port free?"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace port_test
 }  // namespace driftlock

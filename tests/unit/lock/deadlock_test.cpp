@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace driftlock {
-namespace {
+namespace deadlock_test {
 
 TEST(Deadlock, NoneWhereEverybodyWaitsForOne) {
   const std::vector<WaitEdge> edges{{1, 9, 0, 0}, {2, 9, 0, 0}, {3, 1, 1, 0}};
@@ -40,5 +40,5 @@ TEST(Deadlock, ALongQueueIsNoTrouble) {
   EXPECT_EQ(find_deadlocks(edges).size(), 1U);
 }
 
-}  // namespace
+}  // namespace deadlock_test
 }  // namespace driftlock

@@ -2,7 +2,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_access_test {
 
 constexpr SecretKey kFormerKey{{1, 2, 3, 4}};  // the fixture's
 
@@ -141,5 +141,5 @@ TEST_F(EngineAccess, AnotherKeyUnderTheSameIdEndsTheSessionsOfTheFormer) {
   EXPECT_EQ(renew(latter).status, Status::kOk) << "nothing has changed for it";
 }
 
-}  // namespace
+}  // namespace engine_access_test
 }  // namespace driftlock::test

@@ -2,7 +2,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_advance_test {
 
 class Advances : public EngineFixture {
  protected:
@@ -322,5 +322,5 @@ TEST_F(Advances, AFreedLockIsNamed) {
   EXPECT_EQ(std::string(last.key.begin(), last.key.begin() + last.key_length), "key");
 }
 
-}  // namespace
+}  // namespace engine_advance_test
 }  // namespace driftlock::test

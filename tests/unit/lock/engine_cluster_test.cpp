@@ -5,7 +5,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_cluster_test {
 
 class ClusterEngine : public EngineFixture {
  protected:
@@ -332,5 +332,5 @@ TEST_F(ClusterEngine, TheMapIsFetchedInParts) {
   EXPECT_EQ(more[1].body[5], 0);
 }
 
-}  // namespace
+}  // namespace engine_cluster_test
 }  // namespace driftlock::test

@@ -4,7 +4,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_comeback_test {
 
 class EngineComeback : public EngineFixture {
  protected:
@@ -78,5 +78,5 @@ TEST_F(EngineComeback, TheOthersKeepTheirOrderThoughTheClockWasSetBetweenThem) {
   EXPECT_EQ(order_of_grants(), (std::vector<std::size_t>{3, 1, 2}));
 }
 
-}  // namespace
+}  // namespace engine_comeback_test
 }  // namespace driftlock::test

@@ -2,7 +2,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_ended_requests_test {
 
 class EndedRequests : public EngineFixture {
  protected:
@@ -116,5 +116,5 @@ TEST_F(EndedRequests, ACancelOfAGroupFindsAHoldUnderItsNewToken) {
   EXPECT_EQ(node_->locks().locks_in_use(), 0U);
 }
 
-}  // namespace
+}  // namespace engine_ended_requests_test
 }  // namespace driftlock::test

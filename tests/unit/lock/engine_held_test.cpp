@@ -4,7 +4,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_held_test {
 
 class HeldPages : public EngineFixture {
  protected:
@@ -86,5 +86,5 @@ TEST_F(HeldPages, NeedRoomForAnAnswer) {
   EXPECT_TRUE(beyond.locks.empty());
 }
 
-}  // namespace
+}  // namespace engine_held_test
 }  // namespace driftlock::test

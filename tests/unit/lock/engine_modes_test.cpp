@@ -1,7 +1,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_modes_test {
 
 using EngineModes = EngineFixture;
 
@@ -273,5 +273,5 @@ TEST_F(EngineModes, SessionsOfANamespaceAreCountedUntilTheyEnd) {
   EXPECT_EQ(acquire(a, "x").status, Status::kOk);
 }
 
-}  // namespace
+}  // namespace engine_modes_test
 }  // namespace driftlock::test

@@ -2,7 +2,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_orders_test {
 
 constexpr std::uint16_t kFenced = 9;
 constexpr std::uint16_t kShadowed = 10;
@@ -226,5 +226,5 @@ TEST_F(EngineOrders, AnOrderForASessionThatIsGoneDoesNothing) {
       OrderResult::kNoSession);
 }
 
-}  // namespace
+}  // namespace engine_orders_test
 }  // namespace driftlock::test

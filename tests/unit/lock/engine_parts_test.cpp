@@ -4,7 +4,7 @@
 #include "src/lock/queues.hpp"
 
 namespace driftlock {
-namespace {
+namespace engine_parts_test {
 
 constexpr Nanoseconds kStart = 1'700'000'000 * kSecond;
 
@@ -253,5 +253,5 @@ TEST(EarlyGrants, OneThatIsUsedIsAnOrdinaryHold) {
   EXPECT_EQ(parts.holder_session(lock), session);
 }
 
-}  // namespace
+}  // namespace engine_parts_test
 }  // namespace driftlock

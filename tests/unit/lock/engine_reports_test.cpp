@@ -2,7 +2,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock {
-namespace {
+namespace engine_reports_test {
 
 using test::Op;
 using test::Reply;
@@ -110,5 +110,5 @@ TEST_F(EngineReports, OfAnUnknownClockOrWithoutSenseAreRefused) {
   EXPECT_EQ(node_->take_path_report()->replies, 10U);
 }
 
-}  // namespace
+}  // namespace engine_reports_test
 }  // namespace driftlock

@@ -1,7 +1,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_restart_test {
 
 class EngineRestart : public EngineFixture {
  protected:
@@ -302,5 +302,5 @@ TEST_F(EngineRestart, ALeaseThatHoldsNothingIsNotNeeded) {
   EXPECT_EQ(acquire(a, "x").status, Status::kQueued);
 }
 
-}  // namespace
+}  // namespace engine_restart_test
 }  // namespace driftlock::test

@@ -4,7 +4,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_roles_test {
 
 constexpr SecretKey kKey{{1, 2, 3, 4}};  // the fixture's
 
@@ -100,5 +100,5 @@ TEST_F(EngineRoles, ASessionLastsAsLongAsItsFormerKey) {
   EXPECT_EQ(renew(client).status, Status::kNoSession);
 }
 
-}  // namespace
+}  // namespace engine_roles_test
 }  // namespace driftlock::test

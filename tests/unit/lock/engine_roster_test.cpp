@@ -5,7 +5,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_roster_test {
 
 constexpr std::uint32_t kEpoch = 7;
 constexpr std::uint32_t kVersion = 5;
@@ -311,5 +311,5 @@ TEST_F(RosterEngine, AWaiterHearsOfItsDeadlockAndIsStillGranted) {
   EXPECT_EQ(pushed().status, Status::kOk);
 }
 
-}  // namespace
+}  // namespace engine_roster_test
 }  // namespace driftlock::test

@@ -2,7 +2,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_sticky_test {
 
 class EngineSticky : public EngineFixture {
  protected:
@@ -106,5 +106,5 @@ TEST_F(EngineSticky, NoneIsMadeUnderAQuotaOrWhenSwitchedOff) {
   EXPECT_EQ(turns_until_granted(limited), 0);
 }
 
-}  // namespace
+}  // namespace engine_sticky_test
 }  // namespace driftlock::test

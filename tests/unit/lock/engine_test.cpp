@@ -1,7 +1,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace engine_test {
 
 using EngineTest = EngineFixture;
 
@@ -339,5 +339,5 @@ TEST_F(EngineTest, AJumpOfTheClockAheadEndsNoLease) {
   EXPECT_EQ(pushed().status, Status::kOk);
 }
 
-}  // namespace
+}  // namespace engine_test
 }  // namespace driftlock::test

@@ -5,7 +5,7 @@
 #include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace lease_horizon_test {
 
 TEST(LeaseHorizon, ALongerLeaseCountsInItsSlot) {
   LeaseHorizon horizon(100);
@@ -105,5 +105,5 @@ TEST(HorizonPlan, RestartsDoNotAddUpTheirMargins) {
   EXPECT_EQ(plan.look(before.later_by(1), 2), before.later_by(4 * kSecond + 1));
 }
 
-}  // namespace
+}  // namespace lease_horizon_test
 }  // namespace driftlock::test

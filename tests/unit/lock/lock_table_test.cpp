@@ -12,7 +12,7 @@
 #include "src/lock/tables/lock_table.hpp"
 
 namespace driftlock {
-namespace {
+namespace lock_table_test {
 
 constexpr Nanoseconds kNow = 1000 * kSecond;
 
@@ -172,5 +172,5 @@ TEST(LockTable, ALockThatNobodyElseWantsIsOneCacheLine) {
   EXPECT_LE(table.bytes_per_lock(), 96.0);
 }
 
-}  // namespace
+}  // namespace lock_table_test
 }  // namespace driftlock

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace driftlock {
-namespace {
+namespace open_gate_test {
 
 constexpr SecretKey kCluster{{1, 2, 3, 4}};
 constexpr SecretKey kFirst{{5}};
@@ -85,5 +85,5 @@ TEST_F(PassAtGate, ARecordedOpenBeginsNoSecondSession) {
   EXPECT_TRUE(admits()) << "to sign that takes the client's key";
 }
 
-}  // namespace
+}  // namespace open_gate_test
 }  // namespace driftlock

@@ -5,7 +5,7 @@
 #include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {
-namespace {
+namespace timer_wheel_test {
 
 constexpr Nanoseconds kStart = 1'700'000'000 * kSecond;
 
@@ -57,5 +57,5 @@ TEST(TimerWheel, AMomentBackChangesNothing) {
   EXPECT_EQ(at.fired.size(), 1U);
 }
 
-}  // namespace
+}  // namespace timer_wheel_test
 }  // namespace driftlock

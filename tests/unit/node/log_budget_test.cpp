@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace driftlock {
-namespace {
+namespace log_budget_test {
 
 TEST(LogBudget, AFloodOfOneKindIsCountedAndHidesNoOther) {
   LogBudget budget;
@@ -16,5 +16,5 @@ TEST(LogBudget, AFloodOfOneKindIsCountedAndHidesNoOther) {
   EXPECT_EQ(budget.take("prediction", now_ns + kSecond), 0U);
 }
 
-}  // namespace
+}  // namespace log_budget_test
 }  // namespace driftlock

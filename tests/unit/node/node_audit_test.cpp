@@ -1,8 +1,8 @@
-#include "engine_fixture.hpp"
 #include "src/node/log/audit_log.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace node_audit_test {
 
 constexpr std::uint16_t kFenced = 9;
 
@@ -97,5 +97,5 @@ TEST_F(AuditTest, WhatTheRingHadNoRoomForIsCounted) {
   EXPECT_EQ(events(), expected);
 }
 
-}  // namespace
+}  // namespace node_audit_test
 }  // namespace driftlock::test

@@ -8,7 +8,7 @@
 #include <fstream>
 
 namespace driftlock {
-namespace {
+namespace node_life_test {
 
 class LifeTest : public ::testing::Test {
  protected:
@@ -179,5 +179,5 @@ TEST_F(LifeTest, ADamagedFileIsNotTakenForANewLife) {
   EXPECT_NE(life.error().message.find("damaged"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace node_life_test
 }  // namespace driftlock

@@ -3,7 +3,7 @@
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace node_lock_look_test {
 
 class LockLookTest : public EngineFixture {
  protected:
@@ -130,5 +130,5 @@ TEST_F(LockLookTest, ADeadlockAcrossLcoresIsFound) {
   EXPECT_EQ(deadlocks[0].size(), 2U);
 }
 
-}  // namespace
+}  // namespace node_lock_look_test
 }  // namespace driftlock::test

@@ -7,7 +7,7 @@
 #include "src/node/config/options.hpp"
 
 namespace driftlock {
-namespace {
+namespace node_options_test {
 
 class OptionsFile {
  public:
@@ -190,5 +190,5 @@ TEST(Options, TheDocumentationIsCurrent) {
       << "run: driftlockd --options-markdown > docs/configuration.md";
 }
 
-}  // namespace
+}  // namespace node_options_test
 }  // namespace driftlock

@@ -11,7 +11,7 @@
 #include "src/node/state/life.hpp"
 
 namespace driftlock {
-namespace {
+namespace state_file_test {
 
 class StateFile : public ::testing::Test {
  protected:
@@ -77,5 +77,5 @@ TEST_F(StateFile, AHorizonInMemoryOutlivesTheProcess) {
   EXPECT_TRUE(std::filesystem::is_empty(standby)) << "the disk has it now";
 }
 
-}  // namespace
+}  // namespace state_file_test
 }  // namespace driftlock

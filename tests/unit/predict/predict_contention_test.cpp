@@ -4,7 +4,7 @@
 #include "tools/eval/methods/contention_replay.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_contention_test {
 
 TraceOptions trace_of(TraceKind kind, double affinity, std::uint64_t seed) {
   TraceOptions options;
@@ -122,5 +122,5 @@ TEST(Contention, TheSameSeedGivesTheSameTrace) {
   }
 }
 
-}  // namespace
+}  // namespace predict_contention_test
 }  // namespace driftlock

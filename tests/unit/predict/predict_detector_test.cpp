@@ -10,7 +10,7 @@
 #include "tools/eval/methods/evaluation.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_detector_test {
 
 // A cloud of normals; every fiftieth row lies on a shell around it.
 struct Cloud {
@@ -181,5 +181,5 @@ TEST(CombinedStream, ExplainsByFeature) {
   EXPECT_FALSE(model.alarm(model.score(row), 1e-2));
 }
 
-}  // namespace
+}  // namespace predict_detector_test
 }  // namespace driftlock

@@ -7,7 +7,7 @@
 #include "tools/eval/methods/liveness.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_liveness_test {
 
 constexpr Nanoseconds kPeriod = 100 * kMillisecond;
 
@@ -123,5 +123,5 @@ TEST(AdaptiveLiveness, RequestsOfOneInstantAreOneHeartbeat) {
   EXPECT_EQ(liveness.gaps(), 99U);
 }
 
-}  // namespace
+}  // namespace predict_liveness_test
 }  // namespace driftlock

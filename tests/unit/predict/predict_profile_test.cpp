@@ -8,7 +8,7 @@
 #include "src/predict/profile.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_profile_test {
 
 constexpr std::uint64_t kSession = 0x51;
 
@@ -218,5 +218,5 @@ TEST(ProfileTable, ReachesAsFarAsTheHighestPlaceUsed) {
   EXPECT_EQ(table.reached(), 42U);
 }
 
-}  // namespace
+}  // namespace predict_profile_test
 }  // namespace driftlock

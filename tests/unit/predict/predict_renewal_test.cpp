@@ -6,7 +6,7 @@
 #include "src/predict/renewal_policy.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_renewal_test {
 
 constexpr Nanoseconds kTerm = 5 * kSecond;
 constexpr std::size_t kSessions = 16;
@@ -228,5 +228,5 @@ TEST_F(RenewalPolicyTest, AClientsBudgetBoundsTheRequests) {
   EXPECT_GT(policy_.summary().out_of_budget, 0U);
 }
 
-}  // namespace
+}  // namespace predict_renewal_test
 }  // namespace driftlock

@@ -6,7 +6,7 @@
 #include "src/predict/predictor.hpp"
 
 namespace driftlock {
-namespace {
+namespace predict_score_test {
 
 using Change = std::function<void(ClientSample&)>;
 
@@ -110,5 +110,5 @@ TEST_F(Scoring, ForestAndSvmDecideOnceTheyHaveLearnt) {
   }
 }
 
-}  // namespace
+}  // namespace predict_score_test
 }  // namespace driftlock

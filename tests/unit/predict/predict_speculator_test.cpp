@@ -3,7 +3,7 @@
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
-namespace {
+namespace predict_speculator_test {
 
 class Speculating : public EngineFixture {
  protected:
@@ -54,5 +54,5 @@ TEST_F(Speculating, KeepsNothingWhereItOnlyLearns) {
   EXPECT_EQ(speculator_.figures().prepared.read(), 0U);
 }
 
-}  // namespace
+}  // namespace predict_speculator_test
 }  // namespace driftlock::test

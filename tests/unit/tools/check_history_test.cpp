@@ -8,7 +8,7 @@
 #include "tests/sim/history/lock_model.hpp"
 
 namespace driftlock::check {
-namespace {
+namespace check_history_test {
 
 constexpr std::uint32_t kShared = 1;
 
@@ -322,5 +322,5 @@ TEST(Linearizability, TheNextTokenOfTheClientBeforeIsAnotherState) {
   EXPECT_NE(LockModel::hash(first), LockModel::hash(second));
 }
 
-}  // namespace
+}  // namespace check_history_test
 }  // namespace driftlock::check

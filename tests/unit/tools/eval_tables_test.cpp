@@ -6,7 +6,7 @@
 #include "tools/eval/csv.hpp"
 
 namespace driftlock::eval {
-namespace {
+namespace eval_tables_test {
 
 Result<Cells> cells_of(std::string_view text) {
   const int file = memfd_create("table", 0);
@@ -33,5 +33,5 @@ TEST(Tables, NumbersThatReadInTwoWaysAreRefused) {
   EXPECT_FALSE(cells_of("load;label\n1,5;0\n2.5;1\n").ok());
 }
 
-}  // namespace
+}  // namespace eval_tables_test
 }  // namespace driftlock::eval

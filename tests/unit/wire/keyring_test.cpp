@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace driftlock {
-namespace {
+namespace keyring_test {
 
 ClientKey client(std::uint64_t id, std::uint64_t secret) {
   return {id, "", SecretKey{{secret}}};
@@ -34,5 +34,5 @@ TEST(Keyring, PlacesCanBeUsedUp) {
   EXPECT_TRUE(after->succeeded_by({client(1, 1), client(2, 2)}));
 }
 
-}  // namespace
+}  // namespace keyring_test
 }  // namespace driftlock

@@ -5,7 +5,7 @@
 #include <random>
 
 namespace driftlock {
-namespace {
+namespace mac_portable_test {
 
 TEST(PortableMac, IsTheLibrarysAtEveryLength) {
   std::mt19937_64 random(1);
@@ -18,5 +18,5 @@ TEST(PortableMac, IsTheLibrarysAtEveryLength) {
   }
 }
 
-}  // namespace
+}  // namespace mac_portable_test
 }  // namespace driftlock

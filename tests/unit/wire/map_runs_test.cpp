@@ -6,7 +6,7 @@
 #include "src/wire/slots.hpp"
 
 namespace driftlock::wire {
-namespace {
+namespace map_runs_test {
 
 constexpr std::size_t kTableAt = 4 + 2 * 8;
 constexpr std::size_t kIpv6Bytes = 32;
@@ -54,5 +54,5 @@ TEST(MapRuns, RunsMustAddUpToAllSlots) {
   EXPECT_FALSE(unpack_map(runs));
 }
 
-}  // namespace
+}  // namespace map_runs_test
 }  // namespace driftlock::wire

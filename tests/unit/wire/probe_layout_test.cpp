@@ -7,7 +7,7 @@
 #include "src/wire/requests.hpp"
 
 namespace driftlock {
-namespace {
+namespace probe_layout_test {
 
 static_assert(PROBE_WIRE_MAGIC == wire::kMagic);
 static_assert(PROBE_WIRE_VERSION == wire::kVersion);
@@ -50,5 +50,5 @@ TEST(ProbeLayout, LogarithmIsExact) {
   }
 }
 
-}  // namespace
+}  // namespace probe_layout_test
 }  // namespace driftlock

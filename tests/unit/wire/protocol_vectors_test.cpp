@@ -12,7 +12,7 @@
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
-namespace {
+namespace protocol_vectors_test {
 
 using nlohmann::ordered_json;
 
@@ -468,8 +468,7 @@ std::string all_vectors() {
 }
 
 TEST(ProtocolVectors, AreWhatThisCodeDoes) {
-  const char* path = std::getenv("DRIFTLOCK_VECTORS");
-  ASSERT_NE(path, nullptr) << "DRIFTLOCK_VECTORS says where docs/protocol-vectors.json is";
+  const char* path = DRIFTLOCK_SOURCE_ROOT "/docs/protocol-vectors.json";
   const std::string expected = all_vectors();
   if (std::getenv("DRIFTLOCK_UPDATE_VECTORS") != nullptr) std::ofstream(path) << expected;
   std::ifstream file(path);
@@ -480,5 +479,5 @@ TEST(ProtocolVectors, AreWhatThisCodeDoes) {
       << " anew, and docs/protocol.md wants a look";
 }
 
-}  // namespace
+}  // namespace protocol_vectors_test
 }  // namespace driftlock

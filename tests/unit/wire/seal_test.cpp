@@ -10,12 +10,11 @@
 #include "hw/client/key_file.hpp"
 
 namespace driftlock {
-namespace {
+namespace seal_test {
 
 std::vector<std::uint8_t> bytes(const char* name) {
-  const char* path = std::getenv("DRIFTLOCK_VECTORS");
-  const std::string digits =
-      nlohmann::json::parse(std::ifstream(path != nullptr ? path : "")).at(name);
+  const char* path = DRIFTLOCK_SOURCE_ROOT "/docs/encryption-vectors.json";
+  const std::string digits = nlohmann::json::parse(std::ifstream(path)).at(name);
   std::vector<std::uint8_t> all;
   for (std::size_t i = 0; i < digits.size(); i += 2)
     all.push_back(static_cast<std::uint8_t>(std::stoi(digits.substr(i, 2), nullptr, 16)));
@@ -49,5 +48,5 @@ TEST(Seal, ADatagramKeepsItsLengthAndEveryByteCounts) {
   EXPECT_TRUE(unseal_datagram(key("encryption_key"), datagram));
 }
 
-}  // namespace
+}  // namespace seal_test
 }  // namespace driftlock

@@ -9,7 +9,7 @@
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
-namespace {
+namespace wire_test {
 
 std::vector<std::uint8_t> request_datagram(std::size_t op_count) {
   std::vector<std::uint8_t> bytes(wire::datagram_bytes(op_count));
@@ -120,5 +120,5 @@ TEST(Mac, BatchAnswersEveryDatagramWhateverTheLengths) {
   }
 }
 
-}  // namespace
+}  // namespace wire_test
 }  // namespace driftlock

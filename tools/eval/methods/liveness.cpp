@@ -180,9 +180,9 @@ class Bertier final : public FailureDetector {
   double variation_ = 0.0;
 };
 
-class Ours final : public FailureDetector {
+class OurLiveness final : public FailureDetector {
  public:
-  explicit Ours(double rate) : rate_(rate) {}
+  explicit OurLiveness(double rate) : rate_(rate) {}
   void arrived(Nanoseconds now_ns) override { liveness_.arrived(now_ns); }
   [[nodiscard]] Nanoseconds suspect_at() const override { return liveness_.suspect_at(rate_); }
 
@@ -217,7 +217,7 @@ std::unique_ptr<FailureDetector> make_detector(std::string_view kind, double par
   if (kind == "chen") return std::make_unique<Chen>(parameter, false);
   if (kind == "2w") return std::make_unique<Chen>(parameter, true);
   if (kind == "bertier") return std::make_unique<Bertier>(parameter);
-  if (kind == "ours") return std::make_unique<Ours>(parameter);
+  if (kind == "ours") return std::make_unique<OurLiveness>(parameter);
   return nullptr;
 }
 

@@ -8,7 +8,7 @@
 namespace driftlock::cli {
 namespace {
 
-using Kind = LogLine::Kind;
+using LogKind = LogLine::Kind;
 
 // What one process has written of one clock.
 class LoggedClock {
@@ -22,13 +22,13 @@ class LoggedClock {
 
   void add(const LogLine& line, std::size_t number) {
     last_line_ = number;
-    const bool resumes = std::exchange(interrupted_, line.kind == Kind::kState);
-    if (line.kind == Kind::kState) return record_.add_event(ClockEvent::Kind::kState, line.text);
+    const bool resumes = std::exchange(interrupted_, line.kind == LogKind::kState);
+    if (line.kind == LogKind::kState) return record_.add_event(ClockEvent::Kind::kState, line.text);
     if (!line.text.empty() && line.text != reference_) {
       reference_ = line.text;
       record_.add_event(ClockEvent::Kind::kReference, "follows " + reference_);
     }
-    if (line.kind == Kind::kReference) return;
+    if (line.kind == LogKind::kReference) return;
     add_reading(line);
     // chronyd's "Max. error" is that of the time before the line: at first, of no synchronization.
     Reading& reading = record_.readings.back();
@@ -113,11 +113,11 @@ class LoggedClock {
       record_.add_event(ClockEvent::Kind::kStep,
                         "servo state s1 (step) at an offset of " + time_text(line.reading.value));
     }
-    if (line.kind == Kind::kOffset) record_.column = line.column;
+    if (line.kind == LogKind::kOffset) record_.column = line.column;
     record_.readings.emplace_back(line.reading).time_s = time_of(line);
     uptime_s_ = line.uptime_s;
     const Sort single = line.servo == LogLine::Servo::kLocked ? kLocked : kUnlocked;
-    sorts_.push_back(line.kind == Kind::kSummary ? kSummary : single);
+    sorts_.push_back(line.kind == LogKind::kSummary ? kSummary : single);
   }
 
   ClockRecord record_;
@@ -196,7 +196,7 @@ Result<ClockRecords> read_daemon_log(table::TextFile& file, const SeriesOptions&
     table::split(text, table::kBlanks, fields);
     std::optional<LogLine> line = parse_log_line(text, fields);
     if (!line) continue;
-    if (!options.column.empty() && line->kind == Kind::kOffset) {
+    if (!options.column.empty() && line->kind == LogKind::kOffset) {
       if (Status chosen = choose_field(*line, fields, options); !chosen.ok()) return chosen.error();
     }
     const auto [place, is_new] =

@@ -10,7 +10,7 @@
 namespace driftlock::cli {
 namespace {
 
-using Kind = ClockEvent::Kind;
+using EntryKind = ClockEvent::Kind;
 constexpr std::string_view kTickLength = "ns_per_tick ";
 
 // Local time by nominal ticks, less the source's, since the first sample after a restart.
@@ -101,19 +101,19 @@ class NodeEvents {
   void add(ClockRecord& record, const RecordingReader& reader, const ClockDecision& decision) {
     if (reader.begins_run()) {
       before_ = decision;
-      if (reader.number() == 0) record.add_event(Kind::kState, "node started");
+      if (reader.number() == 0) record.add_event(EntryKind::kState, "node started");
     }
     if (reader.header().reference != reference_ && !reader.header().reference.empty()) {
       reference_ = reader.header().reference;
-      record.add_event(Kind::kReference, "follows " + reference_);
+      record.add_event(EntryKind::kReference, "follows " + reference_);
     }
     const std::string change = describe_change(before_, decision);
     const bool suspect = decision.state == ClockState::kSuspect;
     if (decision.steps > before_.steps) {
-      record.add_event(Kind::kStep, "node: " + change);
+      record.add_event(EntryKind::kStep, "node: " + change);
     } else if (!change.empty() &&
                (before_.state != ClockState::kSuspect || decision.state != ClockState::kSync)) {
-      record.add_event(suspect ? Kind::kOutlier : Kind::kState, "node: " + change);
+      record.add_event(suspect ? EntryKind::kOutlier : EntryKind::kState, "node: " + change);
     }
     record.times_lost += decision.state == ClockState::kLost && !change.empty() ? 1 : 0;
     before_ = decision;

@@ -9,7 +9,7 @@
 namespace driftlock {
 namespace {
 
-constexpr Nanoseconds kStartTaiNs = 1'700'000'000 * kSecond;
+constexpr Nanoseconds kFaultStartTaiNs = 1'700'000'000 * kSecond;
 constexpr Nanoseconds kNoiseNs = 50;
 constexpr Nanoseconds kSandwichNs = 200;
 constexpr Nanoseconds kErrorNs = 1'000;      // what the source admits to
@@ -53,7 +53,7 @@ class Run {
  public:
   explicit Run(const FaultRunOptions& options)
       : options_(options),
-        source_(oscillator_of(options.noise), kStartTaiNs, options.seed),
+        source_(oscillator_of(options.noise), kFaultStartTaiNs, options.seed),
         model_(model_options(options)),
         random_(options.seed + 1) {
     healthy();

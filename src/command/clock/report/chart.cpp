@@ -6,17 +6,18 @@
 namespace driftlock::cli {
 namespace {
 
-using Scale = Axis::Scale;
+using AxisScale = Axis::Scale;
 constexpr double kTicksMax = 5.0;  // what a phone has room for
 
 bool is_logarithmic(const Axis& axis) {
-  return axis.scale != Scale::kMoments && axis.scale != Scale::kNanoseconds;
+  return axis.scale != AxisScale::kMoments && axis.scale != AxisScale::kNanoseconds;
 }
 
 double step_of(const Axis& axis, double span) {
   const double least = span / kTicksMax;
   if (is_logarithmic(axis)) return std::ceil(least);
-  if (axis.scale == Scale::kMoments && (axis.calendar != table::Calendar::kNone || span > 10'000)) {
+  if (axis.scale == AxisScale::kMoments &&
+      (axis.calendar != table::Calendar::kNone || span > 10'000)) {
     for (const double step :
          {1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10'800, 21'600, 43'200}) {
       if (step >= span / (kTicksMax - 1)) return step;
@@ -52,15 +53,15 @@ std::string nanoseconds_label(double ns) {
 
 std::string label_of(const Axis& axis, double value, double step) {
   switch (axis.scale) {
-    case Scale::kMoments:
+    case AxisScale::kMoments:
       return moment_label(axis.calendar, value, step);
-    case Scale::kNanoseconds:
+    case AxisScale::kNanoseconds:
       return nanoseconds_label(value);
-    case Scale::kLogNanoseconds:
+    case AxisScale::kLogNanoseconds:
       return nanoseconds_label(std::pow(10.0, value));
-    case Scale::kLogSeconds:
+    case AxisScale::kLogSeconds:
       return formatted("%g", std::pow(10.0, value));
-    case Scale::kLogRatio:
+    case AxisScale::kLogRatio:
       break;
   }
   return formatted("1e%.0f", value + 0.0);
@@ -78,9 +79,10 @@ void fit_axis(Axis& axis, std::vector<Trace>& traces, double Point::*coordinate)
     }
   }
   if (std::isnan(low)) return;
-  const double share = axis.scale == Scale::kMoments ? 0.005 : 0.04;
+  const double share = axis.scale == AxisScale::kMoments ? 0.005 : 0.04;
   const double margin = std::max(high > low ? share * (high - low) : 1.0, 1e-12 * std::fabs(high));
-  const bool decades = is_logarithmic(axis) && (axis.scale != Scale::kLogSeconds || high - low < 2);
+  const bool decades =
+      is_logarithmic(axis) && (axis.scale != AxisScale::kLogSeconds || high - low < 2);
   low = decades ? std::floor(low - 1e-9 * (high == low)) : low - margin;
   high = decades ? std::ceil(high) : high + margin;
   const double step = step_of(axis, high - low);

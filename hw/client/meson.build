@@ -1,0 +1,10 @@
+hw_client_sources = files(
+  'connect.cpp',
+  'election.cpp',
+  'key_file.cpp',
+  'node_path.cpp',
+  'process_description.cpp',
+  'server_names.cpp',
+  'system_transport.cpp',
+  'udp_transport.cpp',
+)

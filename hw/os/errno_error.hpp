@@ -1,0 +1,16 @@
+// The Error of a system call that has just failed.
+#pragma once
+
+#include <cerrno>
+#include <cstring>
+#include <string>
+
+#include "src/base/result.hpp"
+
+namespace driftlock {
+
+[[nodiscard]] inline Error errno_error(const std::string& what) {
+  return Error{what + ": " + std::strerror(errno)};
+}
+
+}  // namespace driftlock

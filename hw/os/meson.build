@@ -1,0 +1,9 @@
+hw_os_lib = static_library('driftlock_hw_os',
+  'cpu_quota.cpp',
+  'interface.cpp',
+  'socket_address.cpp',
+  'table_memory.cpp',
+  'this_process.cpp',
+  'tick_counter.cpp',
+  dependencies: wire_dep)
+hw_os_dep = declare_dependency(link_with: hw_os_lib, dependencies: wire_dep)

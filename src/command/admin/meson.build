@@ -1,0 +1,11 @@
+command_admin_lib = static_library('driftlock_command_admin',
+  'admin_socket.cpp',
+  'ask.cpp',
+  'clock_evidence.cpp',
+  'cluster.cpp',
+  'holders.cpp',
+  'live_clock.cpp',
+  'manage.cpp',
+  'top.cpp',
+  dependencies: [hw_client_dep, json_dep],
+  override_options: wiring)

@@ -1,0 +1,11 @@
+lock_ops_lib = static_library('driftlock_lock_ops',
+  'acquire.cpp',
+  'answers.cpp',
+  'cancel.cpp',
+  'claimants.cpp',
+  'convert.cpp',
+  'grant_again.cpp',
+  'path_reports.cpp',
+  'reclaim.cpp',
+  'release.cpp',
+  dependencies: wire_dep)

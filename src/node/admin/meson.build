@@ -1,0 +1,11 @@
+node_admin_lib = static_library('driftlock_node_admin',
+  'admin.cpp',
+  'admin_answers.cpp',
+  'admin_orders.cpp',
+  'client_answers.cpp',
+  'clock_answers.cpp',
+  'cluster_answers.cpp',
+  'cluster_problems.cpp',
+  'readiness.cpp',
+  dependencies: [cluster_dep, predict_dep, json_dep, prometheus_dep],
+  override_options: wiring)
