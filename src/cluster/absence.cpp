@@ -69,8 +69,7 @@ void Resumption::begin_absence(const Absence& absence) {
 
 void Resumption::renewed(Nanoseconds confirmed_at_ns, const MemberOptions& options, Peers& peers,
                          const ClockReading& now) {
-  const Nanoseconds absent_after_ns = std::max(options.grace_ns, 2 * options.ownership_ns);
-  if (now.tai.earliest > saturating_add(confirmed_at_ns, absent_after_ns))
+  if (now.tai.earliest > saturating_add(confirmed_at_ns, options.absence_ns()))
     listens_until_ns_ = kNever;
   if (listens_until_ns_ == kNever) {
     renumbers_ = false;
@@ -83,13 +82,6 @@ void Resumption::renewed(Nanoseconds confirmed_at_ns, const MemberOptions& optio
 bool Resumption::listens(const Peers& peers, const ClockReading& now) const {
   if (listens_until_ns_ == kNever) return true;
   return !renumbers_ && now.tai.earliest <= listens_until_ns_ && misses_a_peer(peers, now);
-}
-
-bool Resumption::allow_for_unheard(const NodeRecord& self, Nanoseconds term_ns, const Peers& peers,
-                                   const SlotMap& map, const ClockReading& now) {
-  const std::optional<Unheard> found = unheard_during(absence_, self, term_ns, peers, map, now);
-  if (found) unheard_.raise(*found);
-  return found.has_value();
 }
 
 }  // namespace driftlock::cluster

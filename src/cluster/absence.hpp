@@ -59,10 +59,8 @@ class Resumption {
                const ClockReading& now);
   // True before that renewal, and while a silent peer has time left to be heard.
   [[nodiscard]] bool listens(const Peers& peers, const ClockReading& now) const;
-  // Adds unheard_during() to unheard(). False if there is nothing to add.
-  [[nodiscard]] bool allow_for_unheard(const NodeRecord& self, Nanoseconds term_ns,
-                                       const Peers& peers, const SlotMap& map,
-                                       const ClockReading& now);
+  [[nodiscard]] const Absence& absence() const { return absence_; }
+  void allow_for(const Unheard& found) { unheard_.raise(found); }
   [[nodiscard]] const Unheard& unheard() const { return unheard_; }
   void renumber() { renumbers_ = true; }
   [[nodiscard]] bool must_renumber() const { return renumbers_; }

@@ -59,9 +59,8 @@ void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReadi
 }
 
 void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram) {
-  const auto peer = member_.peers().find(to);
-  if (peer == member_.peers().end() || peer->second.record.id == 0) return;  // no address is known
-  host_.send(peer->second.record.peer_endpoint(), channel_.protect(std::move(datagram)));
+  if (const auto address = member_.address_of(to))
+    host_.send(*address, channel_.protect(std::move(datagram)));
 }
 
 void ClusterNode::move(std::uint16_t slot, NodeId to) {

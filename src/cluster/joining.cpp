@@ -27,8 +27,7 @@ Nanoseconds Joining::joins_after(const SlotMap* map, const KnownPast& past) cons
   if (found_.identity == self_.identity) return kLongAgo;
   // An empty coordinator may have been emptied. A node that remembers nothing lets the others go
   // first, unless it was told that the service is new and the coordinator answered at once.
-  const bool may_be_emptied = self_.unknown_leases_ns != 0 || was_unanswered_;
-  if (map == nullptr && past.highest_epoch == 0 && may_be_emptied) {
+  if (map == nullptr && past.map_version == 0 && past_is_unknown()) {
     return saturating_add(found_.read_at_ns,
                           options_.grace_ns + options_.quiet_ns() + 2 * options_.ownership_ns);
   }
@@ -55,7 +54,7 @@ Unheard Joining::inherited(bool has_map, const ClockReading& now) const {
     given.raise(
         {0, saturating_add(found_.record->horizon_tai_ns, on_disk ? 0 : found_.record->grace_ns)});
   }
-  if (!has_map && self_.unknown_leases_ns != 0) {
+  if (!has_map && past_is_unknown()) {
     const Nanoseconds from_ns = std::min(found_.read_at_ns, now.tai.latest);
     given.raise({self_.unknown_epoch, saturating_add(from_ns, self_.unknown_leases_ns)});
   }

@@ -46,6 +46,9 @@ class Joining {
   [[nodiscard]] bool has_predecessor() const {
     return found_.record && found_.identity != self_.identity;
   }
+  [[nodiscard]] bool past_is_unknown() const {
+    return self_.unknown_leases_ns != 0 || (was_unanswered_ && self_.epoch_seen == 0);
+  }
 
   const MemberOptions& options_;
   const Incarnation self_;

@@ -17,6 +17,7 @@ struct KnownPast {
   Nanoseconds leases_until_ns = kLongAgo;  // of clients, in any slot
   // The ownership leases of before are over, and no map has passed `map_version` since.
   bool restore_is_waited_out = false;
+  bool skips_epochs = false;  // before it joins
 
   // True if a coordinator with this map may have been restored unseen.
   [[nodiscard]] bool is_ahead_of(std::uint64_t version) const {

@@ -28,6 +28,7 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
       joining_(options_, self),
       lease_(options_, peers_),
       resumption_({.epoch = self.epoch_seen}),
+      quorum_(self.record.id, self.voters),
       moves_(options_, notes_) {
   DRIFTLOCK_ASSERT(self_.id != 0 && self_.shards != 0 && identity_.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
@@ -61,7 +62,7 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
       return;
   }
   // An overdue request waits for an answer, which wakes the member.
-  for (const Nanoseconds due_ns : {due_.request_ns, due_.question_ns}) {
+  for (const Nanoseconds due_ns : {due_.request_ns, due_.question_ns, due_.vote_ns}) {
     if (due_ns > middle) wake(due_ns);
   }
 }
@@ -96,6 +97,7 @@ void Member::check_lease(const ClockReading& now) {
   if (has_stalled || now.tai.latest < running_since_ns_) running_since_ns_ = now.tai.latest;
   if (lease_.check_lapse(now)) {
     ++counters_.absences;
+    quorum_.begin_round();
     resumption_.begin_absence({confirmed_at(), past_.highest_epoch});
   }
   const OwnershipLease::Change change = lease_.check(now);
@@ -167,13 +169,15 @@ void Member::answered(const CoordinatorAnswer& answer) {
   if (!asked) return;
   wake(now.tai.middle());
   if (!answer.reached) {
-    joining_.unanswered(revisions_.map == 0 && past_.highest_epoch == 0);
+    joining_.unanswered(revisions_.map == 0 && past_.map_version == 0);
     notes_.unanswered(answer.trouble);
     if (asked->purpose == Purpose::kRenew) ++counters_.renewals_failed;
     return;
   }
   notes_.answered();
   if (now.state != ClockState::kLost) {
+    if (was_away(now)) quorum_.begin_round();
+    answered_at_ns_ = now.tai.earliest;
     round_trip_ns_ = std::clamp<Nanoseconds>(
         saturating_add(now.tai.latest, -asked->begun_latest_ns), 0, options_.grace_ns);
   }
@@ -199,6 +203,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
   if (answer.succeeded && joins) {
     revisions_.identity = answer.revision;
     phase_ = MemberPhase::kMember;
+    past_.skips_epochs = false;
     notes_.joined();
   }
   // A watch may have told of a newer map already.
@@ -277,6 +282,11 @@ void Member::judge_clock(bool may_take_over, bool hands_over) {
 
 void Member::leave() {
   if (phase_ == MemberPhase::kMember) phase_ = MemberPhase::kLeaving;
+}
+
+void Member::remove(NodeId node) {
+  removed_ = node;
+  quorum_.remove(node);
 }
 
 // Not while that node has standing: it would no longer be asked for promises.

@@ -4,7 +4,7 @@
 //
 // Member keeps the map and the records as the coordinator told them, and writes to it. Its parts
 // decide: Joining when it may begin, OwnershipLease until when it may serve, Moves which slots it
-// hands over, Resumption when it may go on after a lapse.
+// hands over, Resumption when it may go on after a lapse, EpochQuorum when it may skip epochs.
 //
 // Time. Member reads its clock once for everything it is told, after it was told. So nothing is
 // judged by a reading older than itself, however long the thread stood still.
@@ -23,6 +23,7 @@
 
 #include "src/cluster/absence.hpp"
 #include "src/cluster/coordinator.hpp"
+#include "src/cluster/epoch_quorum.hpp"
 #include "src/cluster/joining.hpp"
 #include "src/cluster/known_past.hpp"
 #include "src/cluster/member_options.hpp"
@@ -112,8 +113,8 @@ class Member {
   void yielded();
   void end_yield() { set_unfit(kIsUnreached, false); }
   void leave();  // after a drain: deletes this node's record
-  // Deletes the record of that node, if it is silent and owns nothing.
-  void remove(NodeId node) { removed_ = node; }
+  // Takes that node's vote away, and deletes its record if it is silent and owns nothing.
+  void remove(NodeId node);
   // Clients say that they do not reach that node: it is told, and checks with its own clients.
   void report_unreachable(NodeId node);
   [[nodiscard]] bool take_yield_hint() { return std::exchange(yield_hint_, false); }
@@ -141,6 +142,8 @@ class Member {
     return phase_ == MemberPhase::kOusted ? other_ : self_;
   }
   [[nodiscard]] const Peers& peers() const { return peers_; }
+  [[nodiscard]] const Voters& voters() const { return quorum_.voters(); }  // to be kept on disk
+  [[nodiscard]] std::optional<Endpoint> address_of(NodeId node) const;
   [[nodiscard]] const Counters& counters() const { return counters_; }
   [[nodiscard]] Nanoseconds confirmed_at() const { return lease_.written().asked_at_ns; }
   // Of the last request that the coordinator answered.
@@ -167,6 +170,7 @@ class Member {
     Nanoseconds request_ns = kLongAgo;   // the next renewal, read or join, at the earliest
     Nanoseconds question_ns = kLongAgo;  // to the peers
     Nanoseconds rejoin_ns = kNever;      // after a restore
+    Nanoseconds vote_ns = kLongAgo;      // the next question to the voters
     bool renewal = false;                // although promises carry the lease
   };
 
@@ -178,6 +182,10 @@ class Member {
   void settle(const PendingRequest& asked, const CoordinatorAnswer& answer,
               const ClockReading& now);
   void applied(const PendingRequest& asked, std::int64_t revision, const ClockReading& now);
+  // Whether the coordinator has been silent for as long as a restore takes.
+  [[nodiscard]] bool was_away(const ClockReading& now) const {
+    return now.tai.earliest > saturating_add(answered_at_ns_, options_.absence_ns());
+  }
   void check_lease(const ClockReading& now);
   void set_unfit(Unfit reason, bool holds);
   void consider_removal(const ClockReading& now);
@@ -188,7 +196,8 @@ class Member {
   void consider_join(const ClockReading& now);
   void begin_join(const ClockReading& now);
   void consider_resuming(const ClockReading& now);
-  [[nodiscard]] bool allow_for_unheard(const ClockReading& now);
+  [[nodiscard]] std::optional<Unheard> find_unheard(const ClockReading& now) const;
+  [[nodiscard]] bool agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now);
   void was_put_back();
   void wait_for_old_leases(const ClockReading& now);
   void begin_anew();
@@ -204,6 +213,8 @@ class Member {
 
   // member_peers.cpp: promises
   void ask_peers(const ClockReading& now);
+  void ask_voters(const ClockReading& now);
+  [[nodiscard]] PeerMessage news_to(NodeId node) const;
   void promise(const PeerMessage& message, const ClockReading& now);
 
   // member_map.cpp: changes of the map
@@ -231,6 +242,7 @@ class Member {
   std::uint64_t last_id_ = 0;  // of requests and hand-overs
   PendingRequests open_;
   Nanoseconds round_trip_ns_ = 0;
+  Nanoseconds answered_at_ns_ = kLongAgo;  // `earliest`
   std::deque<CoordinatorRequest> requests_;
   std::deque<PeerMessage> messages_;
   Notes notes_;
@@ -246,6 +258,7 @@ class Member {
   Joining joining_;
   OwnershipLease lease_;
   Resumption resumption_;
+  EpochQuorum quorum_;
   Moves moves_;
 
   std::bitset<kUnfitCount> unfit_;

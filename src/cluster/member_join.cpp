@@ -55,10 +55,9 @@ void Member::begin_join(const ClockReading& now) {
   past_.highest_epoch = std::max(past_.highest_epoch, given.epoch);
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->lease_end_tai_ns : kLongAgo);
-  if (!past_.restore_is_waited_out && allow_for_unheard(now) && map_.count_of(self_.id) != 0) {
-    given.raise(resumption_.unheard());
-    past_.highest_epoch = std::max(past_.highest_epoch, given.epoch);
-  }
+  const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
+  if ((unheard || past_.skips_epochs) && !agree_on_gap(unheard, now)) return begin_read(now);
+  if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = write_record(Purpose::kJoin, now);
@@ -70,12 +69,14 @@ void Member::begin_join(const ClockReading& now) {
 
 // After a lapse, others may have had this node's slots in a state that the coordinator has lost.
 void Member::consider_resuming(const ClockReading& now) {
-  const Nanoseconds absent_after_ns = std::max(options_.grace_ns, 2 * options_.ownership_ns);
-  const bool is_renewed = now.tai.earliest <= saturating_add(confirmed_at(), absent_after_ns);
+  const bool is_renewed = now.tai.earliest <= saturating_add(confirmed_at(), options_.absence_ns());
   if (!is_renewed || past_.is_ahead_of(map_.version)) return;
   if (resumption_.listens(peers_, now)) return;
-  if (resumption_.must_renumber() || allow_for_unheard(now)) {
+  if (const auto unheard = find_unheard(now); unheard && !resumption_.must_renumber()) {
+    if (!agree_on_gap(unheard, now)) return;
     resumption_.renumber();
+  }
+  if (resumption_.must_renumber()) {
     Unheard given = resumption_.unheard();
     given.raise({0, lease_.horizon()});
     if (const auto map = renumbered(map_, self_.id, given, past_.highest_epoch)) {
@@ -85,20 +86,45 @@ void Member::consider_resuming(const ClockReading& now) {
     }
   }
   if (now.tai.latest >= lease_.end()) return;  // the next renewal has a longer term
+  notes_.joined();
   lease_.resume();
   check_lease(now);
 }
 
-bool Member::allow_for_unheard(const ClockReading& now) {
-  const std::uint32_t epoch = resumption_.unheard().epoch;
-  const Nanoseconds term_ns = lease_.horizon_wanted() - now.tai.latest;
-  if (!resumption_.allow_for_unheard(self_, term_ns, peers_, map_, now)) return false;
-  if (map_.count_of(self_.id) != 0 && resumption_.unheard().epoch > epoch) {
-    notes_.add(
-        "a node that may have had this one's slots is not heard: they get new epochs, and grant "
-        "nothing fresh for one lease term");
+std::optional<Unheard> Member::find_unheard(const ClockReading& now) const {
+  Absence absence = resumption_.absence();
+  // An epoch that is not in the map may have been used in a lost state.
+  if (past_.highest_epoch > map_.highest_epoch()) absence.epoch = past_.highest_epoch;
+  return unheard_during(absence, self_, lease_.horizon_wanted() - now.tai.latest, peers_, map_,
+                        now);
+}
+
+// Others may have given epochs that no majority has heard of. True once this node may go on above
+// them.
+bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now) {
+  if (was_away(now)) return false;
+  if (quorum_.may_propose()) {
+    if (past_.skips_epochs && past_.highest_epoch < kEpochEnd / 2)
+      past_.highest_epoch += kEpochsLeftOut;
+    if (unheard) resumption_.allow_for(*unheard);
+    if (unheard && map_.count_of(self_.id) != 0) {
+      notes_.add(
+          "a node that may have had this one's slots is not heard: they get new epochs, and grant "
+          "nothing fresh for one lease term");
+    }
+    past_.highest_epoch = std::max(past_.highest_epoch, resumption_.unheard().epoch);
+    quorum_.proposed();
   }
-  return true;
+  if (quorum_.accepts(past_.highest_epoch)) return true;
+  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
+  if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
+    notes_.kept_out(
+        "etcd may have lost epochs, so this node waits for a majority of its cluster. Silent "
+        "nodes: " +
+            ids + ". Start them; if one is gone for good, run `driftlock cluster remove ID` here",
+        true);
+  }
+  return false;
 }
 
 // Every node may serve by the lost state until the ownership leases of that state are over. Nobody
@@ -129,8 +155,8 @@ void Member::wait_for_old_leases(const ClockReading& now) {
 }
 
 void Member::begin_anew() {
-  // Others may have given epochs that this node never heard of.
-  if (past_.highest_epoch < kEpochEnd / 2) past_.highest_epoch += kEpochsLeftOut;
+  past_.skips_epochs = true;
+  quorum_.begin_round();
   past_.map_version = newest_version();
   past_.restore_is_waited_out = true;
   past_.leases_until_ns = std::max({past_.leases_until_ns, horizon(), self_.horizon_tai_ns});

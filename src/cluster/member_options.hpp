@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "src/cluster/records/identity.hpp"
@@ -23,7 +24,12 @@ struct MemberOptions {
 
   // Between two renewals at the coordinator, while promises carry the lease.
   [[nodiscard]] Nanoseconds quiet_ns() const { return std::min(kSecond, grace_ns / 3); }
+  // After a silence of this length, the coordinator may have been restored.
+  [[nodiscard]] Nanoseconds absence_ns() const { return std::max(grace_ns, 2 * ownership_ns); }
 };
+
+// The other nodes of the cluster, with their addresses for peers: see EpochQuorum.
+using Voters = std::map<NodeId, Endpoint>;
 
 // The node that starts, and what its state directory remembers.
 struct Incarnation {
@@ -35,6 +41,7 @@ struct Incarnation {
   // long to wait for earlier leases.
   std::uint32_t unknown_epoch = 0;
   Nanoseconds unknown_leases_ns = 0;
+  Voters voters{};
 };
 
 }  // namespace driftlock::cluster

@@ -36,11 +36,33 @@ void Member::read_records() {
 std::optional<PeerMessage> Member::news_for(const PeerMessage& message) const {
   const bool knows = is_member() || phase_ == MemberPhase::kPutBack;
   if (message.op != PeerOp::kEnquire || !knows) return std::nullopt;
-  return PeerMessage{.op = PeerOp::kNews,
-                     .from = self_.id,
-                     .to = message.from,
-                     .map_version = newest_version(),
-                     .highest_epoch = past_.highest_epoch};
+  return news_to(message.from);
+}
+
+PeerMessage Member::news_to(NodeId node) const {
+  return {.op = PeerOp::kNews,
+          .from = self_.id,
+          .to = node,
+          .map_version = newest_version(),
+          .highest_epoch = past_.highest_epoch,
+          .horizon_tai_ns = std::max(horizon(), self_.horizon_tai_ns)};
+}
+
+// The news carry the proposal, and the answer to the enquiry confirms it.
+void Member::ask_voters(const ClockReading& now) {
+  due_.vote_ns = now.tai.middle() + options_.renew_ns / 4;
+  for (const auto& [id, address] : quorum_.voters()) {
+    messages_.push_back(news_to(id));
+    messages_.push_back({.op = PeerOp::kEnquire, .from = self_.id, .to = id});
+  }
+}
+
+std::optional<Endpoint> Member::address_of(NodeId node) const {
+  const auto peer = peers_.find(node);
+  if (peer != peers_.end() && peer->second.record.id != 0)
+    return peer->second.record.peer_endpoint();
+  const auto voter = voters().find(node);
+  return voter == voters().end() ? std::nullopt : std::optional(voter->second);
 }
 
 void Member::received(const PeerMessage& message) {
@@ -52,6 +74,7 @@ void Member::received(const PeerMessage& message) {
   if (message.highest_epoch < kEpochEnd) {
     past_.highest_epoch = std::max(past_.highest_epoch, message.highest_epoch);
   }
+  quorum_.heard(message.from, message.highest_epoch);
   const auto found = peers_.find(message.from);
   if (found == peers_.end()) return;
   PeerState& peer = found->second;

@@ -45,6 +45,7 @@ void Member::absorb(const CoordinatorAnswer& answer) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
   absorb_nodes(answer);
+  quorum_.follow(peers_, is_member() && may_serve(), clock_());
   open_.settle([this](const std::string& key) {
     if (key == keys_.map()) return revisions_.map;
     if (key == keys_.node(self_.id)) return revisions_.self;

@@ -101,12 +101,12 @@ End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
   for (;;) {
     pollfd waiting{signals, POLLIN, 0};
     const int ready = poll(&waiting, 1, timeout_ms);
+    node.record_peers();
     signalfd_siginfo info{};
     if (ready > 0 && read(signals, &info, sizeof(info)) == sizeof(info)) {
       if (info.ssi_signo != SIGHUP) return {static_cast<int>(info.ssi_signo), {}};
       static_cast<void>(node.reload_keys());  // the log has what was wrong
     }
-    node.record_peers();
     if (node.has_turned()) manager.tell("WATCHDOG=1");
     for (const Status& status : {node.watch_port(), node.check_past()}) {
       if (!status.ok())

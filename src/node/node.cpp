@@ -288,6 +288,7 @@ Status Node::open_cluster() {
        .leases_before_end_tai_ns = life_->leases_before().last(),
        .unknown_epoch = life_->floor().epoch,
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
+       .voters = former_peers_.voters(),
        .keys = cluster_keys_,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },

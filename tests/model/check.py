@@ -60,6 +60,8 @@ RUNS = [
     *(Run("put_back", guard, False) for guard in ("NO_WAITING", "NO_EPOCHS_SEEN")),
     Run("unheard"),
     *(Run("unheard", guard, False) for guard in ("NO_GAP", "NO_TERM")),
+    Run("restores"),
+    *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
 ]
 LONG_RUNS = [
     Run("leases", "DEATHS"),

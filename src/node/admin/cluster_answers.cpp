@@ -102,15 +102,20 @@ json wait_answers(const cluster::WaitList& waits) {
 
 json remove(ClusterThread& cluster, std::int64_t id) {
   const std::string who = "node " + std::to_string(id);
-  for (const ClusterReport::NodeLine& node : cluster.report().nodes) {
-    if (node.record.id != id) continue;
-    if (node.alive) return {{"error", who + " runs: stop it, and it leaves by itself"}};
-    if (node.slots != 0)
+  const ClusterReport report = cluster.report();
+  const auto node = static_cast<cluster::NodeId>(id);
+  bool is_known = node == id && report.voters.contains(node);
+  for (const ClusterReport::NodeLine& line : report.nodes) {
+    if (line.record.id != id) continue;
+    if (line.alive || node == report.self)
+      return {{"error", who + " runs: stop it, and it leaves by itself"}};
+    if (line.slots != 0 && report.serving)
       return {{"error", who + " still owns slots: wait until they are taken over"}};
-    cluster.remove(node.record.id);
-    return {{"removing", id}};
+    is_known = true;
   }
-  return {{"error", "there is no " + who}};
+  if (!is_known) return {{"error", "there is no " + who}};
+  cluster.remove(node);
+  return {{"removing", id}};
 }
 
 }  // namespace

@@ -13,6 +13,7 @@ namespace driftlock {
 namespace {
 
 constexpr const char* kPeersFile = "peers";
+constexpr const char* kVotersFile = "voters";
 
 // Every node answers a header of a version that it does not speak.
 bool is_a_node_at(const SocketAddress& address) {
@@ -48,6 +49,7 @@ Status FormerPeers::check() const {
     if (address && is_a_node_at(address->with_port(port))) living = address->with_port(port);
   }
   if (!living) {
+    std::remove((directory_ + "/" + kVotersFile).c_str());
     std::remove(path.c_str());
     return done();
   }
@@ -57,7 +59,30 @@ Status FormerPeers::check() const {
                path};
 }
 
+cluster::Voters FormerPeers::voters() const {
+  cluster::Voters voters;
+  std::ifstream file(directory_ + "/" + kVotersFile);
+  if (std::string former; !std::getline(file, former) || former != cluster_) return voters;
+  cluster::NodeId id = 0;
+  std::uint16_t port = 0;
+  for (std::string host; file >> id >> host >> port;) {
+    voters[id] = SocketAddress::parse(host).value_or(SocketAddress()).with_port(port).endpoint();
+  }
+  return voters;
+}
+
+void FormerPeers::record_voters(const cluster::Voters& voters) {
+  std::string text = cluster_ + "\n";
+  for (const auto& [id, address] : voters) {
+    text += std::to_string(id) + " " + host_text(address) + " " + std::to_string(address.udp_port) +
+            "\n";
+  }
+  if (text != recorded_voters_ && replace_file(directory_, kVotersFile, text, 0600).ok())
+    recorded_voters_ = text;
+}
+
 void FormerPeers::record(const ClusterReport& report) {
+  if (report.self != 0) record_voters(report.voters);  // 0: the cluster thread has not reported yet
   if (report.map.version == 0) return;
   std::string text = cluster_ + "\n";
   for (const ClusterReport::NodeLine& node : report.nodes) {

@@ -153,6 +153,11 @@ void Life::judge_past() {
     why_unknown_.clear();
   if (past_.wait_ns == 0) return why_unknown_.clear();
   unconfirmed_ = why_unknown_.empty() && !trace && last_epoch_ != 0 && !past_.in_cluster;
+  // The word that the service is new holds for one start. Others may found the cluster before the
+  // next.
+  doubted_until_joined_ =
+      past_.in_cluster && (!why_unknown_.empty() || (last_epoch_ == 0 && !past_.new_service));
+  if (past_.in_cluster) floor_.epoch = token_floor(unix_ns()).epoch;
   if (why_unknown_.empty()) return;
   floor_ = token_floor(unix_ns());
   if (outdated) last_epoch_ = std::max(last_epoch_, trace->epoch);
@@ -213,8 +218,7 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   if (!standby_.empty()) text += " standby " + standby_;
   text += " serial " + std::to_string(++serial_);
   if (locked_at_ns_ != 0) text += " locked " + std::to_string(locked_at_ns_);
-  if (doubted_ || (past_.in_cluster && !why_unknown_.empty() && map_version == 0))
-    text += " doubted 1";
+  if (doubted_ || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
   if (ended) text += " ended 1";
   text.resize(std::max(text.size(), kRecordBytes - 1), ' ');
   const Status replaced = replace_file(directory_, "life", text + "\n", 0600);

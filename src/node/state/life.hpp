@@ -126,6 +126,7 @@ class Life {
   std::string why_unknown_;
   bool unconfirmed_ = false;
   std::atomic<bool> doubted_{false};
+  bool doubted_until_joined_ = false;
   TokenFloor floor_;
   Secrets secrets_;
   LeaseHorizon horizon_before_;

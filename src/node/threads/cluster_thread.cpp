@@ -145,6 +145,7 @@ void ClusterThread::publish() {
   report_.windows = node_.windows();
   if (std::exchange(published_map_, member.map_changes()) != member.map_changes())
     report_.map = member.map();
+  report_.voters = member.voters();
   report_.nodes.clear();
   report_.nodes.push_back({member.self(), report_.map.count_of(member.self().id), report_.serving});
   for (const auto& [id, peer] : member.peers()) {

@@ -46,6 +46,7 @@ struct ClusterReport {
   bool disk_is_behind = false;
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;
+  cluster::Voters voters;
   cluster::SlotMap map;
   cluster::Member::Counters counters;
   std::size_t standbys = 0;  // nodes with a good copy of this one's roster
@@ -64,6 +65,7 @@ class ClusterThread final : private cluster::ClusterHost {
     Nanoseconds leases_before_end_tai_ns = kLongAgo;
     std::uint32_t unknown_epoch = 0;  // see cluster::Incarnation
     Nanoseconds unknown_leases_ns = 0;
+    cluster::Voters voters;
     std::vector<ClusterKeys> keys;  // not empty
     const Lcores& lcores;
     std::function<ClockReading()> now;

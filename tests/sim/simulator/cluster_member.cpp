@@ -9,6 +9,7 @@ using cluster::ClusterNode;
 using cluster::MemberPhase;
 
 constexpr std::size_t kInboxMax = 256;
+constexpr std::uint32_t kEpochOfTheDay = 28'000;  // see token_floor()
 
 cluster::NodeRecord record_of(cluster::NodeId id, const MemberPlan& plan, const SimNode& node) {
   const Endpoint endpoint = node_endpoint(plan.index);
@@ -64,9 +65,13 @@ void SimMember::started() {
   const cluster::EngineAccess lcore{node_.engine(), &node_.counters(), &duties_,
                                     [this](EngineTask& task) { run_on_lcore(task); }};
   ClusterHost& host = *this;
+  // As in the daemon, the service counts as new at the first start only.
+  const bool is_doubted = std::exchange(has_started_, true) && map_version_ == 0;
   cluster_node_.emplace(
       plan_.options,
-      cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_},
+      cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_,
+                           kEpochOfTheDay, is_doubted ? plan_.options.member.term_default_ns : 0,
+                           voters_},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;
@@ -111,6 +116,7 @@ void SimMember::ask_coordinator(const cluster::CoordinatorRequest& request) {
 void SimMember::remember(std::uint32_t epoch, std::uint64_t map_version) {
   highest_epoch_ = std::max(highest_epoch_, epoch);
   map_version_ = std::max(map_version_, map_version);
+  if (voters_ != member()->voters()) voters_ = member()->voters();
 }
 
 cluster::ClusterHost::ClockVerdict SimMember::judge_clock(bool owns_slots) {

@@ -100,6 +100,8 @@ class SimMember final : private cluster::ClusterHost {
   Random identities_;
   // On disk.
   std::uint64_t home_;
+  bool has_started_ = false;
+  cluster::Voters voters_;
   std::uint32_t highest_epoch_ = 0;
   std::uint64_t map_version_ = 0;
 

@@ -80,7 +80,9 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/records/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
-        (JOIN, "if (!resumption_.allow_for_unheard(", "if (MUTANT || !resumption_.allow_for_unheard(")]),
+        (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
+    ("gap-without-majority", "a node skips epochs without having heard a majority", [
+        ("src/cluster/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
         ("src/client/routing/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
@@ -169,6 +171,7 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "gap-without-majority": "TwoRestores.*",
     "old-epoch-accepted": "ClusterEngine.ASlotThatComesBackUnderAnotherEpochIsEmptiedFirst",
     "late-grant-extended": "ClientInCluster.AGrantThatArrivesAfterItsSlotWasAwayDoesNotCountOnLaterRenewals",
     "acquire-overtakes-conversion": "ClientInCluster.AnAcquireStaysBehindADowngradeThatIsAskedForAgain",

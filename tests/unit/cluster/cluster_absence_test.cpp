@@ -99,5 +99,89 @@ TEST_F(MissedPeer, IsNoneWhereAllAreHeardAfterALongOutage) {
   EXPECT_EQ(world_.member(0).map(), before);
 }
 
+// Nodes 1 and 2 go on after a restore while node 0 is cut off. Then they stop, the coordinator is
+// restored again, and node 0 comes back alone.
+class TwoRestores : public ::testing::Test {
+ protected:
+  void restore_twice(bool empties) {
+    const MemoryStore empty = world_.save_store();
+    world_.run(3 * kSecond);
+    world_.node(0).reaches_store = world_.node(0).reaches_peers = false;
+    world_.run(10 * kMillisecond);
+    const MemoryStore saved = empties ? empty : world_.save_store();
+    world_.run(5 * kSecond);
+    restore(saved);
+    ASSERT_TRUE(serves_all());
+    ASSERT_EQ(world_.member(1).counters().put_backs, 1U);
+    world_.node(1).running = world_.node(2).running = false;
+    restore(saved);
+    world_.node(0).reaches_store = world_.node(0).reaches_peers = true;
+  }
+  void restore(const MemoryStore& saved) {
+    world_.put_back_store(saved);
+    world_.store_up = false;
+    world_.run(3 * kSecond);
+    world_.store_up = true;
+  }
+  bool serves_all() {
+    return world_.run(20 * kSecond, [&] { return world_.served_by_all() == kSlotCount; });
+  }
+  void expect_refusal_until_a_second_node_starts() {
+    ASSERT_FALSE(world_.run(20 * kSecond, [&] { return world_.served(0) != 0; }));
+    EXPECT_NE(world_.member(0).trouble().find("Silent nodes: 2, 3."), std::string::npos);
+    world_.start(2);
+    EXPECT_TRUE(serves_all());
+  }
+
+  ClusterWorld world_{3};
+};
+
+TEST_F(TwoRestores, ThatALoneNodeCannotSeeKeepItFromServing) {
+  restore_twice(false);
+  expect_refusal_until_a_second_node_starts();
+}
+
+TEST_F(TwoRestores, ToAnEmptyStoreKeepALoneNodeFromServing) {
+  restore_twice(true);
+  expect_refusal_until_a_second_node_starts();
+}
+
+TEST_F(TwoRestores, KeepARestartedNodeFromServing) {
+  restore_twice(true);
+  world_.start(0);
+  expect_refusal_until_a_second_node_starts();
+}
+
+TEST(EpochQuorum, AProposalNeedsAMajorityBeforeAndAfter) {
+  EpochQuorum quorum(3, {{1, {}}, {2, {}}, {4, {}}});
+  quorum.heard(2, 7);
+  EXPECT_FALSE(quorum.may_propose());  // a half without the lowest id
+  quorum.heard(1, 7);
+  ASSERT_TRUE(quorum.may_propose());
+  quorum.proposed();
+  EXPECT_FALSE(quorum.accepts(1000));
+  quorum.heard(1, 1000);
+  EXPECT_TRUE(quorum.accepts(1000));
+  quorum.begin_round();
+  EXPECT_FALSE(quorum.may_propose() || quorum.accepts(1000));
+}
+
+TEST(EpochQuorum, AVoteEndsByTheOperatorOrAfterADayOfServiceWithoutARecord) {
+  const auto at = [](Nanoseconds time_ns) {
+    ClockReading now;
+    now.state = ClockState::kSync;
+    now.tai = {time_ns, time_ns};
+    return now;
+  };
+  EpochQuorum quorum(3, {{1, {}}, {2, {}}});
+  quorum.remove(1);
+  quorum.follow({}, true, at(0));
+  quorum.follow({}, true, at(EpochQuorum::kKeepsVoteNs));
+  quorum.follow({}, false, at(EpochQuorum::kKeepsVoteNs + 1));
+  EXPECT_EQ(quorum.silent(), "2");
+  quorum.follow({}, true, at(EpochQuorum::kKeepsVoteNs + 1));
+  EXPECT_TRUE(quorum.may_propose());
+}
+
 }  // namespace cluster_absence_test
 }  // namespace driftlock::test

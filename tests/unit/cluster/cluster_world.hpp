@@ -100,9 +100,16 @@ class ClusterWorld {
     node.gave_to.reset();
     node.record.incarnation = ++node.incarnation;
     node.record.horizon_tai_ns = node.member ? now_ns + kSecond : kLongAgo;  // from its disk
-    node.member = std::make_unique<Member>(
-        options, Incarnation{node.record, {node.home, node.start}, node.epoch_seen, node.map_seen},
-        [this, index] { return reading(nodes_[index]); });
+    node.member =
+        std::make_unique<Member>(options,
+                                 Incarnation{node.record,
+                                             {node.home, node.start},
+                                             node.epoch_seen,
+                                             node.map_seen,
+                                             0,
+                                             0,
+                                             node.member ? node.member->voters() : Voters{}},
+                                 [this, index] { return reading(nodes_[index]); });
     node.running = true;
   }
 
@@ -268,6 +275,8 @@ class ClusterWorld {
       } else if (node.reaches_peers && nodes_[each.from].reaches_peers &&
                  each.message.to == node.record.id) {
         node.member->received(each.message);
+        if (const auto news = node.member->news_for(each.message))
+          waiting.push_back({now_ns, each.to, each.from, *news});
       }
     }
     messages_ = std::move(waiting);
@@ -284,10 +293,9 @@ class ClusterWorld {
     }
     PeerMessage message;
     while (member.next_message(message)) {
-      const auto peer = member.peers().find(message.to);
-      if (peer == member.peers().end() || chance(peer_loss)) continue;
-      messages_.push_back(
-          {now_ns + some(kMillisecond), index, peer->second.record.peer_ipv4, message});
+      const auto address = member.address_of(message.to);
+      if (!address || chance(peer_loss)) continue;
+      messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message});
     }
     MoveOrder order;
     // As HolderSender has it: not before the last one serves what it took over, or is given up.

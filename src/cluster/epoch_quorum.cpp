@@ -1,0 +1,56 @@
+#include "src/cluster/epoch_quorum.hpp"
+
+#include <algorithm>
+
+namespace driftlock::cluster {
+
+void EpochQuorum::follow(const Peers& peers, bool serves, const ClockReading& now) {
+  for (const auto& [id, peer] : peers) {
+    if (peer.mod_revision == 0 || removed_.contains(id)) continue;
+    voters_[id] = peer.record.peer_endpoint();
+    unrecorded_since_ns_.erase(id);
+  }
+  if (!serves || now.state == ClockState::kLost) return;
+  std::erase_if(voters_, [&](const auto& voter) {
+    if (peers.contains(voter.first)) return false;
+    const auto since = unrecorded_since_ns_.try_emplace(voter.first, now.tai.latest).first;
+    return now.tai.earliest > saturating_add(since->second, kKeepsVoteNs);
+  });
+}
+
+void EpochQuorum::remove(NodeId node) {
+  voters_.erase(node);
+  removed_.insert(node);
+}
+
+void EpochQuorum::begin_round() {
+  epochs_.clear();
+  has_proposed_ = false;
+}
+
+void EpochQuorum::heard(NodeId node, std::uint32_t highest_epoch) {
+  removed_.erase(node);
+  epochs_[node] = std::max(epochs_[node], highest_epoch);
+}
+
+// Of two equal halves, the one with the lowest id is the majority.
+bool EpochQuorum::is_known_to_majority(std::uint32_t epoch) const {
+  const auto knows = [&](const auto& voter) {
+    const auto told = epochs_.find(voter.first);
+    return told != epochs_.end() && told->second >= epoch;
+  };
+  const auto votes = static_cast<std::size_t>(1 + std::ranges::count_if(voters_, knows));
+  const std::size_t nodes = 1 + voters_.size();
+  if (2 * votes != nodes) return 2 * votes > nodes;
+  return self_ < voters_.begin()->first || knows(*voters_.begin());
+}
+
+std::string EpochQuorum::silent() const {
+  std::string ids;
+  for (const auto& [id, address] : voters_) {
+    if (!epochs_.contains(id)) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
+  }
+  return ids;
+}
+
+}  // namespace driftlock::cluster
