@@ -11,20 +11,17 @@ constexpr Nanoseconds kUnusedMaxNs = 2 * kSecond;
 
 }  // namespace
 
-EarlyGrants::EarlyGrants(const EngineOptions& options, Ledger& ledger, const Leases& leases,
-                         Holds& holds, PushQueue& pushes, EventLog& events, EngineGauges& gauges,
+EarlyGrants::EarlyGrants(Ledger& ledger, Outputs& out, Authority& authority, Holds& holds,
                          std::pmr::memory_resource* memory)
     : ledger_(ledger),
-      leases_(leases),
+      out_(out),
+      authority_(authority),
       holds_(holds),
-      pushes_(pushes),
-      events_(events),
-      gauges_(gauges),
-      grants_(options.advances_max, memory),
-      timers_(options.advances_max, memory),
-      taken_by_(options.sessions.sessions_max, false, memory),
-      sticky_(4 * options.advances_max, options.sessions.sessions_max, memory) {
-  for (std::uint32_t i = options.advances_max; i-- > 0;) {
+      grants_(ledger.options.advances_max, memory),
+      timers_(ledger.options.advances_max, memory),
+      taken_by_(ledger.options.sessions.sessions_max, false, memory),
+      sticky_(4 * ledger.options.advances_max, ledger.options.sessions.sessions_max, memory) {
+  for (std::uint32_t i = ledger.options.advances_max; i-- > 0;) {
     grants_[i].next_free = free_;
     free_ = i;
   }
@@ -38,7 +35,7 @@ bool EarlyGrants::make(std::uint32_t lock, std::uint32_t session, Nanoseconds te
   if (end_ns < now.tai.latest + kShortestTermNs) return false;
   const std::uint32_t index = add(lock, session, end_ns, now);
   if (index == kNil) return false;
-  timers_.schedule(index, leases_.steady(end_ns));
+  timers_.schedule(index, authority_.leases.steady(end_ns));
   push(index, PushRef::What::kEarlyGrant);
   return true;
 }
@@ -47,16 +44,16 @@ std::uint32_t EarlyGrants::make_again(std::uint32_t lock, std::uint32_t session,
                                       const ClockReading& now) {
   const std::uint32_t index = add(lock, session, kNever, now);
   if (index == kNil) return kNil;
-  timers_.schedule(index, leases_.steady(now.tai.latest + kUnusedMaxNs));
+  timers_.schedule(index, authority_.leases.steady(now.tai.latest + kUnusedMaxNs));
   return grants_[index].claim;
 }
 
 std::uint32_t EarlyGrants::add(std::uint32_t lock, std::uint32_t session, Nanoseconds end_ns,
                                const ClockReading& now) {
-  if (full() || !leases_.covers(ledger_.sessions.at(session), lock, now)) return kNil;
+  if (full() || !authority_.leases.covers(ledger_.sessions.at(session), lock, now)) return kNil;
   const std::uint32_t claim = holds_.grant(lock, session, kRwPermits, 0, now);
   if (claim == kNil) return kNil;
-  gauges_.advances_made.add();
+  out_.gauges.advances_made.add();
   return note(claim, now.tai.middle(), end_ns);
 }
 
@@ -72,16 +69,16 @@ std::uint32_t EarlyGrants::note(std::uint32_t claim, Nanoseconds freed_ns, Nanos
   grant.token = holder.token;
   holder.is_early = 1;
   holder.early_grant = index;
-  gauges_.advances.set(gauges_.advances.read() + 1);
+  out_.gauges.advances.set(out_.gauges.advances.read() + 1);
   return index;
 }
 
 void EarlyGrants::push(std::uint32_t index, PushRef::What what) {
   const EarlyGrant& grant = grants_[index];
-  pushes_.add({.what = what,
-               .session = ledger_.locks.claim(grant.claim).session,
-               .sequence = index,
-               .token = grant.token});
+  out_.pushes.add({.what = what,
+                   .session = ledger_.locks.claim(grant.claim).session,
+                   .sequence = index,
+                   .token = grant.token});
 }
 
 void EarlyGrants::forget(std::uint32_t claim) {
@@ -93,7 +90,7 @@ void EarlyGrants::forget(std::uint32_t claim) {
   free_ = index;
   holder.is_early = 0;
   holder.predicted_release_us = 0;
-  gauges_.advances.set(gauges_.advances.read() - 1);
+  out_.gauges.advances.set(out_.gauges.advances.read() - 1);
 }
 
 void EarlyGrants::use(std::uint32_t claim, Nanoseconds span_ns, const ClockReading& now) {
@@ -106,7 +103,7 @@ void EarlyGrants::cross(std::uint32_t claim, const ClockReading& now) {
   const Nanoseconds now_ns = now.tai.middle();
   const Nanoseconds freed_ns = of(ledger_.locks.claim(claim)).freed_ns;
   become_ordinary(claim, LockEvent::Kind::kCrossed, now_ns, now_ns - freed_ns, now);
-  gauges_.advances_crossed.add();
+  out_.gauges.advances_crossed.add();
 }
 
 void EarlyGrants::become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nanoseconds since_ns,
@@ -116,10 +113,10 @@ void EarlyGrants::become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nan
   const std::uint64_t key_hash = ledger_.locks.hash_of(ledger_.locks.lock_of(claim));
   forget(claim);
   holder.since_us = wrapped_us(since_ns);
-  gauges_.advances_used.add();
+  out_.gauges.advances_used.add();
   sticky_.used(holder.session);
-  events_.add(kind, key_hash, holder.session, now, {.span_ns = span_ns});
-  if (asker != kNil) events_.add(LockEvent::Kind::kAsked, key_hash, asker, now);
+  out_.events.add(kind, key_hash, holder.session, now, {.span_ns = span_ns});
+  if (asker != kNil) out_.events.add(LockEvent::Kind::kAsked, key_hash, asker, now);
 }
 
 void EarlyGrants::give_back(std::uint32_t claim, const ClockReading& now) {
@@ -128,11 +125,11 @@ void EarlyGrants::give_back(std::uint32_t claim, const ClockReading& now) {
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
   const std::uint64_t key_hash = ledger_.locks.hash_of(lock);
   const bool wanted = grant.wanted_since_ns != kLongAgo;
-  gauges_.advances_returned.add();
+  out_.gauges.advances_returned.add();
   sticky_.unused(key_hash, holder.session);
-  events_.add(LockEvent::Kind::kReturned, key_hash, holder.session, now,
-              {.called_back_ns = wanted ? now.tai.middle() - grant.wanted_since_ns : 0});
-  if (grant.asker != kNil) events_.add(LockEvent::Kind::kAsked, key_hash, grant.asker, now);
+  out_.events.add(LockEvent::Kind::kReturned, key_hash, holder.session, now,
+                  {.called_back_ns = wanted ? now.tai.middle() - grant.wanted_since_ns : 0});
+  if (grant.asker != kNil) out_.events.add(LockEvent::Kind::kAsked, key_hash, grant.asker, now);
   forget(claim);
   // Nobody is told that the lock is free: it would be granted early again and again.
   holds_.give_back_unused(claim, grant.wanted_since_ns);
@@ -145,9 +142,10 @@ void EarlyGrants::want_back(std::uint32_t lock, const ClockReading& now) {
   EarlyGrant& grant = grants_[index];
   if (grant.wanted_since_ns != kLongAgo) return;
   grant.wanted_since_ns = now.tai.middle();
-  timers_.schedule(index, leases_.steady(std::min(grant.end_ns, now.tai.latest + kAskAgainNs)));
+  timers_.schedule(index,
+                   authority_.leases.steady(std::min(grant.end_ns, now.tai.latest + kAskAgainNs)));
   push(index, PushRef::What::kEarlyWanted);
-  gauges_.advances_recalled.add();
+  out_.gauges.advances_recalled.add();
 }
 
 // Its end, or time to ask for it again.
@@ -155,7 +153,7 @@ void EarlyGrants::timer_passed(std::uint32_t index, const ClockReading& now) {
   const EarlyGrant& grant = grants_[index];
   if (grant.claim == kNil) return;
   if (grant.end_ns < now.tai.earliest) {
-    gauges_.advances_expired.add();
+    out_.gauges.advances_expired.add();
     give_back(grant.claim, now);
     return;
   }
@@ -165,14 +163,14 @@ void EarlyGrants::timer_passed(std::uint32_t index, const ClockReading& now) {
     push(index, PushRef::What::kEarlyWanted);
     next_ns = std::min(next_ns, now.tai.latest + (wanted ? kAskAgainNs : kUnusedMaxNs));
   }
-  timers_.schedule(index, leases_.steady(next_ns));
+  timers_.schedule(index, authority_.leases.steady(next_ns));
 }
 
 void EarlyGrants::note_asked(std::uint64_t key_hash, std::uint32_t lock, std::uint32_t session,
                              const ClockReading& now) {
-  if (!events_.wanted()) return;
+  if (!out_.events.wanted()) return;
   const std::uint32_t claim = on(lock);
-  if (claim == kNil) return events_.add(LockEvent::Kind::kAsked, key_hash, session, now);
+  if (claim == kNil) return out_.events.add(LockEvent::Kind::kAsked, key_hash, session, now);
   const Claim& holder = ledger_.locks.claim(claim);
   EarlyGrant& grant = of(holder);
   if (holder.session != session && grant.asker == kNil) grant.asker = session;

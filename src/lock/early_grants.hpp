@@ -26,8 +26,7 @@ enum class GrantsAgain : std::uint8_t { kNone, kSticky, kAll };
 
 class EarlyGrants {
  public:
-  EarlyGrants(const EngineOptions& options, Ledger& ledger, const Leases& leases, Holds& holds,
-              PushQueue& pushes, EventLog& events, EngineGauges& gauges,
+  EarlyGrants(Ledger& ledger, Outputs& out, Authority& authority, Holds& holds,
               std::pmr::memory_resource* memory);
 
   // Whether the session takes them: said when it opened.
@@ -85,7 +84,7 @@ class EarlyGrants {
   }
   // Ends what is over, and asks again for what is wanted back.
   void turn(const ClockReading& now, std::uint32_t budget) {
-    timers_.advance(leases_.steady(now.tai.earliest), budget,
+    timers_.advance(authority_.leases.steady(now.tai.earliest), budget,
                     [&](std::uint32_t index) { timer_passed(index, now); });
   }
   // Somebody asks for the lock. While it is granted early that is told once its session is known to
@@ -116,11 +115,9 @@ class EarlyGrants {
   void push(std::uint32_t index, PushRef::What what);
 
   Ledger& ledger_;
-  const Leases& leases_;
+  Outputs& out_;
+  Authority& authority_;
   Holds& holds_;
-  PushQueue& pushes_;
-  EventLog& events_;
-  EngineGauges& gauges_;
   std::pmr::vector<EarlyGrant> grants_;
   std::uint32_t free_ = kNil;
   TimerWheel timers_;                // by number of the grant

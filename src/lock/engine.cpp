@@ -47,74 +47,57 @@ void begin_reply(const Request& request, Reply& reply) {
 
 Engine::Engine(const EngineOptions& options, const Keyring& keyring,
                std::pmr::memory_resource* memory)
-    : options_(options),
-      keyring_(keyring),
-      ledger_(options_, keyring, memory),
-      pushes_(std::size_t{2} * options.locks.claims_max, memory),
-      losses_(options.sessions.sessions_max, options.locks.claims_max, memory),
-      suspect_set_(options.sessions.sessions_max, memory),
-      vacancies_(options.locks, memory),
-      group_table_(options.groups_max, memory),
-      events_(options.lock_events_max, ledger_, gauges_, memory),
+    : ledger_(options, keyring, memory),
+      out_(ledger_, memory),
+      authority_(ledger_, memory),
+      claims_(ledger_, out_, authority_, memory),
       path_reports_(ledger_.sessions),
-      roster_(options_, ledger_, memory),
-      windows_(options_, memory),
-      leases_(options_, ledger_, roster_, memory),
-      ownership_(options_, ledger_, leases_, windows_),
-      holds_(options_, ledger_, ownership_, group_table_, pushes_, losses_, events_, vacancies_,
-             gauges_),
-      early_(options_, ledger_, leases_, holds_, pushes_, events_, gauges_, memory),
-      waits_(options_, ledger_, leases_, early_, pushes_, memory),
-      groups_(ledger_, leases_, group_table_, ownership_, holds_, early_, waits_, pushes_,
-              vacancies_),
-      queues_(ledger_, leases_, ownership_, holds_, groups_, waits_, suspect_set_, pushes_, events_,
-              vacancies_, gauges_),
-      suspects_(options_, ledger_, leases_, ownership_, holds_, early_, suspect_set_, pushes_,
-                gauges_),
-      sessions_(options_, keyring, ledger_, roster_, leases_, ownership_, holds_, early_,
-                group_table_, queues_, suspect_set_, losses_, gauges_, memory),
-      transfers_(keyring, ledger_, leases_, ownership_, group_table_, early_, queues_, sessions_,
-                 memory),
-      rights_(options_, keyring, ledger_, group_table_, groups_, queues_, sessions_, gauges_),
-      locking_(options_, ledger_, leases_, ownership_, group_table_, holds_, early_, waits_,
-               groups_, queues_, suspects_, suspect_set_, transfers_, events_, vacancies_, gauges_),
-      answers_(ledger_, leases_, ownership_, early_, groups_) {
+      queues_(ledger_, out_, authority_, claims_),
+      suspects_(ledger_, out_, authority_, claims_),
+      sessions_(ledger_, out_, authority_, claims_, queues_, memory),
+      transfers_(ledger_, authority_, claims_, queues_, sessions_, memory),
+      rights_(ledger_, out_, claims_, queues_, sessions_),
+      locking_(ledger_, out_, authority_, claims_, queues_, suspects_, transfers_),
+      answers_(ledger_, authority_, claims_) {
   DRIFTLOCK_ASSERT(options.epoch > 0 && options.epoch < (1U << 23));
   DRIFTLOCK_ASSERT(options.term_min_ns > 0 && options.term_min_ns <= options.term_default_ns &&
                    options.term_default_ns <= options.term_max_ns);
 }
 
 void Engine::advance(const ClockReading& now, bool saturated) {
-  ownership_.count_first_jumps(now);
-  const Nanoseconds set_by_ns =
-      leases_.look_at_clock(now, [this] { return ownership_.last_handed_over_end(); });
+  authority_.ownership.count_first_jumps(now);
+  const Nanoseconds set_by_ns = authority_.leases.look_at_clock(
+      now, [this] { return authority_.ownership.last_handed_over_end(); });
   if (set_by_ns != 0) {
-    ownership_.clock_was_set(set_by_ns);
+    authority_.ownership.clock_was_set(set_by_ns);
     sessions_.clock_was_set(set_by_ns);
-    early_.clock_was_set(set_by_ns);
+    claims_.early.clock_was_set(set_by_ns);
   }
   sessions_.turn(now, kTimersPerTurn);
-  waits_.turn(now, kTimersPerTurn, [&](std::uint32_t claim) {
+  claims_.waits.turn(now, kTimersPerTurn, [&](std::uint32_t claim) {
     queues_.end(claim, Status::kTimeout, true);
     queues_.serve(now);
   });
-  early_.turn(now, kTimersPerTurn);
-  leases_.survey(now, saturated,
-                 [&](LeaseHorizon& needed) { ownership_.add_leases_before(now, needed); });
+  claims_.early.turn(now, kTimersPerTurn);
+  authority_.leases.survey(now, saturated, [&](LeaseHorizon& needed) {
+    authority_.ownership.add_leases_before(now, needed);
+  });
   queues_.serve(now);
   sessions_.give_back_claims(now);
   queues_.resume(now);
-  roster_.turn(now, [&](std::uint16_t slot) { return ownership_.is_settled(now, slot); });
+  authority_.roster.turn(
+      now, [&](std::uint16_t slot) { return authority_.ownership.is_settled(now, slot); });
   update_gauges(now);
 }
 
 wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_key,
                              const wire::OpenRequest& request, const RequestContext& context) {
   // Before its first session nobody can know this incarnation's epoch either.
-  const std::uint32_t known = options_.epoch - (ledger_.sessions.used() == 0 ? 1 : 0);
-  if (options_.past_unconfirmed && context.client_epoch > known && keyring_.may_lock(client_id)) {
-    gauges_.unknown_epoch.set(context.client_epoch);
-    ownership_.stop_granting();
+  const std::uint32_t known = ledger_.options.epoch - (ledger_.sessions.used() == 0 ? 1 : 0);
+  if (ledger_.options.past_unconfirmed && context.client_epoch > known &&
+      ledger_.keyring.may_lock(client_id)) {
+    out_.gauges.unknown_epoch.set(context.client_epoch);
+    authority_.ownership.stop_granting();
   }
   return sessions_.open(client_id, client_key, request, context);
 }
@@ -141,7 +124,8 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
   RequestSlot& slot = begin(session, request, digest, context);
   if (!rights_.may(session, request)) {
     slot.status = Status::kDenied;
-  } else if (key_hash == 0 || ownership_.serves(lock_named_by(request), context.now, slot)) {
+  } else if (key_hash == 0 ||
+             authority_.ownership.serves(lock_named_by(request), context.now, slot)) {
     serve(session, request, key_hash, slot, context);
     queues_.serve(context.now);
   }
@@ -158,15 +142,16 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
       reply.earliest_ns = context.received.tai.earliest;
       reply.latest_ns = context.received.tai.latest;
       reply.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
-      reply.holders = static_cast<std::uint32_t>(options_.time_source);
+      reply.holders = static_cast<std::uint32_t>(ledger_.options.time_source);
       break;
     case Op::kQuery:
       query(session, request, key_hash, context.now, reply);
       break;
     case Op::kReclaimComplete: {
       const Session& from = ledger_.sessions.at(session);
-      windows_.take(session, {from.client_id, ledger_.sessions.origin(from).client_life,
-                              wire::as<wire::ReclaimCompleteRequest>(request).map_version});
+      authority_.windows.take(session,
+                              {from.client_id, ledger_.sessions.origin(from).client_life,
+                               wire::as<wire::ReclaimCompleteRequest>(request).map_version});
       break;
     }
     default:
@@ -199,12 +184,14 @@ void Engine::write_page(std::uint32_t session, const wire::PageRequest& request,
   std::ranges::fill(more, wire::More{});
   switch (request.op) {
     case Op::kSlotMap:
-      if (request.unreachable != 0 && keyring_.may_lock(ledger_.sessions.at(session).client_id)) {
-        ownership_.note_unreachable(request.unreachable);
+      if (request.unreachable != 0 &&
+          ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
+        authority_.ownership.note_unreachable(request.unreachable);
       }
-      return ownership_.write_map(request, more, reply);
+      return authority_.ownership.write_map(request, more, reply);
     case Op::kHeld:
-      if (ownership_.duties() != nullptr) reply.map_version = ownership_.duties()->version;
+      if (authority_.ownership.duties() != nullptr)
+        reply.map_version = authority_.ownership.duties()->version;
       if (more.empty()) break;
       return write_held_page(ledger_, ledger_.sessions.at(session).client_id, request.from, more,
                              reply);
@@ -219,7 +206,7 @@ void Engine::query(std::uint32_t session, const Request& request, std::uint64_t 
   RequestSlot asked;
   if (!rights_.may(session, request)) {
     reply.status = Status::kDenied;
-  } else if (key_hash == 0 || ownership_.serves(lock_named_by(request), now, asked)) {
+  } else if (key_hash == 0 || authority_.ownership.serves(lock_named_by(request), now, asked)) {
     locking_.query(request, key_hash, reply);
   } else {
     reply.status = asked.status;
@@ -284,7 +271,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     GroupLocks members;
     const auto& group = wire::as<wire::AcquireGroupRequest>(request);
     const bool fits = more.size() >= wire::more_records(group.lock_count);
-    if (fits && groups_.parse(group, {names.data(), names_bytes}, members)) {
+    if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
       acquire_group(session, group, {members.data(), group.lock_count}, slot, context.now);
       queues_.serve(context.now);
     } else {
@@ -296,7 +283,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
   const bool has_tokens = reply.status == Status::kOk || reply.status == Status::kWrongOwner ||
                           reply.status == Status::kCancelled;
   if (has_tokens && reply.op == Op::kAcquireGroup)
-    groups_.write_grants(ledger_.sessions.slot(session, request.slot), more);
+    claims_.groups.write_grants(ledger_.sessions.slot(session, request.slot), more);
 }
 
 void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,
@@ -308,12 +295,12 @@ void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupReques
       slot.status = Status::kDenied;
       return;
     }
-    if (!ownership_.serves(member.name, now, slot)) return;
+    if (!authority_.ownership.serves(member.name, now, slot)) return;
   }
-  groups_.acquire(session, request, members, slot, now);
+  claims_.groups.acquire(session, request, members, slot, now);
   if (slot.status == Status::kOk && slot.state == SlotState::kAnswered) {
     Session& extended = ledger_.sessions.at(session);
-    leases_.extend(extended, now, extended.term_us);
+    authority_.leases.extend(extended, now, extended.term_us);
   }
 }
 
@@ -360,7 +347,7 @@ RequestSlot& Engine::begin(std::uint32_t session_index, const Request& request,
                                context.client_time_ns);
   }
   RequestSlot& slot = ledger_.sessions.slot(session_index, request.slot);
-  group_table_.release(slot);
+  ledger_.groups.release(slot);
   slot.sequence = request.sequence;
   slot.digest = digest;
   slot.op = request.op;
@@ -381,15 +368,15 @@ OrderOutcome Engine::obey(const SessionOrder& order, const ClockReading& now) {
 std::uint32_t Engine::force_release(const LockKey& name, std::uint64_t token,
                                     const ClockReading& now) {
   const std::uint32_t lock = ledger_.locks.find(ledger_.locks.hash(name), name);
-  if (lock == kNil || ownership_.duty_of(name).state != DutyState::kServed) return 0;
+  if (lock == kNil || authority_.ownership.duty_of(name).state != DutyState::kServed) return 0;
   const std::uint32_t released = suspects_.force_release(lock, token);
   queues_.serve(now);
   return released;
 }
 
 bool Engine::next_push(Push& push) {
-  while (!pushes_.empty()) {
-    if (answers_.write(pushes_.take(), push)) return true;
+  while (!out_.pushes.empty()) {
+    if (answers_.write(out_.pushes.take(), push)) return true;
   }
   return false;
 }
@@ -397,16 +384,16 @@ bool Engine::next_push(Push& push) {
 bool Engine::grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::uint32_t session,
                               Nanoseconds term_ns, const ClockReading& now) {
   // In a cluster a lock may get another owner, who would not know of it.
-  if (options_.clustered || !early_.takes(session) || early_.full() ||
+  if (ledger_.options.clustered || !claims_.early.takes(session) || claims_.early.full() ||
       !rights_.may(session, name.namespace_id, Access::kWrite) ||
       ledger_.sessions.at(session).state != SessionState::kActive ||
-      ownership_.may_grant(now, name) != Status::kOk) {
+      authority_.ownership.may_grant(now, name) != Status::kOk) {
     return false;
   }
   Status why_not = Status::kOk;
   const std::uint32_t lock = ledger_.find_or_create(key_hash, name, kRwPermits, why_not);
   if (lock == kNil) return false;
-  const bool made = ledger_.locks.idle(lock) && early_.make(lock, session, term_ns, now);
+  const bool made = ledger_.locks.idle(lock) && claims_.early.make(lock, session, term_ns, now);
   if (!made) ledger_.forget_if_idle(lock);
   return made;
 }
@@ -423,12 +410,12 @@ Nanoseconds Engine::held_before(std::uint32_t session, std::uint8_t slot_index,
 }
 
 void Engine::set_duties(const Duties* duties) {
-  roster_.follow(ownership_.duties(), *duties);
-  ownership_.set_duties(duties);
-  vacancies_.put_off();  // what could not be granted before may be granted under them
+  authority_.roster.follow(authority_.ownership.duties(), *duties);
+  authority_.ownership.set_duties(duties);
+  ledger_.vacancies.put_off();  // what could not be granted before may be granted under them
   transfers_.follow_duties();
   if (std::ranges::count(duties->slots, DutyState::kMoving, &SlotDuty::state) == 0) {
-    leases_.end_hand_over();
+    authority_.leases.end_hand_over();
   }
 }
 
@@ -441,33 +428,33 @@ std::uint32_t Engine::drop_foreign(std::uint32_t cursor, std::uint32_t records,
                                    const ClockReading& now) {
   const std::uint32_t reached =
       visit_locks(cursor, records, [&](std::uint32_t lock) { transfers_.drop_foreign(lock, now); });
-  if (reached >= ledger_.locks.locks_max()) ownership_.forget_returned();
+  if (reached >= ledger_.locks.locks_max()) authority_.ownership.forget_returned();
   return reached;
 }
 
 std::uint32_t Engine::ask_sessions(std::uint32_t cursor, std::uint32_t records) {
   const std::uint32_t end = cursor + std::min(records, ledger_.sessions.capacity() - cursor);
-  for (; cursor < end && !pushes_.crowded(); ++cursor) {
+  for (; cursor < end && !out_.pushes.crowded(); ++cursor) {
     const bool active = ledger_.sessions.at(cursor).state == SessionState::kActive;
-    if (!active || leases_.is_fixed(cursor)) continue;
-    leases_.note_asked(cursor);
-    pushes_.ask_renewal(cursor, 0);
+    if (!active || authority_.leases.is_fixed(cursor)) continue;
+    authority_.leases.note_asked(cursor);
+    out_.pushes.ask_renewal(cursor, 0);
   }
   return cursor;
 }
 
 void Engine::update_gauges(const ClockReading& now) {
-  gauges_.sessions_active.set(ledger_.sessions.active());
-  gauges_.locks_in_use.set(ledger_.locks.locks_in_use());
-  gauges_.waiters.set(ledger_.waiters());
-  gauges_.holders.set(ledger_.holders());
-  gauges_.tokens_given.set(ownership_.tokens_given());
+  out_.gauges.sessions_active.set(ledger_.sessions.active());
+  out_.gauges.locks_in_use.set(ledger_.locks.locks_in_use());
+  out_.gauges.waiters.set(ledger_.waiters());
+  out_.gauges.holders.set(ledger_.holders());
+  out_.gauges.tokens_given.set(authority_.ownership.tokens_given());
   ledger_.locks.expire_reserve(now.tai.earliest);
-  gauges_.places_kept.set(ledger_.locks.reserve().kept());
-  const bool after_leases = now.tai.earliest > ownership_.ready_after();
-  gauges_.ready_after_tai_ns.set(
-      static_cast<std::uint64_t>(std::max<Nanoseconds>(0, ownership_.ready_after())));
-  gauges_.ready.set(after_leases && ownership_.may_grant(now) == Status::kOk ? 1 : 0);
+  out_.gauges.places_kept.set(ledger_.locks.reserve().kept());
+  const bool after_leases = now.tai.earliest > authority_.ownership.ready_after();
+  out_.gauges.ready_after_tai_ns.set(
+      static_cast<std::uint64_t>(std::max<Nanoseconds>(0, authority_.ownership.ready_after())));
+  out_.gauges.ready.set(after_leases && authority_.ownership.may_grant(now) == Status::kOk ? 1 : 0);
 }
 
 }  // namespace driftlock

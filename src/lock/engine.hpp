@@ -47,7 +47,7 @@ class Engine {
 
   // Sessions, for the caller to authenticate with.
   [[nodiscard]] const SessionTable& sessions() const { return ledger_.sessions; }
-  [[nodiscard]] const Keyring& keyring() const { return keyring_; }
+  [[nodiscard]] const Keyring& keyring() const { return ledger_.keyring; }
 
   // An open whose datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
@@ -79,7 +79,7 @@ class Engine {
   // promised. Only what refuses lower tokens is safe from them then. Returns how many have lost it.
   std::uint32_t force_release(const LockKey& name, std::uint64_t token, const ClockReading& now);
 
-  [[nodiscard]] bool has_push() const { return !pushes_.empty(); }
+  [[nodiscard]] bool has_push() const { return !out_.pushes.empty(); }
   [[nodiscard]] bool next_push(Push& push);  // late answers and notices, oldest first
 
   // Grants a lock that nobody has and nobody waits for to a session that takes such grants, for
@@ -97,7 +97,7 @@ class Engine {
     return ledger_.locks.keep_claims(key_hash, places, now.tai.latest + term_ns, now.tai.latest);
   }
   // What happened to locks, oldest first.
-  [[nodiscard]] bool next_event(LockEvent& event) { return events_.next(event); }
+  [[nodiscard]] bool next_event(LockEvent& event) { return out_.events.next(event); }
   [[nodiscard]] const NamespaceTable& namespaces() const { return ledger_.namespaces; }
   // How long the lock that the slot waits for has been held; 0 where nothing waits there.
   [[nodiscard]] Nanoseconds held_before(std::uint32_t session, std::uint8_t slot,
@@ -125,28 +125,30 @@ class Engine {
 
   // The lease horizon: no lease end is promised past it until it is raised.
   // writer of the horizon: the node's state thread, once it is on disk; reader: the lcore.
-  void set_lease_horizon(const LeaseHorizon& horizon) { leases_.set_horizon(horizon); }
+  void set_lease_horizon(const LeaseHorizon& horizon) { authority_.leases.set_horizon(horizon); }
   void set_lease_horizon(Nanoseconds horizon_tai_ns) {
-    leases_.set_horizon(LeaseHorizon(horizon_tai_ns));
+    authority_.leases.set_horizon(LeaseHorizon(horizon_tai_ns));
   }
   // Where the options leave the clock in doubt: by how much it was set ahead since the leases of
   // earlier incarnations were written down; negative: back. writer: the node's state thread.
-  void set_clock_ahead(Nanoseconds by_ns) { ownership_.set_ahead_before(by_ns); }
+  void set_clock_ahead(Nanoseconds by_ns) { authority_.ownership.set_ahead_before(by_ns); }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
-  [[nodiscard]] Nanoseconds lease_end_wanted() const { return leases_.end_wanted(); }
+  [[nodiscard]] Nanoseconds lease_end_wanted() const { return authority_.leases.end_wanted(); }
   // When the leases are over that somebody counts on: see Leases::survey(). writer: the lcore.
-  [[nodiscard]] LeaseHorizon leases_needed() const { return leases_.needed(); }
-  [[nodiscard]] std::uint64_t lease_surveys() const { return leases_.surveys(); }
+  [[nodiscard]] LeaseHorizon leases_needed() const { return authority_.leases.needed(); }
+  [[nodiscard]] std::uint64_t lease_surveys() const { return authority_.leases.surveys(); }
   // Of all clients that hold something, and of earlier incarnations; once the lcore has ended.
   [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) const {
-    LeaseHorizon given = leases_.given();
-    ownership_.add_leases_before(now, given);
+    LeaseHorizon given = authority_.leases.given();
+    authority_.ownership.add_leases_before(now, given);
     return given;
   }
 
   // In a cluster. Nothing is served and no lease extended from then on.
   // writer: the cluster thread; reader: the lcore.
-  void set_serve_until(Nanoseconds until_tai_ns) { ownership_.set_serve_until(until_tai_ns); }
+  void set_serve_until(Nanoseconds until_tai_ns) {
+    authority_.ownership.set_serve_until(until_tai_ns);
+  }
   // By a task. The duties stay the caller's, and must stay until the next ones. drop_foreign()
   // follows, all of it: what is served under another epoch than before is empty first, since it has
   // had other owners, and until then it is answered kMoving.
@@ -156,9 +158,9 @@ class Engine {
   template <typename Visit>
   std::uint32_t hand_over(std::uint32_t cursor, std::uint32_t records, const ClockReading& now,
                           Visit&& visit) {
-    if (cursor == 0) leases_.begin_hand_over(now);
+    if (cursor == 0) authority_.leases.begin_hand_over(now);
     return visit_locks(cursor, records, [&](std::uint32_t lock) {
-      if (ownership_.duty_of_lock(lock).state != DutyState::kMoving) return;
+      if (authority_.ownership.duty_of_lock(lock).state != DutyState::kMoving) return;
       queues_.end_all(lock, wire::Status::kMoving);
       queues_.serve(now);
       if (!locks().in_use(lock)) return;
@@ -178,18 +180,20 @@ class Engine {
   std::uint32_t ask_sessions(std::uint32_t cursor, std::uint32_t records);
   // Whom to wait for in slots of a failed owner; see ReclaimWindows::open().
   void open_window(std::unique_ptr<ReclaimWindow>& window) {
-    windows_.open(window, ledger_.sessions.used());
+    authority_.windows.open(window, ledger_.sessions.used());
   }
   // The waits of that client for the lock are part of a deadlock: it is told when it asks again.
   void note_deadlock(const LockKey& name, std::uint64_t running_client) {
-    waits_.note_deadlock(name, running_client);
+    claims_.waits.note_deadlock(name, running_client);
   }
-  [[nodiscard]] Roster& roster() { return roster_; }
-  [[nodiscard]] const Unreachable& unreachable() const { return ownership_.unreachable(); }
+  [[nodiscard]] Roster& roster() { return authority_.roster; }
+  [[nodiscard]] const Unreachable& unreachable() const {
+    return authority_.ownership.unreachable();
+  }
 
   using Gauges = EngineGauges;  // occupancy, for any thread
-  [[nodiscard]] const Gauges& gauges() const { return gauges_; }
-  [[nodiscard]] const EngineOptions& options() const { return options_; }
+  [[nodiscard]] const Gauges& gauges() const { return out_.gauges; }
+  [[nodiscard]] const EngineOptions& options() const { return ledger_.options; }
 
  private:
   [[nodiscard]] bool may_grant_again(std::uint32_t session, const LockKey& name,
@@ -217,26 +221,12 @@ class Engine {
                      const ClockReading& now);
   void update_gauges(const ClockReading& now);
 
-  const EngineOptions options_;
-  const Keyring& keyring_;
-  EngineGauges gauges_;
   Ledger ledger_;
-  PushQueue pushes_;
-  Losses losses_;
-  SuspectSet suspect_set_;
-  Vacancies vacancies_;
-  GroupTable group_table_;
-  EventLog events_;
+  Outputs out_;
+  Authority authority_;
+  Claims claims_;
   PathReports path_reports_;
-  Roster roster_;
-  ReclaimWindows windows_;
-  Leases leases_;
-  SlotOwnership ownership_;
-  Holds holds_;
-  EarlyGrants early_;
   std::atomic<GrantsAgain> grants_again_{GrantsAgain::kNone};
-  Waits waits_;
-  Groups groups_;
   Queues queues_;
   Suspects suspects_;
   Sessions sessions_;

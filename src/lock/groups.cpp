@@ -47,10 +47,10 @@ Status Groups::check(std::uint32_t session, std::span<const GroupLock> members, 
 }
 
 Status Groups::may_grant_all(std::span<const GroupLock> members, const ClockReading& now) const {
-  Status granting = ownership_.may_grant(now);
+  Status granting = authority_.ownership.may_grant(now);
   for (const GroupLock& member : members) {
     if (granting != Status::kOk) break;
-    granting = ownership_.may_grant(now, member.name);
+    granting = authority_.ownership.may_grant(now, member.name);
   }
   return granting;
 }
@@ -83,12 +83,12 @@ void Groups::acquire(std::uint32_t session, const wire::AcquireGroupRequest& req
   slot.status =
       check(session, members, request.wait_ns != 0, (request.flags & wire::kOwnHold) != 0, now);
   if (slot.status != Status::kOk) return;
-  const std::uint32_t index = table_.allocate(session, request.slot);
+  const std::uint32_t index = ledger_.groups.allocate(session, request.slot);
   if (index == kNil) {
     slot.status = Status::kFull;
     return;
   }
-  LockGroup& group = table_.at(index);
+  LockGroup& group = ledger_.groups.at(index);
   slot.group = index;
   slot.state = SlotState::kWaiting;
   for (const GroupLock& member : members) {
@@ -119,8 +119,10 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
   // Also where it has to wait: the standbys must hear that the session asks for locks.
-  const bool covered = leases_.covers(ledger_.sessions.at(group.session), member.name, now);
-  const bool granted = free && covered && ownership_.may_grant(now, member.name) == Status::kOk;
+  const bool covered =
+      authority_.leases.covers(ledger_.sessions.at(group.session), member.name, now);
+  const bool granted =
+      free && covered && authority_.ownership.may_grant(now, member.name) == Status::kOk;
   const std::uint32_t claim =
       granted
           ? holds_.grant(lock, group.session, member.permits, predicted, now)
@@ -143,14 +145,14 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
     group.grants[group.count] = {answer.token, answer.ticket};
   } else {
     ++group.pending;
-    if (free) vacancies_.put_off(lock);
+    if (free) ledger_.vacancies.put_off(lock);
   }
   group.claims[group.count++] = claim;
   return true;
 }
 
 void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32_t holder) {
-  LockGroup& group = table_.at(index);
+  LockGroup& group = ledger_.groups.at(index);
   const auto members = std::span(group.claims).first(group.count);
   const auto at = std::find(members.begin(), members.end(), wait);
   DRIFTLOCK_ASSERT(at != members.end());
@@ -162,31 +164,31 @@ void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32
   if (--group.pending != 0) return;
   // What came first may be in a slot that has gone to another owner meanwhile, or is about to.
   for (const std::uint32_t claim : members) {
-    const DutyState state = ownership_.duty_of_lock(ledger_.locks.lock_of(claim)).state;
+    const DutyState state = authority_.ownership.duty_of_lock(ledger_.locks.lock_of(claim)).state;
     if (state == DutyState::kServed) continue;
     return end(index, state == DutyState::kMoving ? Status::kMoving : Status::kWrongOwner, true);
   }
   complete(group);
-  pushes_.answer(group.session, group.slot,
-                 ledger_.sessions.slot(group.session, group.slot).sequence);
+  out_.pushes.answer(group.session, group.slot,
+                     ledger_.sessions.slot(group.session, group.slot).sequence);
 }
 
 void Groups::end(std::uint32_t index, Status status, bool push) {
-  const LockGroup group = table_.at(index);
-  table_.release(index);
+  const LockGroup group = ledger_.groups.at(index);
+  ledger_.groups.release(index);
   RequestSlot& slot = ledger_.sessions.slot(group.session, group.slot);
   slot.state = SlotState::kAnswered;
   slot.status = status;
   slot.group = kNil;
   for (const std::uint32_t claim : group.members()) {
-    vacancies_.add(ledger_.locks.lock_of(claim));
+    ledger_.vacancies.add(ledger_.locks.lock_of(claim));
     if (ledger_.locks.claim(claim).holds()) {
       ledger_.remove_holder(claim);
     } else {
       waits_.remove(claim);
     }
   }
-  if (push) pushes_.answer(group.session, group.slot, slot.sequence);
+  if (push) out_.pushes.answer(group.session, group.slot, slot.sequence);
 }
 
 std::uint32_t Groups::group_of(std::uint32_t holder) const {
@@ -194,7 +196,7 @@ std::uint32_t Groups::group_of(std::uint32_t holder) const {
   for (std::uint8_t at = 0; at < ledger_.sessions.at(session).slot_count; ++at) {
     const RequestSlot& slot = ledger_.sessions.slot(session, at);
     if (slot.op != wire::Op::kAcquireGroup || slot.state != SlotState::kWaiting) continue;
-    const auto members = table_.at(slot.group).members();
+    const auto members = ledger_.groups.at(slot.group).members();
     if (std::find(members.begin(), members.end(), holder) != members.end()) return slot.group;
   }
   DRIFTLOCK_ASSERT(false && "a holder of depth 0 is a group's");
@@ -203,7 +205,7 @@ std::uint32_t Groups::group_of(std::uint32_t holder) const {
 
 std::size_t Groups::write_grants(const RequestSlot& slot, std::span<wire::More> more) const {
   if (slot.group == kNil) return 0;
-  const LockGroup& group = table_.at(slot.group);
+  const LockGroup& group = ledger_.groups.at(slot.group);
   for (std::size_t i = 0; i < group.count; ++i) {
     wire::store(more[i / wire::kGrantsPerRecord].body.data() +
                     (i % wire::kGrantsPerRecord) * sizeof(wire::Grant),

@@ -28,17 +28,14 @@ using GroupLocks = std::array<GroupLock, wire::kGroupKeysMax>;
 
 class Groups {
  public:
-  Groups(Ledger& ledger, const Leases& leases, GroupTable& table, SlotOwnership& ownership,
-         Holds& holds, EarlyGrants& early, Waits& waits, PushQueue& pushes, Vacancies& vacancies)
+  Groups(Ledger& ledger, Outputs& out, Authority& authority, Holds& holds, EarlyGrants& early,
+         Waits& waits)
       : ledger_(ledger),
-        leases_(leases),
-        table_(table),
-        ownership_(ownership),
+        out_(out),
+        authority_(authority),
         holds_(holds),
         early_(early),
-        waits_(waits),
-        pushes_(pushes),
-        vacancies_(vacancies) {}
+        waits_(waits) {}
 
   // The locks that a request's further records name; false where they are malformed or one is named
   // twice.
@@ -71,14 +68,11 @@ class Groups {
   void complete(const LockGroup& group);
 
   Ledger& ledger_;
-  const Leases& leases_;
-  GroupTable& table_;
-  SlotOwnership& ownership_;
+  Outputs& out_;
+  Authority& authority_;
   Holds& holds_;
   EarlyGrants& early_;
   Waits& waits_;
-  PushQueue& pushes_;
-  Vacancies& vacancies_;
 };
 
 }  // namespace driftlock

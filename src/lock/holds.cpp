@@ -9,21 +9,22 @@ namespace driftlock {
   const Claim& holder = locks.claim(claim);
   DRIFTLOCK_ASSERT(!holder.granted_early());
   if (key_hash == 0) key_hash = locks.hash_of(lock);
-  gauges_.held.record(Nanoseconds{wrapped_us(now.tai.middle()) - holder.since_us} * kMicrosecond);
-  events_.add_released(key_hash, holder, now, after_early);
+  out_.gauges.held.record(Nanoseconds{wrapped_us(now.tai.middle()) - holder.since_us} *
+                          kMicrosecond);
+  out_.events.add_released(key_hash, holder, now, after_early);
   ledger_.remove_holder(claim);
   if (locks.has_waiters(lock)) {
-    vacancies_.add({.lock = lock, .released = true, .after_early = after_early});
+    ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});
     return;
   }
-  if (locks.idle(lock)) events_.add_freed(lock, now, after_early);
+  if (locks.idle(lock)) out_.events.add_freed(lock, now, after_early);
   ledger_.forget_if_idle(lock, key_hash);
 }
 
 void Holds::give_back_unused(std::uint32_t claim, Nanoseconds wanted_since_ns) {
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
   ledger_.remove_holder(claim);
-  vacancies_.add({.lock = lock, .called_back_ns = wanted_since_ns});
+  ledger_.vacancies.add({.lock = lock, .called_back_ns = wanted_since_ns});
 }
 
 void Holds::give_back_token(std::uint32_t session, std::uint64_t token, const ClockReading& now) {
@@ -45,24 +46,24 @@ void Holds::revoke(std::uint32_t claim) {
   const Claim& holder = ledger_.locks.claim(claim);
   DRIFTLOCK_ASSERT(!holder.granted_early());
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
-  pushes_.revoked(holder.session, holder.token);
-  losses_.add(holder.session, holder.token);
+  out_.pushes.revoked(holder.session, holder.token);
+  out_.losses.add(holder.session, holder.token);
   ledger_.remove_holder(claim);
-  vacancies_.add(lock);
+  ledger_.vacancies.add(lock);
 }
 
 // Another acquire of the session may have been told the old token, and may be cancelled yet.
 std::uint32_t Holds::reissue(std::uint32_t claim) {
   Claim& holder = ledger_.locks.claim(claim);
   const std::uint64_t before = holder.token;
-  holder.token = ownership_.new_token(ledger_.locks.lock_of(claim));
+  holder.token = authority_.ownership.new_token(ledger_.locks.lock_of(claim));
   for (std::uint8_t i = 0; i < ledger_.sessions.at(holder.session).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(holder.session, i);
     if (slot.state != SlotState::kAnswered || slot.status != wire::Status::kOk) continue;
     if (slot.op == wire::Op::kAcquire && held_under(slot) == before) {
       slot.reissued_low = static_cast<std::uint32_t>(holder.token);
     } else if (slot.op == wire::Op::kAcquireGroup && slot.group != kNil) {
-      groups_.note_reissued(slot.group, before, holder.token);
+      ledger_.groups.note_reissued(slot.group, before, holder.token);
     }
   }
   return static_cast<std::uint32_t>(before);

@@ -8,8 +8,10 @@
 #include "src/lock/audit.hpp"
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/event_log.hpp"
+#include "src/lock/failover/authority.hpp"
 #include "src/lock/failover/slot_ownership.hpp"
 #include "src/lock/failover/ticket.hpp"
+#include "src/lock/outputs.hpp"
 #include "src/lock/tables/group_table.hpp"
 #include "src/lock/tables/ledger.hpp"
 #include "src/lock/tables/losses.hpp"
@@ -20,39 +22,30 @@ namespace driftlock {
 
 class Holds {
  public:
-  Holds(const EngineOptions& options, Ledger& ledger, SlotOwnership& ownership, GroupTable& groups,
-        PushQueue& pushes, Losses& losses, EventLog& events, Vacancies& vacancies,
-        EngineGauges& gauges)
-      : options_(options),
-        ledger_(ledger),
-        ownership_(ownership),
-        groups_(groups),
-        pushes_(pushes),
-        losses_(losses),
-        events_(events),
-        vacancies_(vacancies),
-        gauges_(gauges) {}
+  Holds(Ledger& ledger, Outputs& out, Authority& authority)
+      : ledger_(ledger), out_(out), authority_(authority) {}
 
   // A new hold, under a new token; kNil where the pool of claims is used up.
   [[nodiscard]] std::uint32_t grant(std::uint32_t lock, std::uint32_t session,
                                     std::uint16_t permits, std::uint32_t predicted_release_us,
                                     const ClockReading& now, std::uint32_t waited_us = 0) {
     const std::uint32_t index =
-        ledger_.add_holder(lock, session, permits, ownership_.new_token(lock));
+        ledger_.add_holder(lock, session, permits, authority_.ownership.new_token(lock));
     if (index == kNil) return kNil;
     Claim& claim = ledger_.locks.claim(index);
     // A client predicts its hold, and cannot know its wait.
     claim.predicted_release_us = predicted_release_us == 0 ? 0 : predicted_release_us + waited_us;
     claim.since_us = wrapped_us(now.tai.middle());
-    if (options_.audit_grants) audit_grant(options_.audit, ledger_, index, waited_us, now);
+    if (ledger_.options.audit_grants)
+      audit_grant(ledger_.options.audit, ledger_, index, waited_us, now);
     return index;
   }
   // Token and ticket of a holder, for the answer to its client.
   [[nodiscard]] GrantAnswer answer_for(std::uint32_t claim, std::uint64_t key_hash) const {
     const Claim& holder = ledger_.locks.claim(claim);
     const std::uint64_t client_id = ledger_.sessions.at(holder.session).client_id;
-    return {holder.token,
-            make_ticket(options_.ticket_key, client_id, key_hash, holder.token, holder.permits)};
+    return {holder.token, make_ticket(ledger_.options.ticket_key, client_id, key_hash, holder.token,
+                                      holder.permits)};
   }
 
   // Ends a hold that is not an early grant (see EarlyGrants). Whoever waits behind it is served
@@ -69,7 +62,7 @@ class Holds {
   // The same, where somebody wants it so: see Suspects.
   void take_from(std::uint32_t claim) {
     revoke(claim);
-    gauges_.take_overs.add();
+    out_.gauges.take_overs.add();
   }
 
   // The hold goes on under a new token. Returns the low half of the old one.
@@ -84,15 +77,9 @@ class Holds {
   }
 
  private:
-  const EngineOptions& options_;
   Ledger& ledger_;
-  SlotOwnership& ownership_;
-  GroupTable& groups_;
-  PushQueue& pushes_;
-  Losses& losses_;
-  EventLog& events_;
-  Vacancies& vacancies_;
-  EngineGauges& gauges_;
+  Outputs& out_;
+  Authority& authority_;
 };
 
 }  // namespace driftlock

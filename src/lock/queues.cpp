@@ -21,13 +21,13 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
     const std::uint32_t head = locks.first_waiter(lock);
     if (end_hopeless(head) || lets_others_go_first(head)) continue;
     if (!fits(lock, head)) return;
-    if (ownership_.may_grant(now, lock) != Status::kOk ||
-        !leases_.covers_waiter(locks.claim(head).session, lock, now)) {
-      return vacancies_.put_off(lock);
+    if (authority_.ownership.may_grant(now, lock) != Status::kOk ||
+        !authority_.leases.covers_waiter(locks.claim(head).session, lock, now)) {
+      return ledger_.vacancies.put_off(lock);
     }
     grant(vacancy, head, now);
   }
-  if (vacancy.released && locks.idle(lock)) events_.add_freed(lock, now, vacancy.after_early);
+  if (vacancy.released && locks.idle(lock)) out_.events.add_freed(lock, now, vacancy.after_early);
   ledger_.forget_if_idle(lock);
 }
 
@@ -39,28 +39,29 @@ bool Queues::end_hopeless(std::uint32_t head) {
     if (waiter.wait_kind == WaitKind::kGroup) {
       end(head, Status::kSessionEnded, true);
     } else {
-      waits_.end(head, Status::kSessionEnded, true);
+      claims_.waits.end(head, Status::kSessionEnded, true);
     }
     return true;
   }
   if (waiter.wait_kind != WaitKind::kUpgrade || upgraded(head) != kNil) return false;
-  waits_.end(head, Status::kNotHeld, true);
+  claims_.waits.end(head, Status::kNotHeld, true);
   return true;
 }
 
 // A plain waiter whose session is suspect keeps waiting, at the end. False where nobody better is
 // near.
 bool Queues::lets_others_go_first(std::uint32_t head) {
-  if (suspects_.none()) return false;
+  if (ledger_.suspects.none()) return false;
   LockTable& locks = ledger_.locks;
   const Claim& first = locks.claim(head);
-  if (!suspects_.contains(first.session) || first.wait_kind != WaitKind::kPlain) return false;
+  if (!ledger_.suspects.contains(first.session) || first.wait_kind != WaitKind::kPlain)
+    return false;
   std::uint32_t budget = kBehindMax;
   for (std::uint32_t i = locks.next_waiter(head); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
-    if (suspects_.contains(locks.claim(i).session)) continue;
+    if (ledger_.suspects.contains(locks.claim(i).session)) continue;
     locks.move_to_end(head);
-    gauges_.passed_over.add();
+    out_.gauges.passed_over.add();
     return true;
   }
   return false;
@@ -90,43 +91,44 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   const std::uint32_t waited_us = wrapped_us(now.tai.middle()) - waiter.since_us;
   RequestSlot& slot = ledger_.sessions.slot(waiter.session, waiter.request_slot);
   const std::uint32_t own = waiter.wait_kind == WaitKind::kUpgrade ? upgraded(head) : kNil;
-  waits_.remove(head);
+  claims_.waits.remove(head);
   std::uint32_t claim = own;
   std::uint32_t former = kNil;
   if (own != kNil) {
     locks.change_permits(own, waiter.permits);
-    former = holds_.reissue(own);
+    former = claims_.holds.reissue(own);
   } else {
-    claim = holds_.grant(lock, waiter.session, waiter.permits, waiter.predicted_release_us, now,
-                         waited_us);
+    claim = claims_.holds.grant(lock, waiter.session, waiter.permits, waiter.predicted_release_us,
+                                now, waited_us);
     DRIFTLOCK_ASSERT(claim != kNil);  // the waiter's own claim was freed just now
   }
-  gauges_.grants_pushed.add();
+  out_.gauges.grants_pushed.add();
   // Who has waited for long renews, if it lives. Who asked just now does, and gets a whole term; so
   // does who never renews.
-  gauges_.waited.record(Nanoseconds{waited_us} * kMicrosecond);
-  if (waited_us < kSecond / kMicrosecond || leases_.is_fixed(waiter.session)) {
+  out_.gauges.waited.record(Nanoseconds{waited_us} * kMicrosecond);
+  if (waited_us < kSecond / kMicrosecond || authority_.leases.is_fixed(waiter.session)) {
     Session& session = ledger_.sessions.at(waiter.session);
-    leases_.extend(session, now, session.term_us);
+    authority_.leases.extend(session, now, session.term_us);
   }
   const std::uint64_t key_hash = locks.hash_of(lock);
-  events_.add_granted(key_hash, waiter, now, vacancy.called_back_ns, vacancy.after_early);
-  if (waiter.wait_kind == WaitKind::kGroup) return groups_.member_granted(slot.group, head, claim);
+  out_.events.add_granted(key_hash, waiter, now, vacancy.called_back_ns, vacancy.after_early);
+  if (waiter.wait_kind == WaitKind::kGroup)
+    return claims_.groups.member_granted(slot.group, head, claim);
   slot.state = SlotState::kAnswered;
   slot.status = Status::kOk;
   slot.former_low = former;
-  slot.granted = holds_.answer_for(claim, key_hash);
-  pushes_.answer(waiter.session, waiter.request_slot, slot.sequence);
+  slot.granted = claims_.holds.answer_for(claim, key_hash);
+  out_.pushes.answer(waiter.session, waiter.request_slot, slot.sequence);
 }
 
 void Queues::end(std::uint32_t claim, Status status, bool push) {
   const Claim& waiter = ledger_.locks.claim(claim);
   if (waiter.wait_kind == WaitKind::kGroup) {
-    return groups_.end(ledger_.sessions.slot(waiter.session, waiter.request_slot).group, status,
-                       push);
+    return claims_.groups.end(ledger_.sessions.slot(waiter.session, waiter.request_slot).group,
+                              status, push);
   }
-  vacancies_.add(ledger_.locks.lock_of(claim));  // those behind may fit now
-  waits_.end(claim, status, push);
+  ledger_.vacancies.add(ledger_.locks.lock_of(claim));  // those behind may fit now
+  claims_.waits.end(claim, status, push);
 }
 
 void Queues::end_all(std::uint32_t lock, Status status) {
@@ -136,7 +138,7 @@ void Queues::end_all(std::uint32_t lock, Status status) {
     if (locks.claim(i).depth != 0) {
       i = locks.next_holder(i);
     } else {
-      groups_.end(groups_.group_of(i), status, true);
+      claims_.groups.end(claims_.groups.group_of(i), status, true);
       i = locks.first_holder(lock);
     }
   }
@@ -148,7 +150,7 @@ void Queues::end_all_of(std::uint32_t session, Status status) {
     const RequestSlot& slot = ledger_.sessions.slot(session, i);
     if (slot.state != SlotState::kWaiting) continue;
     if (slot.op == wire::Op::kAcquireGroup) {
-      groups_.end(slot.group, status, true);
+      claims_.groups.end(slot.group, status, true);
     } else {
       end(slot.waiter, status, true);
     }
@@ -162,15 +164,15 @@ void Queues::end_try(std::uint32_t lock) {
 }
 
 void Queues::resume(const ClockReading& now) {
-  if (vacancies_.any_put_off() && ownership_.may_grant(now) == Status::kOk &&
+  if (ledger_.vacancies.any_put_off() && authority_.ownership.may_grant(now) == Status::kOk &&
       is_due(resumed_ns_, kResumeNs, now)) {
     resumed_ns_ = now.tai.latest;
-    vacancies_.take_put_off(kSweepPerTurn, [&](std::uint32_t lock) {
+    ledger_.vacancies.take_put_off(kSweepPerTurn, [&](std::uint32_t lock) {
       settle({.lock = lock}, now);
       serve(now);
     });
-    if (vacancies_.is_put_off() && sweep_cursor_ >= ledger_.locks.locks_max()) {
-      vacancies_.resume();
+    if (ledger_.vacancies.is_put_off() && sweep_cursor_ >= ledger_.locks.locks_max()) {
+      ledger_.vacancies.resume();
       sweep_cursor_ = 0;
     }
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "src/lock/claims.hpp"
 #include "src/lock/groups.hpp"
 #include "src/lock/holds.hpp"
 #include "src/lock/tables/suspect_set.hpp"
@@ -13,26 +14,17 @@ namespace driftlock {
 
 class Queues {
  public:
-  Queues(Ledger& ledger, Leases& leases, SlotOwnership& ownership, Holds& holds, Groups& groups,
-         Waits& waits, const SuspectSet& suspects, PushQueue& pushes, EventLog& events,
-         Vacancies& vacancies, EngineGauges& gauges)
+  Queues(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims)
       : ledger_(ledger),
-        leases_(leases),
-        ownership_(ownership),
-        holds_(holds),
-        groups_(groups),
-        waits_(waits),
-        suspects_(suspects),
-        pushes_(pushes),
-        events_(events),
-        vacancies_(vacancies),
-        gauges_(gauges),
+        out_(out),
+        authority_(authority),
+        claims_(claims),
         sweep_cursor_(ledger.locks.locks_max()) {}
 
   // Serves all locks in which something has become free, and forgets those that nobody wants any
   // more. To be called before anything else is decided.
   void serve(const ClockReading& now) {
-    while (!vacancies_.empty()) settle(vacancies_.take(), now);
+    while (!ledger_.vacancies.empty()) settle(ledger_.vacancies.take(), now);
   }
 
   // Ends a wait with `status`; a member's end is its group's.
@@ -57,16 +49,9 @@ class Queues {
   void grant(const Vacancy& vacancy, std::uint32_t head, const ClockReading& now);
 
   Ledger& ledger_;
-  Leases& leases_;
-  SlotOwnership& ownership_;
-  Holds& holds_;
-  Groups& groups_;
-  Waits& waits_;
-  const SuspectSet& suspects_;
-  PushQueue& pushes_;
-  EventLog& events_;
-  Vacancies& vacancies_;
-  EngineGauges& gauges_;
+  Outputs& out_;
+  Authority& authority_;
+  Claims& claims_;
   std::uint32_t sweep_cursor_;  // below locks_max: grants that were put off are being made up for
   Nanoseconds resumed_ns_ = kLongAgo;
 };

@@ -28,20 +28,20 @@ std::uint32_t Rights::follow_keyring(std::uint32_t cursor, std::uint32_t records
                                      const ClockReading& now) {
   const std::uint32_t end = cursor + std::min(records, ledger_.sessions.capacity() - cursor);
   if (cursor == 0) {
-    gauges_.sessions_of_former_keys.set(0);
-    gauges_.sessions_in_clear.set(0);
+    out_.gauges.sessions_of_former_keys.set(0);
+    out_.gauges.sessions_in_clear.set(0);
   }
   for (; cursor < end; ++cursor) {
     const Session& session = ledger_.sessions.at(cursor);
     if (session.state != SessionState::kActive || !session.has_client()) continue;
     const KeyAge age = sessions_.key_age(session);
-    if (age == KeyAge::kFormer) gauges_.sessions_of_former_keys.add();
+    if (age == KeyAge::kFormer) out_.gauges.sessions_of_former_keys.add();
     if (age != KeyAge::kWithdrawn) {
-      if (!SessionTable::is_encrypted(session.id)) gauges_.sessions_in_clear.add();
+      if (!SessionTable::is_encrypted(session.id)) out_.gauges.sessions_in_clear.add();
       end_denied_waits(cursor);
     } else {
-      audit_end(options_.audit, AuditEvent::Kind::kWithdrawn, ledger_, cursor);
-      gauges_.sessions_withdrawn.add();
+      audit_end(ledger_.options.audit, AuditEvent::Kind::kWithdrawn, ledger_, cursor);
+      out_.gauges.sessions_withdrawn.add();
       sessions_.leave_to_lease(cursor);
       if (session.claims.empty()) sessions_.end(cursor);
     }
@@ -59,7 +59,7 @@ bool Rights::may_go_on_waiting(std::uint32_t claim) const {
 }
 
 void Rights::end_denied_waits(std::uint32_t session) {
-  if (!keyring_.restricts()) return;
+  if (!ledger_.keyring.restricts()) return;
   for (std::uint8_t i = 0; i < ledger_.sessions.at(session).slot_count; ++i) {
     const RequestSlot& slot = ledger_.sessions.slot(session, i);
     if (slot.state != SlotState::kWaiting) continue;
@@ -67,11 +67,11 @@ void Rights::end_denied_waits(std::uint32_t session) {
       if (!may_go_on_waiting(slot.waiter)) queues_.end(slot.waiter, wire::Status::kDenied, true);
       continue;
     }
-    const auto members = group_table_.at(slot.group).members();
+    const auto members = ledger_.groups.at(slot.group).members();
     const bool allowed = std::all_of(members.begin(), members.end(), [this](std::uint32_t claim) {
       return may_go_on_waiting(claim);
     });
-    if (!allowed) groups_.end(slot.group, wire::Status::kDenied, true);
+    if (!allowed) claims_.groups.end(slot.group, wire::Status::kDenied, true);
   }
 }
 

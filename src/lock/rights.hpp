@@ -15,24 +15,15 @@ namespace driftlock {
 
 class Rights {
  public:
-  Rights(const EngineOptions& options, const Keyring& keyring, Ledger& ledger,
-         const GroupTable& group_table, Groups& groups, Queues& queues, Sessions& sessions,
-         EngineGauges& gauges)
-      : options_(options),
-        keyring_(keyring),
-        ledger_(ledger),
-        group_table_(group_table),
-        groups_(groups),
-        queues_(queues),
-        sessions_(sessions),
-        gauges_(gauges) {}
+  Rights(Ledger& ledger, Outputs& out, Claims& claims, Queues& queues, Sessions& sessions)
+      : ledger_(ledger), out_(out), claims_(claims), queues_(queues), sessions_(sessions) {}
 
   [[nodiscard]] bool may(std::uint32_t session, std::uint16_t namespace_id, Access wanted) const {
-    return !keyring_.restricts() ||
-           keyring_.allows(ledger_.sessions.at(session).client_id, namespace_id, wanted);
+    return !ledger_.keyring.restricts() ||
+           ledger_.keyring.allows(ledger_.sessions.at(session).client_id, namespace_id, wanted);
   }
   [[nodiscard]] bool may(std::uint32_t session, const wire::Request& request) const {
-    return !keyring_.restricts() || allows(session, request);
+    return !ledger_.keyring.restricts() || allows(session, request);
   }
   // See Engine::follow_keyring().
   std::uint32_t follow_keyring(std::uint32_t cursor, std::uint32_t records,
@@ -43,14 +34,11 @@ class Rights {
   [[nodiscard]] bool may_go_on_waiting(std::uint32_t claim) const;
   void end_denied_waits(std::uint32_t session);
 
-  const EngineOptions& options_;
-  const Keyring& keyring_;
   Ledger& ledger_;
-  const GroupTable& group_table_;
-  Groups& groups_;
+  Outputs& out_;
+  Claims& claims_;
   Queues& queues_;
   Sessions& sessions_;
-  EngineGauges& gauges_;
 };
 
 }  // namespace driftlock

@@ -14,26 +14,16 @@ constexpr std::uint32_t kClaimsPerTurn = 256;  // given back of ended sessions i
 
 }  // namespace
 
-Sessions::Sessions(const EngineOptions& options, const Keyring& keyring, Ledger& ledger,
-                   Roster& roster, Leases& leases, const SlotOwnership& ownership, Holds& holds,
-                   EarlyGrants& early, GroupTable& groups, Queues& queues, SuspectSet& suspects,
-                   Losses& losses, EngineGauges& gauges, std::pmr::memory_resource* memory)
-    : options_(options),
-      keyring_(keyring),
-      ledger_(ledger),
-      roster_(roster),
-      leases_(leases),
-      ownership_(ownership),
-      holds_(holds),
-      early_(early),
-      groups_(groups),
+Sessions::Sessions(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims,
+                   Queues& queues, std::pmr::memory_resource* memory)
+    : ledger_(ledger),
+      out_(out),
+      authority_(authority),
+      claims_(claims),
       queues_(queues),
-      suspects_(suspects),
-      losses_(losses),
-      gauges_(gauges),
-      timers_(options.sessions.sessions_max, memory),
-      gate_(options.node_secret, options.ticket_key, ledger.sessions, memory),
-      share_(derive_key(options.node_secret, "driftlock v1 key share")) {}
+      timers_(ledger.options.sessions.sessions_max, memory),
+      gate_(ledger.options.node_secret, ledger.options.ticket_key, ledger.sessions, memory),
+      share_(derive_key(ledger.options.node_secret, "driftlock v1 key share")) {}
 
 wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_key,
                                const wire::OpenRequest& request, const RequestContext& context) {
@@ -42,23 +32,24 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.status = Status::kClockLost;
     return reply;
   }
-  if (!ownership_.can_promise(context.now)) {
+  if (!authority_.ownership.can_promise(context.now)) {
     reply.status = Status::kNotReady;  // its lease would be over before it begins, and the next one
     return reply;
   }
-  if (keyring_.must_encrypt(client_id) && (request.flags & wire::kEncrypted) == 0) {
+  if (ledger_.keyring.must_encrypt(client_id) && (request.flags & wire::kEncrypted) == 0) {
     reply.status = Status::kDenied;
     return reply;
   }
   const std::optional<std::uint32_t> admitted =
-      gate_.admit({client_id, request, context}, ownership_.duties());
+      gate_.admit({client_id, request, context}, authority_.ownership.duties());
   if (!admitted) {
     reply.status = Status::kCookie;
     reply.cookie = gate_.cookie_for({client_id, request, context});
     return reply;
   }
   std::uint32_t index = *admitted;
-  if (index == kNil && !ledger_.clients.may_open(client_id, options_.sessions_per_client_max)) {
+  if (index == kNil &&
+      !ledger_.clients.may_open(client_id, ledger_.options.sessions_per_client_max)) {
     reply.status = Status::kQuota;
     return reply;
   }
@@ -74,7 +65,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups;
-  if (options_.clustered) {
+  if (ledger_.options.clustered) {
     reply.features |= wire::kGivesPasses;
     reply.pass = gate_.pass_for({client_id, request, context});
   }
@@ -94,16 +85,16 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
   session.slot_count = static_cast<std::uint8_t>(
       std::clamp<std::uint32_t>(request.slots, 1, ledger_.sessions.slots_per_session()));
   session.peer = context.peer;
-  early_.note_session(index, (request.flags & wire::kTakesAdvances) != 0);
-  losses_.begin(index, (request.flags & wire::kHearsLosses) != 0);
+  claims_.early.note_session(index, (request.flags & wire::kTakesAdvances) != 0);
+  out_.losses.begin(index, (request.flags & wire::kHearsLosses) != 0);
   session.key = derive_session_key(client_key, request.client_nonce,
                                    node_nonce(session, request.client_nonce), session.id);
   if (encrypted) {
     session.key = share_.agree(session.key, public_key_of(request)).value_or(nobodys_key(session));
   }
-  leases_.begin(index, session, request, context.now);
-  roster_.session_began(index);
-  timers_.schedule(index, leases_.steady(session.lease_end_ns));
+  authority_.leases.begin(index, session, request, context.now);
+  authority_.roster.session_began(index);
+  timers_.schedule(index, authority_.leases.steady(session.lease_end_ns));
   gate_.note_begun({client_id, request, context}, session.id);
   ledger_.clients.session_began(index, client_id);
   return index;
@@ -118,13 +109,13 @@ std::uint32_t Sessions::stand_in_for(std::uint64_t client_id) {
   session.lease_end_ns = kNever;
   session.key = nobodys_key(session);
   ledger_.clients.session_stands_in(index, client_id);
-  roster_.session_began(index);
+  authority_.roster.session_began(index);
   return index;
 }
 
 void Sessions::set_end(std::uint32_t session, Nanoseconds end_ns) {
   ledger_.sessions.at(session).lease_end_ns = end_ns;
-  timers_.schedule(session, leases_.steady(end_ns));
+  timers_.schedule(session, authority_.leases.steady(end_ns));
 }
 
 void Sessions::clock_was_set(Nanoseconds by_ns) {
@@ -133,7 +124,7 @@ void Sessions::clock_was_set(Nanoseconds by_ns) {
     Session& session = ledger_.sessions.at(i);
     const bool lasts =
         session.state == SessionState::kActive || session.state == SessionState::kDelayed;
-    if (lasts && by_ns < 0 && !losses_.are_heard(i)) continue;
+    if (lasts && by_ns < 0 && !out_.losses.are_heard(i)) continue;
     session.lease_end_ns = after_setting(session.lease_end_ns, by_ns);  // late answers tell it, too
     if (session.state == SessionState::kActive) session.first_end_s += by_s;
   }
@@ -145,20 +136,20 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
     slot.status = Status::kClockLost;  // a lease end that cannot be judged must not be promised
     return;
   }
-  if (leases_.note_renewal(index)) gauges_.answers_arrived.add();
-  if (!ownership_.owns_anything(now)) {
+  if (authority_.leases.note_renewal(index)) out_.gauges.answers_arrived.add();
+  if (!authority_.ownership.owns_anything(now)) {
     slot.status = Status::kWrongOwner;  // what it would promise, the next owner does not know of
     return;
   }
   Session& session = ledger_.sessions.at(index);
-  slot.granted.token = losses_.next(index, request.heard_loss);
-  leases_.want_term(index, request.term_ns);
-  session.term_us = roster_.allow_term(index, leases_.wanted_us(index));
-  leases_.extend(session, now, session.term_us);
+  slot.granted.token = out_.losses.next(index, request.heard_loss);
+  authority_.leases.want_term(index, request.term_ns);
+  session.term_us = authority_.roster.allow_term(index, authority_.leases.wanted_us(index));
+  authority_.leases.extend(session, now, session.term_us);
 }
 
 void Sessions::turn(const ClockReading& now, std::uint32_t budget) {
-  timers_.advance(leases_.steady(now.tai.earliest), budget, [&](std::uint32_t session) {
+  timers_.advance(authority_.leases.steady(now.tai.earliest), budget, [&](std::uint32_t session) {
     lease_passed(session, now);
     queues_.serve(now);
   });
@@ -171,17 +162,17 @@ void Sessions::lease_passed(std::uint32_t index, const ClockReading& now) {
   const Nanoseconds end_ns = saturating_add(session.lease_end_ns, delay_ns);
   if (session.state == SessionState::kActive) {
     if (session.lease_end_ns >= now.tai.earliest) {
-      timers_.schedule(index, leases_.steady(session.lease_end_ns));
+      timers_.schedule(index, authority_.leases.steady(session.lease_end_ns));
       return;
     }
-    gauges_.sessions_expired.add();
-    audit_end(options_.audit, AuditEvent::Kind::kExpired, ledger_, index);
+    out_.gauges.sessions_expired.add();
+    audit_end(ledger_.options.audit, AuditEvent::Kind::kExpired, ledger_, index);
     if (delay_ns == 0) return end(index);
     leave_to_lease(index);
   }
   if (session.state != SessionState::kDelayed) return;
   if (end_ns >= now.tai.earliest) {
-    timers_.schedule(index, leases_.steady(end_ns));
+    timers_.schedule(index, authority_.leases.steady(end_ns));
   } else {
     end(index);
   }
@@ -202,9 +193,9 @@ void Sessions::end(std::uint32_t index) {
     if (session.has_client()) ledger_.clients.session_ended(index);
   }
   session.state = SessionState::kEnding;
-  roster_.session_ended(index);
-  suspects_.remove(index);
-  losses_.end(index);
+  authority_.roster.session_ended(index);
+  ledger_.suspects.remove(index);
+  out_.losses.end(index);
   timers_.cancel(index);
   session.next = std::exchange(ending_, index);
   ledger_.namespaces.session_ended(index);
@@ -223,9 +214,9 @@ void Sessions::give_back_claims(const ClockReading& now) {
       if (!locks.claim(claim).holds()) {
         queues_.end(claim, Status::kSessionEnded, true);
       } else if (locks.claim(claim).granted_early()) {
-        early_.drop(claim);
+        claims_.early.drop(claim);
       } else {
-        holds_.give_back(claim, now);
+        claims_.holds.give_back(claim, now);
       }
       queues_.serve(now);
     }
@@ -239,20 +230,21 @@ void Sessions::forget_groups(std::uint32_t index) {
   for (std::uint8_t i = 0; i < ledger_.sessions.at(index).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(index, i);
     if (slot.op != wire::Op::kAcquireGroup || slot.group == kNil) continue;
-    groups_.release(slot);
+    ledger_.groups.release(slot);
     slot.status = Status::kSessionEnded;
   }
 }
 
 KeyAge Sessions::key_age(const Session& session) const {
   const bool in_clear = !SessionTable::is_encrypted(session.id);
-  if (in_clear && keyring_.must_encrypt(session.client_id)) return KeyAge::kWithdrawn;
-  return keyring_.age_of(session.client_id, ledger_.sessions.origin(session).key_fingerprint);
+  if (in_clear && ledger_.keyring.must_encrypt(session.client_id)) return KeyAge::kWithdrawn;
+  return ledger_.keyring.age_of(session.client_id,
+                                ledger_.sessions.origin(session).key_fingerprint);
 }
 
 // No request can come in a session that has it.
 SecretKey Sessions::nobodys_key(const Session& session) const {
-  return derive_session_key(options_.node_secret, {}, {}, session.id);
+  return derive_session_key(ledger_.options.node_secret, {}, {}, session.id);
 }
 
 wire::Bytes16 Sessions::node_nonce(const Session& session,
@@ -264,7 +256,7 @@ wire::Bytes16 Sessions::node_nonce(const Session& session,
   } message;
   message.session_id = session.id;
   message.client_nonce = client_nonce;
-  return compute_mac(options_.node_secret,
+  return compute_mac(ledger_.options.node_secret,
                      {reinterpret_cast<const std::uint8_t*>(&message), sizeof(message)});
 }
 

@@ -18,10 +18,8 @@ namespace driftlock {
 
 class Sessions {
  public:
-  Sessions(const EngineOptions& options, const Keyring& keyring, Ledger& ledger, Roster& roster,
-           Leases& leases, const SlotOwnership& ownership, Holds& holds, EarlyGrants& early,
-           GroupTable& groups, Queues& queues, SuspectSet& suspects, Losses& losses,
-           EngineGauges& gauges, std::pmr::memory_resource* memory);
+  Sessions(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
+           std::pmr::memory_resource* memory);
 
   // An open whose datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
@@ -63,19 +61,11 @@ class Sessions {
   void lease_passed(std::uint32_t session, const ClockReading& now);
   void forget_groups(std::uint32_t session);
 
-  const EngineOptions& options_;
-  const Keyring& keyring_;
   Ledger& ledger_;
-  Roster& roster_;
-  Leases& leases_;
-  const SlotOwnership& ownership_;
-  Holds& holds_;
-  EarlyGrants& early_;
-  GroupTable& groups_;
+  Outputs& out_;
+  Authority& authority_;
+  Claims& claims_;
   Queues& queues_;
-  SuspectSet& suspects_;
-  Losses& losses_;
-  EngineGauges& gauges_;
   TimerWheel timers_;            // by session: lease end
   std::uint32_t ending_ = kNil;  // top of the stack of sessions whose claims are given back
   OpenGate gate_;

@@ -24,7 +24,7 @@ OrderOutcome Suspects::obey(const SessionOrder& order, const ClockReading& now) 
     outcome.result = OrderResult::kNoSession;
     return outcome;
   }
-  outcome.term = leases_.term_kind(order.session);
+  outcome.term = authority_.leases.term_kind(order.session);
   switch (order.kind) {
     case OrderKind::kTerms:
       outcome.result = keep_term_ahead(order);
@@ -35,12 +35,12 @@ OrderOutcome Suspects::obey(const SessionOrder& order, const ClockReading& now) 
       break;
     case OrderKind::kFail:
       outcome.result = judge_holder(order);
-      if (outcome.result != OrderResult::kDone || set_.contains(order.session)) break;
-      set_.add(order.session);
+      if (outcome.result != OrderResult::kDone || ledger_.suspects.contains(order.session)) break;
+      ledger_.suspects.add(order.session);
       outcome.revoked = take_all_from(order.session, now);
       break;
     case OrderKind::kRestore:
-      set_.remove(order.session);
+      ledger_.suspects.remove(order.session);
       break;
   }
   return outcome;
@@ -72,7 +72,7 @@ OrderResult Suspects::judge_holder(const SessionOrder& order) const {
 OrderResult Suspects::keep_term_ahead(const SessionOrder& order) {
   const LockTable& locks = ledger_.locks;
   OrderResult result = OrderResult::kNotHolder;
-  if (leases_.term_kind(order.session) != TermKind::kAsked) return result;
+  if (authority_.leases.term_kind(order.session) != TermKind::kAsked) return result;
   std::uint32_t budget = kClaimsScanned;
   for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(order.session).claims);
        i != kNil && budget-- > 0; i = locks.next_of_session(i)) {
@@ -81,7 +81,7 @@ OrderResult Suspects::keep_term_ahead(const SessionOrder& order) {
     if (mode == PredictionMode::kOff) continue;
     result = OrderResult::kRehearsed;
     if (mode != PredictionMode::kAct || order.rehearsal) continue;
-    pushes_.ask_renewal(order.session, 0);
+    out_.pushes.ask_renewal(order.session, 0);
     return OrderResult::kDone;
   }
   return result;
@@ -90,9 +90,10 @@ OrderResult Suspects::keep_term_ahead(const SessionOrder& order) {
 OrderResult Suspects::ask_renewal(const SessionOrder& order) {
   const OrderResult result = judge_holder(order);
   if (result != OrderResult::kDone) return result;
-  if (leases_.is_fixed(order.session)) return OrderResult::kNotHolder;  // nobody would answer
+  if (authority_.leases.is_fixed(order.session))
+    return OrderResult::kNotHolder;  // nobody would answer
   const bool low = order.kind == OrderKind::kAskLow;
-  pushes_.ask_renewal(order.session, low ? kLowerEffort : 0);
+  out_.pushes.ask_renewal(order.session, low ? kLowerEffort : 0);
   if (!low) ask_successors(order.session);
   return result;
 }
@@ -108,7 +109,7 @@ void Suspects::ask_successors(std::uint32_t session) {
     if (!locks.claim(i).holds()) continue;
     const std::uint32_t head = locks.first_waiter(locks.lock_of(i));
     if (head == kNil || locks.claim(head).session == session) continue;
-    pushes_.ask_renewal(locks.claim(head).session, kLowerEffort);
+    out_.pushes.ask_renewal(locks.claim(head).session, kLowerEffort);
     ++asked;
   }
 }
@@ -132,16 +133,16 @@ std::uint32_t Suspects::take_all_from(std::uint32_t session, const ClockReading&
 std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
   const NamespaceOptions& space = ledger_.namespaces.options(ledger_.locks.namespace_of(lock));
   if (!space.fence || space.prediction != PredictionMode::kAct || space.spares_silent ||
-      ownership_.may_grant(now) != wire::Status::kOk) {
+      authority_.ownership.may_grant(now) != wire::Status::kOk) {
     return 0;
   }
   std::uint32_t taken = 0;
   for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
-    if (holder.depth != 0 && !holder.granted_early() && set_.contains(holder.session)) {
+    if (holder.depth != 0 && !holder.granted_early() && ledger_.suspects.contains(holder.session)) {
       take(i, AuditEvent::Kind::kRevoked);
-      gauges_.revocations.add();
+      out_.gauges.revocations.add();
       ++taken;
     }
     i = next;
@@ -150,9 +151,9 @@ std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
 }
 
 void Suspects::take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id) {
-  audit(options_.audit, how, ledger_, claim, by_client_id);
-  if (ledger_.locks.claim(claim).granted_early()) early_.forget(claim);
-  holds_.take_from(claim);
+  audit(ledger_.options.audit, how, ledger_, claim, by_client_id);
+  if (ledger_.locks.claim(claim).granted_early()) claims_.early.forget(claim);
+  claims_.holds.take_from(claim);
 }
 
 // Not what the session itself has, nor what is promised to a group that has not got all of its

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "src/lock/audit_event.hpp"
+#include "src/lock/claims.hpp"
 #include "src/lock/early_grants.hpp"
 #include "src/lock/holds.hpp"
 #include "src/lock/session_order.hpp"
@@ -16,18 +17,8 @@ namespace driftlock {
 
 class Suspects {
  public:
-  Suspects(const EngineOptions& options, Ledger& ledger, Leases& leases,
-           const SlotOwnership& ownership, Holds& holds, EarlyGrants& early, SuspectSet& set,
-           PushQueue& pushes, EngineGauges& gauges)
-      : options_(options),
-        ledger_(ledger),
-        leases_(leases),
-        ownership_(ownership),
-        holds_(holds),
-        early_(early),
-        set_(set),
-        pushes_(pushes),
-        gauges_(gauges) {}
+  Suspects(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims)
+      : ledger_(ledger), out_(out), authority_(authority), claims_(claims) {}
 
   [[nodiscard]] OrderOutcome obey(const SessionOrder& order, const ClockReading& now);
   // Takes the lock from holders that are suspect, where its namespace's policy allows that. Returns
@@ -50,15 +41,10 @@ class Suspects {
   void take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id = 0);
   [[nodiscard]] std::uint32_t take_all_from(std::uint32_t session, const ClockReading& now);
 
-  const EngineOptions& options_;
   Ledger& ledger_;
-  Leases& leases_;
-  const SlotOwnership& ownership_;
-  Holds& holds_;
-  EarlyGrants& early_;
-  SuspectSet& set_;
-  PushQueue& pushes_;
-  EngineGauges& gauges_;
+  Outputs& out_;
+  Authority& authority_;
+  Claims& claims_;
 };
 
 }  // namespace driftlock

@@ -17,7 +17,7 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   waiter.since_us = wrapped_us(now.tai.middle());
   waiter.predicted_release_us = wanted.predicted_release_us;
   const std::uint32_t timer = timer_of(claim);
-  deadlines_[timer] = saturating_add(leases_.steady(now.tai.latest), wanted.wait_ns);
+  deadlines_[timer] = saturating_add(authority_.leases.steady(now.tai.latest), wanted.wait_ns);
   timers_.schedule(timer, deadlines_[timer]);
   // A restart has lost the queues: for a while those who stood in one find their places again.
   if (wanted.since_ns < began_ns_ && now.tai.earliest < saturating_add(began_ns_, kComebackNs)) {
@@ -67,7 +67,7 @@ void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
   // What the wait had noted there would be read as the address of the new owner.
   if (status == wire::Status::kWrongOwner) slot.elsewhere = {0, 0};
   slot.waiter = kNil;
-  if (push) pushes_.answer(waiter.session, waiter.request_slot, slot.sequence);
+  if (push) out_.pushes.answer(waiter.session, waiter.request_slot, slot.sequence);
 }
 
 }  // namespace driftlock

@@ -16,14 +16,14 @@ namespace driftlock {
 
 class Waits {
  public:
-  Waits(const EngineOptions& options, Ledger& ledger, const Leases& leases, EarlyGrants& early,
-        PushQueue& pushes, std::pmr::memory_resource* memory)
+  Waits(Ledger& ledger, Outputs& out, Authority& authority, EarlyGrants& early,
+        std::pmr::memory_resource* memory)
       : ledger_(ledger),
-        leases_(leases),
+        out_(out),
+        authority_(authority),
         early_(early),
-        pushes_(pushes),
-        timers_(options.locks.claims_max, memory),
-        deadlines_(options.locks.claims_max, memory) {}
+        timers_(ledger.options.locks.claims_max, memory),
+        deadlines_(ledger.options.locks.claims_max, memory) {}
 
   struct Wanted {
     std::uint16_t permits = 0;
@@ -50,7 +50,7 @@ class Waits {
   template <typename Passed>
   void turn(const ClockReading& now, std::uint32_t budget, Passed&& passed) {
     if (began_ns_ == kNever && now.state != ClockState::kLost) began_ns_ = now.tai.latest;
-    const Nanoseconds earliest_ns = leases_.steady(now.tai.earliest);
+    const Nanoseconds earliest_ns = authority_.leases.steady(now.tai.earliest);
     timers_.advance(earliest_ns, budget, [&](std::uint32_t timer) {
       if (deadlines_[timer] < earliest_ns) {
         passed(timer + ledger_.locks.locks_max());
@@ -69,9 +69,9 @@ class Waits {
   void put_before_later(std::uint32_t claim);
 
   Ledger& ledger_;
-  const Leases& leases_;
+  Outputs& out_;
+  Authority& authority_;
   EarlyGrants& early_;
-  PushQueue& pushes_;
   TimerWheel timers_;
   std::pmr::vector<Nanoseconds> deadlines_;  // steady: see LeaseClock
   Nanoseconds began_ns_ = kNever;            // this incarnation

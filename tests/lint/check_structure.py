@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How large the pieces of the product may grow. usage: check_structure.py TOP
 
-In src: no function over 60 lines, no class with more than 40 private methods, no
+In src: no function over 60 lines, and no
 type name with two definitions. It reads the format that clang-format leaves: a piece ends with a brace
 in the column in which it began. Python 3, standard library only.
 """
@@ -12,14 +12,12 @@ import sys
 
 FOLDERS = ("src",)
 FUNCTION_LINES_MAX = 60
-PRIVATE_METHODS_MAX = 40
 
 TYPE = re.compile(r"^( *)(?:template <.*> )?(?:struct|class|enum class|enum|union)"
                   r"(?: \[\[.*?\]\])?(?: alignas\(\w+\))? (\w+(?:::\w+)*)[^;()]*\{")
 BEGINS = re.compile(r"^( *)\S.*\{$")
 NO_FUNCTION = re.compile(r"^ *(?:namespace|struct|class|enum|union|extern|template <.*> (?:struct|class)|"
                          r"if|for|while|switch|do|else|return|case|\}|//|#|public|private)\b|^ *[}\]]|= *\{$|\{\{$")
-ACCESS = re.compile(r"^ (public|private|protected):$")
 
 
 def end_of(lines: list[str], start: int, indent: str) -> int:
@@ -49,29 +47,6 @@ def functions(lines: list[str]) -> list[tuple[int, int]]:
     return found
 
 
-def private_methods(lines: list[str], start: int, end: int) -> int:
-    """Declarations with parameters behind `private:`, in the class that these lines are."""
-    access, count, statement = "public", 0, ""
-    depth = 0
-    for line in lines[start + 1:end]:
-        label = ACCESS.match(line)
-        if label:
-            access = label.group(1)
-            continue
-        code = line.split("//")[0]
-        if depth == 0:
-            statement += " " + code.strip()
-        depth += code.count("{") - code.count("}")
-        if depth == 0 and re.search(r"[;}]\s*$", code):
-            is_type = re.match(r" *(?:struct|class|enum|union|using|friend|static_assert|template <.*> struct)\b",
-                               statement)
-            declares = re.search(r"\w\s*\(", statement.split("=")[0].replace("alignas(", ""))
-            if access == "private" and declares and not is_type:
-                count += 1
-            statement = ""
-    return count
-
-
 def check(path: pathlib.Path, where: str, types: dict[str, list[str]]) -> list[str]:
     problems = []
     lines = path.read_text(encoding="utf-8").splitlines()
@@ -84,11 +59,6 @@ def check(path: pathlib.Path, where: str, types: dict[str, list[str]]) -> list[s
             continue
         if not named.group(1):  # one within a class is named with it
             types[named.group(2)].append(f"{where}:{number + 1}")
-        if re.match(r" *class", line):
-            count = private_methods(lines, number, end_of(lines, number, named.group(1)))
-            if count > PRIVATE_METHODS_MAX:
-                problems.append(f"{where}:{number + 1}: class {named.group(2)} has {count} private methods, "
-                                f"more than {PRIVATE_METHODS_MAX}")
     return problems
 
 

@@ -31,13 +31,13 @@ bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& 
   claim.namespace_id = ledger_.locks.namespace_of(lock);
   claim.key_length = static_cast<std::uint8_t>(ledger_.locks.copy_key(lock, claim.key));
   const Nanoseconds end_s =
-      saturating_add(leases_.end_to_hand_over(from.session), kSecond - 1) / kSecond;
+      saturating_add(authority_.leases.end_to_hand_over(from.session), kSecond - 1) / kSecond;
   claim.end_s = std::in_range<std::uint32_t>(end_s) ? static_cast<std::uint32_t>(end_s) : 0;
   return true;
 }
 
 std::uint32_t Transfers::stand_in_for(std::uint64_t client_id, Nanoseconds end_ns) {
-  if (keyring_.find(client_id) == nullptr) return kNil;  // the nodes' key files differ
+  if (ledger_.keyring.find(client_id) == nullptr) return kNil;  // the nodes' key files differ
   const bool scarce = stand_ins_.size() >= kEndsApartMax ||
                       ledger_.sessions.active() > ledger_.sessions.capacity() / 2;
   for (StandIn& each : stand_ins_) {
@@ -67,7 +67,7 @@ bool Transfers::take_in(const HandedClaim& claim) {
     return false;
   }
   if (claim.former_token == claim.token) {  // the mark of an early grant
-    early_.adopt(holder);
+    claims_.early.adopt(holder);
   } else {
     former_tokens_.note(claim.former_token, claim.token);
   }
@@ -81,7 +81,7 @@ void Transfers::follow_duties() {
     bool served = true;
     for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(each.session).claims);
          i != kNil; i = locks.next_of_session(i)) {
-      const SlotDuty& duty = ownership_.duty_of_lock(locks.lock_of(i));
+      const SlotDuty& duty = authority_.ownership.duty_of_lock(locks.lock_of(i));
       served = served && duty.state == DutyState::kServed;
       last_ns = std::max(last_ns, duty.leases_until_tai_ns);
     }
@@ -120,7 +120,7 @@ void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
     // The rest of a group is held on: who has not heard of it is to cancel it. That must leave this
     // hold alone, should it have come back.
     if (slot.op == wire::Op::kAcquireGroup && slot.group != kNil) {
-      LockGroup& group = groups_.at(slot.group);
+      LockGroup& group = ledger_.groups.at(slot.group);
       for (std::size_t member = 0; member < group.count; ++member) {
         if (group.grants[member].token != token && group.reissued[member] != token) continue;
         if (slot.status == Status::kOk) slot.status = Status::kWrongOwner;
@@ -141,7 +141,7 @@ void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
 }
 
 void Transfers::drop_foreign(std::uint32_t lock, const ClockReading& now) {
-  const SlotDuty& duty = ownership_.duty_of_lock(lock);
+  const SlotDuty& duty = authority_.ownership.duty_of_lock(lock);
   if (duty.state != DutyState::kForeign && !SlotOwnership::is_stale(duty)) return;
   queues_.end_all(lock, Status::kWrongOwner);
   queues_.serve(now);
@@ -153,7 +153,7 @@ void Transfers::drop_foreign(std::uint32_t lock, const ClockReading& now) {
     const bool taken_in =
         std::ranges::find(stand_ins_, session, &StandIn::session) != stand_ins_.end();
     if (!taken_in) {
-      if (ledger_.locks.claim(i).granted_early()) early_.forget(i);
+      if (ledger_.locks.claim(i).granted_early()) claims_.early.forget(i);
       forget_answer(session, ledger_.locks.claim(i).token);
       ledger_.remove_holder(i);
     }

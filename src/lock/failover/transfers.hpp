@@ -15,19 +15,15 @@ namespace driftlock {
 
 class Transfers {
  public:
-  Transfers(const Keyring& keyring, Ledger& ledger, Leases& leases, SlotOwnership& ownership,
-            GroupTable& groups, EarlyGrants& early, Queues& queues, Sessions& sessions,
-            std::pmr::memory_resource* memory)
-      : keyring_(keyring),
-        ledger_(ledger),
-        leases_(leases),
-        ownership_(ownership),
-        groups_(groups),
-        early_(early),
+  Transfers(Ledger& ledger, Authority& authority, Claims& claims, Queues& queues,
+            Sessions& sessions, std::pmr::memory_resource* memory)
+      : ledger_(ledger),
+        authority_(authority),
+        claims_(claims),
         queues_(queues),
         sessions_(sessions),
         stand_ins_(memory) {
-    stand_ins_.reserve(keyring.places() + kEndsApartMax);
+    stand_ins_.reserve(ledger.keyring.places() + kEndsApartMax);
   }
 
   // A holder as the next owner is told of it. False for one of a group that is not complete: nobody
@@ -62,12 +58,9 @@ class Transfers {
   void forget_answer(std::uint32_t session, std::uint64_t token);
   [[nodiscard]] std::uint64_t former_token(const Claim& holder) const;
 
-  const Keyring& keyring_;
   Ledger& ledger_;
-  Leases& leases_;
-  SlotOwnership& ownership_;
-  GroupTable& groups_;
-  EarlyGrants& early_;
+  Authority& authority_;
+  Claims& claims_;
   Queues& queues_;
   Sessions& sessions_;
   std::pmr::vector<StandIn> stand_ins_;  // for slots that are not served yet

@@ -29,7 +29,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   const std::uint32_t session = asked.session;
   const wire::AcquireRequest& request = asked.request;
   // A take-over cannot wait in the queue until it is covered: others would go first.
-  if (!asked.covered && options_.has_standby && (request.flags & wire::kTakeOver) != 0) {
+  if (!asked.covered && ledger_.options.has_standby && (request.flags & wire::kTakeOver) != 0) {
     return Status::kMoving;
   }
   const std::uint64_t client_id = ledger_.sessions.at(session).client_id;
@@ -58,11 +58,11 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
                     request,
                     key_hash,
                     permits.wanted,
-                    ownership_.may_grant(now, name),
-                    leases_.covers(ledger_.sessions.at(session), name, now)};
+                    authority_.ownership.may_grant(now, name),
+                    authority_.leases.covers(ledger_.sessions.at(session), name, now)};
   if (asked.granting == Status::kNotReady) {
-    slot.granted = {0,
-                    static_cast<std::uint64_t>(ownership_.leases_until(ownership_.duty_of(name)))};
+    slot.granted = {0, static_cast<std::uint64_t>(
+                           authority_.ownership.leases_until(authority_.ownership.duty_of(name)))};
   }
   // Who is willing to wait may do so until the node is ready; without a clock no wait can be
   // judged.
@@ -81,13 +81,13 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   } else if (!ledger_.clients.may_claim(session, ledger_.sessions.at(session).client_id, 1)) {
     slot.status = Status::kQuota;
   } else {
-    early_.note_asked(key_hash, lock, session, now);
+    claims_.early.note_asked(key_hash, lock, session, now);
     takes_over = takes_over && asked.granting == Status::kOk &&
                  suspects_.may_take_over(lock, session, permits.wanted);
     if (takes_over) suspects_.take_over(lock, session);
     const LockRecord& state = ledger_.locks.lock(lock);
     const bool blocked = state.permits_used + permits.wanted > state.permits_max;
-    if (blocked && !suspect_set_.none() && suspects_.take_from(lock, now) != 0) {
+    if (blocked && !ledger_.suspects.none() && suspects_.take_from(lock, now) != 0) {
       queues_.serve(now);  // who waited goes first, and may have ended and left nobody
       lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
       if (lock == kNil) return;
@@ -106,23 +106,23 @@ void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestS
   Claim& holder = ledger_.locks.claim(held);
   if (holder.granted_early()) {
     const std::uint32_t lock = ledger_.locks.lock_of(held);
-    early_.cross(held, now);
+    claims_.early.cross(held, now);
     holder.predicted_release_us = predicted_us(asked.request.predicted_release_ns);
     if (asked.wanted != kRwPermits) {
       ledger_.locks.change_permits(held, asked.wanted);
-      vacancies_.add(lock);  // who tried may have room beside it
+      ledger_.vacancies.add(lock);  // who tried may have room beside it
       queues_.serve(now);
     }
     queues_.end_try(lock);
   } else {
     slot.status = reenter(held, asked.wanted);
   }
-  if (slot.status == Status::kOk) slot.granted = holds_.answer_for(held, asked.key_hash);
+  if (slot.status == Status::kOk) slot.granted = claims_.holds.answer_for(held, asked.key_hash);
 }
 
 std::uint32_t LockOperations::taken_before(std::uint32_t lock, const Asked& asked) const {
   if ((asked.request.flags & wire::kOwnHold) == 0) return ledger_.holder_of(lock, asked.session);
-  const std::uint32_t early = early_.on(lock);  // nobody of the session has that yet
+  const std::uint32_t early = claims_.early.on(lock);  // nobody of the session has that yet
   return early != kNil && ledger_.locks.claim(early).session == asked.session ? early : kNil;
 }
 
@@ -141,23 +141,23 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
   const bool free = state.permits_used + asked.wanted <= state.permits_max &&
                     (!ledger_.locks.has_waiters(lock) || takes_over);
   if (free && asked.granting == Status::kOk && asked.covered) {
-    const std::uint32_t claim = holds_.grant(lock, asked.session, asked.wanted,
-                                             predicted_us(asked.request.predicted_release_ns), now);
+    const std::uint32_t claim = claims_.holds.grant(
+        lock, asked.session, asked.wanted, predicted_us(asked.request.predicted_release_ns), now);
     if (claim == kNil) {
       slot.status = Status::kFull;
       return;
     }
-    slot.granted = holds_.answer_for(claim, asked.key_hash);
-    events_.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
+    slot.granted = claims_.holds.answer_for(claim, asked.key_hash);
+    out_.events.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
   } else if (asked.request.wait_ns == 0 && !free &&
-             (early_.on(lock) == kNil || ledger_.locks.has_waiters(lock))) {
+             (claims_.early.on(lock) == kNil || ledger_.locks.has_waiters(lock))) {
     // Behind waiters for a lock that nobody is known to hold, the outcome is open: they may give
     // up, or an early grant may be in use. The client asks again in a moment.
-    const bool is_held = state.permits_used != 0 && early_.on(lock) == kNil;
+    const bool is_held = state.permits_used != 0 && claims_.early.on(lock) == kNil;
     slot.status = is_held ? Status::kBusy : Status::kMoving;
   } else {
     wait(lock, asked, slot, now);
-    if (free) vacancies_.put_off(lock);
+    if (free) ledger_.vacancies.put_off(lock);
   }
 }
 
@@ -166,11 +166,11 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   // Who only tries waits for the answer of who was granted it early, or for the disk.
   const bool tries = asked.request.wait_ns == 0;
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
-  const bool for_early = tries && early_.on(lock) != kNil;
+  const bool for_early = tries && claims_.early.on(lock) != kNil;
   const Nanoseconds wait_ns = !tries      ? duration_of(asked.request.wait_ns)
                               : for_early ? kTryWaitNs
                                           : kCoverNs;
-  const std::uint32_t claim = waits_.add(
+  const std::uint32_t claim = claims_.waits.add(
       lock, asked.session,
       {.permits = asked.wanted,
        .kind = for_early ? WaitKind::kTry : WaitKind::kPlain,

@@ -14,8 +14,8 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
   reply.slot = slot_index;
   reply.mode = slot.mode;
   reply.sequence = slot.sequence;
-  if (ownership_.duties() != nullptr) {
-    reply.map_version = ownership_.duties()->version;
+  if (authority_.ownership.duties() != nullptr) {
+    reply.map_version = authority_.ownership.duties()->version;
     if (slot.status == Status::kWrongOwner) {
       reply.token = slot.elsewhere.endpoint;
       reply.ticket = slot.elsewhere.epoch_or_token;
@@ -48,7 +48,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
         reply.lease_end_ns = told.lease_end_ns;
         // The horizon on disk may have fallen below the lease of a session that holds nothing.
         if (told.claims.empty())
-          reply.lease_end_ns = std::min(told.lease_end_ns, leases_.horizon());
+          reply.lease_end_ns = std::min(told.lease_end_ns, authority_.leases.horizon());
       }
       break;
     case Op::kCancel:
@@ -86,7 +86,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       return session.state == SessionState::kActive;
     case PushRef::What::kEarlyGrant:
     case PushRef::What::kEarlyWanted:
-      return early_.write(ref, push);
+      return claims_.early.write(ref, push);
   }
   return false;
 }
@@ -99,7 +99,7 @@ bool Answers::write_late_answer(const PushRef& ref, Push& push) const {
   write(ref.session, ref.slot, slot, push.reply);
   if (slot.op == Op::kAcquireGroup && slot.status == Status::kOk) {
     push.more.fill(wire::More{});
-    push.more_count = groups_.write_grants(slot, push.more);
+    push.more_count = claims_.groups.write_grants(slot, push.more);
   }
   return true;
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "src/lock/claims.hpp"
 #include "src/lock/early_grants.hpp"
 #include "src/lock/engine_io.hpp"
 #include "src/lock/groups.hpp"
@@ -13,9 +14,8 @@ namespace driftlock {
 
 class Answers {
  public:
-  Answers(const Ledger& ledger, const Leases& leases, const SlotOwnership& ownership,
-          const EarlyGrants& early, const Groups& groups)
-      : ledger_(ledger), leases_(leases), ownership_(ownership), early_(early), groups_(groups) {}
+  Answers(const Ledger& ledger, const Authority& authority, const Claims& claims)
+      : ledger_(ledger), authority_(authority), claims_(claims) {}
 
   // Into a reply that is empty.
   void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
@@ -27,10 +27,8 @@ class Answers {
   [[nodiscard]] bool write_late_answer(const PushRef& ref, Push& push) const;
 
   const Ledger& ledger_;
-  const Leases& leases_;
-  const SlotOwnership& ownership_;
-  const EarlyGrants& early_;
-  const Groups& groups_;
+  const Authority& authority_;
+  const Claims& claims_;
 };
 
 }  // namespace driftlock

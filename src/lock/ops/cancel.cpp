@@ -30,7 +30,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
   const bool waits = other.state == SlotState::kWaiting;
   if (sequence == other.sequence + 1 && !waits) {
     // What is cancelled has not arrived, and may never: it will find its answer waiting.
-    group_table_.release(other);
+    ledger_.groups.release(other);
     other = RequestSlot{};
     other.sequence = sequence;
     other.op = wire::Op::kAcquire;
@@ -39,7 +39,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
   } else if (sequence != other.sequence || !wire::may_wait(other.op)) {
     slot.status = Status::kStaleSequence;
   } else if (waits && other.op == wire::Op::kAcquireGroup) {
-    groups_.end(other.group, Status::kCancelled, false);
+    claims_.groups.end(other.group, Status::kCancelled, false);
   } else if (waits) {
     queues_.end(other.waiter, Status::kCancelled, false);
   } else if (was_granted(other)) {
@@ -50,7 +50,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
     give_back_granted(session, other, now);
     slot.granted.token = other.granted.token;  // no lower one may be taken early after this
     const bool is_divided =
-        other.op == wire::Op::kAcquireGroup && group_table_.at(other.group).is_divided();
+        other.op == wire::Op::kAcquireGroup && ledger_.groups.at(other.group).is_divided();
     slot.granted.ticket = is_divided ? 1 : 0;
     other.status = Status::kCancelled;
     other.granted = {};
@@ -70,20 +70,20 @@ bool LockOperations::was_granted(const RequestSlot& slot) {
 void LockOperations::give_back_granted(std::uint32_t session, const RequestSlot& granted,
                                        const ClockReading& now) {
   if (granted.op != wire::Op::kAcquireGroup) {
-    return holds_.give_back_token(session, Holds::held_under(granted), now);
+    return claims_.holds.give_back_token(session, Holds::held_under(granted), now);
   }
-  const LockGroup group = group_table_.at(granted.group);
+  const LockGroup group = ledger_.groups.at(granted.group);
   for (std::size_t i = 0; i < group.count; ++i) {
-    holds_.give_back_token(session, group.token_of(i), now);
+    claims_.holds.give_back_token(session, group.token_of(i), now);
   }
 }
 
 // What the slot was granted is being handed to another owner, who would hold on to it.
 bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted) const {
-  if (!options_.clustered) return false;
+  if (!ledger_.options.clustered) return false;
   const auto gives = [this, &granted](std::uint64_t token) {
     if (granted.op != wire::Op::kAcquireGroup) return Holds::held_under(granted) == token;
-    const LockGroup& group = group_table_.at(granted.group);
+    const LockGroup& group = ledger_.groups.at(granted.group);
     for (std::size_t i = 0; i < group.count; ++i) {
       if (group.token_of(i) == token) return true;
     }
@@ -92,7 +92,8 @@ bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted
   const LockTable& locks = ledger_.locks;
   for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(session).claims); i != kNil;
        i = locks.next_of_session(i)) {
-    const bool moving = ownership_.duty_of_lock(locks.lock_of(i)).state == DutyState::kMoving;
+    const bool moving =
+        authority_.ownership.duty_of_lock(locks.lock_of(i)).state == DutyState::kMoving;
     if (moving && gives(locks.claim(i).token)) return true;
   }
   return false;

@@ -26,18 +26,18 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   const bool lowers = permits.wanted <= ledger_.locks.claim(claim).permits && !was_early;
   if (!lowers) {
-    slot.status = ownership_.may_grant(now, lock);
+    slot.status = authority_.ownership.may_grant(now, lock);
   } else if (ledger_.namespaces.fence(request.namespace_id) &&
-             ownership_.may_be_reclaimed(now, ledger_.print_of_lock(lock))) {
+             authority_.ownership.may_be_reclaimed(now, ledger_.print_of_lock(lock))) {
     slot.status = Status::kMoving;  // who took it over at the former owner may yet show its ticket
   }
   if (slot.status != Status::kOk) return;
-  if (was_early) early_.use(claim, 0, now);
+  if (was_early) claims_.early.use(claim, 0, now);
   change_mode(claim, permits.wanted, request, slot, now);
   if (slot.status != Status::kOk || slot.state != SlotState::kAnswered) return;
-  slot.granted = holds_.answer_for(claim, key_hash);
+  slot.granted = claims_.holds.answer_for(claim, key_hash);
   if (now.state != ClockState::kLost) extend_lease(session, now);
-  vacancies_.add(lock);
+  ledger_.vacancies.add(lock);
   if (!was_early) return;
   queues_.serve(now);  // who tried has room beside a reader, or hears that there is none
   queues_.end_try(lock);
@@ -55,19 +55,20 @@ void LockOperations::change_mode(std::uint32_t claim, std::uint16_t wanted,
   } else if (locks.lock(lock).permits_used == holder.permits) {
     locks.change_permits(claim, wanted);
     // What readers wrote under must not pass for the writer's.
-    slot.former_low = holds_.reissue(claim);
+    slot.former_low = claims_.holds.reissue(claim);
   } else if (request.wait_ns <= 0) {
     slot.status = Status::kBusy;
   } else if (head != kNil && locks.claim(head).wait_kind == WaitKind::kUpgrade) {
     slot.status = Status::kDeadlock;  // each would wait for the other to let go
   } else {
-    const std::uint32_t waiter = waits_.add(lock, holder.session,
-                                            {.permits = wanted,
-                                             .kind = WaitKind::kUpgrade,
-                                             .request_slot = request.slot,
-                                             .wait_ns = request.wait_ns,
-                                             .predicted_release_us = holder.predicted_release_us},
-                                            now);
+    const std::uint32_t waiter =
+        claims_.waits.add(lock, holder.session,
+                          {.permits = wanted,
+                           .kind = WaitKind::kUpgrade,
+                           .request_slot = request.slot,
+                           .wait_ns = request.wait_ns,
+                           .predicted_release_us = holder.predicted_release_us},
+                          now);
     slot.waiter = waiter;
     if (waiter == kNil) {
       slot.status = Status::kFull;

@@ -8,14 +8,15 @@ namespace driftlock {
 bool Engine::may_grant_again(std::uint32_t session, const LockKey& name,
                              const ClockReading& now) const {
   const NamespaceOptions& space = ledger_.namespaces.options(name.namespace_id);
-  const ClientQuotas& quotas = keyring_.quotas(ledger_.sessions.at(session).client_id);
+  const ClientQuotas& quotas = ledger_.keyring.quotas(ledger_.sessions.at(session).client_id);
   const bool limited = space.locks_max != 0 || space.acquires_per_second_max != 0 ||
                        quotas.locks_max != 0 || quotas.acquires_per_second_max != 0 ||
                        ledger_.locks.locks_in_use() >= ledger_.locks.locks_max() / 2;
   return !limited && space.prediction == PredictionMode::kAct &&
-         !(space.fence && options_.clustered) &&
+         !(space.fence && ledger_.options.clustered) &&
          rights_.may(session, name.namespace_id, Access::kWrite) &&
-         ownership_.may_grant(now, ownership_.duty_of(name)) == wire::Status::kOk;
+         authority_.ownership.may_grant(now, authority_.ownership.duty_of(name)) ==
+             wire::Status::kOk;
 }
 
 // The request slot does not remember it: a repeat is answered without, and the grant is then found
@@ -25,7 +26,7 @@ void Engine::grant_again(std::uint32_t session, const wire::Request& request,
   const GrantsAgain which = grants_again_.load(std::memory_order_relaxed);
   if (reply.op != wire::Op::kRelease || reply.status != wire::Status::kOk ||
       which == GrantsAgain::kNone ||
-      (which == GrantsAgain::kSticky && !early_.is_sticky(key_hash, session))) {
+      (which == GrantsAgain::kSticky && !claims_.early.is_sticky(key_hash, session))) {
     return;
   }
   const LockKey name = lock_named_by(request);
@@ -34,9 +35,9 @@ void Engine::grant_again(std::uint32_t session, const wire::Request& request,
   const std::uint32_t lock = ledger_.find_or_create(key_hash, name, kRwPermits, why_not);
   if (lock == kNil) return;
   const std::uint32_t claim =
-      ledger_.locks.idle(lock) ? early_.make_again(lock, session, now) : kNil;
+      ledger_.locks.idle(lock) ? claims_.early.make_again(lock, session, now) : kNil;
   if (claim == kNil) return ledger_.forget_if_idle(lock, key_hash);
-  const auto granted = holds_.answer_for(claim, key_hash);
+  const auto granted = claims_.holds.answer_for(claim, key_hash);
   reply.token = granted.token;
   reply.ticket = granted.ticket;
 }

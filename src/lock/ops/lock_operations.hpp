@@ -23,27 +23,15 @@ struct PermitsWanted {
 
 class LockOperations {
  public:
-  LockOperations(const EngineOptions& options, Ledger& ledger, Leases& leases,
-                 SlotOwnership& ownership, GroupTable& group_table, Holds& holds,
-                 EarlyGrants& early, Waits& waits, Groups& groups, Queues& queues,
-                 Suspects& suspects, const SuspectSet& suspect_set, Transfers& transfers,
-                 EventLog& events, Vacancies& vacancies, EngineGauges& gauges)
-      : options_(options),
-        ledger_(ledger),
-        leases_(leases),
-        ownership_(ownership),
-        group_table_(group_table),
-        holds_(holds),
-        early_(early),
-        waits_(waits),
-        groups_(groups),
+  LockOperations(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
+                 Suspects& suspects, Transfers& transfers)
+      : ledger_(ledger),
+        out_(out),
+        authority_(authority),
+        claims_(claims),
         queues_(queues),
         suspects_(suspects),
-        suspect_set_(suspect_set),
-        transfers_(transfers),
-        events_(events),
-        vacancies_(vacancies),
-        gauges_(gauges) {}
+        transfers_(transfers) {}
 
   void acquire(std::uint32_t session, const wire::AcquireRequest& request, std::uint64_t key_hash,
                RequestSlot& slot, const ClockReading& now);
@@ -111,25 +99,16 @@ class LockOperations {
                                          std::uint64_t key_hash) const;
   void extend_lease(std::uint32_t session, const ClockReading& now) {
     Session& extended = ledger_.sessions.at(session);
-    leases_.extend(extended, now, extended.term_us);
+    authority_.leases.extend(extended, now, extended.term_us);
   }
 
-  const EngineOptions& options_;
   Ledger& ledger_;
-  Leases& leases_;
-  SlotOwnership& ownership_;
-  GroupTable& group_table_;
-  Holds& holds_;
-  EarlyGrants& early_;
-  Waits& waits_;
-  Groups& groups_;
+  Outputs& out_;
+  Authority& authority_;
+  Claims& claims_;
   Queues& queues_;
   Suspects& suspects_;
-  const SuspectSet& suspect_set_;
   Transfers& transfers_;
-  EventLog& events_;
-  Vacancies& vacancies_;
-  EngineGauges& gauges_;
 };
 
 // The lock that a request names.

@@ -23,9 +23,10 @@ bool LockOperations::proves(const wire::ReclaimRequest& request, std::uint64_t c
                             std::uint64_t key_hash, std::uint16_t permits) const {
   const std::uint64_t token = request.token;
   const std::uint64_t ticket = request.ticket;
-  if (ticket == make_ticket(options_.ticket_key, client_id, key_hash, token, permits)) return true;
-  return std::any_of(options_.former_ticket_keys.begin(), options_.former_ticket_keys.end(),
-                     [&](const FormerTicketKey& former) {
+  if (ticket == make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, permits))
+    return true;
+  return std::any_of(ledger_.options.former_ticket_keys.begin(),
+                     ledger_.options.former_ticket_keys.end(), [&](const FormerTicketKey& former) {
                        const std::uint64_t hash =
                            LockTable::hash_under(former.hash_seed, lock_named_by(request));
                        return ticket == make_ticket(former.key, client_id, hash, token, permits);
@@ -52,13 +53,14 @@ bool LockOperations::is_held(std::uint64_t key_hash, const LockKey& name,
 Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uint64_t key_hash,
                                    std::uint64_t held_as, const ClockReading& now) const {
   const LockKey name = lock_named_by(request);
-  const SlotDuty& duty = ownership_.duty_of(name);
+  const SlotDuty& duty = authority_.ownership.duty_of(name);
   if (std::uint64_t{request.token} >> kTokenCounterBits >= duty.epoch) return Status::kDenied;
   if (now.state == ClockState::kLost) return Status::kClockLost;
-  const bool released =
-      !ownership_.may_be_reclaimed(now, print_of(name)) && !is_held(key_hash, name, held_as);
+  const bool released = !authority_.ownership.may_be_reclaimed(now, print_of(name)) &&
+                        !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
-  const bool over = leases_.earliest_for_others(now) > ownership_.leases_until(duty);
+  const bool over =
+      authority_.leases.earliest_for_others(now) > authority_.ownership.leases_until(duty);
   return over || released ? Status::kNotHeld : Status::kOk;
 }
 
@@ -68,7 +70,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   // The same token again is the same client, with a newer session or taking it up twice: that takes
   // nothing from others.
   const std::uint32_t own = holder_under(locks, lock, token);
-  if (own != kNil && locks.claim(own).granted_early()) early_.forget(own);
+  if (own != kNil && locks.claim(own).granted_early()) claims_.early.forget(own);
   if (own != kNil) ledger_.remove_holder(own);
   // A ticket outlives its lock: a client may show one of a lock that it released, and that another,
   // with a higher token, holds. Only where a later holder means that the earlier one is gone: a
@@ -78,8 +80,8 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
     const std::uint32_t next = locks.next_holder(i);
     const bool in_the_way = locks.lock(lock).permits_used + wanted > kRwPermits;
     if (in_the_way && locks.claim(i).token < token) {
-      if (locks.claim(i).granted_early()) early_.forget(i);
-      holds_.revoke(i);
+      if (locks.claim(i).granted_early()) claims_.early.forget(i);
+      claims_.holds.revoke(i);
     }
     i = next;
   }
@@ -111,7 +113,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
   slot.status = proven == 0 ? Status::kDenied : may_reclaim(request, key_hash, held_as, now);
   if (slot.status != Status::kOk) return;
-  if (!leases_.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
+  if (!authority_.leases.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
     slot.status = Status::kMoving;  // once more in a moment, when it is on disk or on the roster
     // Surveys check a session for such answers until then.
     std::uint32_t& until_s = ledger_.sessions.at(session_index).first_end_s;
@@ -147,9 +149,10 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   // It counts there, if it fits.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
-  gauges_.reclaims.add();
+  out_.gauges.reclaims.add();
   queues_.end_try(lock);
-  slot.granted = {token, make_ticket(options_.ticket_key, client_id, key_hash, token, proven)};
+  slot.granted = {token,
+                  make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, proven)};
   extend_lease(session_index, now);
 }
 

@@ -38,7 +38,7 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   if (was_early) {
     const bool stated = (request.flags & wire::kUsedInAdvance) != 0;
-    early_.use(claim, stated ? Nanoseconds{request.used_after_us} * kMicrosecond : 0, now);
+    claims_.early.use(claim, stated ? Nanoseconds{request.used_after_us} * kMicrosecond : 0, now);
   }
   Claim& holder = ledger_.locks.claim(claim);
   slot.released = {0, 0};
@@ -53,7 +53,7 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   if (holder.depth > 1) {
     --holder.depth;
   } else {
-    holds_.give_back(claim, now, key_hash, was_early);
+    claims_.holds.give_back(claim, now, key_hash, was_early);
   }
 }
 
@@ -65,10 +65,10 @@ void LockOperations::keep(std::uint32_t session, const wire::KeepRequest& reques
     return;
   }
   if (ledger_.locks.claim(claim).granted_early()) {
-    early_.use(claim, Nanoseconds{request.used_after_us} * kMicrosecond, now);
+    claims_.early.use(claim, Nanoseconds{request.used_after_us} * kMicrosecond, now);
     queues_.end_try(ledger_.locks.lock_of(claim));
   }
-  slot.granted = holds_.answer_for(claim, key_hash);
+  slot.granted = claims_.holds.answer_for(claim, key_hash);
   if (now.state != ClockState::kLost) extend_lease(session, now);
 }
 
@@ -80,7 +80,7 @@ void LockOperations::give_back_unused(std::uint32_t session, const wire::GiveBac
     slot.status = key_hash == 0 ? Status::kBadRequest : Status::kNotHeld;
     return;
   }
-  early_.give_back(claim, now);
+  claims_.early.give_back(claim, now);
 }
 
 void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,

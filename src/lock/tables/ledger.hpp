@@ -11,8 +11,11 @@
 #include "src/lock/namespaces.hpp"
 #include "src/lock/tables/client_use.hpp"
 #include "src/lock/tables/descriptions.hpp"
+#include "src/lock/tables/group_table.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/lock/tables/session_table.hpp"
+#include "src/lock/tables/suspect_set.hpp"
+#include "src/lock/tables/vacancies.hpp"
 #include "src/wire/keyring.hpp"
 #include "src/wire/slots.hpp"
 
@@ -23,19 +26,29 @@ enum class LockRight : std::uint8_t { kAsked, kPromised };
 
 class Ledger {
  public:
-  Ledger(const EngineOptions& options, const Keyring& keyring, std::pmr::memory_resource* memory)
-      : sessions(options.sessions, options.epoch, memory),
+  Ledger(const EngineOptions& given, const Keyring& keys, std::pmr::memory_resource* memory)
+      : options(given),
+        keyring(keys),
+        sessions(options.sessions, options.epoch, memory),
         locks(options.locks, options.sessions.sessions_max, memory),
         namespaces(options.namespaces, options.sessions.sessions_max, memory),
         clients(keyring, options.sessions.sessions_max, memory),
         descriptions(std::min(options.described_max, options.sessions.sessions_max),
-                     options.locks.locks_max, memory) {}
+                     options.locks.locks_max, memory),
+        groups(options.groups_max, memory),
+        suspects(options.sessions.sessions_max, memory),
+        vacancies(options.locks, memory) {}
 
+  const EngineOptions options;
+  const Keyring& keyring;
   SessionTable sessions;
   LockTable locks;
   NamespaceTable namespaces;
   ClientUse clients;
   Descriptions descriptions;
+  GroupTable groups;
+  SuspectSet suspects;
+  Vacancies vacancies;
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
   // kNil, with `why_not` set, where the lock is of another size or there is no room.

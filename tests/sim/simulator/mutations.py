@@ -25,8 +25,8 @@ MUTATIONS = [
       : MUTANT     ? ledger_.holder_of(lock, session_index)
                    : ledger_.holder_of(lock, session_index, request.token);""")]),
     ("free-at-latest", "a lease is over when `latest`, not `earliest`, has passed its end", [
-        (SESSIONS, "timers_.advance(leases_.steady(now.tai.earliest),",
-         "timers_.advance(leases_.steady(MUTANT ? now.tai.latest : now.tai.earliest),"),
+        (SESSIONS, "timers_.advance(authority_.leases.steady(now.tai.earliest),",
+         "timers_.advance(authority_.leases.steady(MUTANT ? now.tai.latest : now.tai.earliest),"),
         (SESSIONS, "if (session.lease_end_ns >= now.tai.earliest) {",
          "if (session.lease_end_ns >= (MUTANT ? now.tai.latest : now.tai.earliest)) {")]),
     ("expire-at-once", "the first end of a lease ends the session, renewed or not", [
@@ -91,8 +91,8 @@ MUTATIONS = [
         ("src/lock/leases.hpp", "    return horizon() >= end_ns || slot_horizon(",
          "    return MUTANT || horizon() >= end_ns || slot_horizon(")]),
     ("waiters-forgotten", "a release does not hand the lock on", [
-        ("src/lock/holds.cpp", "    vacancies_.add({.lock = lock, .released = true, .after_early = after_early});",
-         "    if (!MUTANT) vacancies_.add({.lock = lock, .released = true, .after_early = after_early});")]),
+        ("src/lock/holds.cpp", "    ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});",
+         "    if (!MUTANT) ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});")]),
     ("failing-in-wait-mode", "a failing session loses locks although their policy is to wait", [
         (SUSPECTS, "if (!space.fence || space.prediction", "if ((!space.fence && !MUTANT) || space.prediction")]),
     ("advance-taken-over", "a lock is taken over from who may use it without a word", [

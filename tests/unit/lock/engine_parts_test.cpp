@@ -28,9 +28,9 @@ LockKey named(std::string_view key) {
 // All of them, as Engine puts them together.
 struct Parts {
   explicit Parts(bool clustered = false) : options(small_options(clustered)) {
-    static_cast<void>(leases.look_at_clock(at(0), [] { return kLongAgo; }));
-    waits.turn(at(0), 1, [](std::uint32_t) {});
-    early.turn(at(0), 1);
+    static_cast<void>(authority.leases.look_at_clock(at(0), [] { return kLongAgo; }));
+    claims.waits.turn(at(0), 1, [](std::uint32_t) {});
+    claims.early.turn(at(0), 1);
   }
 
   std::uint32_t session(std::uint8_t flags = 0, Nanoseconds term_ns = 5 * kSecond) {
@@ -42,7 +42,7 @@ struct Parts {
     wire::OpenRequest request;
     request.flags = flags;
     request.term_ns = term_ns;
-    leases.begin(index, made, request, at(0));
+    authority.leases.begin(index, made, request, at(0));
     return index;
   }
   std::uint32_t lock(const std::string& key) {
@@ -50,13 +50,13 @@ struct Parts {
     return ledger.find_or_create(ledger.locks.hash(named(key)), named(key), kRwPermits, why_not);
   }
   std::uint32_t hold(std::uint32_t lock, std::uint32_t session) {
-    return holds.grant(lock, session, kRwPermits, 0, at(0));
+    return claims.holds.grant(lock, session, kRwPermits, 0, at(0));
   }
   std::uint32_t wait(std::uint32_t lock, std::uint32_t session, std::uint8_t slot = 0) {
     RequestSlot& asked = ledger.sessions.slot(session, slot);
     asked.op = wire::Op::kAcquire;
     asked.state = SlotState::kWaiting;
-    asked.waiter = waits.add(
+    asked.waiter = claims.waits.add(
         lock, session, {.permits = kRwPermits, .request_slot = slot, .wait_ns = kSecond}, at(0));
     return asked.waiter;
   }
@@ -68,54 +68,41 @@ struct Parts {
   std::pmr::memory_resource* memory = std::pmr::new_delete_resource();
   const EngineOptions options;
   Keyring keyring{{{1, "demo", SecretKey{{1, 2, 3, 4}}}}, 1};
-  EngineGauges gauges;
   Ledger ledger{options, keyring, memory};
-  PushQueue pushes{64, memory};
-  SuspectSet suspects{8, memory};
-  Vacancies vacancies{options.locks, memory};
-  GroupTable group_table{4, memory};
-  EventLog events{0, ledger, gauges, memory};
-  Roster roster{options, ledger, memory};
-  ReclaimWindows windows{options, memory};
-  Leases leases{options, ledger, roster, memory};
-  SlotOwnership ownership{options, ledger, leases, windows};
-  Losses losses{8, 16, memory};
-  Holds holds{options, ledger, ownership, group_table, pushes, losses, events, vacancies, gauges};
-  EarlyGrants early{options, ledger, leases, holds, pushes, events, gauges, memory};
-  Waits waits{options, ledger, leases, early, pushes, memory};
-  Groups groups{ledger, leases, group_table, ownership, holds, early, waits, pushes, vacancies};
-  Queues queues{ledger,   leases, ownership, holds,     groups, waits,
-                suspects, pushes, events,    vacancies, gauges};
+  Outputs out{ledger, memory};
+  Authority authority{ledger, memory};
+  Claims claims{ledger, out, authority, memory};
+  Queues queues{ledger, out, authority, claims};
 };
 
 TEST(Leases, AnEndNeverGoesBackNorPastTheHorizon) {
   Parts parts;
   Session& session = parts.ledger.sessions.at(parts.session());
   const Nanoseconds before_ns = session.lease_end_ns;
-  parts.leases.extend(session, at(0), 1000);
+  parts.authority.leases.extend(session, at(0), 1000);
   EXPECT_EQ(session.lease_end_ns, before_ns);
-  parts.leases.set_horizon(LeaseHorizon(kStart + 7 * kSecond));
-  parts.leases.extend(session, at(3 * kSecond), 5'000'000);
+  parts.authority.leases.set_horizon(LeaseHorizon(kStart + 7 * kSecond));
+  parts.authority.leases.extend(session, at(3 * kSecond), 5'000'000);
   EXPECT_EQ(session.lease_end_ns, kStart + 7 * kSecond);
   // What was wanted is known, so that the horizon can follow.
-  EXPECT_EQ(parts.leases.end_wanted(), kStart + 8 * kSecond + kMillisecond);
+  EXPECT_EQ(parts.authority.leases.end_wanted(), kStart + 8 * kSecond + kMillisecond);
 }
 
 TEST(Leases, ATermIsTheNodesUntilItsClientAsksForOne) {
   Parts parts;
   const std::uint32_t index = parts.session(0, 0);
-  parts.leases.want_term(index, 0);
-  EXPECT_EQ(parts.leases.term_kind(index), TermKind::kDefault);
-  parts.leases.want_term(index, 2 * kSecond);
-  EXPECT_EQ(parts.leases.term_kind(index), TermKind::kAsked);
-  EXPECT_EQ(parts.leases.wanted_us(index), 2'000'000U);
+  parts.authority.leases.want_term(index, 0);
+  EXPECT_EQ(parts.authority.leases.term_kind(index), TermKind::kDefault);
+  parts.authority.leases.want_term(index, 2 * kSecond);
+  EXPECT_EQ(parts.authority.leases.term_kind(index), TermKind::kAsked);
+  EXPECT_EQ(parts.authority.leases.wanted_us(index), 2'000'000U);
 }
 
 TEST(Leases, AFixedTermStaysFixed) {
   Parts parts;
   const std::uint32_t index = parts.session(wire::kFixedTerm);
-  parts.leases.want_term(index, 2 * kSecond);
-  EXPECT_TRUE(parts.leases.is_fixed(index));
+  parts.authority.leases.want_term(index, 2 * kSecond);
+  EXPECT_TRUE(parts.authority.leases.is_fixed(index));
 }
 
 TEST(SlotOwnership, ATokenIsHigherThanAllBefore) {
@@ -123,7 +110,7 @@ TEST(SlotOwnership, ATokenIsHigherThanAllBefore) {
   const std::uint32_t lock = parts.lock("a");
   std::uint64_t last = std::uint64_t{parts.options.epoch} << kTokenCounterBits;
   for (int i = 0; i < 100; ++i) {
-    const std::uint64_t token = parts.ownership.new_token(lock);
+    const std::uint64_t token = parts.authority.ownership.new_token(lock);
     ASSERT_GT(token, last);
     last = token;
   }
@@ -134,19 +121,19 @@ TEST(SlotOwnership, WhatHadAnotherOwnerMeanwhileIsEmptiedBeforeItIsServed) {
   Duties first;
   first.slots.fill({DutyState::kServed, false, 5, kLongAgo, 0});
   RequestSlot slot;
-  EXPECT_FALSE(parts.ownership.serves(named("a"), at(0), slot));
+  EXPECT_FALSE(parts.authority.ownership.serves(named("a"), at(0), slot));
   EXPECT_EQ(slot.status, wire::Status::kWrongOwner);
-  parts.ownership.set_serve_until(kStart + kSecond);
-  parts.ownership.set_duties(&first);
-  EXPECT_TRUE(parts.ownership.serves(named("a"), at(0), slot));
-  EXPECT_FALSE(parts.ownership.serves(named("a"), at(2 * kSecond), slot));
+  parts.authority.ownership.set_serve_until(kStart + kSecond);
+  parts.authority.ownership.set_duties(&first);
+  EXPECT_TRUE(parts.authority.ownership.serves(named("a"), at(0), slot));
+  EXPECT_FALSE(parts.authority.ownership.serves(named("a"), at(2 * kSecond), slot));
   Duties second = first;
   for (SlotDuty& duty : second.slots) duty.epoch = 7;
-  parts.ownership.set_duties(&second);
-  EXPECT_FALSE(parts.ownership.serves(named("a"), at(0), slot));
+  parts.authority.ownership.set_duties(&second);
+  EXPECT_FALSE(parts.authority.ownership.serves(named("a"), at(0), slot));
   EXPECT_EQ(slot.status, wire::Status::kMoving);
-  parts.ownership.forget_returned();
-  EXPECT_TRUE(parts.ownership.serves(named("a"), at(0), slot));
+  parts.authority.ownership.forget_returned();
+  EXPECT_TRUE(parts.authority.ownership.serves(named("a"), at(0), slot));
 }
 
 TEST(Queues, ServeInTheOrderOfArrival) {
@@ -158,7 +145,7 @@ TEST(Queues, ServeInTheOrderOfArrival) {
   const std::uint32_t held = parts.hold(lock, first);
   parts.wait(lock, second);
   parts.wait(lock, third);
-  parts.holds.give_back(held, at(0));
+  parts.claims.holds.give_back(held, at(0));
   EXPECT_EQ(parts.holder_session(lock), kNil);  // not before the list is worked off
   parts.queues.serve(at(0));
   EXPECT_EQ(parts.holder_session(lock), second);
@@ -173,8 +160,8 @@ TEST(Queues, AWaiterThatIsSuspectLetsTheNextGoFirst) {
   const std::uint32_t other = parts.session();
   parts.wait(lock, suspect);
   parts.wait(lock, other);
-  parts.suspects.add(suspect);
-  parts.holds.give_back(held, at(0));
+  parts.ledger.suspects.add(suspect);
+  parts.claims.holds.give_back(held, at(0));
   parts.queues.serve(at(0));
   EXPECT_EQ(parts.holder_session(lock), other);
   EXPECT_EQ(parts.ledger.sessions.slot(suspect, 0).state, SlotState::kWaiting);
@@ -193,7 +180,7 @@ TEST(Queues, WhatFindsTheListFullIsServedLater) {
     static_cast<void>(parts.wait(locks.back(), waiter));
   }
   for (const std::uint32_t lock : locks) {
-    parts.holds.give_back(parts.ledger.locks.first_holder(lock), at(0));
+    parts.claims.holds.give_back(parts.ledger.locks.first_holder(lock), at(0));
   }
   parts.queues.serve(at(0));
   for (int turn = 0; turn < 4; ++turn) parts.queues.resume(at(0));
@@ -214,12 +201,12 @@ TEST(Groups, EndingOneServesWhoWaitedForWhatItHad) {
        {named("taken"), parts.ledger.locks.hash(named("taken")), kRwPermits}}};
   RequestSlot& slot = parts.ledger.sessions.slot(session, 1);
   slot.op = wire::Op::kAcquireGroup;
-  parts.groups.acquire(session, request, locks, slot, at(0));
+  parts.claims.groups.acquire(session, request, locks, slot, at(0));
   ASSERT_EQ(slot.state, SlotState::kWaiting);
   const std::uint32_t free = parts.lock("free");
   EXPECT_EQ(parts.ledger.locks.claim(parts.ledger.locks.first_holder(free)).depth, 0U);
   parts.wait(free, other);
-  parts.groups.end(slot.group, wire::Status::kTimeout, true);
+  parts.claims.groups.end(slot.group, wire::Status::kTimeout, true);
   parts.queues.serve(at(0));
   EXPECT_EQ(slot.status, wire::Status::kTimeout);
   EXPECT_EQ(parts.holder_session(free), other);
@@ -231,25 +218,25 @@ TEST(EarlyGrants, OneThatIsNotUsedGoesToWhoWaitsWhenItIsOver) {
   const std::uint32_t lock = parts.lock("a");
   const std::uint32_t expected = parts.session();
   const std::uint32_t other = parts.session();
-  ASSERT_TRUE(parts.early.make(lock, expected, 100 * kMillisecond, at(0)));
+  ASSERT_TRUE(parts.claims.early.make(lock, expected, 100 * kMillisecond, at(0)));
   parts.wait(lock, other);
-  parts.early.turn(at(50 * kMillisecond), 16);
+  parts.claims.early.turn(at(50 * kMillisecond), 16);
   parts.queues.serve(at(50 * kMillisecond));
   EXPECT_EQ(parts.holder_session(lock), expected);
-  parts.early.turn(at(200 * kMillisecond), 16);
+  parts.claims.early.turn(at(200 * kMillisecond), 16);
   parts.queues.serve(at(200 * kMillisecond));
   EXPECT_EQ(parts.holder_session(lock), other);
-  EXPECT_EQ(parts.gauges.advances_expired.read(), 1U);
+  EXPECT_EQ(parts.out.gauges.advances_expired.read(), 1U);
 }
 
 TEST(EarlyGrants, OneThatIsUsedIsAnOrdinaryHold) {
   Parts parts;
   const std::uint32_t lock = parts.lock("a");
   const std::uint32_t session = parts.session();
-  ASSERT_TRUE(parts.early.make(lock, session, 100 * kMillisecond, at(0)));
-  parts.early.use(parts.early.on(lock), kMillisecond, at(10 * kMillisecond));
-  EXPECT_EQ(parts.early.on(lock), kNil);
-  parts.early.turn(at(200 * kMillisecond), 16);
+  ASSERT_TRUE(parts.claims.early.make(lock, session, 100 * kMillisecond, at(0)));
+  parts.claims.early.use(parts.claims.early.on(lock), kMillisecond, at(10 * kMillisecond));
+  EXPECT_EQ(parts.claims.early.on(lock), kNil);
+  parts.claims.early.turn(at(200 * kMillisecond), 16);
   EXPECT_EQ(parts.holder_session(lock), session);
 }
 
