@@ -1,17 +1,23 @@
-// Random: a small generator whose sequence a seed fixes on every machine and library, for detectors
-// and traces. xoshiro256** by D. Blackman and S. Vigna, seeded by splitmix64. Not for secrets.
+// Random: a small generator whose sequence a seed fixes on every machine and library, for
+// detectors, gossip and the simulator. xoshiro256** by D. Blackman and S. Vigna, seeded by
+// splitmix64. Not for secrets.
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cmath>
 #include <cstdint>
 #include <numbers>
+
+#include "src/base/time.hpp"
 
 namespace driftlock {
 
 class Random {
  public:
-  explicit Random(std::uint64_t seed) {
+  // The streams of one seed are independent.
+  explicit Random(std::uint64_t seed, std::uint64_t stream = 0) {
+    seed ^= stream * 0xD1B54A32D192ED03U;
     for (auto& word : state_) {
       seed += 0x9E3779B97F4A7C15U;
       std::uint64_t z = seed;
@@ -22,14 +28,14 @@ class Random {
   }
 
   std::uint64_t next() {
-    const std::uint64_t result = rotated(state_[1] * 5, 7) * 9;
+    const std::uint64_t result = std::rotl(state_[1] * 5, 7) * 9;
     const std::uint64_t t = state_[1] << 17;
     state_[2] ^= state_[0];
     state_[3] ^= state_[1];
     state_[1] ^= state_[2];
     state_[0] ^= state_[3];
     state_[2] ^= t;
-    state_[3] = rotated(state_[3], 45);
+    state_[3] = std::rotl(state_[3], 45);
     return result;
   }
   // In [0, 1).
@@ -41,9 +47,22 @@ class Random {
     return radius * std::cos(2.0 * std::numbers::pi * uniform());
   }
   double exponential() { return -std::log(1.0 - uniform()); }
+  // In [-1, 1).
+  double both_ways() { return 2.0 * uniform() - 1.0; }
+  bool chance(double probability) { return uniform() < probability; }
+  Nanoseconds between(Nanoseconds low, Nanoseconds high) {
+    return low + static_cast<Nanoseconds>(uniform() * static_cast<double>(high - low));
+  }
+  // Between the two with equal weight for every order of magnitude.
+  Nanoseconds spread(Nanoseconds low, Nanoseconds high) {
+    const double ratio = static_cast<double>(high) / static_cast<double>(low);
+    return static_cast<Nanoseconds>(static_cast<double>(low) * std::pow(ratio, uniform()));
+  }
+  Nanoseconds exponential(Nanoseconds mean) {
+    return static_cast<Nanoseconds>(exponential() * static_cast<double>(mean));
+  }
 
  private:
-  static std::uint64_t rotated(std::uint64_t x, int by) { return (x << by) | (x >> (64 - by)); }
   std::array<std::uint64_t, 4> state_{};
 };
 

@@ -96,7 +96,7 @@ void Gossip::step(const LocalNow& now, const Send& send) {
   if (now.local_ns < next_round_ns_) return;
   // Rounds that were missed (a stopped machine) are not made up for. A tenth of jitter keeps nodes
   // that were started together from asking together for ever.
-  const auto jitter = static_cast<Nanoseconds>((chance_.unit() - 0.5) * 0.2 *
+  const auto jitter = static_cast<Nanoseconds>((chance_.uniform() - 0.5) * 0.2 *
                                                static_cast<double>(options_.interval_ns));
   const Nanoseconds base = next_round_ns_ == kLongAgo ? now.local_ns : next_round_ns_;
   next_round_ns_ = std::max(base + options_.interval_ns, now.local_ns) + jitter;

@@ -15,7 +15,7 @@
 #include <span>
 #include <vector>
 
-#include "src/gossip/chance.hpp"
+#include "src/base/random.hpp"
 #include "src/gossip/clock_link.hpp"
 #include "src/gossip/fusion.hpp"
 #include "src/gossip/gossip_wire.hpp"
@@ -187,7 +187,7 @@ class Gossip {
 
   const GossipOptions options_;
   PeerList peers_;
-  Chance chance_;
+  Random chance_;
   Membership membership_;
   StatementTable statements_;
   std::vector<LinkEntry> links_;

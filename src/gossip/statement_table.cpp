@@ -100,7 +100,7 @@ void StatementTable::forget(NodeId origin) {
   std::erase_if(held_, [&](const HeldStatement& held) { return held.said.origin == origin; });
 }
 
-void StatementTable::pick(Chance& chance, NodeId receiver,
+void StatementTable::pick(Random& chance, NodeId receiver,
                           const gossip::Few<gossip::Want, gossip::kWantsMax>& wants,
                           Nanoseconds local_ns, const LocalRate& rate, std::size_t statements_max,
                           gossip::Few<Statement, gossip::kStatementsMax>& out) const {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/base/time.hpp"
-#include "src/gossip/chance.hpp"
 #include "src/gossip/gossip_wire.hpp"
 
 namespace driftlock {
@@ -54,7 +54,7 @@ class StatementTable {
 
   // First what the asker holds an older one of, then any, the choice being blind to what they say:
   // a node that claims a small uncertainty is passed on no more often than another.
-  void pick(Chance& chance, NodeId receiver,
+  void pick(Random& chance, NodeId receiver,
             const gossip::Few<gossip::Want, gossip::kWantsMax>& wants, Nanoseconds local_ns,
             const LocalRate& rate, std::size_t statements_max,
             gossip::Few<gossip::Statement, gossip::kStatementsMax>& out) const;

@@ -18,7 +18,7 @@ constexpr double kHardSigmas = 6.0;
 GossipWorld::GossipWorld(const WorldOptions& options)
     : options_(options), chance_(options.seed), now_ns_(kStart) {
   key_.words = {options.seed, 1, 2, 3};
-  side_ = chance_.unit() < 0.5 ? -1.0 : 1.0;
+  side_ = chance_.uniform() < 0.5 ? -1.0 : 1.0;
   std::vector<Peer> peers;
   for (std::size_t i = 0; i < options.nodes; ++i) peers.push_back({id_of(i), 0, 1});
   const auto fill = [&](std::vector<float>& noise) {
@@ -38,19 +38,19 @@ GossipWorld::GossipWorld(const WorldOptions& options)
 }
 
 double GossipWorld::normal() {
-  return std::sqrt(-2.0 * std::log(1.0 - chance_.unit())) *
-         std::cos(2.0 * std::numbers::pi * chance_.unit());
+  return std::sqrt(-2.0 * std::log(1.0 - chance_.uniform())) *
+         std::cos(2.0 * std::numbers::pi * chance_.uniform());
 }
 
 void GossipWorld::make_node(std::size_t index, const PeerList& peers) {
   Node& node = nodes_[index];
-  node.rate = 1.0 + (2.0 * chance_.unit() - 1.0) * options_.oscillator_ppm * 1e-6;
+  node.rate = 1.0 + (2.0 * chance_.uniform() - 1.0) * options_.oscillator_ppm * 1e-6;
   node.sigma_ns = options_.sigma_least_ns *
-                  std::pow(options_.sigma_most_ns / options_.sigma_least_ns, chance_.unit());
-  node.early_ns = node.sigma_ns * (kHardSigmas + 4.0 * chance_.unit());
-  node.late_ns = node.sigma_ns * (kHardSigmas + 4.0 * chance_.unit());
+                  std::pow(options_.sigma_most_ns / options_.sigma_least_ns, chance_.uniform());
+  node.early_ns = node.sigma_ns * (kHardSigmas + 4.0 * chance_.uniform());
+  node.late_ns = node.sigma_ns * (kHardSigmas + 4.0 * chance_.uniform());
   node.lie = static_cast<Lie>(chance_.below(5));
-  node.lie_ns = side_ * 1e3 * std::pow(1e4, chance_.unit());  // 1 us to 10 ms
+  node.lie_ns = side_ * 1e3 * std::pow(1e4, chance_.uniform());  // 1 us to 10 ms
   GossipOptions gossip;
   gossip.self = id_of(index);
   gossip.epoch = 1;
@@ -63,7 +63,7 @@ void GossipWorld::make_node(std::size_t index, const PeerList& peers) {
   gossip.seed = chance_.next();
   node.gossip = std::make_unique<Gossip>(gossip, peers);
   const auto phase =
-      static_cast<Nanoseconds>(chance_.unit() * static_cast<double>(options_.interval_ns));
+      static_cast<Nanoseconds>(chance_.uniform() * static_cast<double>(options_.interval_ns));
   events_.push({now_ns_ + phase, ++order_, static_cast<std::uint32_t>(index), true, {}});
 }
 
@@ -130,17 +130,17 @@ void GossipWorld::tell_lie(const Node& node, NodeId asker, double& error_ns, Loc
 
 // A path has an asymmetry of its own for ever, and each datagram its share of queues.
 Nanoseconds GossipWorld::delay_of(std::size_t from, std::size_t to) {
-  Chance path((static_cast<std::uint64_t>(from) << 32 | to) ^ options_.seed);
-  const double least = options_.delay_us * (1.0 + path.unit());
-  return std::llround(1e3 * (least - options_.jitter_us * std::log(1.0 - chance_.unit())));
+  Random path((static_cast<std::uint64_t>(from) << 32 | to) ^ options_.seed);
+  const double least = options_.delay_us * (1.0 + path.uniform());
+  return std::llround(1e3 * (least - options_.jitter_us * std::log(1.0 - chance_.uniform())));
 }
 
 Gossip::Send GossipWorld::sender(std::size_t from) {
   return [this, from](Outgoing& out) {
-    if (nodes_[from].dead || chance_.unit() < options_.loss) return;
+    if (nodes_[from].dead || chance_.uniform() < options_.loss) return;
     const auto to = static_cast<std::size_t>(out.to.id - 1);
     // A few microseconds between making and sending.
-    const auto held = static_cast<Nanoseconds>(5'000.0 * chance_.unit());
+    const auto held = static_cast<Nanoseconds>(5'000.0 * chance_.uniform());
     const std::span<const std::uint8_t> bytes = out.finish(
         key_, out.made_local_ns + std::llround(static_cast<double>(held) * nodes_[from].rate));
     events_.push({now_ns_ + held + delay_of(from, to), ++order_, static_cast<std::uint32_t>(to),

@@ -84,7 +84,7 @@ class GossipWorld {
 
   WorldOptions options_;
   SecretKey key_;
-  Chance chance_;
+  Random chance_;
   double side_ = 1.0;  // liars pull together
   std::vector<Node> nodes_;
   std::vector<float> common_;

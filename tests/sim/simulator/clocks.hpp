@@ -8,9 +8,9 @@
 #include <functional>
 #include <utility>
 
+#include "src/base/random.hpp"
 #include "src/clock/snapshot.hpp"
 #include "tests/sim/simulator/events.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/cluster/coordinator.hpp"
 #include "tests/sim/simulator/events.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 

@@ -2,8 +2,8 @@
 // out, because what one fault provokes another may hide.
 #include <algorithm>
 
+#include "src/base/random.hpp"
 #include "tests/sim/simulator/options.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 namespace {
@@ -76,14 +76,14 @@ constexpr std::array<Kind, kFaultKinds> kKinds{{
 double size_of(FaultKind kind, Random& random) {
   switch (kind) {
     case FaultKind::kLoss:
-      return random.chance(0.3) ? random.unit() : random.unit() * 0.3;
+      return random.chance(0.3) ? random.uniform() : random.uniform() * 0.3;
     case FaultKind::kDuplication:
     case FaultKind::kCorruption:
     case FaultKind::kReplay:
     case FaultKind::kEavesdropper:
     case FaultKind::kStoreDouble:
     case FaultKind::kGrantMoved:
-      return random.unit() * 0.3;
+      return random.uniform() * 0.3;
     case FaultKind::kReordering:  // extra delay, ns
       return static_cast<double>(random.spread(100 * kMicrosecond, 200 * kMillisecond));
     case FaultKind::kDelay:
@@ -111,7 +111,7 @@ double size_of(FaultKind kind, Random& random) {
     case FaultKind::kWatchLost:
     case FaultKind::kWatchLag:
     case FaultKind::kPeerLoss:
-      return random.unit();
+      return random.uniform();
     case FaultKind::kMove:  // slots
       return static_cast<double>(1 + random.below(300));
     case FaultKind::kClockDrift:  // of the bound
@@ -173,9 +173,9 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
       return fault.kind == FaultKind::kNodeLies || fault.kind == FaultKind::kStorePutBack;
     });
     if (kind.kind == FaultKind::kNodeCopied && !alone) continue;
-    const double scale = (0.5 + random.unit()) * options.often;
+    const double scale = (0.5 + random.uniform()) * options.often;
     const auto count =
-        static_cast<std::uint32_t>(kind.per_second * seconds * scale + random.unit());
+        static_cast<std::uint32_t>(kind.per_second * seconds * scale + random.uniform());
     for (std::uint32_t i = 0; i < count; ++i) {
       Fault fault;
       fault.kind = kind.kind;

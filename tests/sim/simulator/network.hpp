@@ -6,9 +6,9 @@
 #include <map>
 #include <vector>
 
+#include "src/base/random.hpp"
 #include "src/datapath/port.hpp"
 #include "tests/sim/simulator/events.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <optional>
 
+#include "src/base/random.hpp"
 #include "src/predict/renewal_policy.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 

@@ -2,8 +2,8 @@
 // --survive has one of them, at the daemon's default settings.
 #include <array>
 
+#include "src/base/random.hpp"
 #include "tests/sim/simulator/options.hpp"
-#include "tests/sim/simulator/random.hpp"
 
 namespace driftlock::sim {
 namespace {

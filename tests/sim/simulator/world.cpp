@@ -157,8 +157,8 @@ void World::choose_clock(NodePlan& plan) {
 void World::make_clients() {
   const Nanoseconds think_ns = random_.spread(10 * kMillisecond, 200 * kMillisecond);
   const Nanoseconds hold_ns = random_.spread(kMillisecond, 200 * kMillisecond);
-  const double groups = random_.chance(0.5) ? 0.0 : 0.4 * random_.unit();
-  const double converts = random_.chance(0.3) ? 0.0 : 0.6 * random_.unit();
+  const double groups = random_.chance(0.5) ? 0.0 : 0.4 * random_.uniform();
+  const double converts = random_.chance(0.3) ? 0.0 : 0.6 * random_.uniform();
   for (std::uint32_t i = 0; i < client_count_; ++i) {
     ClientPlan plan;
     plan.index = i;
