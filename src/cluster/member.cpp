@@ -2,6 +2,7 @@
 #include "src/cluster/member.hpp"
 
 #include <algorithm>
+#include "src/base/mark.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -191,6 +192,8 @@ void Member::answered(const CoordinatorAnswer& answer) {
 
 void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer,
                     const ClockReading& now) {
+  DRIFTLOCK_MARK("renewed-in-an-earlier-state",
+                 answer.succeeded && asked.outdated && asked.purpose == Purpose::kRenew);
   // If a newer map was known, only a restored coordinator can apply what is bound to this one.
   if (answer.succeeded && asked.outdated && asked.purpose != Purpose::kRead) {
     return was_put_back();

@@ -2,6 +2,7 @@
 // if another machine has its id.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
@@ -17,6 +18,7 @@ void Member::consider_join(const ClockReading& now) {
     return;
   }
   if (past_.is_ahead_of(map_.version)) {
+    DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", true);
     if (notes_.is_answered() || due) begin_read(now);
     return;
   }
@@ -116,6 +118,7 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
     quorum_.proposed();
   }
   if (quorum_.accepts(past_.highest_epoch)) return true;
+  DRIFTLOCK_MARK("no-majority-for-a-gap", counters_.put_backs > 1 && !quorum_.accepts(0));
   if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
   if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
     notes_.kept_out(
@@ -131,6 +134,7 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
 // can renew one.
 void Member::was_put_back() {
   if (phase_ == MemberPhase::kLeft || phase_ == MemberPhase::kOusted) return;
+  DRIFTLOCK_MARK("restored-while-the-clock-is-lost", clock_().state == ClockState::kLost);
   due_.rejoin_ns = kNever;
   past_.epoch_at_restore = past_.highest_epoch;
   ++counters_.put_backs;

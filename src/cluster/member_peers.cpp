@@ -1,6 +1,7 @@
 // Member: its messages to and from the other nodes.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
@@ -80,6 +81,8 @@ void Member::received(const PeerMessage& message) {
   PeerState& peer = found->second;
   peer.heard = true;
   if (message.op == PeerOp::kNews) {
+    DRIFTLOCK_MARK("horizon-beyond-the-record",
+                   message.horizon_tai_ns > peer.record.horizon_tai_ns);
     peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
     return;
   }

@@ -1,6 +1,7 @@
 // Member: what the coordinator tells, in answers and by its watch.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
@@ -76,6 +77,8 @@ void Member::absorb_map(const KeyValue& pair) {
     // map need not know of that.
     if (before.owner.node == self_.id) {
       const bool renamed = before.epoch != slot.epoch;
+      DRIFTLOCK_MARK("new-epoch-over-promised-leases",
+                     renamed && horizon() > slot.leases_until_tai_ns);
       slot.leases_until_tai_ns = std::max(
           {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
     }
@@ -89,6 +92,7 @@ void Member::absorb_map(const KeyValue& pair) {
 
 // Whatever was bound to the map before can no longer be applied.
 void Member::take_map(const SlotMap& map, std::int64_t revision) {
+  DRIFTLOCK_MARK("another-map-but-no-newer-version", map.version <= map_.version && map != map_);
   map_ = map;
   ++map_changes_;
   revisions_.map = revision;

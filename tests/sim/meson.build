@@ -1,5 +1,5 @@
 # Seeds are the simulator's; a failing one prints the line that replays it. Every bug found is a
-# scenario of its own, kept with its seed (scenarios.txt).
+# unit test, or a scenario (scenarios.txt).
 test('sim_all_faults', driftlock_sim, args: ['--seeds', '1000', '--faults', 'all', '-j', '2'],
   suite: 'sim', timeout: 600)
 test('sim_predict', driftlock_sim,
@@ -21,7 +21,7 @@ test('sim_moved_grants', driftlock_sim,
   suite: 'sim', timeout: 300)
 test('sim_scenarios', find_program('python3'),
   args: [files('scenarios.py'), driftlock_sim, files('scenarios.txt')],
-  suite: 'sim', timeout: 120)
+  suite: 'sim', timeout: 900)
 test('sim_mutations_fit', find_program('python3'),
   args: [meson.project_source_root() / 'tests/sim/simulator/mutate.py', meson.project_source_root(), '--check'],
   suite: 'sim')

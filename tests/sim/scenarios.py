@@ -1,25 +1,22 @@
 #!/usr/bin/env python3
-"""Replays every bug that the simulator has found. usage: scenarios.py DRIFTLOCK_SIM SCENARIOS
-
-A line of SCENARIOS: name: arguments of driftlock-sim. Python 3, standard library only.
-"""
+"""Runs the regression scenarios. usage: scenarios.py DRIFTLOCK_SIM SCENARIOS"""
+import pathlib
+import re
 import subprocess
 import sys
+
+SEEDS_MAX = 3000
 
 
 def main():
     simulator, path = sys.argv[1:]
-    failed = 0
-    with open(path, encoding="utf-8") as file:
-        lines = [line.strip() for line in file if line.strip() and not line.startswith("#")]
-    for line in lines:
-        name, arguments = line.split(":", 1)
-        done = subprocess.run([simulator, *arguments.split()], capture_output=True, text=True)
-        print("ok    " if done.returncode == 0 else "FAILED", name)
-        if done.returncode != 0:
-            failed += 1
-            print(done.stdout)
-    return 1 if failed else 0
+    text = re.sub(r"#.*", "", pathlib.Path(path).read_text(encoding="utf-8"))
+    codes = []
+    for group in text.strip().split("\n\n"):
+        options, marks = group.split("\n", 1)
+        command = [simulator, *options.split(), "--seeds", str(SEEDS_MAX), "--reach", *marks.split()]
+        codes.append(subprocess.run(command, check=False).returncode)
+    return int(any(codes))
 
 
 if __name__ == "__main__":

@@ -52,11 +52,11 @@ foreach module, spec : unit_modules
   foreach name : spec[0]
     sources += module / name + '_test.cpp'
   endforeach
-  # The tests themselves run once, so they are not optimized. Those of clocks instantiate Eigen's templates.
+  # Only tests that simulate for long are optimized.
   test(module,
     executable('test_' + module, sources,
       cpp_args: '-DDRIFTLOCK_SOURCE_ROOT="' + meson.project_source_root() + '"',
-      override_options: [module == 'clock' ? 'optimization=1' : 'optimization=0'],
+      override_options: [module in ['clock', 'cluster', 'gossip'] ? 'optimization=1' : 'optimization=0'],
       dependencies: spec[1] + [gtest_dep, gtest_main_dep]),
     suite: module in ['base', 'predict'] ? ['unit', 'threads'] : ['unit'], timeout: 600)
 endforeach

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include "src/base/mark.hpp"
 
 namespace driftlock::client {
 namespace {
@@ -160,6 +161,7 @@ void ClusterCore::cancel(OperationId id, const LocalTime& now) {
 void ClusterCore::finish_cancelled(Route routed, const LocalTime& now) {
   Completion completion;
   completion.op = routed->operation.op;
+  DRIFTLOCK_MARK("cancelled-between-two-sessions", routed->asked_anew > 0);
   completion.reply.op = completion.op;
   completion.reply.status = wire::Status::kCancelled;
   completion.took_ns = now.local_ns - routed->submitted_ns;
@@ -336,6 +338,7 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
   if (divided && status == wire::Status::kCancelled) ++routed->asked_anew;
   if (!elsewhere && !anew) return false;
+  DRIFTLOCK_MARK("divided-group", divided);
   const bool acquires = operation.op == wire::Op::kAcquire;
   if (anew || divided || (acquires && completion.repeated)) ++routed->asked_anew;
   if (status == wire::Status::kWrongOwner && has_several_owners(operation)) return false;
@@ -347,6 +350,8 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
     }
     return false;
   }
+  DRIFTLOCK_MARK("conversion-sent-elsewhere",
+                 operation.op == wire::Op::kConvert && status == wire::Status::kWrongOwner);
   if (operation.op == wire::Op::kConvert) hold_back_acquires(*routed->link, operation.name, now);
   routed->link = nullptr;
   ++routed->tries;

@@ -1,4 +1,5 @@
 #include "src/client/session/flights.hpp"
+#include "src/base/mark.hpp"
 
 namespace driftlock::client {
 
@@ -106,6 +107,9 @@ bool goes_first(wire::Op earlier, wire::Op later) {
 }
 
 bool Flights::must_end_before(const Operation& operation, bool passes_release) const {
+  DRIFTLOCK_MARK("taken-again-during-a-conversion", operation.op == wire::Op::kAcquire &&
+                                                        converting_ != 0 &&
+                                                        may_change(operation.name));
   const bool after_releases = !passes_release && goes_first(wire::Op::kRelease, operation.op);
   const bool after_conversions = goes_first(wire::Op::kConvert, operation.op);
   const std::uint64_t first =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "src/base/mark.hpp"
 
 namespace driftlock::client {
 
@@ -42,6 +43,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     // its slot may be back here: it is released only once no session has it.
     wire::AcquireRequest named;
     named.name_lock_of(flight.record);
+    DRIFTLOCK_MARK("abandoned-reclaim-succeeds", taken_up);
     if (taken_up) forsake(named, token, false);
     return false;
   }

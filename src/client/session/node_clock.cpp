@@ -1,6 +1,7 @@
 #include "src/client/session/node_clock.hpp"
 
 #include <cstdlib>
+#include "src/base/mark.hpp"
 
 namespace driftlock::client {
 namespace {
@@ -31,6 +32,7 @@ bool NodeClock::add(const Exchange& exchange) {
   const Nanoseconds now = exchange.received_local_ns;
   const Interval known = at(now);
   const Nanoseconds upper = exchange.node_ns + exchange.node_error_ns;
+  DRIFTLOCK_MARK("residence-of-a-frozen-node", exchange.residence_ns > kSecond);
   // The node measures its residence with a counter that is no better than ours.
   const Nanoseconds lower =
       exchange.node_ns - exchange.node_error_ns + scaled(exchange.residence_ns, 1.0 - drift_bound_);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
 #include "src/client/session/session_core.hpp"
 
@@ -58,7 +59,10 @@ bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const
   const auto has_moved = [&](std::uint64_t token) {
     return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
   };
+  DRIFTLOCK_MARK("conversion-crosses-reclaim", reply.op == wire::Op::kConvert);
   if (reply.op == wire::Op::kConvert) return true;
+  DRIFTLOCK_MARK("late-answer-of-a-moved-hold",
+                 reply.op == wire::Op::kAcquire && has_moved(reply.token));
   if (reply.op == wire::Op::kAcquire) return has_moved(reply.token);
   return std::ranges::any_of(flight.grants,
                              [&](const wire::Grant& grant) { return has_moved(grant.token); });
@@ -203,6 +207,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   // then, but in no session until it is reclaimed.
   if (reply.op == wire::Op::kRelease && reply.status == wire::Status::kNotHeld &&
       !lease_.knows(reply.map_version) && held_.contains(wire::token_of(flight->record))) {
+    DRIFTLOCK_MARK("released-where-the-slot-came-back", true);
     reply.status = wire::Status::kMoving;
   }
   settle(*flight, grants_what_has_moved(*flight, reply, held_) ? as_moved(*flight) : reply, now);

@@ -1,6 +1,7 @@
 // SessionCore: what is given up, by the program or because no answer came.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
 #include "src/client/session/session_core.hpp"
 
@@ -83,10 +84,12 @@ void SessionCore::give_up(const LocalTime& now) {
       return false;
     }
     outcomes_.add(pending.id, op, Verdict::kUnreachable, now.local_ns - pending.submitted_ns);
+    DRIFTLOCK_MARK("release-given-up-unsent", op == wire::Op::kRelease);
     // Its program has given the lock up: the node must hear of it all the same.
     if (op == wire::Op::kRelease) pending.asker = Asker::kLibrary;
     return op != wire::Op::kRelease;
   });
+  DRIFTLOCK_MARK("close-without-a-free-slot", is_closed_in_vain);
   if (is_closed_in_vain) return lose(now);
   // A node without separate holds: a try may be kept out at any time.
   const bool may_be_answered = has_late_waits_ || (features_ & wire::kSeparateHolds) == 0;

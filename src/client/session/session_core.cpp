@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
 
 namespace driftlock::client {
@@ -64,6 +65,7 @@ void SessionCore::close(const LocalTime& now) {
   outbox_.clear();
   // A renewal that was dropped with the rest must not keep slot 0 from the close.
   const Flight* first = flights_.in_slot(0);
+  DRIFTLOCK_MARK("close-behind-a-dropped-renewal", renewing_ && first == nullptr);
   renewing_ = first != nullptr && first->record.op == wire::Op::kRenew;
   flights_.for_each([&](Flight& flight) {  // nor a grant that waits for a cancel dropped as well
     if (flight.answer) finish(flight, Verdict::kSessionLost, {}, now);

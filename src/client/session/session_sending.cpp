@@ -2,6 +2,7 @@
 // backoff until it is answered.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
 #include "src/client/session/session_core.hpp"
 
@@ -60,6 +61,8 @@ bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
   if (op != wire::Op::kReclaim && reclaiming_ > 0) return true;
   if (op == wire::Op::kReclaim) {
     const LockName name = name_in(flight.record);
+    DRIFTLOCK_MARK("acquire-crosses-reclaim", flights_.may_take_again(name));
+    DRIFTLOCK_MARK("release-crosses-reclaim", flights_.may_change(name));
     if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
   }
   if (!outbox_.empty() && outbox_.has_earlier_change(asked, operation)) return true;

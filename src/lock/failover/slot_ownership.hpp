@@ -12,6 +12,7 @@
 #include <span>
 #include <vector>
 
+#include "src/base/mark.hpp"
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/failover/ownership.hpp"
 #include "src/lock/failover/reclaim_window.hpp"
@@ -73,12 +74,15 @@ class SlotOwnership {
   void add_leases_before(const ClockReading& now, LeaseHorizon& needed) const;
   // Ahead by so much, or back. In a cluster these ends are others', and told in a time of theirs.
   void clock_was_set(Nanoseconds by_ns) {
+    DRIFTLOCK_MARK("clock-set-back", by_ns < 0);
     if (!options_.horizon_only_rises) set_ns_ += by_ns;
   }
   // Jumps ahead count from the clock's start, here and for set_ahead_before(): whichever thread
   // reads the clock first, one between the two readings counts once.
   void count_first_jumps(const ClockReading& now) {
     if (has_read_clock_ || now.state == ClockState::kLost) return;
+    DRIFTLOCK_MARK("jump-before-the-first-turn",
+                   options_.clock_in_doubt && now.jumped_ahead_ns != 0);
     has_read_clock_ = true;
     if (options_.clock_in_doubt) clock_was_set(now.jumped_ahead_ns);
   }

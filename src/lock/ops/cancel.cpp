@@ -2,6 +2,7 @@
 // come.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
@@ -55,6 +56,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
     other.status = Status::kCancelled;
     other.granted = {};
   } else if (went_with_its_slot(other)) {
+    DRIFTLOCK_MARK("cancel-of-a-moved-grant", true);
     slot.status = Status::kNotHeld;  // the grant stands, at its new owner
   }
 }

@@ -66,7 +66,7 @@ CLUSTER_MUTATIONS = [
         ("src/client/session/session_answers.cpp", "if (flight.moved_tokens.empty() ||",
          "if (MUTANT || flight.moved_tokens.empty() ||")]),
     ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
-        ("src/client/session/session_sending.cpp", "flights_.may_change(name)", "(!MUTANT && flights_.may_change(name))")]),
+        ("src/client/session/session_sending.cpp", "|| flights_.may_change(name)", "|| (!MUTANT && flights_.may_change(name))")]),
     ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
         ("src/client/routing/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
          "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),

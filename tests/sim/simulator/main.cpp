@@ -3,7 +3,9 @@
 #include <chrono>
 #include <cstdio>
 #include <map>
+#include <set>
 
+#include "src/base/mark.hpp"
 #include "tests/sim/simulator/mutation.hpp"
 #include "tests/sim/simulator/runner.hpp"
 
@@ -22,6 +24,7 @@ struct Arguments {
   std::uint64_t seed = 0;
   bool one = false;
   std::string faults = "all";
+  std::set<std::string> reach;
   std::string keep;
   std::string mutation;
   bool mutations = false;
@@ -178,6 +181,24 @@ int run_many(const Arguments& arguments) {
   return result.failed == 0 && !idle && is_decided ? 0 : 1;
 }
 
+int run_until_reached(const Arguments& arguments) {
+  static std::set<std::string> missing = arguments.reach;
+  static SimOptions options = arguments.options;
+  mark_observer = [](const char* name) {
+    if (missing.erase(name) == 0) return;
+    std::printf("seed %llu reaches %s\n", static_cast<unsigned long long>(options.seed), name);
+  };
+  for (std::uint64_t i = 0; i < arguments.seeds && !missing.empty(); ++i) {
+    options.seed = arguments.first + i;
+    if (const Verdict verdict = run_seed(options); !verdict.ok) {
+      print_failure(arguments, options.seed, verdict);
+      return 1;
+    }
+  }
+  for (const std::string& name : missing) std::printf("NOT REACHED: %s\n", name.c_str());
+  return missing.empty() ? 0 : 1;
+}
+
 int run_mutations(const Arguments& arguments) {
   const auto all = mutation::all();
   if (all.empty()) {
@@ -226,6 +247,7 @@ int main(int argc, char** argv) {
   app.add_option("--often", options.often, "times as many faults, and every kind in every seed")
       ->check(CLI::Range(1, 100));
   app.add_option("--keep", arguments.keep, "of one seed's faults, inject only these numbers; none");
+  app.add_option("--reach", arguments.reach, "run seeds until each of these marks was reached");
   app.add_option("--clients", options.clients, "how many clients; 0: the seed's choice");
   app.add_option("--keys", options.keys, "how many locks; 0: the seed's choice");
   app.add_option("--nodes", options.nodes, "how many nodes; more than one: a cluster")
@@ -270,6 +292,7 @@ int main(int argc, char** argv) {
       if (number != "none") options.kept->push_back(static_cast<std::uint32_t>(std::stoul(number)));
     }
   }
+  if (!arguments.reach.empty()) return run_until_reached(arguments);
   if (arguments.mutations) return run_mutations(arguments);
   return arguments.one ? run_one(arguments) : run_many(arguments);
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "tests/sim/simulator/keys.hpp"
 
@@ -369,6 +370,7 @@ void Monitor::lose(Key& key, std::uint64_t session, std::uint64_t token) {
   revoked_(key.name, token);
   for (auto at = key.renamed.find(token); at != key.renamed.end();
        at = key.renamed.find(at->second)) {
+    DRIFTLOCK_MARK("revoked-after-a-conversion", true);
     revoked_(key.name, at->second);
   }
 }

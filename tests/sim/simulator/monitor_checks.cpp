@@ -1,6 +1,7 @@
 // Monitor: what must be true of the node's answers.
 #include <algorithm>
 
+#include "src/base/mark.hpp"
 #include "tests/sim/simulator/keys.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 
@@ -136,6 +137,7 @@ void Monitor::check_tokens(const NodeMoment& moment) {
       });
     }
     const std::uint64_t token = granted.member->grant.token;
+    DRIFTLOCK_MARK("taken-again-before-the-cancel", granted.asked->cancelled);
     // A conversion stays, though it was cancelled in the turn that granted it.
     if (granted.asked->cancelled && granted.asked->request.op != Op::kConvert) {
       // Given back already, perhaps after it was taken again: that was no new grant.
@@ -145,6 +147,7 @@ void Monitor::check_tokens(const NodeMoment& moment) {
     const auto known = key.session_of_token.find(token);
     const bool reentered = known != key.session_of_token.end() && known->second == granted.session;
     if (reentered && !granted.waited && granted.asked->request.mode != wire::Mode::kSemaphore) {
+      DRIFTLOCK_MARK("taken-again-and-revoked-in-one-turn", revoked_now_.contains(token));
       if (revoked_now_.contains(token)) continue;  // taken again, and from it
       const Stake none{granted.session, granted.member->permits, 0};
       ++key.stakes.try_emplace(token, none).first->second.depth;

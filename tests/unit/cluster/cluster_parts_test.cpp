@@ -99,6 +99,23 @@ TEST(Joining, WaitsForAPredecessorOnAnotherMachineOnly) {
   EXPECT_FALSE(joining.found_record(before)) << "it is renewed, so its machine runs";
 }
 
+TEST(Joining, ANodeThatKnowsNothingLetsOthersFoundTheCluster) {
+  const MemberOptions options;
+  ClockReading now;
+  now.tai = {kSecond, kSecond};
+  for (const bool is_restarted : {false, true}) {
+    Joining joining(options, {.record = {},
+                              .identity = {1, 1},
+                              .epoch_seen = is_restarted ? 1U : 0U,
+                              .unknown_epoch = 500,
+                              .unknown_leases_ns = is_restarted ? kSecond : 0});
+    if (!is_restarted) joining.unanswered(true);
+    joining.found_all(now);
+    EXPECT_GT(joining.joins_after(nullptr, {.highest_epoch = 1}), kSecond + options.grace_ns);
+    EXPECT_EQ(joining.inherited(false, now).epoch, 500U);
+  }
+}
+
 TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {
   const MemberOptions options;
   Notes notes;
