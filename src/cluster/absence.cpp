@@ -33,7 +33,7 @@ std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& 
     if (record.lease_end_tai_ns == kLongAgo || record.horizon_tai_ns == kLongAgo) continue;
     term_ns = std::max(term_ns, record.horizon_tai_ns - record.lease_end_tai_ns);
   }
-  if (missing.empty()) return std::nullopt;
+  if (missing.empty() && !absence.misses_unrecorded) return std::nullopt;
   // Not the highest epoch of all: nodes that come back one by one would add up their gaps.
   std::uint32_t epoch = 0;
   for (const SlotEntry& slot : map.slots) {

@@ -20,6 +20,7 @@ inline constexpr std::uint32_t kEpochsLeftOut = 1024;
 struct Absence {
   Nanoseconds since_ns = kLongAgo;  // the coordinator's last word to this node
   std::uint32_t epoch = 0;          // the highest that the node knew then
+  bool misses_unrecorded = false;   // a silent node without a record may have joined meanwhile
 };
 
 // The epochs and leases that nodes may have given which cannot be asked.

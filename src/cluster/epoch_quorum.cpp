@@ -25,6 +25,7 @@ void EpochQuorum::remove(NodeId node) {
 
 void EpochQuorum::begin_round() {
   epochs_.clear();
+  listens_until_ns_ = kNever;
   has_proposed_ = false;
 }
 
@@ -43,6 +44,17 @@ bool EpochQuorum::is_known_to_majority(std::uint32_t epoch) const {
   const std::size_t nodes = 1 + voters_.size();
   if (2 * votes != nodes) return 2 * votes > nodes;
   return self_ < voters_.begin()->first || knows(*voters_.begin());
+}
+
+bool EpochQuorum::misses_unrecorded(const Peers& peers) const {
+  return std::ranges::any_of(voters_, [&](const auto& voter) {
+    return !peers.contains(voter.first) && !epochs_.contains(voter.first);
+  });
+}
+
+bool EpochQuorum::listens(Nanoseconds span_ns, const ClockReading& now) {
+  listens_until_ns_ = std::min(listens_until_ns_, saturating_add(now.tai.latest, span_ns));
+  return now.tai.earliest <= listens_until_ns_ && !silent().empty();
 }
 
 std::string EpochQuorum::silent() const {

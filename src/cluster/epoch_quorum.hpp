@@ -39,6 +39,10 @@ class EpochQuorum {
   [[nodiscard]] bool accepts(std::uint32_t epoch) const {
     return has_proposed_ && is_known_to_majority(epoch);
   }
+  // Whether a voter is silent and has no record.
+  [[nodiscard]] bool misses_unrecorded(const Peers& peers) const;
+  // True while a silent voter has time left to answer: `span_ns` from the first call in this round.
+  [[nodiscard]] bool listens(Nanoseconds span_ns, const ClockReading& now);
   // The ids of the voters that were not heard in this round, for people.
   [[nodiscard]] std::string silent() const;
 
@@ -50,6 +54,7 @@ class EpochQuorum {
   std::set<NodeId> removed_;
   std::map<NodeId, Nanoseconds> unrecorded_since_ns_;
   std::map<NodeId, std::uint32_t> epochs_;  // the highest that each has told in this round
+  Nanoseconds listens_until_ns_ = kNever;
   bool has_proposed_ = false;
 };
 

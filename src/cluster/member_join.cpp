@@ -60,6 +60,8 @@ void Member::begin_join(const ClockReading& now) {
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
   if ((unheard || past_.skips_epochs) && !agree_on_gap(unheard, now)) return begin_read(now);
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
+  if (past_.restore_is_waited_out)
+    past_.leases_until_ns = std::max(past_.leases_until_ns, past_.unrecorded_horizon_ns);
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = write_record(Purpose::kJoin, now);
@@ -95,6 +97,7 @@ void Member::consider_resuming(const ClockReading& now) {
 
 std::optional<Unheard> Member::find_unheard(const ClockReading& now) const {
   Absence absence = resumption_.absence();
+  absence.misses_unrecorded = quorum_.misses_unrecorded(peers_);
   // An epoch that is not in the map may have been used in a lost state.
   if (past_.highest_epoch > map_.highest_epoch()) absence.epoch = past_.highest_epoch;
   return unheard_during(absence, self_, lease_.horizon_wanted() - now.tai.latest, peers_, map_,
@@ -105,6 +108,8 @@ std::optional<Unheard> Member::find_unheard(const ClockReading& now) const {
 // them.
 bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now) {
   if (was_away(now)) return false;
+  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
+  if (quorum_.listens(options_.ownership_ns, now)) return false;
   if (quorum_.may_propose()) {
     if (past_.skips_epochs && past_.highest_epoch < kEpochEnd / 2)
       past_.highest_epoch += kEpochsLeftOut;
@@ -116,10 +121,10 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
     }
     past_.highest_epoch = std::max(past_.highest_epoch, resumption_.unheard().epoch);
     quorum_.proposed();
+    ask_voters(now);
   }
   if (quorum_.accepts(past_.highest_epoch)) return true;
   DRIFTLOCK_MARK("no-majority-for-a-gap", counters_.put_backs > 1 && !quorum_.accepts(0));
-  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
   if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
     notes_.kept_out(
         "etcd may have lost epochs, so this node waits for a majority of its cluster. Silent "

@@ -77,7 +77,10 @@ void Member::received(const PeerMessage& message) {
   }
   quorum_.heard(message.from, message.highest_epoch);
   const auto found = peers_.find(message.from);
-  if (found == peers_.end()) return;
+  if (found == peers_.end()) {
+    past_.unrecorded_horizon_ns = std::max(past_.unrecorded_horizon_ns, message.horizon_tai_ns);
+    return;
+  }
   PeerState& peer = found->second;
   peer.heard = true;
   if (message.op == PeerOp::kNews) {

@@ -18,10 +18,12 @@ class MissedPeer : public ::testing::Test {
     world_.store_up = true;
   }
   // Node 1 takes over from node 0 in a state that is then lost, and dies.
-  void lose_a_take_over(const std::function<void()>& meanwhile = [] {}) {
+  void lose_a_take_over(
+      const std::function<void()>& meanwhile = [] {}, const std::function<void()>& first = [] {}) {
     connect(0, false);
     world_.run(10 * kMillisecond);
     const MemoryStore saved = world_.save_store();
+    first();
     ASSERT_TRUE(world_.run(5 * kSecond, [&] { return world_.served(1) == kSlotCount; }));
     meanwhile();
     lost_epoch_ = world_.member(1).highest_epoch();
@@ -59,6 +61,14 @@ TEST_F(MissedPeer, MayHaveGivenHigherEpochsThanANodeWithoutSlotsKnows) {
       world_.run(kSecond);
     }
   });
+  expect_all_served_above_what_was_lost();
+}
+
+TEST_F(MissedPeer, MayHaveJoinedAgainInTheLostState) {
+  world_.member(1).drain(true);
+  world_.member(1).leave();
+  ASSERT_TRUE(world_.run(9 * kSecond, [&] { return world_.member(0).peers().empty(); }));
+  lose_a_take_over([] {}, [&] { world_.start(1); });
   expect_all_served_above_what_was_lost();
 }
 
