@@ -1,5 +1,5 @@
-# Built with everything else, so that they stay true. The first two see what an installed program sees:
-# the C header and libdriftlock.so.
+# Built with everything else, so that they stay true. They see what an installed program sees:
+# the installed headers and libdriftlock.so.
 example_hold = executable('hold', 'hold.c', dependencies: [libdriftlock_dep])
 example_poll = executable('poll', 'poll.c', dependencies: [libdriftlock_dep])
 # Each in fewer than 15 lines, in every language; the test runs them all.
@@ -9,11 +9,11 @@ foreach name : ['job', 'leader', 'workers', 'deadline']
     executable(name + '_c', 'short' / name + '.c', dependencies: [libdriftlock_dep],
       override_options: ['c_std=gnu11']),  # as a compiler is by itself
     executable(name + '_cpp', 'short' / name + '.cpp',
-      include_directories: root_include, dependencies: [client_dep, hw_client_dep]),
+      override_options: wiring, dependencies: libdriftlock_dep),
   ]
 endforeach
 example_guard = executable('guard', 'guard.cpp',
-  include_directories: root_include, dependencies: [client_dep, hw_client_dep])
+  override_options: wiring, dependencies: libdriftlock_dep)
 foreach language : ['c', 'cpp']
-  executable('turn_' + language, 'turn/turn.' + language, dependencies: libdriftlock_dep)
+  executable('turn_' + language, 'turn/turn.' + language, override_options: wiring, dependencies: libdriftlock_dep)
 endforeach

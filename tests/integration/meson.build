@@ -160,8 +160,10 @@ blocking_calls = executable('blocking_calls', 'programs/blocking_calls.cpp', inc
 test('blocking_calls', python,
   args: [files('libraries/blocking_calls_test.py'), driftlockd, driftlock_exe, relay, blocking_calls],
   suite: ['integration', 'threads'], priority: 1, timeout: 400)
+old_guard = executable('guard_of_0_2', 'programs/guard_of_0_2.cpp', override_options: wiring, dependencies: hw_client_dep)
 test('examples', python,
-  args: [files('libraries/examples_test.py'), driftlockd, driftlock_exe, example_hold, example_poll, example_guard, short_examples],
+  args: [files('libraries/examples_test.py'), driftlockd, driftlock_exe, example_hold, example_poll, example_guard,
+         old_guard, short_examples],
   kwargs: mostly_waits, timeout: 60)
 # The Python package behaves alike by itself and over the C library.
 foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}

@@ -1,12 +1,9 @@
 // Tries for two seconds, then does without.
 #include <cstdio>
-
-#include "hw/client/connect.hpp"
+#include <driftlock.hpp>
 
 int main() {
-  auto client = driftlock::connect();
-  if (!client.ok()) return 1;
-  const auto answer = (*client)->lock("printer", {.wait_ns = 2 * driftlock::kSecond});
-  if (!answer.ok()) return 1;
-  std::puts(answer->lock ? "it is mine" : driftlock::wire::to_string(answer->status));
+  std::error_code error;
+  const auto lock = driftlock::connect().lock("printer", {.wait = std::chrono::seconds(2)}, error);
+  std::puts(lock ? "it is mine" : error.message().c_str());
 }

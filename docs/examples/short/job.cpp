@@ -1,12 +1,8 @@
 // A job that runs on one machine at a time.
 #include <cstdio>
-
-#include "hw/client/connect.hpp"
+#include <driftlock.hpp>
 
 int main() {
-  auto client = driftlock::connect();
-  if (!client.ok()) return 1;
-  const auto answer = (*client)->lock("nightly", {.wait_ns = driftlock::kNever});
-  if (!answer.ok() || !answer->lock) return 1;
-  std::puts("the job runs");  // the lock is released where it ends
+  const auto lock = driftlock::connect().lock("nightly");
+  std::puts("the job runs");  // the lock is released at the end of its scope
 }

@@ -1,14 +1,13 @@
 // Of all who run this, one leads.
-#include <unistd.h>
-
-#include "hw/client/connect.hpp"
-#include "hw/client/election.hpp"
+#include <cstdio>
+#include <driftlock.hpp>
 
 int main() {
-  auto client = driftlock::connect();
-  if (!client.ok()) return 1;
-  const auto led = driftlock::lead(**client, "leader", [](const driftlock::Lock& lock) {
-    for (; lock.still_held(); usleep(10000)) dprintf(1, "%ju leads\n", lock.token());
-  });
-  return led.ok() ? 0 : 1;
+  const auto service = driftlock::connect();
+  for (std::error_code error; !error || error == driftlock::errc::no_answer;) {
+    const auto lock = service.lock("leader", {}, error);
+    for (; lock.held(); std::this_thread::sleep_for(std::chrono::milliseconds(10)))
+      dprintf(1, "%ju leads\n", lock.token());
+  }
+  return 1;
 }
