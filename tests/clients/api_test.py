@@ -3,7 +3,7 @@ import os
 import re
 import urllib.request
 
-from node_site import until
+from harness import until
 from service import Service, run_cases
 from toolchains import call
 

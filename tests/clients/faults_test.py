@@ -12,7 +12,7 @@ import signal
 from collections.abc import Iterator
 
 from netns import Talker
-from node_site import until
+from harness import until
 from service import NEXT_KEY, Service, driftlock, key_entry, run_cases
 from toolchains import call, cargo, go
 

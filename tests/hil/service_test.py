@@ -18,7 +18,7 @@ import debian_guest
 from guest_clocks import start
 from lab import Lab, need_qemu
 from netns import Namespace, Talker, need_namespaces, run
-from node_site import until
+from harness import until
 
 KERNEL, NODE, NODE6 = "10.0.0.1", "10.0.0.11", "fd00::11"
 VIRTUAL = "0000:01:10.0"

@@ -75,8 +75,9 @@ def check(run: Run, folder: pathlib.Path) -> tuple[str, str]:
     """What Spin says: holds, fails or why neither; and how many states it has seen."""
     shutil.copy(HERE / f"{run.model}.pml", folder)
     defines = [f"-D{name}" for name in run.defines.split()]
+    level = "-O2" if run.holds else "-O0"  # a search that fails ends sooner than an optimizing compiler
     steps = [["spin", *defines, "-a", f"{run.model}.pml"],
-             ["gcc", "-O2", "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MIB}", "-o", "pan", "pan.c"],
+             ["gcc", level, "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MIB}", "-o", "pan", "pan.c"],
              ["./pan", f"-m{DEPTH}", f"-w{HASH_BITS}"]]
     said = ""
     for step in steps:

@@ -7,7 +7,7 @@ import tempfile
 import yaml
 from fresh_root import Root, run
 from netns import Process
-from node_site import until
+from harness import until
 
 # By default buildah asks for more than a host may allow, and 1.28 lowers its own limit of processes to pid_max.
 LIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"]

@@ -4,7 +4,7 @@ import json
 
 from fresh_root import Root, Service, run
 from netns import Talker
-from node_site import until
+from harness import until
 
 LANGUAGES = ["c", "cpp", "python", "go", "rust"]
 TOOLS = ["git", "cmake", "cargo", "python3-pip", "python3-setuptools", "python3-wheel", "golang-go",

@@ -15,7 +15,7 @@ from typing import Any
 
 import chrony_test
 from netns import Namespace, Process, VethPair, need_namespaces, skip
-from node_site import Site, fetch, until
+from harness import Site, fetch, until
 
 
 def clock(site: Site, *arguments: str, code: int = 0) -> str:

@@ -16,6 +16,7 @@ import tempfile
 import time
 from contextlib import ExitStack
 
+from harness import until
 from netns import Namespace, Process, need_namespaces, run
 
 KEY = """[[client]]
@@ -85,17 +86,6 @@ exchanges = 8
     def clock_of(self, asked, node):
         clocks = self.ask(asked, command="clocks")["clocks"]
         return next((clock for clock in clocks if clock["node"] == node), None)
-
-
-def until(what, check, timeout_s=40):
-    deadline = time.monotonic() + timeout_s
-    while True:
-        found = check()
-        if found:
-            return found
-        if time.monotonic() > deadline:
-            raise AssertionError(f"never: {what}")
-        time.sleep(0.05)
 
 
 def join_by_bridge(stack, hub, namespaces):

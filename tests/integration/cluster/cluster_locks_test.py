@@ -4,7 +4,7 @@ import concurrent.futures
 import itertools
 import urllib.request
 
-from node_site import until
+from harness import until
 from service import driftlock, run_cases
 
 

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import time
 
+from harness import until
 from cluster_world import GRACE_S, NODES, Cluster, argument_parser, need_etcd
 
 STEPS = ("rolling", "rekey", "move", "grow", "skew", "etcd_gone")
@@ -43,10 +44,7 @@ def rekey(cluster, _):
 def move(cluster, _):
     """Node 1 is drained and filled again, and one of its slots moved, by the command."""
     cluster.ask(1, "cluster", "drain")
-    deadline = time.monotonic() + 30
-    while owned(cluster, 2).get(1, 0) != 0:
-        assert time.monotonic() < deadline, cluster.story()
-        time.sleep(0.05)
+    until(cluster.story, lambda: owned(cluster, 2).get(1, 0) == 0)
     table = json.loads(cluster.ask(2, "cluster", "epochs"))["ranges"]
     assert all(entry["node"] in (2, 3) and entry["epoch"] > 0 for entry in table), table
     cluster.ask(1, "cluster", "undrain")
@@ -65,10 +63,7 @@ def grow(cluster, _):
     printed = cluster.stop_node(4)
     assert "with their holders" in printed, printed
     cluster.wait_balanced(range(1, NODES + 1))
-    deadline = time.monotonic() + 30
-    while 4 in owned(cluster, 1):
-        assert time.monotonic() < deadline, cluster.story()
-        time.sleep(0.05)
+    until(cluster.story, lambda: 4 not in owned(cluster, 1))
 
 
 def skew(cluster, _):
@@ -76,10 +71,7 @@ def skew(cluster, _):
     that it owns away, and comes back once the source is right again."""
     cluster.rehearse(2, offset_ns=50_000_000)
     cluster.nodes[2].wait_for("clock adjustment.*stage=outside", timeout_s=60)
-    deadline = time.monotonic() + 30
-    while owned(cluster, 1).get(2, 0) != 0:  # node 1 hears of it a moment later
-        assert time.monotonic() < deadline, cluster.story()
-        time.sleep(0.05)
+    until(cluster.story, lambda: owned(cluster, 1).get(2, 0) == 0)
     assert "with their holders" in cluster.nodes[2].output, cluster.story()
     cluster.rehearse(2, offset_ns=0)
     cluster.wait_balanced(range(1, NODES + 1))

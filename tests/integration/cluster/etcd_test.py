@@ -4,7 +4,7 @@ import signal
 import time
 
 from netns import run
-from node_site import until
+from harness import until
 from service import NEXT_CLUSTER_KEY, run_cases
 
 

@@ -3,7 +3,7 @@
 import os
 
 from netns import Talker
-from node_site import until
+from harness import until
 from service import Service, run_cases
 
 LOCKS = 60_000

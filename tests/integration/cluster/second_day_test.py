@@ -11,8 +11,8 @@ import threading
 import time
 
 from netns import Talker, run
-from node_site import until
-from service import CLUSTER_KEY, KEY, NEXT_CLUSTER_KEY, NEXT_KEY, driftlock, key_entry, run_cases
+from harness import KEY, until
+from service import CLUSTER_KEY, NEXT_CLUSTER_KEY, NEXT_KEY, driftlock, key_entry, run_cases
 
 SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
 

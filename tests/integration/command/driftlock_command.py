@@ -9,10 +9,13 @@ import os
 import pty
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 
-from loopback_node import COMMAND, Bench
+from harness import Site, until
+
+COMMAND = sys.argv[2]
 
 
 def exit_of(process):
@@ -24,9 +27,9 @@ def asks(bench):
     remote = bench.call_json("clock", "--remote")[0]
     assert remote["earliest_ns"] < remote["latest_ns"]
     assert (remote["state"], remote["source"]) == ("SYNC", "system"), remote
-    assert bench.call_json("status", "--admin", bench.admin)[0]["epoch"] >= 1
-    assert "nothing is locked" in bench.call("holders", "--admin", bench.admin)
-    assert bench.call_json("clock", "--admin", bench.admin)[0]["state"] == "SYNC"
+    assert bench.call_json("status", "--admin", bench.admin_socket)[0]["epoch"] >= 1
+    assert "nothing is locked" in bench.call("holders", "--admin", bench.admin_socket)
+    assert bench.call_json("clock", "--admin", bench.admin_socket)[0]["state"] == "SYNC"
 
 
 def codes(bench):
@@ -44,29 +47,29 @@ def answers(bench):
             (["run", "", "--", "true"], 2, "needs a name"), (["lokc", "x"], 2, "did you mean `driftlock lock`"),
             (["--server", "127.0.0.1:70316", "ping"], 2, "a port is 1 to 65535"), (["run", "k"], 2, "-- COMMAND"),
             (["run", "k", "--permits", "2", "--", "true"], 2, "--permits-max"),
-            (["force-release", "free", "--admin", bench.admin], 1, "nobody holds it"),
+            (["force-release", "free", "--admin", bench.admin_socket], 1, "nobody holds it"),
             (["run", "k", "sh", "-c", "echo $#", "x", "[a,b]", "", "--", "--json"], 0, "4"),
             (["run", "--try", "--", "-dash", "echo", "runs"], 0, "runs"),
-            (["holders", "--waiting", "--admin", bench.admin], 0, "nobody waits"),
-            (["holders", "free", "--admin", bench.admin], 0, "free is free"), (["watch", "k", "--once"], 0, "k is free")):
+            (["holders", "--waiting", "--admin", bench.admin_socket], 0, "nobody waits"),
+            (["holders", "free", "--admin", bench.admin_socket], 0, "free is free"), (["watch", "k", "--once"], 0, "k is free")):
         ended = subprocess.run([COMMAND, *arguments], capture_output=True, text=True, timeout=60, check=False,
                                env={**os.environ, **bench.environment})
         assert ended.returncode == code and part in ended.stdout + ended.stderr, (arguments, ended)
     with open("/dev/full", "w", encoding="utf-8") as full:
         ended = subprocess.run([COMMAND, "keygen"], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
     assert ended.returncode == 5 and "No space left" in ended.stderr, ended
-    with bench.start("lock", "busy") as holder:
+    with bench.client("lock", "busy") as holder:
         holder.wait_for("locked busy")
-        with bench.start("lock", "busy", "--timeout", "100ms") as waiter:
+        with bench.client("lock", "busy", "--timeout", "100ms") as waiter:
             assert f"process {holder.pid} on" in waiter.wait_for("still waiting for busy.*--wait").string
 
 
 def contends(bench):
-    with bench.start("run", "a", "--", "sh", "-c", "echo first; sleep 1; echo last") as first:
+    with bench.client("run", "a", "--", "sh", "-c", "echo first; sleep 1; echo last") as first:
         first.wait_for("first")
         assert bench.call_json("lock", "a", "--try", code=1)[0]["error"] == "busy"
         bench.call("run", "a", "--wait", "100ms", "--", "true", code=124)
-        with bench.start("run", "a", "--", "sh", "-c", "echo second") as second:
+        with bench.client("run", "a", "--", "sh", "-c", "echo second") as second:
             second.wait_for("second")
             assert "last" in first.output
             assert exit_of(second) == 0
@@ -76,17 +79,13 @@ def contends(bench):
 def shows_who_waits(bench):
     # Each holds one lock and waits, inside, for the other's.
     nested = [COMMAND, "run", "{inner}", "--", "true"]
-    with bench.start("run", "x", "--", "sh", "-c",
+    with bench.client("run", "x", "--", "sh", "-c",
                      "echo ready; sleep 0.3; exec " + " ".join(nested).format(inner="y")) as one, \
-         bench.start("run", "y", "--", "sh", "-c",
+         bench.client("run", "y", "--", "sh", "-c",
                      "echo ready; sleep 0.3; exec " + " ".join(nested).format(inner="x")) as two:
         one.wait_for("ready")
         two.wait_for("ready")
-        deadline = time.monotonic() + 20
-        while "waiting: client" not in (shown := bench.call("holders", "--waiting", "--admin",
-                                                            bench.admin)):
-            assert time.monotonic() < deadline, shown
-            time.sleep(0.1)
+        until("one waits", lambda: "waiting: client" in bench.call("holders", "--waiting"))
         os.kill(one.pid, signal.SIGTERM)
         exit_of(one)
         assert exit_of(two) == 0, two.output
@@ -95,19 +94,18 @@ def shows_who_waits(bench):
 def shows_the_node_at_work(bench):
     with contextlib.ExitStack() as stack:
         holder = stack.enter_context(
-            bench.start("run", "hot\033[2J", "--", "sh", "-c", "echo ready; sleep 30"))
+            bench.client("run", "hot\033[2J", "--", "sh", "-c", "echo ready; sleep 30"))
         holder.wait_for("ready")  # or the other one would be the holder
-        waiter = stack.enter_context(bench.start("lock", "hot\033[2J"))
-        top = ["top", "--once", "--interval", "100ms", "--admin", bench.admin]
-        deadline = time.monotonic() + 20
-        while "  client 1" not in (shown := bench.call(*top)) or " 1  " not in shown.splitlines()[7]:
-            assert time.monotonic() < deadline, shown
+        waiter = stack.enter_context(bench.client("lock", "hot\033[2J"))
+        top = ["top", "--once", "--interval", "100ms", "--admin", bench.admin_socket]
+        shown = until("top shows the waiter", lambda: (
+            "  client 1" in (text := bench.call(*top)) and " 1  " in text.splitlines()[7] and text))
         assert "\033" not in shown, "a lock's name is not obeyed by the terminal"
         assert "0:hot?[2J" in shown and "clock     SYNC  +-" in shown and "grants" in shown, shown
         found = bench.call_json(*top)[0]
         assert found["locks"][0]["waiters"] == 1 and "grants" in found["per_second"], found
         # On a terminal it goes on until it is told to end, and gives the screen back.
-        with bench.start("top", "--interval", "50ms", "--admin", bench.admin) as plain:
+        with bench.client("top", "--interval", "50ms", "--admin", bench.admin_socket) as plain:
             plain.wait_for("hot")
             os.kill(plain.pid, signal.SIGINT)
             assert exit_of(plain) == 0 and "\033" not in plain.output, plain.output
@@ -120,7 +118,7 @@ def watch_on_terminal(bench):
     """What `top` writes to a terminal until it is interrupted there."""
     child, terminal = pty.fork()
     if child == 0:
-        os.execve(COMMAND, [COMMAND, "top", "--interval", "50ms", "--admin", bench.admin],
+        os.execve(COMMAND, [COMMAND, "top", "--interval", "50ms", "--admin", bench.admin_socket],
                   {**os.environ, **bench.environment})
     shown = b""
     interrupted = False
@@ -139,7 +137,7 @@ def watch_on_terminal(bench):
 def detaches(bench):
     taken = bench.call_json("lock", "d", "--detach", "--term", "60s")[0]
     assert oct(os.stat(taken["state_file"]).st_mode & 0o777) == "0o600"
-    held = bench.call_json("holders", "--admin", bench.admin)[0]["locks"]
+    held = bench.call_json("holders", "--admin", bench.admin_socket)[0]["locks"]
     assert [(lock["key"], lock["holders"][0]["token"]) for lock in held] == [("d", taken["token"])]
     mine = bench.call_json("holders", "--mine")[0]["locks"]
     assert [(lock["key"], lock["mode"], lock["token"]) for lock in mine] == \
@@ -153,9 +151,9 @@ def detaches(bench):
 
 
 def interrupts(bench):
-    with bench.start("lock", "s") as holder:
+    with bench.client("lock", "s") as holder:
         holder.wait_for("locked s")
-        with bench.start("lock", "s") as waiter:
+        with bench.client("lock", "s") as waiter:
             time.sleep(0.3)
             os.kill(waiter.pid, signal.SIGINT)
             assert exit_of(waiter) == 130
@@ -163,7 +161,7 @@ def interrupts(bench):
         holder.wait_for("unlocked s")
         assert exit_of(holder) == 0
     script = "trap 'echo caught; exit 9' TERM; echo ready; sleep 30 & wait"
-    with bench.start("run", "s", "--", "sh", "-c", script) as running:
+    with bench.client("run", "s", "--", "sh", "-c", script) as running:
         running.wait_for("ready")
         os.kill(running.pid, signal.SIGTERM)
         running.wait_for("caught")
@@ -173,7 +171,7 @@ def interrupts(bench):
 
 def loses(bench, node):
     script = "trap 'echo asked' TERM; echo ready; while :; do sleep 0.1; done"
-    with bench.start("run", "l", "--term", "2s", "--", "sh", "-c", script) as running:
+    with bench.client("run", "l", "--term", "2s", "--", "sh", "-c", script) as running:
         running.wait_for("ready")
         os.kill(node.pid, signal.SIGSTOP)
         try:
@@ -182,7 +180,7 @@ def loses(bench, node):
         finally:
             os.kill(node.pid, signal.SIGCONT)
     # Stopped past its lease: it knows before it says anything else.
-    with bench.start("run", "m", "--term", "1s", "--", "sh", "-c", "echo ready; sleep 30") as running:
+    with bench.client("run", "m", "--term", "1s", "--", "sh", "-c", "echo ready; sleep 30") as running:
         running.wait_for("ready")
         os.kill(running.pid, signal.SIGSTOP)
         bench.call("run", "m", "--", "true")
@@ -192,13 +190,13 @@ def loses(bench, node):
 
 def survives_restart(bench, node):
     script = "echo ready; sleep 6; echo done"
-    with bench.start("run", "r", "--term", "4s", "--", "sh", "-c", script) as running:
+    with bench.client("run", "r", "--term", "4s", "--", "sh", "-c", script) as running:
         running.wait_for("ready")
         os.kill(node.pid, signal.SIGKILL)
         exit_of(node)
-        with bench.node() as successor:
+        with bench.daemon() as successor:
             successor.wait_for("ready:")
-            epoch = bench.call_json("status", "--admin", bench.admin)[0]["epoch"]
+            epoch = bench.call_json("status", "--admin", bench.admin_socket)[0]["epoch"]
             assert epoch == 2, epoch
             running.wait_for("done")
             assert exit_of(running) == 0, running.output
@@ -206,8 +204,8 @@ def survives_restart(bench, node):
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
-        with bench.node() as node:
+        bench = Site.on_loopback(directory)
+        with bench.daemon() as node:
             node.wait_for("ready:")
             for case in (asks, codes, answers, contends, shows_who_waits, shows_the_node_at_work, detaches, interrupts):
                 case(bench)

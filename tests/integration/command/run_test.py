@@ -10,19 +10,14 @@ import select
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 
-from loopback_node import COMMAND, Bench
+from harness import Site, until
 
+COMMAND = sys.argv[2]
 PATIENCE_S = 60
-
-
-def until(what, check):
-    deadline = time.monotonic() + PATIENCE_S
-    while not check():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.02)
 
 
 def runs(pid):
@@ -122,7 +117,7 @@ def ends_with_its_supervisor(bench):
     """Whichever of the two processes is killed outright."""
     script = "setsid sleep 300 & sleep 300 | cat; true"
     for victim in ("front", "keeper"):
-        with bench.start("run", "v", "--term", "2s", "--", "sh", "-c", f"echo ready; {script}") as running:
+        with bench.client("run", "v", "--term", "2s", "--", "sh", "-c", f"echo ready; {script}") as running:
             running.wait_for("ready")
             until("all of it runs", lambda: len(below(running.pid)) >= 6)  # noqa: B023
             all_of_it = below(running.pid)[1:]
@@ -134,7 +129,7 @@ def ends_with_its_supervisor(bench):
 
 def signals_end_all(bench):
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
-        with bench.start("run", "s", "--", "sh", "-c", "echo ready; setsid sleep 300 & sleep 300; true") as running:
+        with bench.client("run", "s", "--", "sh", "-c", "echo ready; setsid sleep 300 & sleep 300; true") as running:
             running.wait_for("ready")
             until("all of it runs", lambda: len(below(running.pid)) >= 5)  # noqa: B023
             all_of_it = below(running.pid)
@@ -144,7 +139,7 @@ def signals_end_all(bench):
 
 def leaves_what_is_ignored(bench):
     """nohup: a closed terminal ends neither who waits nor who runs."""
-    with bench.start("run", "n", "--", "sh", "-c", "echo ready; sleep 300") as holder:
+    with bench.client("run", "n", "--", "sh", "-c", "echo ready; sleep 300") as holder:
         holder.wait_for("ready")
         with subprocess.Popen(["nohup", COMMAND, "run", "n", "--", "echo", "had it"], stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL, stdin=subprocess.DEVNULL, text=True,
@@ -170,20 +165,20 @@ def is_process_one(bench):
 
 def leads_again(bench):
     """`lead` stands again where the lease was lost, and ends with its command."""
-    state = os.path.join(bench.directory, "lead")
+    state = os.path.join(bench.folder, "lead")
     script = f"echo leads; test -e {state} && exit 3; touch {state}; exec sleep 300"
-    with bench.start("lead", "boss", "--term", "1s", "--", "sh", "-c", script) as leader:
+    with bench.client("lead", "boss", "--term", "1s", "--", "sh", "-c", script) as leader:
         leader.wait_for("leads")
-        bench.call("force-release", "boss", "--admin", bench.admin)
+        bench.call("force-release", "boss")
         assert leader._process.wait(timeout=PATIENCE_S) == 3, leader.output  # pylint: disable=protected-access
 
 
 def leads_once_whatever_the_status(bench: Bench) -> None:
     """123 is also the status for a lost lease, and 124 and 125 are driftlock's own too."""
     for status in (123, 124, 125):
-        rounds = os.path.join(bench.directory, f"rounds{status}")
+        rounds = os.path.join(bench.folder, f"rounds{status}")
         script = f"test -e {rounds} && exit 7; touch {rounds}; exit {status}"
-        with bench.start("lead", "chief", "--", "sh", "-c", script) as leader:
+        with bench.client("lead", "chief", "--", "sh", "-c", script) as leader:
             assert leader._process.wait(timeout=PATIENCE_S) == status, leader.output
 
 
@@ -192,8 +187,8 @@ def main():
         if signal.getsignal(each) == signal.SIG_IGN:
             signal.signal(each, signal.SIG_DFL)
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
-        with bench.node() as node:
+        bench = Site.on_loopback(directory)
+        with bench.daemon() as node:
             node.wait_for("ready:")
             for case in (keys_interrupt, keys_suspend, ends_with_its_supervisor, signals_end_all,
                          leaves_what_is_ignored, is_process_one, leads_again, leads_once_whatever_the_status):

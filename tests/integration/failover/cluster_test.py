@@ -20,7 +20,7 @@ import time
 from cluster_world import (CLIENT_NET, ETCD_NET, GRACE_S, NODES, Cluster, address, argument_parser,
                            need_etcd, now_ns)
 from netns import Process, run
-from node_site import until
+from harness import until
 from python_holder import PACKAGE
 
 CASES = ("killed", "frozen", "no_etcd", "no_clients", "leader_killed", "etcd_stopped")

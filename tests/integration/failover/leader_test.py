@@ -15,9 +15,8 @@ import tempfile
 import threading
 import time
 
-from loopback_node import Bench
+from harness import Site, until
 
-PATIENCE_S = 60
 TOP = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -55,16 +54,8 @@ def tokens(path):
     return [int(line.split()[0]) for line in path.read_text(encoding="utf-8").splitlines() if line.endswith("leads")]
 
 
-def until(what, check):
-    began = time.monotonic()
-    while not check():
-        assert time.monotonic() - began < PATIENCE_S, what
-        time.sleep(0.005)
-    return time.monotonic() - began
-
-
 def change_leader(bench, language, command, fault):
-    path = pathlib.Path(bench.directory) / f"{language}-{fault}"
+    path = pathlib.Path(bench.folder) / f"{language}-{fault}"
     ways = [Way(bench.port), Way(bench.port)]
     with contextlib.ExitStack() as stack:
         output = stack.enter_context(open(path, "ab"))
@@ -83,7 +74,9 @@ def change_leader(bench, language, command, fault):
             running[0].send_signal(signal.SIGSTOP)
         else:
             ways[0].is_cut = True
-        took_s = until(f"{language}, {fault}: the next one leads", lambda: tokens(path)[-1] > first)
+        began = time.monotonic()
+        until(f"{language}, {fault}: the next one leads", lambda: tokens(path)[-1] > first)
+        took_s = time.monotonic() - began
         running[0].send_signal(signal.SIGCONT)
         time.sleep(1)
         led = tokens(path)
@@ -94,8 +87,8 @@ def change_leader(bench, language, command, fault):
 def main():
     leaders = {"C": [sys.argv[3]], "C++": [sys.argv[4]], "Python": [sys.executable, sys.argv[5]]}
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
-        with bench.node() as node:
+        bench = Site.on_loopback(directory)
+        with bench.daemon() as node:
             node.wait_for("ready:")
             for language, command in leaders.items():
                 for fault in ("killed", "cut off", "paused"):

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 
-from node_site import until
+from harness import until
 from python_holder import PACKAGE
 from service import driftlock, run_cases
 

@@ -8,18 +8,18 @@ import subprocess
 import sys
 import tempfile
 
-from loopback_node import Bench
+from harness import Site
 from netns import Process, free_port
 
 
 def main():
     relay, program = sys.argv[3:5]
     with tempfile.TemporaryDirectory() as directory:
-        bench, port = Bench(directory), free_port()
-        with open(bench.settings, "a", encoding="utf-8") as settings:
+        bench, port = Site.on_loopback(directory), free_port()
+        with open(bench.config, "a", encoding="utf-8") as settings:
             settings.write("[lease]\nterm_default_ms = 30000\n")  # no renewal among the calls that are counted
         os.environ.update(bench.environment)
-        with bench.node() as node, \
+        with bench.daemon() as node, \
                 Process([relay, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1", "3", "3", "10"]):
             node.wait_for("ready:")
             subprocess.run([program, "--gtest_brief=1"], check=True, timeout=120)

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-from loopback_node import Bench
+from harness import Site
 
 _, DAEMON, COMMAND, HOLD, POLL, GUARD, OLD_GUARD, *SHORT = sys.argv
 TOP = pathlib.Path(__file__).resolve().parents[3]
@@ -39,7 +39,7 @@ def short_programs(bench):
         ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False, env=environment)
         assert (ended.returncode, ended.stdout) == (0, said[what]), (name, ended)
         if what == "deadline":
-            with bench.start("lock", "printer") as holder:
+            with bench.client("lock", "printer") as holder:
                 holder.wait_for("locked")
                 ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False, env=environment)
                 assert ended.stdout == "timeout\n", (name, ended)
@@ -47,10 +47,10 @@ def short_programs(bench):
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         server = bench.environment["DRIFTLOCK_SERVER"]
         keys = bench.environment["DRIFTLOCK_KEY_FILE"]
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             held = call(HOLD, server, keys, "demo")
             assert "step 3" in held and "released: ok" in held, held

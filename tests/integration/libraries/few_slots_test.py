@@ -13,12 +13,12 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"))
 
 import driftlock  # noqa: E402
-from loopback_node import Bench  # noqa: E402
+from harness import Site  # noqa: E402
 
 
 def with_slots(directory, slots):
-    bench = Bench(directory)
-    with open(bench.settings, "a", encoding="utf-8") as file:
+    bench = Site.on_loopback(directory)
+    with open(bench.config, "a", encoding="utf-8") as file:
         file.write(f"[limits]\nslots_per_session = {slots}\n")
     return bench
 
@@ -29,7 +29,7 @@ def connect(bench, **options):
 
 
 def check_one(bench):
-    with bench.node() as node:
+    with bench.daemon() as node:
         node.wait_for("ready:")
         try:
             connect(bench, patience=2.0).close()
@@ -40,13 +40,13 @@ def check_one(bench):
 
 
 def check_two(bench):
-    with bench.node() as node:
+    with bench.daemon() as node:
         node.wait_for("ready:")
         with connect(bench, term=20.0) as client:
             locks = [client.lock(name, wait=5.0) for name in "abc"]
             node.send_signal(signal.SIGKILL)
             node.wait()
-            with bench.node() as again:
+            with bench.daemon() as again:
                 again.wait_for("ready:")
                 for lock in locks:
                     while client.query(lock.key).token != lock.token:

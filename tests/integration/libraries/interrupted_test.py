@@ -7,13 +7,13 @@ import subprocess
 import sys
 import tempfile
 
-from loopback_node import Bench
+from harness import Site
 
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
-        with bench.node() as node:
+        bench = Site.on_loopback(directory)
+        with bench.daemon() as node:
             node.wait_for("ready:")
             server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
             said = subprocess.run([sys.argv[3], server, keys], capture_output=True, text=True, timeout=50, check=False)

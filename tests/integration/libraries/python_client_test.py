@@ -18,7 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "
 
 import driftlock  # noqa: E402
 from driftlock import highway, names, slots, wire  # noqa: E402
-from loopback_node import Bench  # noqa: E402
+from harness import Site  # noqa: E402
 from netns import Process, free_port  # noqa: E402
 
 RELAY, VECTORS = sys.argv[3:5]
@@ -103,7 +103,7 @@ def check_one_node(server, keys, bench):
         refuses(driftlock.LockLost, lock.release)
         with two.lock("a") as again:
             assert again.token > lock.token
-            assert "a" in bench.call("holders", "--admin", bench.admin)
+            assert "a" in bench.call("holders")
         for _ in range(3):
             held = one.lock("steady", hold=0.05)
             time.sleep(0.05)
@@ -200,7 +200,7 @@ def check_restart(server, keys, bench, node):
         node.wait()
         while lost.still_held():
             time.sleep(0.02)
-        with bench.node() as again:
+        with bench.daemon() as again:
             again.wait_for("ready:")
             while client.query("kept").holders == 0:
                 assert lock.still_held()
@@ -220,9 +220,9 @@ def check_restart(server, keys, bench, node):
 def main():
     check_vectors()
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             check_one_node(server, keys, bench)
             check_bad_keys(server, directory)

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"))
 
 import driftlock  # noqa: E402
-from loopback_node import Bench  # noqa: E402
+from harness import Site, until  # noqa: E402
 
 TERM_S = 1.0
 
@@ -172,9 +172,7 @@ def check_names(client, other, bench):
         with client.lock(name):
             refuses(driftlock.Busy, other.lock, name)
             bench.call("run", name, "--try", "--", "true", code=124)
-            deadline = time.monotonic() + 20
-            while name not in bench.call("holders", name, "--admin", bench.admin):
-                assert time.monotonic() < deadline, name
+            until(name, lambda: name in bench.call("holders", name))
             state = other.query(name)
             assert f"process {os.getpid()} " in state.who and state.client_id == 1, state
     assert "1024" in refuses(driftlock.WrongArgument, client.lock, "n" * 1025)
@@ -194,7 +192,7 @@ def check_lead(client, other, bench):
         led.append(lead.token)
         refuses(driftlock.Busy, other.lock, "led")
         if len(led) == 1:
-            bench.call("force-release", "led", "--admin", bench.admin)
+            bench.call("force-release", "led")
             while lead.still_held():
                 time.sleep(0.01)
     assert len(led) == 2 and led[1] > led[0], "stands again where the lead was lost, and ends with its work"
@@ -221,17 +219,14 @@ def check_dropped(server, keys, other):
         work()
         gc.collect()
         comes_free(other, "dropped")
-    deadline = time.monotonic() + 20
-    while threading.active_count() > threads:
-        assert time.monotonic() < deadline, "threads of clients that nobody has"
-        time.sleep(0.05)
+    until("the threads of dropped clients end", lambda: threading.active_count() <= threads)
 
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             with driftlock.Client(server, key_file=keys, term=TERM_S) as client, \
                     driftlock.Client(server, key_file=keys, term=TERM_S) as other:

@@ -16,7 +16,7 @@ import tempfile
 PYTHON = pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"
 sys.path[:0] = [str(PYTHON), str(PYTHON / "examples")]
 
-from loopback_node import Bench  # noqa: E402
+from harness import Site  # noqa: E402
 from netns import skip  # noqa: E402
 
 EXAMPLE = str(PYTHON / "examples" / "fenced_account.py")
@@ -117,9 +117,9 @@ def main():
         skip("python3-psycopg2 is not installed")
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o755)
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
-        with database(directory) as dsn, bench.node() as node:
+        with database(directory) as dsn, bench.daemon() as node:
             node.wait_for("ready:")
             run_example(server, keys, dsn, "create", "7", str(START))
             check_sleeper(server, keys, dsn, check_together(server, keys, dsn))

@@ -12,8 +12,8 @@ import pathlib
 import re
 import sys
 import tempfile
-import time
 
+from harness import until
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip
 
 NODE = "10.99.2.1"
@@ -68,15 +68,8 @@ def value_of(metrics, name):
 def wait_until_empty(namespace):
     """Sessions whose closing was lost end with their lease."""
     names = [f"driftlock_{what}" for what in ("sessions", "locks", "holders", "waiters")]
-    deadline = time.monotonic() + 30
-    while True:
-        metrics = fetch_metrics(namespace)
-        left = {name: value_of(metrics, name) for name in names}
-        if not any(left.values()):
-            return metrics
-        if time.monotonic() > deadline:
-            raise AssertionError(f"left behind: {left}")
-        time.sleep(0.2)
+    until(lambda: fetch_metrics(namespace), lambda: not any(value_of(fetch_metrics(namespace), name) for name in names))
+    return fetch_metrics(namespace)
 
 
 def check_relay(output):

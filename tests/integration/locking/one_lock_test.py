@@ -17,7 +17,7 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"))
 
 import driftlock  # noqa: E402
-from loopback_node import COMMAND, Bench  # noqa: E402
+from harness import Site  # noqa: E402
 from netns import Process, free_port  # noqa: E402
 
 RELAY, THREAD_TURNS = sys.argv[3:5]
@@ -25,6 +25,8 @@ TURNS = int(sys.argv[5]) if len(sys.argv) > 5 else 25
 EACH = 4
 CLOCK_SLACK_US = 200  # between two readings the estimate of the time may be corrected
 LOSS_PERCENT = DOUBLED_PERCENT = LATE_PERCENT = "5"
+
+COMMAND = sys.argv[2]
 
 
 def add_one(path):
@@ -83,16 +85,16 @@ def start(*arguments):
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         port = free_port()
         server, keys = f"127.0.0.1:{port}", bench.environment["DRIFTLOCK_KEY_FILE"]
         os.environ.update(bench.environment, DRIFTLOCK_SERVER=server)
-        with open(bench.settings, "a", encoding="utf-8") as settings:
+        with open(bench.config, "a", encoding="utf-8") as settings:
             settings.write("[log]\ngrants = true\n")
         path = os.path.join(directory, "number")
         pathlib.Path(path).write_text("0\n")
-        with bench.node() as node, Process([RELAY, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1",
-                                            LOSS_PERCENT, DOUBLED_PERCENT, LATE_PERCENT]):
+        with bench.daemon() as node, Process([RELAY, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1",
+                                             LOSS_PERCENT, DOUBLED_PERCENT, LATE_PERCENT]):
             node.wait_for("ready:")
             programs = [start(kind, server, keys, path) for kind in ("threads", "tasks")]
             programs += [start("command", server, keys, path)]

@@ -13,6 +13,7 @@ import sys
 import tempfile
 import time
 
+from harness import until
 from netns import Namespace, Process, need_namespaces, run, skip
 
 JOURNALD = "/lib/systemd/systemd-journald"
@@ -48,10 +49,8 @@ def main():
         options = [word for name, value in settings.items() for word in ("--set", f"{name}={value}")]
         with Process([driftlockd, *options], namespace) as daemon:
             daemon.wait_for("^driftlockd ready")
-            deadline = time.monotonic() + 20
-            while not (found := entries("SYSLOG_IDENTIFIER=driftlockd", "DRIFTLOCK_STATE=SYNC")):
-                assert time.monotonic() < deadline, (daemon.output, entries())
-                time.sleep(0.1)
+            found = until(lambda: (daemon.output, entries()),
+                          lambda: entries("SYSLOG_IDENTIFIER=driftlockd", "DRIFTLOCK_STATE=SYNC"))
             assert daemon.stop() == 0, daemon.output
         assert found[0]["PRIORITY"] == "6" and found[0]["MESSAGE"].startswith("clock state=SYNC"), found
         assert "clock state" not in daemon.output, daemon.output

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 from netns import Namespace, need_namespaces, run, skip
-from node_site import Site, fetch
+from harness import Site, fetch
 
 NAME = re.compile(r"\bdriftlock[_:][a-z0-9_:]+")
 SUFFIXES = ("_bucket", "_sum", "_count")

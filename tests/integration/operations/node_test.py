@@ -14,11 +14,11 @@ import signal
 import subprocess
 
 from netns import Process, run, skip
-from node_site import fetch, run_case, until
+from harness import fetch, run_case, until
 
 
 def case_config(site):
-    driftlockd = site._programs[0]
+    driftlockd = site.driftlockd
 
     def check_config(text):
         site.config.write_text(text)
@@ -251,7 +251,7 @@ def case_keys(site):
         own.touch(mode=0o600)
         own.write_text(client(number))
         ended = subprocess.run(
-            ["ip", "netns", "exec", site.namespace.name, site._programs[1], "--key-file", own, "--timeout",
+            ["ip", "netns", "exec", site.namespace.name, site.driftlock, "--key-file", own, "--timeout",
              "1s", "ping", "--count", "1"], capture_output=True, text=True, timeout=30)
         return ended.returncode == 0
 

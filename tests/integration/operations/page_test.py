@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from netns import Namespace, need_namespaces, run
-from node_site import Site, until
+from harness import Site, until
 from webdriver import Browser, need_chromium
 
 URL = "http://127.0.0.1:9478"

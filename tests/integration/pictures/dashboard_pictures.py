@@ -19,7 +19,7 @@ import urllib.parse
 
 from cluster_world import CLIENT_NET, NODES, Cluster, address, argument_parser, need_etcd
 from netns import Process, need_namespaces
-from node_site import until
+from harness import until
 from webdriver import Browser, need_chromium
 
 PROMETHEUS = "127.0.0.1:9090"

@@ -14,7 +14,7 @@ import time
 
 from cluster_world import Cluster, argument_parser, need_etcd
 from netns import Namespace, Process, need_namespaces
-from node_site import Site, until
+from harness import Site, until
 from webdriver import Browser, need_chromium
 
 URL = "http://127.0.0.1:9478/"

@@ -6,7 +6,7 @@ import time
 
 from netns import add_address
 from network_site import BOTH, NODE4, NODE6, SERVERS, USER4, USER6, add_both, fails, run_cases, sh, succeeds
-from node_site import fetch, until
+from harness import fetch, until
 
 TERM_S = 4
 HOLDER = f"""

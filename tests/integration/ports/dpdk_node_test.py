@@ -8,7 +8,7 @@ import signal
 import sys
 
 from netns import Namespace, Process, VethPair, run, skip
-from node_site import fetch, metric, run_case, until
+from harness import fetch, metric, run_case, until
 
 
 def case_dpdk(site):

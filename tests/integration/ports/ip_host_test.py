@@ -2,7 +2,7 @@
 
 from netns import Process
 from network_site import NODE4, NODE6, SERVERS, add_both, driven, fails, run_cases, sh, succeeds
-from node_site import until
+from harness import until
 
 LARGEST_REQUESTS = """
     import sys, driftlock

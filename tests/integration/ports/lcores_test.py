@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip
-from node_site import Site, fetch, metric, until
+from harness import Site, fetch, metric, until
 
 TWO = "[clock]\nsource = \"simulated\"\n[port]\nlcores = 2\n"
 READY = "^driftlockd ready: address=127.0.0.1:4780"

@@ -5,7 +5,7 @@ import re
 import signal
 
 from network_site import NODE4, SERVERS, add_both, driven, fails, run_cases, sh, succeeds
-from node_site import until
+from harness import until
 
 UNIT_RIGHTS = "setpriv", "--bounding-set=-all,+net_admin,+net_raw,+bpf,+perfmon,+ipc_lock,+sys_nice,+dac_override"
 CROWD = """

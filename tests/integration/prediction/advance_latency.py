@@ -14,7 +14,7 @@ import time
 
 from advance_test import LATER, TurnClient, learn
 from netns import Namespace, need_namespaces
-from node_site import Site
+from harness import Site
 
 BLOCK = 100  # turns between two changes
 

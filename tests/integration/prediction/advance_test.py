@@ -12,7 +12,7 @@ import tempfile
 import time
 
 from netns import Namespace, Talker, need_namespaces
-from node_site import Site, fetch, until
+from harness import Site, fetch, until
 
 LEARNING = 400   # turns at most until the node trusts its forecast
 TURNS = 60       # looked at then

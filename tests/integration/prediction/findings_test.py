@@ -7,7 +7,7 @@ import time
 import urllib.request
 
 from netns import Talker
-from node_site import until
+from harness import until
 from service import driftlock, key_entry, run_cases
 
 HOLDER = """

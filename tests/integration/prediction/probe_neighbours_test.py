@@ -4,7 +4,7 @@ import json
 import signal
 
 from network_site import BOTH, SERVERS, USER6, add_both, fails, run_cases, sh, succeeds
-from node_site import until
+from harness import until
 
 PAIRS = """
     import sys, driftlock

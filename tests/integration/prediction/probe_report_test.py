@@ -7,8 +7,8 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 
+from harness import until
 from netns import Namespace, Process, VethPair, need_namespaces, run
 
 KEYS = "".join(f"""
@@ -32,14 +32,6 @@ def metric(text, name):
 
 def lines_of(process):
     return [json.loads(line) for line in process.output.splitlines() if line.startswith("{")]
-
-
-def until(what, check, timeout_s=30):
-    deadline = time.monotonic() + timeout_s
-    while not check():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"never: {what}")
-        time.sleep(0.1)
 
 
 def driftlock(program, folder, client_id, *arguments):

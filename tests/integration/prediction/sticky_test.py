@@ -3,7 +3,7 @@
 import os
 import threading
 
-from node_site import until
+from harness import until
 from service import run_cases
 
 

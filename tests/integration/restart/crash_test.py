@@ -4,7 +4,7 @@ import re
 import signal
 import time
 
-from node_site import run_case, until
+from harness import run_case, until
 
 
 def token_of(said):

@@ -15,24 +15,16 @@ import time
 import urllib.error
 import urllib.request
 
-from loopback_node import Bench, free_port
-from netns import Process, skip
-
-PATIENCE_S = 60
-
-
-def until(what, check):
-    deadline = time.monotonic() + PATIENCE_S
-    while not check():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
+from harness import Site, until
+from netns import free_port
+from netns import skip
 
 
 def mount(*arguments):
     subprocess.run(["mount", *arguments], check=True)
 
 
-class Site(Bench):
+class SmallDisk(Site):
     """The state directory is a small disk of its own."""
 
     def __init__(self, directory):
@@ -42,9 +34,8 @@ class Site(Bench):
         mount("-t", "tmpfs", "-o", "size=64k,mode=700", "tmpfs", self.state)
         self.web = f"http://127.0.0.1:{free_port()}"
 
-    def node(self):
-        return Process([sys.argv[1], "--config", self.settings, "--set", f"node.state_directory={self.state}",
-                        "--set", f"metrics.address={self.web[7:]}"])
+    def daemon(self):
+        return super().daemon("--set", f"metrics.address={self.web[7:]}")
 
     def readiness(self):
         """(status, text) of /readyz."""
@@ -80,9 +71,9 @@ def main():
         os.execvpe("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, *sys.argv],
                    {**os.environ, "DRIFTLOCK_OWN_MOUNTS": "1"})
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
-        site = Site(directory)
-        with site.start("lock", "held", "--term", "2s") as holder:
-            with site.node() as node:
+        site = SmallDisk.on_loopback(directory)
+        with site.client("lock", "held", "--term", "2s") as holder:
+            with site.daemon() as node:
                 node.wait_for("ready:")
                 holder.wait_for("locked held")
                 check_full(site)
@@ -94,7 +85,7 @@ def main():
                 site.call("run", "held", "--try", "--", "true", code=124)
                 os.kill(node.pid, signal.SIGKILL)
             subprocess.run(["umount", site.state], check=True)
-            with site.node() as node:
+            with site.daemon() as node:
                 node.wait_for("ready:")
                 site.says(200, "ready")
                 site.call("run", "held", "--try", "--", "true", code=124)

@@ -6,7 +6,7 @@ usage: long_lease_test.py DRIFTLOCKD DRIFTLOCK
 import signal
 import tempfile
 
-from loopback_node import Bench
+from harness import Site
 
 
 def end(node, how):
@@ -15,33 +15,33 @@ def end(node, how):
 
 
 def after_a_crash(bench):
-    status = bench.call_json("--admin", bench.admin, "status")[0]
+    status = bench.call_json("--admin", bench.admin_socket, "status")[0]
     assert not status["ready"] and 0 < status["ready_in_ms"] < 15_000, status
-    assert "their holders go on" in bench.call("--admin", bench.admin, "status")
+    assert "their holders go on" in bench.call("--admin", bench.admin_socket, "status")
     bench.call("run", "other", "--wait", "50s", "--", "true")
     bench.call("run", "maintenance", "--try", "--", "true", code=124)
-    assert bench.call_json("--admin", bench.admin, "status")[0]["ready"]
+    assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
 
 
 def after_an_orderly_end(bench):
     """Then nobody else waits at all."""
-    assert bench.call_json("--admin", bench.admin, "status")[0]["ready"]
+    assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
     bench.call("run", "other", "--try", "--", "true")
     bench.call("run", "maintenance", "--try", "--", "true", code=124)
 
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
-        with bench.node() as node:
+        bench = Site.on_loopback(directory)
+        with bench.daemon() as node:
             node.wait_for("ready:")
             bench.call("lock", "maintenance", "--detach", "--term", "60s")
             end(node, signal.SIGKILL)
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             after_a_crash(bench)
             end(node, signal.SIGTERM)
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             after_an_orderly_end(bench)
 

@@ -13,21 +13,21 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"))
 
 import driftlock  # noqa: E402
-from loopback_node import Bench  # noqa: E402
+from harness import Site, until  # noqa: E402
 
 HOLD_MANY = sys.argv[3]
 LOCKS = int(sys.argv[4]) if len(sys.argv) > 4 else 2000
 
 
 def count_taken(bench):
-    return bench.call_json("--admin", bench.admin, "status")[0]["locks"]
+    return bench.call_json("--admin", bench.admin_socket, "status")[0]["locks"]
 
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
-        bench = Bench(directory)
+        bench = Site.on_loopback(directory)
         server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
-        with bench.node() as node:
+        with bench.daemon() as node:
             node.wait_for("ready:")
             holder = subprocess.Popen([HOLD_MANY, server, keys, str(LOCKS)], stdin=subprocess.PIPE,
                                       stdout=subprocess.PIPE, text=True)
@@ -38,12 +38,9 @@ def main():
                 node.send_signal(signal.SIGKILL)
                 node.wait()
                 time.sleep(10)  # so long that the horizon on disk no longer covers a whole term from now
-                with bench.node() as again:
+                with bench.daemon() as again:
                     again.wait_for("ready:")
-                    deadline = time.monotonic() + 60
-                    while count_taken(bench) < 2 * LOCKS:
-                        assert time.monotonic() < deadline, f"{count_taken(bench)} of {2 * LOCKS} taken up again"
-                        time.sleep(0.2)
+                    until("all are reclaimed", lambda: count_taken(bench) >= 2 * LOCKS)
                     assert all(lock.still_held() for lock in locks)
                     assert tokens == [lock.token for lock in locks]
                     holder.stdin.write("\n")

@@ -17,7 +17,7 @@ import sys
 import tempfile
 
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip
-from node_site import Site, fetch, until
+from harness import Site, fetch, until
 
 NODE = "10.99.4.1"
 USER = "10.99.4.2"

@@ -10,8 +10,8 @@ import sys
 import urllib.request
 
 from netns import run
-from node_site import until
-from service import KEY, NEXT_KEY, driftlock, key_entry, run_cases
+from harness import KEY, until
+from service import NEXT_KEY, driftlock, key_entry, run_cases
 
 
 def crash_and_lock(service, meanwhile, term):

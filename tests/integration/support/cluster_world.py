@@ -2,15 +2,14 @@
 namespaces, and the clients' storm that holds locks there (cluster_storm.cpp)."""
 
 import argparse
-import json
 import os
 import re
 import shutil
 import signal
-import socket
 import time
 
-from netns import Namespace, Process, Talker, VethPair, add_address, need_namespaces, run, skip
+from harness import Site, etcd, until
+from netns import Namespace, Talker, VethPair, add_address, need_namespaces, run, skip
 
 NODES = 3
 CLIENT_NET, ETCD_NET, PEER_NET = 1, 2, 3
@@ -37,6 +36,7 @@ class Cluster:
         self.links = {}
         self.etcd = {}
         self.nodes = {}
+        self.sites = {}
 
     def __enter__(self):
         self.hub.__enter__()
@@ -75,15 +75,11 @@ class Cluster:
         own = address(ETCD_NET, 100 + member)
         others = ",".join(f"e{i}=http://{address(ETCD_NET, 100 + i)}:2380" for i in (1, 2, 3))
         fresh = not os.path.exists(f"{self.folder}/e{member}")
-        self.etcd[member] = Process(
-            ["etcd", "--name", f"e{member}", "--data-dir", f"{self.folder}/e{member}",
-             "--listen-client-urls", f"http://{own}:2379",
-             "--advertise-client-urls", f"http://{own}:2379",
-             "--listen-peer-urls", f"http://{own}:2380",
-             "--initial-advertise-peer-urls", f"http://{own}:2380",
-             "--initial-cluster", others,
-             "--initial-cluster-state", "new" if fresh else "existing"],
-            self.hub)
+        self.etcd[member] = etcd(
+            f"{self.folder}/e{member}", f"http://{own}:2379", "--name", f"e{member}",
+            "--listen-peer-urls", f"http://{own}:2380", "--initial-advertise-peer-urls", f"http://{own}:2380",
+            "--initial-cluster", others, "--initial-cluster-state", "new" if fresh else "existing",
+            namespace=self.hub)
         self.etcd[member].__enter__()
 
     def endpoints(self):
@@ -102,13 +98,9 @@ class Cluster:
     def start_node(self, number):
         locks = self.arguments.sessions * self.arguments.locks * 2 + 1000
         settings = {
-            "node.name": f"n{number}",
-            "node.state_directory": f"{self.folder}/n{number}",
             "port.address": address(CLIENT_NET, number),
             "port.udp_port": 4780,
             "port.lcores": self.arguments.lcores,
-            "auth.keys_file": f"{self.folder}/keys.toml",
-            "admin.socket": f"{self.folder}/n{number}.sock",
             "metrics.address": "",
             "clock.trust_unsynchronized": "true",
             "clock.assumed_error_ns": 1_000_000,
@@ -131,10 +123,12 @@ class Cluster:
         }
         os.makedirs(f"{self.folder}/n{number}", exist_ok=True)
         open(f"{self.folder}/n{number}/new", "wb").close()
-        command = [self.arguments.driftlockd]
-        for name, value in settings.items():
-            command += ["--set", f"{name}={value}"]
-        self.nodes[number] = Process(command, self.namespaces[number - 1], self.environment(number))
+        site = self.sites[number] = Site(self.folder, self.namespaces[number - 1], self.arguments.driftlockd,
+                                         self.arguments.driftlock, name=f"n{number}")
+        del site.settings["node.new_service"]  # the first release does not know it
+        site.configure()
+        options = [word for name, value in settings.items() for word in ("--set", f"{name}={value}")]
+        self.nodes[number] = site.daemon(*options, environment=self.environment(number))
         self.nodes[number].__enter__()
         self.nodes[number].wait_for("driftlockd ready")
 
@@ -146,15 +140,11 @@ class Cluster:
         return process.output
 
     def ask(self, number, *question):
-        return run([self.arguments.driftlock, "--admin", f"{self.folder}/n{number}.sock", "--json",
-                    *question], timeout_s=20)
+        return self.sites[number].call("--json", *question)
 
     def rehearse(self, number, **what):
         """What the node's clock is to suffer; its source is the simulated one."""
-        with socket.socket(socket.AF_UNIX) as door:
-            door.connect(f"{self.folder}/n{number}.sock")
-            door.sendall(json.dumps({"command": "rehearse", **what}).encode() + b"\n")
-            return json.loads(door.makefile().readline())
+        return self.sites[number].ask("rehearse", **what)
 
     def servers(self):
         return ",".join(f"{address(CLIENT_NET, n)}:4780" for n in (1, 2, 3))
@@ -179,17 +169,15 @@ class Cluster:
 
     def wait_balanced(self, numbers, timeout_s=60):
         """Until every one of the nodes owns its share."""
-        deadline = time.monotonic() + timeout_s
         lcores = self.arguments.lcores
         want = 1024 // (len(numbers) * lcores) * lcores
-        while True:
+
+        def is_balanced():
             told = self.ask(numbers[0], "cluster")
             slots = {int(n): int(c) for n, c in re.findall(r'"node":(\d+)[^{}]*?"slots":(\d+)', told)}
-            if all(want <= slots.get(n, 0) <= want + lcores for n in numbers):
-                return
-            if time.monotonic() > deadline:
-                raise AssertionError(f"not balanced over {numbers}: {told}\n" + self.story())
-            time.sleep(0.1)
+            return all(want <= slots.get(n, 0) <= want + lcores for n in numbers)
+
+        until(lambda: f"balanced over {numbers}: {self.story()}", is_balanced, timeout_s)
 
     def story(self):
         return "\n".join(f"--- node {number}\n{process.output}"

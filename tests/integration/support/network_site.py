@@ -8,7 +8,7 @@ import tempfile
 import textwrap
 
 from netns import Namespace, Process, Talker, VethPair, add_address, need_namespaces, run
-from node_site import Site, fetch, metric
+from harness import Site, fetch, metric
 
 PACKAGE = str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "python")
 NODE4, NODE6 = "10.99.5.1", "fd00:99:5::1"
@@ -54,8 +54,7 @@ class Network(contextlib.ExitStack):
 
     def launch(self, *settings, prefix=()):
         options = [word for each in settings for word in ("--set", each)]
-        return self.enter_context(Process([*prefix, self.driftlockd, "--config", self.site.config, *options],
-                                          self.node))
+        return self.enter_context(self.site.daemon(*options, prefix=prefix))
 
     def start(self, *settings, prefix=()):
         daemon = self.launch(*settings, prefix=prefix)

@@ -6,23 +6,17 @@ import json
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 import tempfile
 
 from cluster_world import need_etcd
 from netns import Process, run
-from node_site import until
+from harness import Site, etcd, key_entry, until
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools/python"))
 import driftlock  # noqa: E402
 
-KEY, NEXT_KEY, CLUSTER_KEY, NEXT_CLUSTER_KEY = (digits * 32 for digits in ("5a", "6b", "c3", "d4"))
-
-
-def key_entry(number=1, key=KEY, **settings):
-    lines = (f"{name} = {json.dumps(value)}\n" for name, value in {"id": number, "key": key, **settings}.items())
-    return "[[client]]\n" + "".join(lines)
+NEXT_KEY, CLUSTER_KEY, NEXT_CLUSTER_KEY = (digits * 32 for digits in ("6b", "c3", "d4"))
 
 
 def processor_seconds(process):
@@ -34,7 +28,7 @@ class Service(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm")))
-        self.nodes, self.settings, self.etcd, self._ended_s = {}, {}, None, 0
+        self.nodes, self.sites, self.etcd, self._ended_s = {}, {}, None, 0
         self.etcd_url, self.credentials = "http://127.0.0.1:2379", []
         self.write("keys", key_entry())
         self.write("client", key_entry())
@@ -45,13 +39,15 @@ class Service(contextlib.ExitStack):
         return str((self.folder / "next").rename(self.folder / name))
 
     def spawn(self, command):
-        process = self.enter_context(Process(command))
+        return self._own(Process(command))
+
+    def _own(self, process):
+        self.enter_context(process)
         self.callback(lambda: process.running() and process.send_signal(signal.SIGKILL))
         return process
 
     def start_etcd(self, *options, data="etcd"):
-        self.etcd = self.spawn(["etcd", "--data-dir", self.folder / data, "--listen-client-urls", self.etcd_url,
-                                "--advertise-client-urls", self.etcd_url, *options])
+        self.etcd = self._own(etcd(self.folder / data, self.etcd_url, *options))
         self.etcd.wait_for("ready to serve client requests")
 
     def etcdctl(self, *words):
@@ -61,23 +57,30 @@ class Service(contextlib.ExitStack):
         status = json.loads(self.etcdctl("endpoint", "status", "-w", "json"))[0]["Status"]
         return status["header"]["revision"], status["dbSize"]
 
-    def configure(self, number, **changes):
-        """section__key=value. Changes stay for the node's later starts. Returns its file."""
-        settings = self.settings.setdefault(number, {
-            "node.name": f"n{number}", "node.state_directory": f"{self.folder}/n{number}", "node.new_service": True,
+    def site(self, number):
+        if number in self.sites:
+            return self.sites[number]
+        site = self.sites[number] = Site(self.folder, name=f"n{number}")
+        site.settings.update({
             "port.address": f"127.0.0.{number}", "auth.keys_file": f"{self.folder}/keys",
-            "admin.socket": f"{self.folder}/n{number}.sock", "metrics.address": f"127.0.0.{number}:9478",
+            "metrics.address": f"127.0.0.{number}:9478",
             "clock.trust_unsynchronized": True, "clock.assumed_error_ns": 1_000_000,
             "limits.locks_max": 10_000, "limits.claims_max": 10_000, "limits.sessions_max": 1000,
             "cluster.coordinator": "etcd" if self.etcd else "standalone", "cluster.node_id": number,
             "cluster.key_file": f"{self.folder}/cluster", "cluster.etcd_endpoints": self.etcd_url,
             "cluster.ownership_ms": 600, "cluster.rebalance_after_ms": 300, "cluster.drain_ms": 1500})
-        settings.update({name.replace("__", "."): value for name, value in changes.items()})
-        lines = (f"{name} = {json.dumps(value)}\n" for name, value in settings.items())
-        return self.write(f"n{number}.toml", "".join(lines))
+        return site
+
+    def configure(self, number, **changes):
+        """section__key=value. Changes stay for the node's later starts. Returns its file."""
+        site = self.site(number)
+        site.settings |= {name.replace("__", "."): value for name, value in changes.items()}
+        site.configure()
+        return str(site.config)
 
     def start(self, number=1, before=(), **changes):
-        self.nodes[number] = self.spawn([*before, sys.argv[1], "--config", self.configure(number, **changes)])
+        self.configure(number, **changes)
+        self.nodes[number] = self._own(self.site(number).daemon(prefix=before))
         self.nodes[number].wait_for("driftlockd ready")
         return self.nodes[number]
 
@@ -115,9 +118,7 @@ class Service(contextlib.ExitStack):
 
     def command(self, number, *words, **where):
         """Its exit code, and what it printed."""
-        ended = subprocess.run(self.command_line(number, *words, **where), capture_output=True, text=True, timeout=90,
-                               env={**os.environ, "XDG_RUNTIME_DIR": str(self.folder)})
-        return ended.returncode, ended.stdout + ended.stderr
+        return self.site(number).run_client(*self.command_line(number, *words, **where)[1:])
 
     def ask(self, number, *words):
         code, said = self.command(number, "--json", *words)

@@ -1,0 +1,152 @@
+"""The harness of the integration tests: `Site` is one node's folder, configuration and programs, `etcd` a member of
+etcd, and `until` the way to wait. network_site.py, service.py and cluster_world.py arrange Sites in networks."""
+
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+
+from netns import Namespace, Process, free_port, need_namespaces, run
+
+KEY = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+
+
+def key_entry(number=1, key=KEY, **settings):
+    return "[[client]]\n" + toml_lines({"id": number, "key": key, **settings})
+
+
+def toml_lines(values):
+    return "".join(f"{name} = {json.dumps(value, default=str)}\n" for name, value in values.items())
+
+
+class Site:
+    """The programs are the test's first two arguments, unless they are given. Named nodes can share a folder."""
+
+    def __init__(self, folder, namespace=None, driftlockd=None, driftlock=None, crossed_clients=None,
+                 restart_storm=None, name=None):
+        self.folder = pathlib.Path(folder)
+        self.namespace = namespace
+        self.driftlockd, self.driftlock = driftlockd or sys.argv[1], driftlock or sys.argv[2]
+        self._crossed_clients, self._restart_storm = crossed_clients, restart_storm
+        self.server = "127.0.0.1:4780"
+        self.admin_socket = self.folder / f"{name or 'admin'}.sock"
+        self.config = self.folder / f"{name or 'driftlockd'}.toml"
+        self.keys = self.folder / "keys.toml"
+        if not self.keys.exists():
+            self.keys.write_text(key_entry(name="test"))
+            self.keys.chmod(0o600)
+        self.settings = {
+            "node.name": name or "test-node", "node.new_service": True,
+            "node.state_directory": self.folder / (name or "state"), "auth.keys_file": self.keys,
+            "metrics.address": "127.0.0.1:9478", "admin.socket": self.admin_socket}
+        self.configure()
+
+    @classmethod
+    def on_loopback(cls, folder):
+        """On a free port of the machine's own loopback, which needs no root."""
+        site = cls(folder)
+        site.server = f"127.0.0.1:{free_port()}"
+        site.settings |= {"port.udp_port": site.port, "port.idle_sleep_us": 200, "clock.source": "system",
+                          "clock.trust_unsynchronized": True, "metrics.address": ""}
+        site.configure()
+        return site
+
+    @property
+    def port(self):
+        return int(self.server.rpartition(":")[2])
+
+    @property
+    def environment(self):
+        """For any client. A detached lock is remembered in the runtime directory."""
+        return {"DRIFTLOCK_SERVER": self.server, "DRIFTLOCK_KEY_FILE": str(self.keys),
+                "XDG_RUNTIME_DIR": str(self.folder)}
+
+    def configure(self, more=""):
+        """Writes `settings`, and `more` in TOML, whose sections must be others."""
+        self.config.write_text(toml_lines(self.settings) + more + "\n")
+
+    def daemon(self, *options, prefix=(), environment=None):
+        return Process([*prefix, self.driftlockd, "--config", self.config, *options], self.namespace, environment)
+
+    def crossed_clients(self):
+        return Process([self._crossed_clients, self.server, self.keys], self.namespace)
+
+    def restart_storm(self, sessions, locks_each):
+        return Process([self._restart_storm, self.server, self.keys, sessions, locks_each], self.namespace)
+
+    def client(self, *arguments):
+        return Process(self._command(arguments), self.namespace, self.environment)
+
+    def run_client(self, *arguments, namespace=None):
+        """Runs the command to its end; returns its exit code and all that it printed."""
+        ended = self._run(arguments, namespace or self.namespace)
+        return ended.returncode, ended.stdout + ended.stderr
+
+    def call(self, *arguments, code=0):
+        """The standard output of a command that must end with `code`."""
+        ended = self._run(arguments, self.namespace)
+        assert ended.returncode == code, ended
+        return ended.stdout
+
+    def call_json(self, *arguments, code=0):
+        return [json.loads(line) for line in self.call("--json", *arguments, code=code).splitlines()]
+
+    def _command(self, arguments):
+        admin = [] if "--admin" in arguments else ["--admin", self.admin_socket]
+        return [str(word) for word in (self.driftlock, *admin, *arguments)]
+
+    def _run(self, arguments, namespace):
+        prefix = ["ip", "netns", "exec", namespace.name] if namespace else []
+        return subprocess.run(prefix + self._command(arguments), capture_output=True, text=True, timeout=90,
+                              env=os.environ | self.environment)
+
+    def forget_detached(self):
+        for record in self.folder.glob("driftlock*/*.json"):
+            record.unlink()
+
+    def ask(self, command, **fields):
+        """One question at the admin socket."""
+        with socket.socket(socket.AF_UNIX) as admin:
+            admin.settimeout(60)
+            admin.connect(str(self.admin_socket))
+            admin.sendall(json.dumps({"command": command, **fields}).encode() + b"\n")
+            return json.loads(admin.makefile().readline())
+
+
+def etcd(data, url, *options, namespace=None):
+    return Process(["etcd", "--data-dir", data, "--listen-client-urls", url, "--advertise-client-urls", url, *options],
+                   namespace)
+
+
+def fetch(site, url):
+    program = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=10).read().decode())"
+    return run([sys.executable, "-c", program, url], site.namespace)
+
+
+def until(what, check, timeout_s=60):
+    """Waits until check() is true, and returns what it returned. `what` may be a function."""
+    deadline = time.monotonic() + timeout_s
+    while True:
+        found = check()
+        if found:
+            return found
+        if time.monotonic() > deadline:
+            raise AssertionError(f"never: {what() if callable(what) else what}")
+        time.sleep(0.05)
+
+
+def metric(text, name):
+    return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines()
+               if line.startswith(name))
+
+
+def run_case(cases):
+    """Runs the case that the first argument names; the others name the programs."""
+    case, *programs = sys.argv[1:]
+    need_namespaces()
+    with tempfile.TemporaryDirectory(prefix="dl") as folder, Namespace("node") as namespace:
+        cases[f"case_{case}"](Site(folder, namespace, *programs))
