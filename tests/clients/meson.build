@@ -10,7 +10,7 @@ client_environment = {
 foreach client, script : {'cpp': 'api_test.py', 'go': 'faults_test.py', 'rust': 'faults_test.py',
                           'tooz': 'tooz_test.py'}
   test('client_' + client, python, args: [files(script), driftlockd, driftlock_exe], depends: test_api,
-    env: client_environment + {'CLIENT': client}, kwargs: mostly_waits, timeout: 600)
+    env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
 endforeach
 test('go_and_rust', python, args: [files('lint.py'), meson.current_build_dir()], env: client_environment,
-  suite: 'lint', timeout: 300)
+  depends: libdriftlock, suite: 'lint', timeout: 300)

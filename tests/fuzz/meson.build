@@ -16,7 +16,7 @@ foreach name, spec : {
   }
   test('replay_' + name,
     executable('replay_' + name, 'fuzz_' + name + '.cpp', link_whole: replay_lib,
-      include_directories: root_include, dependencies: spec[0]),
+      override_options: wiring, dependencies: spec[0]),
     args: ['--runs', spec[1].to_string(), meson.current_source_dir() / 'corpus' / name + '.hex'],
     suite: 'fuzz', timeout: 300)
   if get_option('fuzz')

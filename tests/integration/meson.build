@@ -1,14 +1,16 @@
-# Python over the programs they run, in network namespaces of their own (netns.py); 77 skips. One at
-# a time: two cores carry both sides of every test. Those that mostly wait run side by side, first.
+# Python over the programs they run, in network namespaces of their own (netns.py); 77 skips. Most of them
+# wait for leases and run side by side, the long ones first. Floods, short leases and tests that count
+# the machine's BPF programs run alone, last.
 python = find_program('run')
-mostly_waits = {'suite': 'integration', 'priority': 1}
+long_test = {'suite': 'integration', 'priority': 1}
+alone = {'is_parallel': false, 'priority': -1}
 
 port_echo = executable('port_echo', 'programs/port_echo.cpp',
   include_directories: root_include, dependencies: [hw_dep, hw_dpdk_dep])
 foreach kind : ['socket', 'af_packet', 'af_xdp']
   test('port_smoke_' + kind, python,
     args: [files('ports/port_smoke.py'), port_echo, kind],
-    suite: 'integration', is_parallel: false, timeout: 180)
+    suite: 'integration', timeout: 180)
 endforeach
 
 relay = executable('relay', 'programs/relay.cpp')
@@ -17,14 +19,14 @@ lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', override_option
 foreach kind : ['socket', 'af_xdp']
   test('lossy_network_' + kind, python,
     args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, kind, '20000'],
-    suite: 'integration', is_parallel: false, timeout: 600)
+    suite: 'integration', kwargs: alone, timeout: 600)
 endforeach
 
 flooder = executable('flooder', 'programs/flooder.cpp', include_directories: root_include, dependencies: [datapath_dep])
 foreach kind : ['socket', 'af_xdp']
   test('flood_' + kind, python,
     args: [files('security/flood_test.py'), driftlockd, lock_storm, flooder, driftlock_exe, kind],
-    suite: 'integration', is_parallel: false, timeout: 300)
+    suite: 'integration', kwargs: alone, timeout: 300)
 endforeach
 
 probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
@@ -32,19 +34,19 @@ probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
 probe_client = executable('probe_client', 'programs/probe_client.cpp',
   override_options: wiring, dependencies: [datapath_dep])
 test('probe', python, args: [files('prediction/probe_test.py'), probe_watch, probe_client],
-  suite: 'integration', is_parallel: false, timeout: 120)
+  suite: 'integration', timeout: 120)
 
 test('probe_report', python,
   args: [files('prediction/probe_report_test.py'), driftlockd, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', timeout: 180)
 
 test('doctor', python, args: [files('command/doctor_test.py'), driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 120)
+  suite: 'integration', timeout: 120)
 
 # What the README promises a newcomer, to the letter.
 test('quickstart', find_program('bash'),
   args: [files('operations/quickstart.sh'), meson.project_source_root(), meson.project_build_root()],
-  suite: 'integration', is_parallel: false, timeout: 600)
+  suite: 'integration', timeout: 600)
 
 crossed_clients = executable('crossed_clients', 'programs/crossed_clients.cpp',
   override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
@@ -52,40 +54,40 @@ crossed_clients = executable('crossed_clients', 'programs/crossed_clients.cpp',
 turn_client = executable('turn_client', 'programs/turn_client.cpp',
   override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 test('advance', python, args: [files('prediction/advance_test.py'), driftlockd, driftlock_exe, turn_client],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', timeout: 180)
 
 restart_storm = executable('restart_storm', 'programs/restart_storm.cpp',
   override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 soak_clients = executable('soak_clients', 'programs/soak_clients.cpp',  # for tools/soak
-  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
+  build_by_default: false, override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 cluster_storm = executable('cluster_storm', 'programs/cluster_storm.cpp',
   override_options: wiring,
   dependencies: [hw_client_dep, client_dep, datapath_dep, threads_dep])
 test('cluster', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen,no_clients'],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 
 test('cluster_lcores', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen', '--lcores', '2'],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 
 # For ThreadSanitizer, under which all takes longer, and no figure counts.
 test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen', '--sessions', '8', '--locks', '10', '--term-ms', '5000', '--ownership-ms', '500'],
-  suite: 'threads', is_parallel: false, timeout: 600)
+  suite: 'threads', kwargs: alone, timeout: 600)
 
 # One minute with a fixed seed in every run; ten minutes with a fresh one on demand.
 slow_disk = shared_module('slow_disk', 'chaos/slow_disk.c')
 foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']]}
   test(name, python, args: [files('chaos/chaos_test.py'), driftlockd, driftlock_exe, slow_disk, plan[1]],
     env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
-    suite: plan[0], is_parallel: false, timeout: 900)
+    suite: plan[0], timeout: 900)
 endforeach
 
 test('cluster_moves', python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 
 # The daemon as an operator meets it. Suite `threads` is run under ThreadSanitizer, too (tools/test).
 foreach script, cases : {
@@ -97,7 +99,7 @@ foreach script, cases : {
     test('node_' + case, python,
       args: [files(script), case, driftlockd, driftlock_exe, crossed_clients, restart_storm],
       suite: case in ['prometheus', 'predict', 'keys', 'restart'] ? ['integration', 'threads'] : ['integration'],
-      is_parallel: false, timeout: 300)
+      kwargs: case in ['end', 'restart'] ? alone : {}, timeout: 300)
   endforeach
 endforeach
 
@@ -105,18 +107,18 @@ endforeach
 foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 'tap']
   test('lcores_' + case, python,
     args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, restart_storm, lock_storm],
-    kwargs: case == 'restart' ? mostly_waits : {'suite': 'integration', 'is_parallel': false}, timeout: 400)
+    kwargs: long_test, timeout: 400)
 endforeach
 
 test('cluster_moves_lcores', python,
   args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, '--lcores', '2'],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 
 test('journal', python, args: [files('operations/journal_test.py'), driftlockd],
-  suite: 'integration', is_parallel: false, timeout: 120)
+  suite: 'integration', timeout: 120)
 
 test('page', python, args: [files('operations/page_test.py'), driftlockd, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 240)
+  suite: 'integration', timeout: 240)
 
 test('trace_points', python,
   args: [files('operations/trace_points_test.py'), driftlockd, meson.project_source_root()],
@@ -124,35 +126,35 @@ test('trace_points', python,
 
 test('monitoring', python,
   args: [files('operations/monitoring_test.py'), meson.project_source_root(), driftlockd, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 60)
+  suite: 'integration', timeout: 60)
 
 test('run', python, args: [files('command/run_test.py'), driftlockd, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 test('full_disk', python, args: [files('restart/full_disk_test.py'), driftlockd, driftlock_exe],
-  kwargs: mostly_waits, timeout: 300)
+  kwargs: long_test, timeout: 300)
 test('leader', python,
   args: [files('failover/leader_test.py'), driftlockd, driftlock_exe, short_examples[2], short_examples[3],
          files('../../docs/examples/short/leader.py')],
-  kwargs: mostly_waits, timeout: 600)
+  kwargs: long_test, timeout: 600)
 test('driftlock_command', python,
   args: [files('command/driftlock_command.py'), driftlockd, driftlock_exe],
-  kwargs: mostly_waits, timeout: 180)
+  kwargs: long_test, timeout: 180)
 hold_many = executable('hold_many', 'programs/hold_many.c', include_directories: root_include,
   dependencies: [libdriftlock_dep])
 test('many_locks', python, args: [files('restart/many_locks_test.py'), driftlockd, driftlock_exe, hold_many],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', kwargs: alone, timeout: 180)
 test('large_holder', python, args: [files('cluster/large_holder_test.py'), driftlockd, driftlock_exe],
-  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'integration', is_parallel: false, timeout: 300)
+  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'integration', kwargs: alone, timeout: 300)
 test('long_lease', python, args: [files('restart/long_lease_test.py'), driftlockd, driftlock_exe],
-  kwargs: mostly_waits, timeout: 180)
+  kwargs: long_test, timeout: 180)
 interrupted = executable('interrupted', 'programs/interrupted.c', include_directories: root_include,
   dependencies: [libdriftlock_dep])
 test('interrupted', python, args: [files('libraries/interrupted_test.py'), driftlockd, driftlock_exe, interrupted],
-  suite: 'integration', is_parallel: false, timeout: 60)
+  suite: 'integration', timeout: 60)
 thread_turns = executable('thread_turns', 'programs/thread_turns.c', include_directories: root_include,
   dependencies: [libdriftlock_dep, threads_dep])
 test('one_lock', python, args: [files('locking/one_lock_test.py'), driftlockd, driftlock_exe, relay, thread_turns],
-  suite: ['integration', 'threads'], is_parallel: false, timeout: 300)
+  suite: ['integration', 'threads'], timeout: 300)
 blocking_calls = executable('blocking_calls', 'programs/blocking_calls.cpp', include_directories: root_include,
   override_options: ['optimization=0'],
   cpp_args: get_option('b_sanitize') == 'none' ? ['-DCOUNTS_ALLOCATIONS'] : [],  # a sanitizer has its own malloc
@@ -164,7 +166,7 @@ old_guard = executable('guard_of_0_2', 'programs/guard_of_0_2.cpp', override_opt
 test('examples', python,
   args: [files('libraries/examples_test.py'), driftlockd, driftlock_exe, example_hold, example_poll, example_guard,
          old_guard, short_examples],
-  kwargs: mostly_waits, timeout: 60)
+  kwargs: long_test, timeout: 60)
 # The Python package behaves alike by itself and over the C library.
 foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
   over = {'env': {'DRIFTLOCK_LIBRARY': library}, 'depends': libdriftlock, 'suite': 'integration', 'timeout': 300}
@@ -175,68 +177,68 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
   test('few_slots' + suffix, python, args: [files('libraries/few_slots_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
   test('python_programs' + suffix, python,
-    args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over, is_parallel: false)
+    args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
   test('python_cluster' + suffix, python,
     args: [files('failover/python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
-    kwargs: over, is_parallel: false)
+    kwargs: over)
 endforeach
 test('fenced_database', python,
   args: [files('locking/fenced_database_test.py'), driftlockd, driftlock_exe],
-  kwargs: mostly_waits, timeout: 240)
+  kwargs: long_test, timeout: 240)
 clock_watch = executable('clock_watch', 'programs/clock_watch.cpp', discipline_source,
   override_options: wiring, dependencies: [hw_dep, clock_dep])
 test('linuxptp_config', python,
   args: [files('clocks/linuxptp_config.py'), meson.project_source_root() / 'hw/linuxptp'],
-  suite: 'integration', is_parallel: false, timeout: 120)
+  suite: 'integration', timeout: 120)
 test('chrony', python, args: [files('clocks/chrony_test.py'), clock_watch],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', timeout: 180)
 test('ptp4l', python, args: [files('clocks/ptp4l_test.py'), clock_watch, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', timeout: 180)
 test('clock_files', python, args: [files('clocks/clock_files_test.py'), driftlock_exe],
   suite: 'integration', timeout: 180)
 test('clock_live', python, args: [files('clocks/clock_live_test.py'), driftlockd, driftlock_exe],
-  suite: 'integration', is_parallel: false, timeout: 180)
+  suite: 'integration', timeout: 180)
 clock_truth = executable('clock_truth', 'programs/clock_truth.cpp', override_options: wiring,
   dependencies: [base_dep, driftlock_clock_dep])
 test('cluster_clocks', python,
   args: [files('clocks/cluster_clocks.py'), driftlockd, driftlock_exe, clock_truth],
-  suite: 'integration', is_parallel: false, timeout: 300)
+  suite: 'integration', timeout: 300)
 
 # That an lcore neither allocates nor makes system calls.
 quiet_lcore = executable('quiet_lcore', 'programs/quiet_lcore.cpp', include_directories: root_include,
   dependencies: [bench_load_dep, bench_rig_deps])
-test('quiet_lcore', quiet_lcore, suite: 'integration', is_parallel: false, timeout: 120)
+test('quiet_lcore', quiet_lcore, suite: 'integration', kwargs: alone, timeout: 120)
 
 # Networks as people have them.
 foreach name, folder : {'addresses': 'ports', 'ip_host': 'ports', 'shared_interface': 'ports', 'probe_neighbours': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    kwargs: mostly_waits, timeout: 300)
+    kwargs: long_test, timeout: 300)
 endforeach
 test('cluster_ipv6', python,
   args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm, '--cases', 'killed'],
-  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', is_parallel: false, timeout: 300)
+  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)
 test('python_cluster_ipv6', python,
   args: [files('failover/python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
-  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', is_parallel: false, timeout: 300)
+  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)
 
 # A whole service on a loopback of its own.
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'etcd': 'cluster', 'second_day': 'cluster', 'trust': 'security'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: mostly_waits, timeout: 600)
+    env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: long_test, timeout: 600)
 endforeach
 
 test('findings', python, args: [files('prediction/findings_test.py'), driftlockd, driftlock_exe],
-  kwargs: mostly_waits, timeout: 300)
+  kwargs: long_test, timeout: 300)
 foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_path()}
   test(name, python, args: [files('prediction/sticky_test.py'), driftlockd, driftlock_exe],
-    env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: mostly_waits, timeout: 300)
+    env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)
 endforeach
 
 test('upgrade', python,
   args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm,
          '--source', meson.project_source_root(), '--first', meson.project_build_root() + '-first'],
-  suite: 'upgrade', is_parallel: false, timeout: 3600)
+  suite: 'upgrade', kwargs: alone, timeout: 3600)

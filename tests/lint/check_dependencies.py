@@ -2,7 +2,7 @@
 """The dependency rule of the pure rooms: no DPDK, no libbpf, no device, no clock, no system call.
 
 usage: check_dependencies.py TOP BUILD
-Sources of src/{base,clock,lock,predict,cluster,client} are searched for includes and calls that are
+Sources of the modules in MAY_INCLUDE are searched for includes and calls that are
 forbidden there; the static libraries built from them are searched (nm) for the symbols they want
 from elsewhere. The C functions they may call are named in PURE_SYMBOLS: computation, memory, and
 what an assertion says before it aborts. Python 3, standard library only.
@@ -12,17 +12,20 @@ import re
 import subprocess
 import sys
 
-PURE_ROOMS = ("base", "clock", "lock", "predict", "cluster", "client")
-
 # Who may include whom (docs/design: the rooms), beside the room itself.
 MAY_INCLUDE = {
     "base": (),
     "clock": ("base",),
-    "lock": ("base",),
-    "predict": ("base", "lock", "clock"),
-    "cluster": ("base", "clock", "lock"),
-    "client": ("base", "lock", "clock"),
+    "wire": ("base",),
+    "lock": ("base", "wire"),
+    "datapath": ("base", "wire", "lock"),
+    "predict": ("base", "wire", "lock", "clock"),
+    "gossip": ("base", "wire", "clock"),
+    "cluster": ("base", "wire", "lock", "datapath", "gossip"),
+    "client": ("base", "wire"),
 }
+PURE_ROOMS = tuple(MAY_INCLUDE)
+FORWARDING_HEADER = re.compile(r'// Forwards .*\n#include ".*"\n')
 
 FORBIDDEN_INCLUDE = re.compile(
     r"^\s*#\s*include\s*[<\"]("
@@ -86,6 +89,8 @@ def has_leave(room, words):
 
 def check_source(path, top):
     text = path.read_text(encoding="utf-8")
+    if FORWARDING_HEADER.fullmatch(text):
+        return
     room = room_of(path, top)
     for number, line in enumerate(text.splitlines(), 1):
         where = f"{path.relative_to(top)}:{number}"

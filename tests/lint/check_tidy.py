@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""clang-tidy over the pure rooms, one file per core (TIDY_JOBS). usage: check_tidy.py TOP BUILD [--new | --new-deep | folder...]
+"""clang-tidy over the pure rooms, one file per core. usage: check_tidy.py TOP BUILD [--new | --new-deep | folder...]
 
 The checks are in .clang-tidy. Folders named after BUILD (hw, src/node) replace the pure rooms; --new
 takes every file that old_files.txt does not name, without the static analyzer, which takes three
-quarters of the time, and several as one; --new-deep takes each alone, with it.
+quarters of the time, and those of one unity file as one; --new-deep takes each alone, with it.
 A file is checked again only when it, the configuration or a header that it includes has changed
 since it passed: what passed is remembered in BUILD. Python 3, standard library only.
 """
@@ -13,6 +13,8 @@ import hashlib
 import json
 import os
 import pathlib
+import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -20,10 +22,10 @@ import tempfile
 import time
 
 from included_files import included_by
-from joined_sources import flags_of, groups_of
 from new_files import list_new
 
-PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client")
+PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client",
+        "src/wire", "src/datapath", "src/gossip")
 SKIPPED = 77
 
 
@@ -38,19 +40,32 @@ def commands_of(build, top, folders):
     """The file to check -> how it is compiled; one entry for a file that is compiled twice."""
     chosen = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        path = (pathlib.Path(entry["directory"]) / entry["file"]).resolve()
-        if path.suffix == ".cpp" and any(path.is_relative_to(top / name) for name in folders):
-            chosen[path] = entry["command"]
+        unit = pathlib.Path(entry["directory"]) / entry["file"]
+        names = re.findall(r"<(.*)>", unit.read_text()) if "-unity" in unit.name else [unit]
+        for path in ((build / name).resolve() for name in names):
+            if path.suffix == ".cpp" and any(path.is_relative_to(top / name) for name in folders):
+                chosen[path] = entry["command"]
     return chosen
 
 
-def run_tidy(tidy, build, path, more):
+def flags_of(command):
+    """The compiler's arguments, without those that name the file or its target."""
+    words = shlex.split(command.partition(" -MD ")[0])
+    return words[next(i for i, word in enumerate(words) if word.startswith("-")):]
+
+
+def groups_of(commands):
+    """The files that one command compiles."""
+    return [[path for path in commands if commands[path] == each] for each in dict.fromkeys(commands.values())]
+
+
+def run_tidy(tidy, build, path, flags, more):
     started = time.monotonic()
     # Compiled by gcc: clang is not told of flags that it does not know.
     # The analyzer assumes that no function of a system header frees memory; libbpf's do.
-    done = subprocess.run([tidy, "-p", str(build), "--quiet", "--extra-arg=--no-system-header-prefix=bpf/libbpf.h",
-                           "--extra-arg=-Wno-unknown-warning-option", *more, str(path)],
-                          capture_output=True, text=True)
+    done = subprocess.run([tidy, "--quiet", "--extra-arg=--no-system-header-prefix=bpf/libbpf.h",
+                           "--extra-arg=-Wno-unknown-warning-option", *more, str(path), "--", *flags],
+                          cwd=build, capture_output=True, text=True)
     return path, done.returncode, done.stdout, time.monotonic() - started
 
 
@@ -64,7 +79,7 @@ def run_joined(tidy, top, build, paths, flags, more):
                                    *flags, "-Wno-unknown-warning-option"], cwd=build, capture_output=True)
         if done.returncode == 0:
             return [(path, 0, "", (time.monotonic() - started) / len(paths)) for path in paths]
-    return [run_tidy(tidy, build, path, more) for path in paths]
+    return [run_tidy(tidy, build, path, flags, more) for path in paths]
 
 
 def remember(passed, memory):
@@ -92,7 +107,7 @@ def main():
     todo = [path for path in chosen if passed.get(str(path)) != states[path]]
     groups = groups_of({path: chosen[path] for path in todo}) if more else [[path] for path in todo]
     failures = 0
-    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("TIDY_JOBS", os.cpu_count()))) as pool:
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         checked = pool.map(lambda some: run_joined(tidy, top, build, some, flags_of(chosen[some[0]]), more), groups)
         for path, code, output, seconds in (each for group in checked for each in group):
             print(f"{seconds:6.1f} s  {path.relative_to(top)}", flush=True)

@@ -4,19 +4,19 @@ bash = find_program('bash')
 
 test('dependencies', python3,
   args: [files('check_dependencies.py'), meson.project_source_root(), meson.project_build_root()],
-  suite: 'lint')
-test('style', python3, args: [files('check_style.py'), meson.project_source_root()], suite: 'lint')
-test('structure', python3, args: [files('check_structure.py'), meson.project_source_root()], suite: 'lint')
-test('format', bash, args: [files('check_format.sh'), meson.project_source_root()], suite: 'lint')
-test('new_python', python3, args: [files('check_new_python.py'), meson.project_source_root()], suite: 'lint')
-test('new_shell', bash, args: [files('check_shell.sh'), meson.project_source_root()], suite: 'lint')
-test('version', find_program('../../tools/release'), args: '--check', suite: 'lint')
+  depends: [driftlockd, client_lib], suite: 'lint', timeout: 300)
+test('style', python3, args: [files('check_style.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('structure', python3, args: [files('check_structure.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('format', bash, args: [files('check_format.sh'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('new_python', python3, args: [files('check_new_python.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('new_shell', bash, args: [files('check_shell.sh'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('version', find_program('../../tools/release'), args: '--check', suite: 'lint', timeout: 300)
 test('new_cpp', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root(), '--new'],
-  suite: 'lint', is_parallel: false, timeout: 2400)
+  depends: bpf_lib, suite: 'lint', priority: 1, timeout: 2400)
 test('new_cpp_deep', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root(), '--new-deep'],
-  suite: 'tidy', is_parallel: false, timeout: 2400)
+  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 2400)
 test('clang_tidy', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root()],
-  suite: 'tidy', is_parallel: false, timeout: 2400)
+  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 2400)

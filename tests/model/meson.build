@@ -1,3 +1,2 @@
 # Who owns a slot, checked exhaustively with Spin: docs/ownership.md. Exit status 77 where that is missing.
-test('model', find_program('python3'), args: [files('check.py')], suite: 'model', timeout: 900,
-  is_parallel: false)
+test('model', find_program('python3'), args: [files('check.py')], suite: 'model', timeout: 900, priority: 1)

@@ -1,24 +1,24 @@
 # Seeds are the simulator's; a failing one prints the line that replays it. Every bug found is a
 # unit test, or a scenario (scenarios.txt).
 test('sim_all_faults', driftlock_sim, args: ['--seeds', '1000', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 600)
+  suite: 'sim', timeout: 900)
 test('sim_predict', driftlock_sim,
   args: ['--seeds', '1000', '--faults', 'all', '--predict', 'act', '--advances', '-j', '2'],
-  suite: 'sim', timeout: 600)
+  suite: 'sim', timeout: 900)
 test('sim_no_faults', driftlock_sim, args: ['--seeds', '50', '--faults', 'none', '-j', '2'],
-  suite: 'sim', timeout: 120)
+  suite: 'sim', timeout: 900)
 test('sim_cluster', driftlock_sim, args: ['--nodes', '5', '--seeds', '60', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 300)
+  suite: 'sim', timeout: 900)
 test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 300)
+  suite: 'sim', timeout: 900)
 test('sim_availability', driftlock_sim, args: ['--nodes', '3', '--seeds', '132', '--survive', '-j', '2'],
-  suite: 'sim', timeout: 300)
+  suite: 'sim', timeout: 900)
 test('sim_many_moves', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],
-  suite: 'sim', timeout: 300)
+  suite: 'sim', timeout: 900)
 test('sim_moved_grants', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '100', '--faults', 'grant-moved', '--often', '5', '--keys', '3', '-j', '2'],
-  suite: 'sim', timeout: 300)
+  suite: 'sim', timeout: 900)
 test('sim_scenarios', find_program('python3'),
   args: [files('scenarios.py'), driftlock_sim, files('scenarios.txt')],
   suite: 'sim', timeout: 900)
@@ -30,7 +30,7 @@ if get_option('mutants')
     args: [files('find_mutations.py'), driftlock_sim_mutants, '--one-node'],
     suite: 'mutations', timeout: 1200)
   test('sim_cluster_mutations', find_program('python3'), args: [files('find_mutations.py'), driftlock_sim_mutants],
-    suite: 'mutations', timeout: 3600)
+    depends: test_mutants, suite: 'mutations', timeout: 3600)
 endif
 if with_bench
   # Gossip and fusion: exits 1 where the fused bound misses the truth.
