@@ -58,7 +58,10 @@ void Member::begin_join(const ClockReading& now) {
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->lease_end_tai_ns : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
-  if ((unheard || past_.skips_epochs) && !agree_on_gap(unheard, now)) return begin_read(now);
+  if ((unheard || past_.skips_epochs) && !agree_on_gap(unheard, now)) {
+    if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) begin_read(now);
+    return;
+  }
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
   if (past_.restore_is_waited_out)
     past_.leases_until_ns = std::max(past_.leases_until_ns, past_.unrecorded_horizon_ns);
