@@ -1,6 +1,6 @@
 # Python over the programs they run, in network namespaces of their own (netns.py); 77 skips. Most of them
-# wait for leases and run side by side, the long ones first. Floods, short leases and tests that count
-# the machine's BPF programs run alone, last.
+# wait for leases and run side by side, the long ones first. Floods, short leases and tests that list
+# the machine's processes or BPF programs run alone, last.
 python = find_program('run')
 long_test = {'suite': 'integration', 'priority': 1}
 alone = {'is_parallel': false, 'priority': -1}
@@ -14,8 +14,7 @@ foreach kind : ['socket', 'af_packet', 'af_xdp']
 endforeach
 
 relay = executable('relay', 'programs/relay.cpp')
-lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', override_options: wiring,
-  dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
+lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
 foreach kind : ['socket', 'af_xdp']
   test('lossy_network_' + kind, python,
     args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, kind, '20000'],
@@ -41,7 +40,7 @@ test('probe_report', python,
   suite: 'integration', timeout: 180)
 
 test('doctor', python, args: [files('command/doctor_test.py'), driftlock_exe],
-  suite: 'integration', timeout: 120)
+  suite: 'integration', kwargs: alone, timeout: 120)
 
 # What the README promises a newcomer, to the letter.
 test('quickstart', find_program('bash'),
@@ -57,21 +56,20 @@ test('advance', python, args: [files('prediction/advance_test.py'), driftlockd, 
   suite: 'integration', timeout: 180)
 
 restart_storm = executable('restart_storm', 'programs/restart_storm.cpp',
-  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
+  dependencies: [hw_client_dep, client_dep, threads_dep])
 
 soak_clients = executable('soak_clients', 'programs/soak_clients.cpp',  # for tools/soak
   build_by_default: false, override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 cluster_storm = executable('cluster_storm', 'programs/cluster_storm.cpp',
-  override_options: wiring,
   dependencies: [hw_client_dep, client_dep, datapath_dep, threads_dep])
 test('cluster', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen,no_clients'],
-  suite: 'integration', timeout: 300)
+  suite: 'integration', kwargs: alone, timeout: 300)
 
 test('cluster_lcores', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen', '--lcores', '2'],
-  suite: 'integration', timeout: 300)
+  suite: 'integration', kwargs: alone, timeout: 300)
 
 # For ThreadSanitizer, under which all takes longer, and no figure counts.
 test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
@@ -83,11 +81,11 @@ slow_disk = shared_module('slow_disk', 'chaos/slow_disk.c')
 foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']]}
   test(name, python, args: [files('chaos/chaos_test.py'), driftlockd, driftlock_exe, slow_disk, plan[1]],
     env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
-    suite: plan[0], timeout: 900)
+    suite: plan[0], kwargs: alone, timeout: 900)
 endforeach
 
 test('cluster_moves', python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm],
-  suite: 'integration', timeout: 300)
+  suite: 'integration', kwargs: alone, timeout: 300)
 
 # The daemon as an operator meets it. Suite `threads` is run under ThreadSanitizer, too (tools/test).
 foreach script, cases : {
@@ -99,7 +97,7 @@ foreach script, cases : {
     test('node_' + case, python,
       args: [files(script), case, driftlockd, driftlock_exe, crossed_clients, restart_storm],
       suite: case in ['prometheus', 'predict', 'keys', 'restart'] ? ['integration', 'threads'] : ['integration'],
-      kwargs: case in ['end', 'restart'] ? alone : {}, timeout: 300)
+      kwargs: case in ['end', 'restart', 'killed'] ? alone : {}, timeout: 300)
   endforeach
 endforeach
 
@@ -112,7 +110,7 @@ endforeach
 
 test('cluster_moves_lcores', python,
   args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, '--lcores', '2'],
-  suite: 'integration', timeout: 300)
+  suite: 'integration', kwargs: alone, timeout: 300)
 
 test('journal', python, args: [files('operations/journal_test.py'), driftlockd],
   suite: 'integration', timeout: 120)
@@ -220,7 +218,7 @@ foreach name, folder : {'addresses': 'ports', 'ip_host': 'ports', 'shared_interf
 endforeach
 test('cluster_ipv6', python,
   args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm, '--cases', 'killed'],
-  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)
+  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', kwargs: alone, timeout: 300)
 test('python_cluster_ipv6', python,
   args: [files('failover/python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
   env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)

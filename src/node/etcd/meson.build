@@ -3,6 +3,5 @@ etcd_lib = static_library('driftlock_etcd',
   'etcd_grpc.cpp',
   'etcd_json.cpp',
   'http_client.cpp',
-  dependencies: [cluster_dep, hw_client_dep, json_dep, curl_dep],
-  override_options: wiring)
+  dependencies: [cluster_dep, hw_client_dep, json_dep, curl_dep])
 etcd_dep = declare_dependency(link_with: etcd_lib, dependencies: [cluster_dep, hw_client_dep, json_dep, curl_dep])

@@ -12,5 +12,4 @@ node_threads_lib = static_library('driftlock_node_threads',
   'rehearsal_source.cpp',
   'sample_recorder.cpp',
   'wait_watch.cpp',
-  dependencies: [etcd_dep, predict_dep, hw_dep, bpf_dep],
-  override_options: wiring)
+  dependencies: [etcd_dep, predict_dep, hw_dep, bpf_dep])

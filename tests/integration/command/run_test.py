@@ -173,7 +173,7 @@ def leads_again(bench):
         assert leader._process.wait(timeout=PATIENCE_S) == 3, leader.output  # pylint: disable=protected-access
 
 
-def leads_once_whatever_the_status(bench: Bench) -> None:
+def leads_once_whatever_the_status(bench: Site) -> None:
     """123 is also the status for a lost lease, and 124 and 125 are driftlock's own too."""
     for status in (123, 124, 125):
         rounds = os.path.join(bench.folder, f"rounds{status}")

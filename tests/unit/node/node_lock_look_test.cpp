@@ -1,6 +1,6 @@
 #include "src/node/lcore/lock_look.hpp"
 
-#include "engine_fixture.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
 namespace node_lock_look_test {
