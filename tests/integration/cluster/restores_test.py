@@ -1,0 +1,72 @@
+"""etcd is emptied while nodes are down: tokens rise, or the node refuses to serve."""
+
+from harness import until
+from service import run_cases
+
+
+def token(service, number):
+    code, said = service.command(number, "--timeout", "30s", "run", "job", "--wait", "40s", "--",
+                                 "printenv", "DRIFTLOCK_TOKEN")
+    assert code == 0, said
+    return int(said.split()[-1])
+
+
+def empty_etcd(service):
+    service.etcdctl("del", "--prefix", "/driftlock/")
+
+
+def start_cluster(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
+    for number in service.nodes:
+        voters = service.folder / f"n{number}/voters"
+        until("the voters are on disk", lambda: voters.exists() and voters.read_text().count("\n") == 3)
+
+
+def expect_refusal(service):
+    service.start(3).wait_for("waits for a majority of its cluster. Silent nodes: 1, 2.")
+    assert not service.grants(3)
+    assert "cluster remove" in service.ask(3, "status")["not_ready_because"]
+
+
+def case_emptied_twice(service):
+    start_cluster(service)
+    first = token(service, 1)
+    service.kill(3)
+    empty_etcd(service)
+    until("node 1 joins again", lambda: service.nodes[1].output.count("joined as node") == 2)
+    second = token(service, 1)
+    service.kill(1)
+    service.kill(2)
+    empty_etcd(service)
+    expect_refusal(service)
+    service.start(2)
+    assert first < second < token(service, 3)
+
+
+def case_two_nodes_are_gone_for_good(service):
+    start_cluster(service)
+    before = token(service, 1)
+    for number in (1, 2, 3):
+        service.kill(number)
+    empty_etcd(service)
+    expect_refusal(service)
+    for gone in (1, 2):
+        service.ask(3, "cluster", "remove", gone)
+    assert token(service, 3) > before
+
+
+def case_directory_of_format_3(service):
+    start_cluster(service)
+    before = token(service, 1)
+    service.kill(1)
+    voters = service.folder / "n1/voters"
+    listed = voters.read_text()
+    voters.unlink()
+    service.start(1)
+    assert token(service, 1) > before
+    until("the voters are learnt again", lambda: voters.exists() and voters.read_text() == listed)
+
+
+if __name__ == "__main__":
+    run_cases(globals())
