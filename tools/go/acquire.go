@@ -186,18 +186,17 @@ func (a *acquisition) discard(s *session, answer reply) {
 		answer.status, answer.token = statusOK, answer.ticket
 	}
 	if answer.status == statusOK {
-		a.newLock(s, answer).cancel()
+		go a.newLock(s, answer).giveBack()
 	}
 }
 
 func (a *acquisition) newLock(s *session, granted reply) *Lock {
 	l := &Lock{
 		client: a.client, name: a.name, claim: a.claim, slot: a.claim.keySlot(), token: granted.token,
-		wake: make(chan struct{}, 1), released: make(chan struct{}),
-		session: s, ticket: granted.ticket, epoch: uint32(granted.token >> epochShift),
+		released: make(chan struct{}),
+		session:  s, ticket: granted.ticket, epoch: uint32(granted.token >> epochShift),
 	}
-	l.ctx, l.cancel = context.WithCancel(a.client.ctx)
-	go l.attend()
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
@@ -209,18 +208,17 @@ func (a *acquisition) accept(ctx context.Context, s *session, granted reply) *Lo
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for isNewer(s.mapVersion, c.slots.version) && s.alive() && ctx.Err() == nil {
+	for s.lacksMap() && s.alive() && ctx.Err() == nil {
 		c.mu.Unlock()
 		pause(ctx, shortPause, nil)
 		c.mu.Lock()
 	}
-	if s.alive() && !s.revoked[l.token] && !c.closed.Load() {
-		l.extend()
-	}
-	c.locks[l] = struct{}{}
-	if !l.watchLease() {
+	if s.extendLocks(); !s.alive() || s.revoked[l.token] || c.closed.Load() || s.lacksMap() || l.hasMoved() {
+		l.end()
 		signal(c.mapWanted)
 		return nil
 	}
+	c.locks[l] = struct{}{}
+	l.attach()
 	return l
 }

@@ -39,7 +39,11 @@ func (s *session) take(h header, replies []reply) {
 	case h.kind == kindReply && asked:
 		s.askedNs, s.suspect = 0, false
 		s.clock.learn(sent.localNs, localNs(), h)
-		s.takeAnswer(sent.call, h, replies[0])
+		for i, c := range sent.calls {
+			if _, open := s.calls[c]; open && i < len(replies) {
+				s.takeAnswer(c, h, replies[i])
+			}
+		}
 	case h.kind == kindPush:
 		for _, each := range replies {
 			s.takePush(h, each)
@@ -98,7 +102,7 @@ func (s *session) takeRenewal(r reply) {
 	if r.token != 0 {
 		s.revoke(r.token)
 	}
-	s.client.extendLocks()
+	s.extendLocks()
 }
 
 func (s *session) endedByNode() {

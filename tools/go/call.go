@@ -23,7 +23,7 @@ type call struct {
 }
 
 type transmission struct {
-	call    *call
+	calls   []*call
 	localNs int64
 }
 
@@ -49,41 +49,80 @@ func (s *session) start(r request, pool chan uint8) *call {
 	if r.flags&flagGrantAgain != 0 && !s.expectAgain(r.name(), r.argument) {
 		r.flags &^= flagGrantAgain
 	}
-	if r.slot != noRequestSlot {
-		s.sequences[r.slot]++
-		r.sequence = s.sequences[r.slot]
-	}
-	c := &call{request: r, pool: pool, done: make(chan struct{})}
-	s.calls[c] = struct{}{}
-	go s.repeat(c, shorter(longPause, s.term/10))
+	c := &call{request: r, pool: pool}
+	s.startAll(c)
 	return c
 }
 
-func (s *session) repeat(c *call, longest time.Duration) {
-	records := c.encode()
+// takeRequestSlots returns an empty call for each free request slot, up to most. It waits for the first.
+func (s *session) takeRequestSlots(most int) (calls []*call) {
+	take := func(slot uint8, pool chan uint8) {
+		calls = append(calls, &call{request: request{slot: slot}, pool: pool})
+	}
+	select {
+	case slot := <-s.quickSlots:
+		take(slot, s.quickSlots)
+	case <-s.ctx.Done():
+		return nil
+	}
+	for len(calls) < most {
+		select {
+		case slot := <-s.quickSlots:
+			take(slot, s.quickSlots)
+		case slot := <-s.waitSlots:
+			take(slot, s.waitSlots)
+		default:
+			return calls
+		}
+	}
+	return calls
+}
+
+// startAll sends calls in one datagram. If there are several, the node must answer them at once. It needs Client.mu.
+func (s *session) startAll(calls ...*call) {
+	for _, c := range calls {
+		if c.slot != noRequestSlot {
+			s.sequences[c.slot]++
+			c.sequence = s.sequences[c.slot]
+		}
+		c.done, s.calls[c] = make(chan struct{}), struct{}{}
+	}
+	if len(calls) > 0 {
+		go s.repeat(calls, shorter(longPause, s.term/10))
+	}
+}
+
+func (s *session) repeat(calls []*call, longest time.Duration) {
+	records := make([]byte, 0, len(calls)*recordBytes)
+	for _, c := range calls {
+		records = append(records, c.encode()...)
+	}
 	for retry := firstRetry; ; retry *= 2 {
 		nonce := le.Uint64(randomBytes(8))
-		conn := s.noteSending(c, nonce)
+		conn := s.noteSending(calls, nonce)
 		if conn == nil {
 			return
 		}
 		conn.Write(s.sealer.seal(frame(s.id, nonce, records))) // a failure is a lost datagram
 		retry = shorter(retry, longest)
-		if pause(s.ctx, time.Duration(float64(retry)*(0.75+rand.Float64()/2)), c.done) {
+		if pause(s.ctx, time.Duration(float64(retry)*(0.75+rand.Float64()/2)), calls[0].done) {
 			return
 		}
 	}
 }
 
-// noteSending returns the socket to send from, or nil if the call is over.
-func (s *session) noteSending(c *call, nonce uint64) *net.UDPConn {
+// noteSending returns the socket to send from, or nil if the calls are over.
+func (s *session) noteSending(calls []*call, nonce uint64) *net.UDPConn {
 	s.client.mu.Lock()
 	defer s.client.mu.Unlock()
+	c := calls[0] // keeps the nonces of all
 	if _, open := s.calls[c]; !open {
 		return nil
 	}
 	if !s.alive() {
-		s.finish(c, reply{status: statusSessionEnded})
+		for _, each := range calls {
+			s.finish(each, reply{status: statusSessionEnded})
+		}
 		return nil
 	}
 	if c.nonces = append(c.nonces, nonce); len(c.nonces) > noncesKept {
@@ -91,7 +130,7 @@ func (s *session) noteSending(c *call, nonce uint64) *net.UDPConn {
 		c.nonces = c.nonces[1:]
 	}
 	now := localNs()
-	s.sent[nonce] = transmission{c, now}
+	s.sent[nonce] = transmission{calls, now}
 	if s.askedNs == 0 {
 		s.askedNs = now
 	}

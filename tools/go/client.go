@@ -30,12 +30,14 @@ type Client struct {
 	changed   chan struct{} // wakes keep
 	mapWanted chan struct{} // wakes followMap
 
-	mu       sync.Mutex // guards what follows, all sessions and all locks
-	slots    *slotMap
-	sessions map[netip.AddrPort]*session
-	openings map[netip.AddrPort]*opening
-	locks    map[*Lock]struct{}
-	asking   map[lockName]int // acquisitions under way, with Config.EarlyGrants
+	mu         sync.Mutex // guards what follows, all sessions and all locks
+	slots      *slotMap
+	sessions   map[netip.AddrPort]*session
+	openings   map[netip.AddrPort]*opening
+	locks      map[*Lock]struct{}
+	detached   map[*Lock]struct{}
+	reclaimsAt map[netip.AddrPort]bool
+	asking     map[lockName]int // acquisitions under way, with Config.EarlyGrants
 
 	reached    map[netip.AddrPort]struct{} // nodes that may have listed this client for their standbys
 	successors map[netip.AddrPort]struct{} // of a failed owner: to be told when all is reclaimed
@@ -54,6 +56,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		config: config, key: key, identity: randomBytes(8), slots: &slotMap{},
 		changed: make(chan struct{}, 1), mapWanted: make(chan struct{}, 1), locks: map[*Lock]struct{}{},
 		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{}, asking: map[lockName]int{},
+		detached: map[*Lock]struct{}{}, reclaimsAt: map[netip.AddrPort]bool{},
 		reached: map[netip.AddrPort]struct{}{}, successors: map[netip.AddrPort]struct{}{},
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())

@@ -49,7 +49,7 @@ func (c *Client) adopt(s *session) *session {
 		return old
 	}
 	if old != nil {
-		old.stop()
+		old.retire()
 	}
 	c.sessions[s.address], c.reached[s.address] = s, struct{}{}
 	signal(c.changed)
@@ -147,7 +147,9 @@ func (c *Client) learnMapFrom(ctx context.Context, address netip.AddrPort, unrea
 	if c.takesMap(m) {
 		c.findSuccessors(m)
 		c.slots = m
-		c.extendLocks()
+		for _, each := range c.sessions {
+			each.followMap()
+		}
 		signal(c.changed)
 	}
 	return nil

@@ -27,7 +27,9 @@ type session struct {
 	dialledNs  int64        // when conn replaced it
 	clock      nodeClock
 	term       time.Duration
-	endNs      int64  // steady
+	endNs      int64 // steady
+	locksEndNs int64 // the same, as far as it counts for the attached locks
+	attached   map[*Lock]struct{}
 	mapVersion uint32 // the newest that the node has told
 	sequences  [256]uint32
 	calls      map[*call]struct{}
@@ -46,7 +48,7 @@ func newSession(c *Client, address netip.AddrPort, h *handshake, keys sealer) *s
 		quickSlots: make(chan uint8, slots), waitSlots: make(chan uint8, slots), renewNow: make(chan struct{}, 1),
 		term: time.Duration(le.Uint64(h.accepted[48:])), endNs: int64(le.Uint64(h.accepted[56:])),
 		calls: map[*call]struct{}{}, sent: map[uint64]transmission{}, revoked: map[uint64]bool{},
-		expected: map[lockName]uint64{}, early: map[lockName]*earlyGrant{},
+		expected: map[lockName]uint64{}, early: map[lockName]*earlyGrant{}, attached: map[*Lock]struct{}{},
 	}
 	s.ctx, s.stop = context.WithCancel(c.ctx)
 	s.clock.learn(h.sentNs[h.header.nonce], localNs(), h.header)

@@ -27,12 +27,12 @@ func (c *Client) findSuccessors(next *slotMap) {
 }
 
 func (c *Client) hasReclaimedAll() bool {
-	for l := range c.locks {
-		if l.needsReclaim() || isNewer(l.session.mapVersion, c.slots.version) {
+	for _, s := range c.sessions {
+		if len(s.attached) != 0 && (s.ctx.Err() != nil || s.lacksMap()) {
 			return false
 		}
 	}
-	return true
+	return len(c.detached) == 0
 }
 
 func (c *Client) tellSuccessors() {
