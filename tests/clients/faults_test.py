@@ -85,6 +85,18 @@ def case_restart_with_a_new_key(service: Service) -> None:
         assert ask(holder, "unlock") == len(NAMES)
 
 
+def case_thousands_of_locks_over_a_lossy_restart(service: Service) -> None:
+    names = [f"{number}" for number in range(3000)]
+    service.start(**LONG_TERM)
+    point_at(service)
+    holder = start_holder(service, names)
+    assert ask(holder) == len(names)
+    with lossy():
+        service.restart()
+        until("all locks are reclaimed", lambda: service.ask(1, "status")["locks"] == len(names))
+    assert ask(holder, "unlock") == len(names)
+
+
 def case_lost_locks(service: Service) -> None:
     service.start(lease__term_default_ms=3000)
     point_at(service)

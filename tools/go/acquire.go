@@ -61,11 +61,14 @@ func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*
 
 // An acquisition asks for one lock, in as many sessions as it takes.
 type acquisition struct {
-	client   *Client
-	name     string
-	claim    claim
-	waits    bool
-	queuedNs int64 // since when it has waited, by a node's clock
+	client       *Client
+	name         string
+	claim        claim
+	waits        bool
+	line         *line
+	slotPatience time.Duration // after a try found the lock busy: how long to wait for a request slot
+	isFirst      bool          // in its line
+	queuedNs     int64         // since when it has waited, by a node's clock
 }
 
 func (a *acquisition) run(ctx context.Context, options []Option) (l *Lock, err error) {
@@ -83,21 +86,29 @@ func (a *acquisition) run(ctx context.Context, options []Option) (l *Lock, err e
 			}
 		}
 	}
+	if err == nil && a.waits {
+		a.joinLine(ctx)
+		defer a.leaveLine()
+	}
 	for wait := shortPause; err == nil; wait = shorter(wait*3/2, longPause) {
 		if c.closed.Load() {
 			return nil, ErrClosed
 		} else if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
+		patience := a.slotPatience + shortPause
+		a.slotPatience = 0
 		if s, refusal := c.sessionFor(ctx, a.claim.keySlot()); refusal == nil {
-			l, err = a.attempt(ctx, s)
+			l, err = a.attempt(ctx, s, patience)
 		} else if !a.waits && refusal != ErrNoAnswer {
 			err = refusal
 		}
 		if l != nil || err != nil {
 			break
 		}
-		pause(ctx, wait, nil)
+		if a.slotPatience == 0 {
+			pause(ctx, wait, nil)
+		}
 	}
 	return l, err
 }
@@ -120,13 +131,19 @@ func (a *acquisition) leave() {
 }
 
 // attempt returns neither lock nor error if it is to be repeated.
-func (a *acquisition) attempt(ctx context.Context, s *session) (*Lock, error) {
+func (a *acquisition) attempt(ctx context.Context, s *session, patience time.Duration) (*Lock, error) {
 	if !s.keepFirst(ctx, a.claim.name()) {
 		return nil, nil
 	}
-	sent := a.send(ctx, s)
+	sent := a.send(ctx, s, patience)
 	if sent == nil {
 		return nil, nil
+	}
+	select {
+	case <-sent.queued:
+		a.leaveLine()
+	case <-sent.done:
+	case <-ctx.Done():
 	}
 	select {
 	case <-sent.done:
@@ -148,15 +165,17 @@ func (a *acquisition) attempt(ctx context.Context, s *session) (*Lock, error) {
 		signal(a.client.mapWanted)
 	case !a.waits || (status != ErrBusy && status != ErrNotReady):
 		return nil, status
+	case sent.pool == s.quickSlots:
+		a.slotPatience = shorter(patience*3/2, longPause)
 	}
 	return nil, nil
 }
 
 // send only tries where all request slots for waits stay taken: those may be waiting for this caller.
-func (a *acquisition) send(ctx context.Context, s *session) *call {
+func (a *acquisition) send(ctx context.Context, s *session, patience time.Duration) *call {
 	r := request{op: opAcquire, flags: flagOwnHold, claim: a.claim}
 	if a.waits {
-		crowded := time.NewTimer(shortPause)
+		crowded := time.NewTimer(patience)
 		defer crowded.Stop()
 		select {
 		case r.slot = <-s.waitSlots:
@@ -165,6 +184,8 @@ func (a *acquisition) send(ctx context.Context, s *session) *call {
 			}
 			return s.start(r, s.waitSlots)
 		case <-crowded.C:
+		case <-ctx.Done():
+			return nil
 		}
 	}
 	select {

@@ -79,6 +79,7 @@ func (s *session) takeAnswer(c *call, h header, r reply) {
 	case r.status == statusQueued:
 		if c.queuedNs == 0 {
 			c.queuedNs = h.timeNs
+			signal(c.queued)
 		}
 		return
 	case r.status == statusNoSession || r.status == statusSessionEnded || outOfStep:

@@ -17,7 +17,8 @@ type call struct {
 	request
 	pool     chan uint8 // takes the request slot back; may be nil
 	nonces   []uint64
-	queuedNs int64 // when the node queued it, by the node's clock
+	queuedNs int64         // when the node queued it, by the node's clock
+	queued   chan struct{} // of a wait: signalled then
 	done     chan struct{}
 	reply    reply // its lease end is steady
 }
@@ -50,6 +51,9 @@ func (s *session) start(r request, pool chan uint8) *call {
 		r.flags &^= flagGrantAgain
 	}
 	c := &call{request: r, pool: pool}
+	if pool == s.waitSlots {
+		c.queued = make(chan struct{}, 1)
+	}
 	s.startAll(c)
 	return c
 }

@@ -36,6 +36,7 @@ type Client struct {
 	openings   map[netip.AddrPort]*opening
 	locks      map[*Lock]struct{}
 	detached   map[*Lock]struct{}
+	lines      map[lockName]*line
 	reclaimsAt map[netip.AddrPort]bool
 	asking     map[lockName]int // acquisitions under way, with Config.EarlyGrants
 
@@ -56,7 +57,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		config: config, key: key, identity: randomBytes(8), slots: &slotMap{},
 		changed: make(chan struct{}, 1), mapWanted: make(chan struct{}, 1), locks: map[*Lock]struct{}{},
 		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{}, asking: map[lockName]int{},
-		detached: map[*Lock]struct{}{}, reclaimsAt: map[netip.AddrPort]bool{},
+		detached: map[*Lock]struct{}{}, reclaimsAt: map[netip.AddrPort]bool{}, lines: map[lockName]*line{},
 		reached: map[netip.AddrPort]struct{}{}, successors: map[netip.AddrPort]struct{}{},
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,37 @@ func TestMoreWaitersThanRequestSlots(t *testing.T) {
 		}()
 	}
 	all.Wait()
+}
+
+// waiting counts the goroutines that are blocked in a line or queued at the node.
+func waiting() (count int) {
+	stacks := make([]byte, 1<<20)
+	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
+		if strings.Contains(stack, "[select") && strings.Contains(stack, "(*acquisition).run") {
+			count++
+		}
+	}
+	return count
+}
+
+func TestWaitersAreServedInOrder(t *testing.T) {
+	c := connect(t)
+	held, served := must(c.Lock(background, "order")), make(chan int)
+	const waiters = 60
+	for i := 0; i < waiters; i++ {
+		go func(i int) {
+			l := must(c.Lock(background, "order"))
+			served <- i
+			l.Unlock()
+		}(i)
+		for waiting() <= i {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	equal(t, held.Unlock(), nil)
+	for i := 0; i < waiters; i++ {
+		equal(t, <-served, i)
+	}
 }
 
 func TestEarlyGrants(t *testing.T) {

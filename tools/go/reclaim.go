@@ -103,7 +103,10 @@ func (l *Lock) settleReclaim(s *session, answer reply, now int64) {
 			return
 		}
 		l.session, l.epoch, l.endNs, l.shownNs = s, c.slots.epochs[l.slot], answer.leaseEndNs, 0
-		if s.ctx.Err() == nil && !s.lacksMap() {
+		if answer.leaseEndNs > s.locksEndNs { // promised under the client's map, even if a newer one was told since
+			s.locksEndNs = answer.leaseEndNs
+		}
+		if s.ctx.Err() == nil {
 			l.attach()
 		}
 	case status.askAgain() || status == ErrFull || status == ErrClockLost || (status == ErrDenied && s == l.session):
