@@ -33,6 +33,9 @@ void Client::pump(Held& held, client::LocalTime now) {
 // Answers go to their callers; callbacks and events are left for the client's thread.
 void Client::hand_out(Held& held) {
   core_.take_completions([this](Completion& completion) {
+    // The program that cancelled holds nothing, whether the node has heard it yet or not.
+    if (completion.reply.status == wire::Status::kCancelled)
+      completion.verdict = client::Verdict::kAnswered;
     if (client::Caller* caller = callers_.of(completion.id)) {
       caller->answers[completion.id - caller->first] = std::move(completion);
       if (--caller->missing != 0) return;

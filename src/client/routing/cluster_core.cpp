@@ -289,6 +289,8 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
     completion.unheard = true;
     ++routed->tries;
   }
+  if (routed->is_cancelled && completion.verdict == Verdict::kUnreachable)
+    completion.reply.status = wire::Status::kCancelled;
   // An owner that was asked late had nothing left of the wait, and takes it for a try.
   if (routed->operation.wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
     completion.reply.status = wire::Status::kTimeout;

@@ -113,6 +113,10 @@ class Flights {
     for (; left != 0; left &= left - 1) check(slots_[std::countr_zero(left)].flight);
   }
 
+  void give_up_by(Flight& flight, Nanoseconds local_ns) {
+    flight.give_up_ns = std::min(flight.give_up_ns, local_ns);
+    give_up_ns_ = std::min(give_up_ns_, local_ns);
+  }
   // Calls visit(flight) for each whose asker has waited long enough.
   template <typename Visit>
   void for_each_overdue(Nanoseconds local_ns, Visit&& visit) {

@@ -22,7 +22,11 @@ void SessionCore::cancel(OperationId id, const LocalTime& now) {
     return;
   }
   Flight* flight = id == 0 ? nullptr : flights_.find(id);
-  if (flight != nullptr) start_cancel(*flight, now);
+  if (flight == nullptr) return;
+  start_cancel(*flight, now);
+  // A conversion that crossed its cancel stands, so its program must hear the answer.
+  if (flight->record.op == wire::Op::kAcquire || flight->record.op == wire::Op::kAcquireGroup)
+    flights_.give_up_by(*flight, now.local_ns + kCancelPatienceNs);
 }
 
 void SessionCore::start_cancel(Flight& flight, const LocalTime& now) {

@@ -132,7 +132,8 @@ class SessionCore {
                                                        const LocalTime& now);
   [[nodiscard]] bool expects_early_pushes() const { return early_.expects_pushes(); }
   // Gives up an acquire. It ends as kCancelled, or as what it was answered if that was earlier; a
-  // grant that crossed the cancellation is released by the node.
+  // grant that crossed the cancellation is released by the node. If the node is silent for a
+  // second, it ends as kUnreachable and is cancelled in the background.
   void cancel(OperationId id, const LocalTime& now);
 
   // The next datagram due, 0 bytes when there is none. `out` holds wire::kDatagramBytesMax.
@@ -234,6 +235,7 @@ class SessionCore {
   static constexpr Nanoseconds kElsewhereNs = 20 * kMillisecond;  // before a release is tried again
   static constexpr double kRenewalSpread = 0.1;
   static constexpr Nanoseconds kClosePatienceNs = 2 * kSecond;
+  static constexpr Nanoseconds kCancelPatienceNs = kSecond;
   struct Opening {
     bool active = false;
     wire::Bytes16 client_nonce{};

@@ -192,6 +192,20 @@ TEST_F(ClientSession, ACancelledWaitLeavesNothingBehind) {
   EXPECT_EQ(world.engine().gauges().locks_in_use.read(), 0U);
 }
 
+TEST_F(ClientSession, ACancelEndsAWaitWhileTheNodeIsSilentAndLeavesNothingBehind) {
+  SessionCore& core = open();
+  world.script = [](bool to_node, std::vector<std::uint8_t>&) { return to_node; };
+  const OperationId waiting = core.submit(acquire("a", kNever), world.now());
+  world.run(10 * kMillisecond);
+  world.script = [](bool, std::vector<std::uint8_t>&) { return false; };
+  core.cancel(waiting, world.now());
+  EXPECT_EQ(finish(core, waiting).verdict, Verdict::kUnreachable);  // before the session is lost
+  EXPECT_EQ(world.engine().gauges().locks_in_use.read(), 1U);
+  world.script = nullptr;
+  world.run(2 * kSecond);
+  EXPECT_EQ(world.engine().gauges().locks_in_use.read(), 0U);
+}
+
 TEST_F(ClientSession, AWaitThatIsCancelledBeforeItIsSentNeedsNoNode) {
   SessionCore& core = open();
   world.node_up = false;
