@@ -148,6 +148,10 @@ int holders_command(const Settings& settings, const Report& report) {
     for (const json& holder : member(lock, "holders")) lines += describe_holder(holder);
     for (const json& wait : member(lock, "queue")) lines += describe_wait(wait);
   }
+  if (answer.value().contains("incomplete")) {
+    lines += (lines.empty() ? "unknown: " : "\nthere may be more: ") +
+             text(answer.value(), "incomplete");
+  }
   if (lines.empty()) lines = nothing_found(settings);
   for (const json& cycle : member(answer.value(), "deadlocks")) lines += describe_deadlock(cycle);
   if (text(answer.value(), "truncated") == "true") {

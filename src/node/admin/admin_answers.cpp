@@ -212,6 +212,8 @@ json holders_answer(const NodeView& view, const json& question) {
     if (waiting) locks.back()["queue"] = queue_answer(look, entry);
   }
   json answer{{"locks", std::move(locks)}, {"truncated", look.truncated()}};
+  if (const std::string why = why_holders_unknown(view, question); !why.empty())
+    answer["incomplete"] = why;
   if (waiting) add_deadlocks_of_cluster(view, answer["deadlocks"] = deadlocks_answer(look));
   return answer;
 }

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/readiness.hpp"
 
 namespace driftlock {
 namespace {
@@ -69,14 +70,17 @@ json show(const NodeView& view) {
   return answer;
 }
 
+std::uint16_t slot_asked_for(const json& question) {
+  const std::string key = key_of_name(question.value("key", ""));
+  return slot_of({question.value("namespace", std::uint16_t{0}),
+                  {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
+}
+
 json where(const ClusterReport& report, const json& question) {
   const std::string name = question.value("key", "");
   if (name.empty() || name.size() > kNameBytesMax)
     return {{"error", "a lock's name has 1 to 1024 bytes"}};
-  const std::string key = key_of_name(name);
-  const std::uint16_t slot =
-      slot_of({question.value("namespace", std::uint16_t{0}),
-               {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
+  const std::uint16_t slot = slot_asked_for(question);
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (node.record.id != report.map.slots[slot].owner.node) continue;
     json answer = node_answer(node);
@@ -119,6 +123,26 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 }
 
 }  // namespace
+
+std::string why_holders_unknown(const NodeView& view, const json& question) {
+  if (view.cluster == nullptr) {
+    return ready_in(view) > 0 ? "holders from before this node's start may not have reclaimed yet"
+                              : "";
+  }
+  const ClusterReport report = view.cluster->report();
+  if (!report.serving) return "this node serves no locks now: ask another";
+  const bool is_named = !question.value("key", "").empty();
+  const std::span<const cluster::SlotEntry> all = report.map.slots;
+  for (const cluster::SlotEntry& slot : is_named ? all.subspan(slot_asked_for(question), 1) : all) {
+    if (slot.owner.node != report.self) {
+      return is_named ? "node " + std::to_string(slot.owner.node) + " serves this lock: ask there"
+                      : "other nodes serve locks too: ask each node";
+    }
+    if (!slot.handed_over && view.clock.now().tai.earliest <= slot.leases_until_tai_ns)
+      return "holders from before a failover may not have reclaimed yet";
+  }
+  return "";
+}
 
 void add_deadlocks_of_cluster(const NodeView& view, json& deadlocks) {
   if (view.cluster == nullptr) return;

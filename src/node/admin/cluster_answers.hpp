@@ -13,5 +13,8 @@ namespace driftlock {
 
 // Those that this node does not see in its own table.
 void add_deadlocks_of_cluster(const NodeView& view, nlohmann::json& deadlocks);
+// Why the locks that a `holders` question names may have holders that this node does not list.
+// Empty if it lists all.
+[[nodiscard]] std::string why_holders_unknown(const NodeView& view, const nlohmann::json& question);
 
 }  // namespace driftlock

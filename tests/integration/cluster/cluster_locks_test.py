@@ -80,5 +80,16 @@ def case_dead_holder_moves_with_its_own_lease(service):
     assert end_ns <= lock["holders"][0]["lease_end_ns"] <= end_ns + 5_000_000_000, lock
 
 
+def case_a_held_lock_is_free_at_no_node(service):
+    service.start_etcd()
+    service.three_nodes()
+    with service.client().lock("deploy", wait=30) as lock:
+        owner = service.ask(1, "cluster", "where", "deploy")["node"]
+        for number in service.nodes:
+            said = service.command(number, "holders", "deploy")[1]
+            assert (str(lock.token) if number == owner else f"unknown: node {owner} serves") in said, said
+    until("its owner says that it is free", lambda: "is free" in service.command(owner, "holders", "deploy")[1])
+
+
 if __name__ == "__main__":
     run_cases(globals())
