@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace driftlock {
 namespace {
@@ -131,7 +132,12 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
     trusted_.narrow(ticks, sample);
     return settle_bound(ticks);
   }
-  counts_.suspicious += agrees && !doubted ? 0 : 1;
+  // Two honest readings can differ by the width of a sample. A smaller surprise is the source's
+  // jitter: the bound holds both times, but nothing is reported.
+  const bool jitter =
+      agrees && !is_rivals &&
+      std::fabs(estimator_.innovation_ns()) <= 2.0 * static_cast<double>(sample.half_width());
+  counts_.suspicious += agrees && (!doubted || jitter) ? 0 : 1;
   counts_.contradictions += agrees ? 0 : 1;
   if (unproven_ != 0 && agrees &&
       doubted) {  // the forecast knows better than a bound that has grown wide
@@ -145,9 +151,17 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
     rival_.restart(ticks, sample);
     contradicted_ = 0;
   }
-  suspicious_ = true;
-  if (++contradicted_ < options_.estimator.step_after) return;
-  if (!agrees || is_rivals) {
+  has_rival_ = true;
+  suspicious_ = suspicious_ || !jitter;
+  if (!suspicious_ && unproven_ == 0) count_good(ticks);
+  if (++contradicted_ >= options_.estimator.step_after)
+    end_run(ticks, proven, !agrees || is_rivals, verdict);
+}
+
+// Enough samples in a row agree with each other. `proven` is their bound without the latest.
+void ClockModel::end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
+                         SampleVerdict verdict) {
+  if (contradicts) {
     const Nanoseconds jump_ns = rival_.at(ticks).earliest - trusted_.at(ticks).earliest;
     const Nanoseconds back_ns = trusted_.at(ticks).earliest - rival_.at(ticks).latest;  // at least
     jumped_ahead_ns_ = saturating_add(jumped_ahead_ns_,
@@ -158,16 +172,19 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
   } else if ((unproven_ != 0 || verdict == SampleVerdict::kStepped) &&
              trusted_.agrees(ticks, proven)) {
     trusted_.narrow(ticks, proven);
-    counts_.steps += verdict == SampleVerdict::kStepped ? 1 : 0;
+    counts_.steps += suspicious_ && verdict == SampleVerdict::kStepped ? 1 : 0;
     settle_bound(ticks);
   }
 }
 
 void ClockModel::settle_bound(std::uint64_t ticks) {
-  ++counts_.accepted;
-  suspicious_ = false;
+  has_rival_ = suspicious_ = false;
   contradicted_ = unproven_ = 0;
-  good_ticks_ = ticks;
+  count_good(ticks);
+}
+
+void ClockModel::count_good(std::uint64_t ticks) {
+  counts_.accepted += std::exchange(good_ticks_, ticks) != ticks ? 1 : 0;
 }
 
 // Whether the sample comes after much longer than samples did; a source that is slower from now on
@@ -206,7 +223,7 @@ void ClockModel::begin_bound(std::uint64_t ticks, const Interval& sample, Sample
 
 Interval ClockModel::hard() const {
   const Interval trusted = trusted_.at(ticks_);
-  return suspicious_ ? hull(trusted, rival_.at(ticks_)) : trusted;
+  return has_rival_ ? hull(trusted, rival_.at(ticks_)) : trusted;
 }
 
 ClockState ClockModel::state() const {
@@ -219,11 +236,16 @@ ClockState ClockModel::state() const {
 
 // White noise in the readings is either the source's, and no error of the forecast, or the local
 // clock's own (quantised ticks, a servo's jitter), and then one like any other. Readings cannot
-// tell: what is more than the source says of itself counts as the clock's.
+// tell: what is more than the source says of itself counts as the clock's. So do outliers, if
+// the source states no noise: the next may be twice the largest.
 ForecastCurve ClockModel::forecast(double ahead_s) const {
   ForecastCurve curve = estimator_.curve(ahead_s);
   const double scatter_ns = estimator_.measurement_sigma_ns();
   curve.variance[0] += std::max(scatter_ns * scatter_ns - source_noise_ns2_, 0.0);
+  if (source_noise_ns2_ == 0.0) {
+    constexpr double kShare = 2.0 / kStatisticalSigmas;
+    curve.variance[0] += kShare * kShare * estimator_.outlier_ns2();
+  }
   curve.mean[0] += steered_ns_;
   curve.mean[1] += steering_ppb_;
   curve.variance[0] += source_variance_ns2_;
@@ -244,7 +266,7 @@ ClockSnapshot ClockModel::hard_snapshot() const {
   snapshot.tai_ns_per_tick = options_.ns_per_tick;
   snapshot.min_tai_ns_per_tick = trusted_.min_rate();
   snapshot.max_tai_ns_per_tick = trusted_.max_rate();
-  if (suspicious_) {
+  if (has_rival_) {
     snapshot.min_tai_ns_per_tick = std::min(snapshot.min_tai_ns_per_tick, rival_.min_rate());
     snapshot.max_tai_ns_per_tick = std::max(snapshot.max_tai_ns_per_tick, rival_.max_rate());
   }

@@ -40,7 +40,7 @@ struct ClockStatus {
   ProcessNoise noise;                 // learned noise of the oscillator
   double steering_ppb = 0.0;
   std::uint64_t accepted = 0;
-  std::uint64_t suspicious = 0;      // gated by the filter or contradicting the hard bound
+  std::uint64_t suspicious = 0;      // beyond the stated error, or against the hard bound
   std::uint64_t contradictions = 0;  // of these, against the hard bound
   std::uint64_t missed = 0;          // source unreadable or unsynchronized
   std::uint64_t steps = 0;
@@ -74,6 +74,9 @@ class ClockModel {
                                        Nanoseconds error_ns);
   [[nodiscard]] bool much_worse_than_usual(Nanoseconds error_ns);
   void bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
+  void end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
+               SampleVerdict verdict);
+  void count_good(std::uint64_t ticks);
   void settle_bound(std::uint64_t ticks);
   [[nodiscard]] bool was_silent(std::uint64_t ticks);
   void begin_bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
@@ -85,9 +88,10 @@ class ClockModel {
   HardBound rival_;    // of the suspicious ones since the last that agreed
   OffsetEstimator estimator_;
   bool begun_ = false;
-  bool suspicious_ = false;
-  int contradicted_ = 0;  // suspicious samples in a row; while young: that agree
-  bool young_ = true;     // no bound is proven yet
+  bool has_rival_ = false;
+  bool suspicious_ = false;  // the rival is more than jitter
+  int contradicted_ = 0;     // suspicious samples in a row; while young: that agree
+  bool young_ = true;        // no bound is proven yet
   // Samples in which to prove the time, at the start and after a silence; then a source that never
   // agrees with itself for long enough is judged like any other.
   static constexpr int kLongEnough = 64;

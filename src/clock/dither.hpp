@@ -26,12 +26,12 @@ class Dither {
     known_ = true;
     latest_ns_ = offset_ns;
     if (repeats_ < kOften) return offset_ns;
-    return offset_ns + (next_uniform() - 0.5) * std::max(unit_ns_, kLeastUnit_ns);
+    return offset_ns + (next_uniform() - 0.5) * (unit_ns_ == 0.0 ? kUnseenUnit_ns : unit_ns_);
   }
 
  private:
-  static constexpr double kSame_ns = 1e-3;
-  static constexpr double kLeastUnit_ns = 1.0;  // readings are whole nanoseconds
+  static constexpr double kSame_ns = 1e-5;
+  static constexpr double kUnseenUnit_ns = 1.0;  // until a reading has changed
   static constexpr double kMemory = 16.0;
   static constexpr double kOften = 0.1;
   static constexpr double kForgetting = 1.01;

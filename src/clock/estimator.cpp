@@ -62,6 +62,26 @@ void OffsetEstimator::start(double offset_ns, double prior_ns2) {
 }
 
 SampleVerdict OffsetEstimator::observe(double offset_ns, double floor_ns2, double prior_ns2) {
+  const SampleVerdict verdict = take(offset_ns, floor_ns2, prior_ns2);
+  if (pull_in_.add({origin_s_ + now_s_, offset_ns, floor_ns2})) forget_pull_in(prior_ns2);
+  return verdict;
+}
+
+// Learns everything again from the settled readings alone.
+void OffsetEstimator::forget_pull_in(double prior_ns2) {
+  OffsetEstimator settled(options_);
+  double before_s = settled.origin_s_ = pull_in_.settled().front().time_s;
+  for (const PullIn::Reading& reading : pull_in_.settled()) {
+    settled.coast(std::max(reading.time_s - before_s, 0.0));
+    settled.take(reading.offset_ns, reading.floor_ns2, prior_ns2);
+    before_s = reading.time_s;
+  }
+  settled.innovation_ = innovation_;  // belongs to the verdict that was given
+  settled.pull_in_ = std::move(pull_in_);
+  *this = std::move(settled);
+}
+
+SampleVerdict OffsetEstimator::take(double offset_ns, double floor_ns2, double prior_ns2) {
   const double spread_ns = dither_.apply(offset_ns);
   if (!started_) {
     start(offset_ns, prior_ns2);
@@ -102,6 +122,10 @@ void OffsetEstimator::accept(double offset_ns, double measurement_ns2, double re
   const double weight = 1.0 / std::min(kNisMemory, static_cast<double>(accepted_));
   mean_nis_ += weight * (std::min(innovation_.nis(), 25.0) - mean_nis_);
   gate_ = std::max(gate_ * kGateFading, 1.0);
+  outlier_ns2_ *= 1.0 - 1.0 / kNisMemory;
+  for (int i = 0; i < reject_count_; ++i) {
+    outlier_ns2_ = std::max(outlier_ns2_, rejects_[i].surprise_ns * rejects_[i].surprise_ns);
+  }
   doubt_ns2_ = 0.0;
   reject_count_ = 0;
 }

@@ -4,6 +4,7 @@
 // published doubt.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <vector>
 
@@ -11,13 +12,20 @@
 #include "src/clock/filter_bank.hpp"
 #include "src/clock/forecast.hpp"
 #include "src/clock/near_forecasts.hpp"
+#include "src/clock/pull_in.hpp"
 #include "src/clock/scoreboard.hpp"
 #include "src/clock/window_forecasts.hpp"
 
 namespace driftlock {
 
-// The statistical bound is this many published sigmas; its stated coverage is 99.9%.
+// The statistical bound is this many published sigmas.
 inline constexpr double kStatisticalSigmas = 4.5;
+
+// The share of its first `samples` forecasts that this bound is stated to cover. No filter foresees
+// a clock's first burst, so eight misses are allowed for: 99.9% holds from 8,000 samples on.
+[[nodiscard]] constexpr double stated_coverage(double samples) {
+  return std::min(1.0 - 8.0 / std::max(samples, 8.0), 0.999);
+}
 
 struct EstimatorOptions {
   FilterBankOptions bank;
@@ -47,6 +55,8 @@ class OffsetEstimator {
   [[nodiscard]] double nis() const { return innovation_.nis(); }  // of the latest sample
   [[nodiscard]] double mean_nis() const { return mean_nis_; }
   [[nodiscard]] double measurement_sigma_ns() const;
+  // The largest recent outlier, squared and fading. A step is no outlier.
+  [[nodiscard]] double outlier_ns2() const { return outlier_ns2_; }
   [[nodiscard]] ProcessNoise process_noise() const { return straight_.process_noise(); }
 
  private:
@@ -57,6 +67,8 @@ class OffsetEstimator {
   };
   static constexpr int kMaxRejects = 32;
 
+  SampleVerdict take(double offset_ns, double floor_ns2, double prior_ns2);
+  void forget_pull_in(double prior_ns2);
   void start(double offset_ns, double prior_ns2);
   void accept(double offset_ns, double measurement_ns2, double relative_noise);
   SampleVerdict reject(double offset_ns, double measurement_ns2, double relative_noise);
@@ -80,6 +92,7 @@ class OffsetEstimator {
   Scoreboard scoreboard_;
   NearForecasts near_;  // of all readings
   Dither dither_;
+  PullIn pull_in_;
   ForecastMeans means_;  // of all experts, in the scoreboard's order
   bool started_ = false;
   int accepted_ = 0;  // since the start, held at a large number
@@ -90,6 +103,8 @@ class OffsetEstimator {
   double mean_nis_ = 1.0;
   double gate_ = 1.0;       // factor on the gate: above 1 where what was suspicious proved true
   double doubt_ns2_ = 0.0;  // squared innovation of the latest sample, where it was suspicious
+  double outlier_ns2_ = 0.0;
+  double origin_s_ = 0.0;  // of now_s_, in the time of pull_in_
   std::array<Reject, kMaxRejects> rejects_{};
   int reject_count_ = 0;
 };

@@ -123,7 +123,7 @@ void FilterBank<kStates>::start(double offset_ns) {
 }
 
 template <int kStates>
-void FilterBank<kStates>::coast(double dt_s) {
+[[gnu::flatten]] void FilterBank<kStates>::coast(double dt_s) {
   DRIFTLOCK_ASSERT(dt_s >= 0.0);
   const typename KalmanFilter<kStates>::Step step(dt_s);
   for (Member& member : members_) member.filter.predict(step, member.noise);
@@ -132,7 +132,7 @@ void FilterBank<kStates>::coast(double dt_s) {
 
 // Memory grows with age, a quarter of it, so that a disturbed start is soon forgotten.
 template <int kStates>
-void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
+[[gnu::flatten]] void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
   const double discount =
       1.0 - 1.0 / std::min(options_.memory, 8.0 + static_cast<double>(observed_) / 4.0);
   const bool informative = observed_ >= kStates;
@@ -145,7 +145,8 @@ void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
   }
   if (informative) {
     if (use_ == Use::kMixture) {
-      as_array(log_variance_) = as_array(log_variance_) * discount + as_array(variance_).log();
+      as_array(log_variance_) =
+          as_array(log_variance_) * discount + coarse_log(as_array(variance_));
     }
     count_ = count_ * discount + 1.0;
     weigh();
@@ -164,7 +165,7 @@ void FilterBank<kStates>::learn(double offset_ns, double relative_noise) {
     squares_[i] += std::min(innovation.nis(), kMostNis * learned(i));
     variance_[i] = innovation.variance_ns2;
   }
-  as_array(log_variance_) += as_array(variance_).log();
+  as_array(log_variance_) += coarse_log(as_array(variance_));
   count_ += 1.0;
   weigh();
   mixture_.reset();
@@ -172,15 +173,14 @@ void FilterBank<kStates>::learn(double offset_ns, double relative_noise) {
 
 template <int kStates>
 void FilterBank<kStates>::weigh() {
-  constexpr double kHopeless = -60.0;  // exp of it is nothing
   per_square_ = student_widening(count_) / count_;
   if (use_ == Use::kMembers) return;
   auto weight = as_array(weight_);
   const auto r = (as_array(squares_) * (1.0 / count_)).max(kSmallest);
-  weight = -0.5 * (count_ * r.log() + as_array(log_variance_));
-  weight -= weight.maxCoeff();
-  for (double& each : weight_) each = each > kHopeless ? std::exp(each) : 0.0;
-  weight /= weight.sum();
+  const Eigen::ArrayXd log_r = coarse_log(r * (1.0 / r.minCoeff()));
+  weight = -0.5 * (count_ * log_r + as_array(log_variance_));
+  weight = coarse_exp(weight - weight.maxCoeff());
+  weight *= 1.0 / weight.sum();
 }
 
 template <int kStates>
@@ -200,7 +200,7 @@ template <int kStates>
 double FilterBank<kStates>::scale(std::size_t index, double prior_ns2) const {
   if (count_ < 1.0) return prior_ns2;
   const double widened = squares_[index] * per_square_;
-  return count_ < 4.0 ? std::min(widened, prior_ns2) : widened;
+  return count_ < 4.0 && learned(index) <= prior_ns2 ? std::min(widened, prior_ns2) : widened;
 }
 
 template <int kStates>
@@ -229,14 +229,17 @@ void FilterBank<kStates>::write_means(ForecastMeans& means, std::size_t first) c
 template <int kStates>
 auto FilterBank<kStates>::mix(double prior_ns2) const -> Mixture {
   constexpr double kNegligible = 1e-9;
+  double kept = 0.0;
   ForecastCurve curve;
   double measurement_ns2 = 0.0;
   for (std::size_t k = 0; k < size(); ++k) {
-    if (weight_[k] == 0.0) continue;
+    if (weight_[k] <= kNegligible) continue;
+    kept += weight_[k];
     const ForecastMean mean = member_mean(k);
     for (std::size_t i = 0; i < mean.size(); ++i) curve.mean[i] += weight_[k] * mean[i];
     measurement_ns2 += weight_[k] * scale(k, prior_ns2);
   }
+  for (double& each : curve.mean) each /= kept;
   for (std::size_t k = 0; k < size(); ++k) {
     if (weight_[k] > kNegligible) curve.blend(weight_[k], member_curve(k, prior_ns2), curve.mean);
   }

@@ -79,7 +79,8 @@ class KalmanFilter {
   void predict(const Step& step, const ProcessNoise& noise) {
     const Matrix& f = step.f();
     x_ = f * x_;
-    p_ = f * p_ * f.transpose() + step.q(noise);
+    const Matrix fp = f.lazyProduct(p_);
+    p_ = fp.lazyProduct(f.transpose()) + step.q(noise);
   }
   void predict(double dt_s, const ProcessNoise& noise) { predict(Step(dt_s), noise); }
 

@@ -25,8 +25,9 @@ TurnForecast::Words words_of(const ClockTurn& turn) {
   words[kLatest] = turn.decision.hard.latest - words[kTai];
   words[kEstimate] = turn.decision.estimate_ns - words[kTai];
   words[kMaxError] = sample.max_error_ns;
-  words[kFlags] =
-      kSynchronized * sample.synchronized | kDisrupted * turn.disrupted | kMeasured * turn.measured;
+  words[kFlags] = kSynchronized * sample.synchronized | kDisrupted * turn.disrupted |
+                  kMeasured * turn.measured |
+                  (turn.by_first_model ? std::uint64_t{0} : kSecondModel);
   words[kOffset] = turn.offset_ns;
   words[kPathDelay] = turn.path_delay_ns;
   words[kSteering] = std::bit_cast<std::uint64_t>(sample.steering_ppb);

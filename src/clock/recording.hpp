@@ -29,6 +29,7 @@ struct ClockTurn {
   Nanoseconds offset_ns = 0;
   Nanoseconds path_delay_ns = 0;
   ClockDecision decision;
+  bool by_first_model = false;  // decided by an earlier version, whose filters differ
 };
 
 [[nodiscard]] inline ClockSample missed_sample(std::uint64_t ticks) {
@@ -83,7 +84,7 @@ class TurnForecast {
     kSteps,
     kWords
   };
-  enum Flag : std::uint64_t { kSynchronized = 1, kDisrupted = 2, kMeasured = 4 };
+  enum Flag : std::uint64_t { kSynchronized = 1, kDisrupted = 2, kMeasured = 4, kSecondModel = 8 };
   using Words = std::array<std::uint64_t, kWords>;
 
   // Of `words`, only those before `word` are used.

@@ -168,11 +168,13 @@ void Scoreboard::weigh(std::size_t index, const Belief& shorter) {
   const double luck = 1.0 / std::sqrt(windows);
   const double own = std::log(std::max(horizon.mixture / horizon.count, kLeastSquare));
   auto weights = as_array(weights_);
-  weights = own - (as_array(horizon.experts) / horizon.count).max(kLeastSquare).log();
+  weights = own - coarse_log((as_array(horizon.experts) * (1.0 / horizon.count)).max(kLeastSquare));
   const auto credited = weights.min(0.0) + (weights - luck).max(0.0);
-  weights = as_array(priors_) * (strength * credited).min(600.0).max(-600.0).exp();
-  const double mixture = 1.0 - as_array(priors_).sum();
-  const double sum = mixture + weights.sum();  // all relative to the mixture's evidence
+  weights = (as_array(priors_) > 0.0).select((strength * credited).min(600.0), 0.0);
+  const double best = std::max(weights.maxCoeff(), 0.0);
+  weights = as_array(priors_) * coarse_exp(weights - best);
+  const double mixture = (1.0 - as_array(priors_).sum()) * std::exp(-best);
+  const double sum = mixture + weights.sum();  // all relative to the best evidence
   Belief belief{mixture / sum, {}};
   double kept = belief.mixture;
   for (std::size_t i = 0; i < experts_.all(); ++i) {

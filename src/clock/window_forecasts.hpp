@@ -32,8 +32,8 @@ class WindowForecasts {
   }
   // The forecast from `now_s` on.
   [[nodiscard]] ForecastMean mean(std::size_t index, double now_s) const {
-    const Line& line = lines_[index];
-    return {line.offset_ns + line.slope * (now_s - ring_[newest_].time_s), line.slope, 0.0};
+    return {offsets_ns_[index] + slopes_[index] * (now_s - ring_[newest_].time_s), slopes_[index],
+            0.0};
   }
   void write_means(ForecastMeans& means, std::size_t first) const;
 
@@ -46,32 +46,17 @@ class WindowForecasts {
     double offset_ns = 0.0;
     double filtered_ns = 0.0;
   };
-  // Over a window, with time and offset counted from the latest sample.
-  struct Sums {
-    double count = 0.0;
-    double t = 0.0;
-    double tt = 0.0;
-    double z = 0.0;
-    double tz = 0.0;
-
-    void add(double time_s, double offset_ns, double sign);
-    void move(double dt_s, double dz_ns);
-  };
-  struct Line {
-    double offset_ns = 0.0;  // at the latest sample
-    double slope = 0.0;
-  };
-  [[nodiscard]] Line fit(std::size_t index) const;
   void fit_all();
+  void sum_anew();
   [[nodiscard]] const Sample& back(std::size_t age) const;
-  [[nodiscard]] static Sums summed(const std::vector<Sample>& ring, std::size_t newest,
-                                   std::size_t window);
 
   std::vector<Sample> ring_;
   std::size_t count_ = 0;   // samples in the ring
   std::size_t newest_ = 0;  // index in the ring
-  std::array<Sums, kRegressions> sums_{};
-  std::array<Line, kRegressions + kRates> lines_{};
+  // n, St, Stt, Sz and Stz of each regression, counted from the latest sample.
+  std::array<double, 5 * kRegressions> sums_{};
+  std::array<double, kRegressions + kRates> offsets_ns_{};  // at the latest sample
+  std::array<double, kRegressions + kRates> slopes_{};
 };
 
 }  // namespace driftlock

@@ -75,6 +75,7 @@ int print_decisions(const DecisionReplay& replay, bool json) {
                 {"samples", replay.turns},
                 {"same", replay.same},
                 {"different", replay.different},
+                {"by_first_model", replay.by_first_model},
                 {"unchecked", replay.unchecked},
                 {"damaged_bytes", replay.damaged_bytes},
                 {"changes", changes}});
@@ -91,6 +92,11 @@ int print_decisions(const DecisionReplay& replay, bool json) {
   }
   if (replay.damaged_bytes != 0)
     tell(kReplayCommand, counted(replay.damaged_bytes, "damaged byte") + " left out");
+  if (replay.by_first_model != 0) {
+    tell(kReplayCommand,
+         counted(replay.by_first_model, "decision") +
+             " of an earlier version's model: these count as the same if the hard bounds overlap");
+  }
   if (replay.unchecked != 0) {
     tell(kReplayCommand,
          counted(replay.unchecked, "decision") +
@@ -119,16 +125,18 @@ void print_baselines(const ReplayResult& result) {
 }
 
 void print(const ReplayResult& result) {
-  std::printf("errors after %.6g s of warm-up; statistical bound %.2g sigma (stated 99.9%%)\n\n",
-              result.warmup_s, kStatisticalSigmas);
-  std::printf("%10s %10s %12s %12s %10s %10s %14s %10s\n", "horizon s", "forecasts", "rms ns",
-              "stat +- ns", "coverage", "cold", "hard +- ns", "violations");
+  std::printf("errors after %.6g s of warm-up; statistical bound %.2g sigma\n\n", result.warmup_s,
+              kStatisticalSigmas);
+  std::printf("%10s %10s %12s %12s %10s %10s %14s %10s %10s\n", "horizon s", "forecasts", "rms ns",
+              "stat +- ns", "coverage", "cold", "hard +- ns", "violations", "stated");
   for (const HorizonResult& at : result.horizons) {
-    std::printf("%10.6g %10llu %12.4g %12.4g %9.3f%% %9.3f%% %14.6g %10llu\n", at.horizon_s,
-                static_cast<unsigned long long>(at.forecasts), at.rms_ns,
-                at.statistical_half_width_ns, 100.0 * at.statistical_coverage,
-                100.0 * at.cold_coverage, at.hard_half_width_ns,
-                static_cast<unsigned long long>(at.hard_violations));
+    std::printf(
+        "%10.6g %10llu %12.4g %12.4g %9.3f%% %9.3f%% %14s %10llu %9.1f%%\n", at.horizon_s,
+        static_cast<unsigned long long>(at.forecasts), at.rms_ns, at.statistical_half_width_ns,
+        100.0 * at.statistical_coverage, 100.0 * at.cold_coverage,
+        std::isnan(at.hard_half_width_ns) ? "none"
+                                          : formatted("%.6g", at.hard_half_width_ns).c_str(),
+        static_cast<unsigned long long>(at.hard_violations), 100.0 * at.stated_coverage);
   }
   std::printf(
       "\nNIS %.3f; learned: source's noise %.4g ns, q1 %.3g ns^2/s, q2 %.3g (ns/s)^2/s; %llu "
@@ -153,6 +161,7 @@ nlohmann::json to_json(const ClockRecord& record, const ReplayResult& result) {
                         {"rms_ns", at.rms_ns},
                         {"statistical_half_width_ns", at.statistical_half_width_ns},
                         {"statistical_coverage", at.statistical_coverage},
+                        {"stated_coverage", at.stated_coverage},
                         {"cold_coverage", at.cold_coverage},
                         {"hard_half_width_ns", at.hard_half_width_ns},
                         {"hard_violations", at.hard_violations},
@@ -226,6 +235,13 @@ int replay_command(const ReplayCommandOptions& options, bool json) {
       return refuse(kReplayCommand, pace.error());
     ReplayResult result = replay_stretches(record.stretches_ns, replay_options);
     drop_empty_horizons(result);
+    for (const HorizonResult& at : result.horizons) {
+      if (!std::isnan(at.hard_half_width_ns)) continue;
+      tell(
+          kReplayCommand,
+          formatted("no hard bound at %g s: too few values in a row agree, so a node would be LOST",
+                    at.horizon_s));
+    }
     if (!json) print_heading(*records, record);
     json ? results.push_back(to_json(record, result)) : print(result);
   }

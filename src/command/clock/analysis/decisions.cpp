@@ -13,6 +13,11 @@ bool is_same(ClockDecision replayed, const ClockDecision& recorded) {
   return near && replayed == recorded;
 }
 
+// The first model gates other samples, so its estimates, counters and SUSPECT states differ.
+bool is_compatible(const ClockDecision& replayed, const ClockDecision& recorded) {
+  return replayed.hard.overlaps(recorded.hard);
+}
+
 }  // namespace
 
 DecisionReplay replay_decisions(std::string_view recording) {
@@ -45,7 +50,9 @@ DecisionReplay replay_decisions(std::string_view recording) {
       continue;
     }
     take_turn(*model, turn);
-    const bool same = is_same(turn.decision, recorded);
+    const bool same = turn.by_first_model ? is_compatible(turn.decision, recorded)
+                                          : is_same(turn.decision, recorded);
+    replay.by_first_model += turn.by_first_model ? 1 : 0;
     ++(same ? replay.same : replay.different);
     if (!same && !std::exchange(differed, true)) note("the replay decides otherwise");
   }

@@ -20,7 +20,8 @@ struct DecisionReplay {
   std::size_t turns = 0;
   std::size_t same = 0;
   std::size_t different = 0;
-  std::size_t unchecked = 0;  // an earlier turn of their run is not in the recording
+  std::size_t by_first_model = 0;  // of those two: compared by their hard bounds alone
+  std::size_t unchecked = 0;       // an earlier turn of their run is not in the recording
   std::size_t damaged_bytes = 0;
   std::vector<Change> changes;  // of the recorded state, and each run's first difference
 };

@@ -59,7 +59,8 @@ ClockTurn turn_of(const TurnForecast::Words& words) {
                    .hard = {ns(words[kTai] + words[kEarliest]), ns(words[kTai] + words[kLatest])},
                    .estimate_ns = ns(words[kTai] + words[kEstimate]),
                    .suspicious = words[kSuspicious],
-                   .steps = words[kSteps]}};
+                   .steps = words[kSteps]},
+      .by_first_model = (words[kFlags] & kSecondModel) == 0};
 }
 
 }  // namespace

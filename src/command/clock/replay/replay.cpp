@@ -12,7 +12,7 @@
 namespace driftlock {
 namespace {
 
-constexpr double kTicksPerNs = 1024.0;  // finer than the noise of any clock, where that fits
+constexpr double kTicksPerNs = 65536.0;  // finer than the noise of any clock, where that fits
 constexpr double kTicksMost = 0x1p62;
 constexpr Nanoseconds kStartTaiNs = 1'700'000'000 * kSecond;
 constexpr double kNoiseCut = 6.0;  // standard deviations: the noise has a hard limit as well
@@ -24,18 +24,21 @@ class Record {
       : options_(options), values_ns_(values_ns) {
     const std::vector<double> phase_ns = bridge_gaps({values_ns.begin(), values_ns.end()});
     jumps_ = find_jumps(phase_ns, options.worst_case_drift_ppb * options.interval_s);
-    const double span_ns = static_cast<double>(phase_ns.size()) * options.interval_s * 1e9;
+    const auto [least_ns, most_ns] = std::ranges::minmax(phase_ns);
+    const double span_ns =
+        static_cast<double>(phase_ns.size()) * options.interval_s * 1e9 + most_ns - least_ns;
     while (span_ns * ticks_per_ns_ > kTicksMost) ticks_per_ns_ /= 2.0;
     std::mt19937_64 random(options.seed);
     std::normal_distribution<double> normal;
     std::uniform_real_distribution<double> uniform;
     for (std::size_t k = 0; k < phase_ns.size(); ++k) {
-      const double elapsed_ns = static_cast<double>(k) * options.interval_s * 1e9;
+      const double elapsed_ns = std::round(static_cast<double>(k) * options.interval_s * 1e9);
       true_ns_.push_back(elapsed_ns);
       // In two parts, so that a double's fraction is left for the phase.
-      ticks_.push_back(
-          static_cast<std::uint64_t>(elapsed_ns * ticks_per_ns_) + (1ULL << 40) +
-          static_cast<std::uint64_t>(std::llround((phase_ns[k] - phase_ns[0]) * ticks_per_ns_)));
+      const std::int64_t phase_ticks = std::llround((phase_ns[k] - phase_ns[0]) * ticks_per_ns_);
+      phase_ns_.push_back(static_cast<double>(phase_ticks) / ticks_per_ns_);
+      ticks_.push_back(static_cast<std::uint64_t>(elapsed_ns * ticks_per_ns_) + (1ULL << 40) +
+                       phase_ticks);
       double error = std::clamp(normal(random), -kNoiseCut, kNoiseCut) * options.noise_ns;
       if (uniform(random) < options.outlier_probability) error += options.outlier_ns;
       read_ns_.push_back(static_cast<Nanoseconds>(std::llround(elapsed_ns + error)));
@@ -65,10 +68,10 @@ class Record {
   }
   // TAI less local time since the first sample: the truth, and as read.
   [[nodiscard]] double offset_ns(std::size_t k) const {
-    return true_ns_[k] - static_cast<double>(read_ns_[0]) - local_ns(k);
+    return -static_cast<double>(read_ns_[0]) - phase_ns_[k];
   }
   [[nodiscard]] double read_offset_ns(std::size_t k) const {
-    return static_cast<double>(read_ns_[k] - read_ns_[0]) - local_ns(k);
+    return static_cast<double>(read_ns_[k] - read_ns_[0]) - true_ns_[k] - phase_ns_[k];
   }
 
  private:
@@ -77,6 +80,7 @@ class Record {
   std::vector<std::size_t> jumps_;
   double ticks_per_ns_ = kTicksPerNs;
   std::vector<double> true_ns_;
+  std::vector<double> phase_ns_;  // since the first value, in whole ticks
   std::vector<std::uint64_t> ticks_;
   std::vector<Nanoseconds> read_ns_;
 };
@@ -106,17 +110,11 @@ std::optional<ForecastMiss> tally(Tally& sums, const Record& record, const Clock
   const ForecastCurve curve = model.forecast(horizon_s);
   const double ahead_s = (record.local_ns(then) - record.local_ns(now)) * 1e-9;
   const ClockReading reading = read_clock(snapshot, record.ticks(then));
-  // Nothing likely lies outside what is certain.
-  const auto truth = static_cast<double>(record.true_tai_ns(then));
-  const double error = std::clamp(curve.mean_at(ahead_s) - record.offset_ns(then),
-                                  static_cast<double>(reading.tai.earliest) - truth,
-                                  static_cast<double>(reading.tai.latest) - truth);
-  // Where the record moves faster than an oscillator may, the hard bound holds nothing, and limits
-  // nothing.
-  const bool held = reading.tai.contains(record.true_tai_ns(then));
-  const double most = held ? 2.0 * static_cast<double>(reading.tai.half_width()) : 1e300;
-  const double half = std::min(kStatisticalSigmas * std::sqrt(curve.variance_at(ahead_s)), most);
-  sums.violations += held ? 0 : 1;
+  // The two bounds are scored apart. A noisy record breaks the hard bound's limits of an
+  // oscillator, and a forecast that is clamped to that bound follows the noise.
+  const double error = curve.mean_at(ahead_s) - record.offset_ns(then);
+  const double half = kStatisticalSigmas * std::sqrt(curve.variance_at(ahead_s));
+  sums.violations += reading.tai.contains(record.true_tai_ns(then)) ? 0 : 1;
   const bool within = std::fabs(error) <= half;
   if (!warm) {
     ++sums.cold_count;
@@ -144,9 +142,10 @@ HorizonResult summary(const Tally& sums, double horizon_s) {
   result.rms_ns = std::sqrt(sums.squares / n);
   result.statistical_half_width_ns = sums.statistical / n;
   result.statistical_coverage = static_cast<double>(sums.within) / n;
+  result.stated_coverage = stated_coverage(n);
   result.cold_coverage = static_cast<double>(sums.cold_within) / cold;
-  result.hard_half_width_ns = sums.bounded == 0 ? static_cast<double>(kNever)
-                                                : sums.hard / static_cast<double>(sums.bounded);
+  result.hard_half_width_ns =
+      sums.bounded == 0 ? NAN : sums.hard / static_cast<double>(sums.bounded);
   result.hard_violations = sums.violations;
   result.over_jumps = sums.over_jumps;
   return result;

@@ -31,7 +31,8 @@ struct HorizonResult {
   double statistical_half_width_ns = 0.0;  // mean
   double statistical_coverage = 0.0;       // share of errors within it
   double cold_coverage = 0.0;              // the same from the second sample to the warm-up's end
-  double hard_half_width_ns = 0.0;         // mean
+  double stated_coverage = 0.0;            // for this number of forecasts
+  double hard_half_width_ns = 0.0;         // mean; NaN if the model never had a hard bound
   std::uint64_t hard_violations = 0;       // from the second sample on
   std::uint64_t over_jumps = 0;            // forecasts not counted: the record was set meanwhile
 };
