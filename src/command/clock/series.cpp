@@ -2,6 +2,7 @@
 
 #include "src/clock/recording.hpp"
 #include "src/command/clock/read/formats.hpp"
+#include "src/command/clock/read/table_layout.hpp"
 #include "src/command/clock/words.hpp"
 
 namespace driftlock::cli {
@@ -13,6 +14,31 @@ std::string name_of(const std::string& path) {
 
 bool is_recording(const table::TextFile& file) {
   return file.begins_with(kRecordingMagic.substr(0, kRecordingMagic.size() - 1));
+}
+
+// A table with named columns is read as one, even if a column quotes the lines of a log.
+bool is_named_table(table::TextFile& file, const SeriesOptions& options) {
+  const Result<TableLayout> layout = find_layout(file.head(), options);
+  return layout.ok() && layout->separator != table::kBlanks && layout->names.size() > 1 &&
+         layout->values[0].unit;
+}
+
+// A query's output repeats the last measurement, so samples of it have false deviations.
+Status refuse_query_output(table::TextFile& file) {
+  for (const std::string& line : file.head()) {
+    const auto has = [&](const char* words) { return line.find(words) != std::string::npos; };
+    if (has("Name/IP ") || (has(" of NTP time") && has("System time"))) {
+      return Error{
+          "this is the output of chronyc, which does not list each measurement: give chronyd's "
+          "tracking.log or statistics.log (`log tracking statistics` in chrony.conf)"};
+    }
+    if (has(" st t when poll reach ")) {
+      return Error{
+          "this is the output of ntpq, which does not list each measurement: give ntpd's loopstats "
+          "or peerstats (`statistics loopstats peerstats` in ntp.conf)"};
+    }
+  }
+  return done();
 }
 
 // The one of that name, else all that have it in theirs.
@@ -70,11 +96,17 @@ Result<ClockRecords> ClockFile::read_text() {
   if (file.head().empty()) return Error{"is empty"};
   if (options_.input == "samples" || is_samples(file)) return read_samples(file);
   if (!options_.separator.empty()) return read_table(file, options_);
-  if (is_daemon_log(file)) return read_daemon_log(file, options_);
+  if (is_daemon_log(file))
+    return is_named_table(file, options_) ? read_table(file, options_)
+                                          : read_daemon_log(file, options_);
+  if (const Status query = refuse_query_output(file); !query.ok()) return query.error();
   if (is_timelab(file)) return read_timelab(file);
   if (is_stable32(file, options_.file)) return read_stable32(file, options_);
   Result<ClockRecords> table = read_table(file, options_);
-  if (table.ok()) return table;
+  if (table.ok()) {
+    for (ClockRecord& record : *table) record.from_table = true;
+    return table;
+  }
   // In a machine's whole log the daemon's first line may come late.
   Result<ClockRecords> log = read_daemon_log(file, options_);
   return log.ok() && !log->empty() ? std::move(log) : std::move(table);

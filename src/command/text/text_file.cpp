@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "src/base/printable.hpp"
 
@@ -14,6 +15,10 @@ namespace {
 
 constexpr std::size_t kChunkBytes = 1 << 16;
 constexpr std::size_t kLineBytesMax = 1 << 20;
+constexpr std::size_t kExpandedBytesMax = 512 << 20;
+constexpr std::size_t kExpandedLinesMax = 10'000'000;
+constexpr const char* kExpandsTooFar =
+    "expands beyond the limit for gzip files, 512 MiB or 10 million lines: unpack it first";
 constexpr std::size_t kRowLinesMax = 16;
 
 void append_utf8(std::string& text, std::uint32_t code) {
@@ -98,6 +103,11 @@ Result<TextFile> TextFile::open(const std::string& path) {
 bool TextFile::read_chunk() {
   std::array<char, kChunkBytes> chunk;
   const int bytes = gzread(file_.get(), chunk.data(), chunk.size());
+  compressed_ = gzdirect(file_.get()) == 0;
+  if (compressed_ && std::cmp_greater(gztell(file_.get()), kExpandedBytesMax)) {
+    failure_ = kExpandsTooFar;
+    return false;
+  }
   if (bytes > 0) {
     raw_.append(chunk.data(), bytes);
     return true;
@@ -157,6 +167,7 @@ bool TextFile::read_line(std::string& line) {
     if (ended) after_return_ = text_[at_++] == '\r';
     if (line.size() > kLineBytesMax) failure_ = "has a line of more than 1 MiB: is it text?";
   }
+  if (compressed_ && ended && number_ >= kExpandedLinesMax) failure_ = kExpandsTooFar;
   if (!plain) line = normalized(line);
   return failure_.empty() && (ended || !line.empty());
 }

@@ -44,6 +44,7 @@ class TextFile {
   bool read_line(std::string& line);
 
   std::unique_ptr<gzFile_s, int (*)(gzFile_s*)> file_;
+  bool compressed_ = false;
   Encoding encoding_ = Encoding::kUnknown;
   std::string raw_;   // read, not yet decoded
   std::string text_;  // decoded; given out up to at_

@@ -72,6 +72,42 @@ LeaseVerdict judge_oscillator(const Assessment& clock, double lease_ns) {
   return verdict;
 }
 
+// Without a reference nothing measures the error. It is taken to grow as a node's bound would.
+void judge_outages(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
+  const std::vector<Reading>& readings = record.readings;
+  double longest_s = 0.0;
+  for (std::size_t k = 1; k < readings.size(); ++k) {
+    if (readings[k].unreferenced)
+      longest_s = std::max(longest_s, readings[k].time_s - readings[k - 1].time_s);
+  }
+  if (longest_s > 0.0) {
+    const double grown_ns = longest_s * ClockModelOptions().worst_case_drift_ppb;
+    if ((verdict.error_ns + grown_ns) * kLeasePerError > lease_ns) verdict.good = false;
+    verdict.reasons.push_back(
+        "It lost its master or server for up to " + time_text(longest_s * 1e9) +
+        ", in which a node's bound would grow by " + time_text(grown_ns) + ".");
+  }
+  if (!record.ends_unreferenced) return;
+  verdict.good = false;
+  verdict.reasons.insert(verdict.reasons.begin(),
+                         "It lost its master or server after " +
+                             moment_text(readings.back().time_s, record.calendar) +
+                             " and has none at the end. All figures are of the time before.");
+}
+
+// Why the values are no evidence of a clock's error; empty if they are.
+std::string missing_evidence(const Assessment& clock) {
+  const auto [least, most] = std::ranges::minmax(clock.record.readings, {}, &Reading::value);
+  if (least.value == most.value) {
+    return "Every value is " + time_text(least.value) +
+           ", as of a clock that was never synchronized or is its own reference.";
+  }
+  if (clock.record.unit_assumed && clock.error.max_abs >= 1e9) {
+    return "The file states no unit, and the values are too large for seconds: give --unit.";
+  }
+  return "";
+}
+
 void add_caveats(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
   const ClockModelOptions node;
   const double grown_ns = record.longest_gap_s * node.worst_case_drift_ppb;
@@ -104,6 +140,9 @@ LeaseVerdict judge_for_leases(const Assessment& clock, double lease_ns) {
   const bool stated = has_any(record, &Reading::bound_ns);
   if (!stated && record.holds == ClockRecord::Holds::kOscillator)
     return judge_oscillator(clock, lease_ns);
+  if (const std::string why = stated ? "" : missing_evidence(clock); !why.empty()) {
+    return {.good = std::nullopt, .headline = "No verdict", .reasons = {why}};
+  }
   std::vector<double> errors;
   errors.reserve(record.readings.size());
   for (const Reading& reading : record.readings) {
@@ -123,6 +162,7 @@ LeaseVerdict judge_for_leases(const Assessment& clock, double lease_ns) {
                             time_text(verdict.shortest_lease_ns) + " and longer.");
   verdict.reasons.push_back("It is limited by " +
                             limited_by(clock, worst, *largest, quantile(errors, 0.95)) + ".");
+  judge_outages(verdict, record, lease_ns);
   add_caveats(verdict, record, lease_ns);
   verdict.headline =
       (*verdict.good ? "Good enough for leases of " : "Not good enough for leases of ") +

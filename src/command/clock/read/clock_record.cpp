@@ -40,6 +40,7 @@ Status settle_unit(ClockRecord& record, const SeriesOptions& options) {
     record.unit = given;
   } else if (!record.unit) {
     record.unit = Unit{};
+    record.unit_assumed = options.scale == 1.0;
     record.notes.emplace_back("no unit is stated, so seconds are assumed (--unit)");
   }
   return done();
@@ -158,14 +159,18 @@ void drop_missing(ClockRecord& record) {
   auto event = record.events.begin();
   std::size_t kept = 0;
   bool restarts = false;
+  bool unreferenced = false;
   for (std::size_t k = 0; k < readings.size(); ++k) {
     for (; event != record.events.end() && event->reading <= k; ++event) event->reading = kept;
     restarts = restarts || readings[k].restarts;
+    unreferenced = unreferenced || readings[k].unreferenced;
     if (std::isnan(readings[k].value)) continue;
     readings[kept] = readings[k];
+    readings[kept].unreferenced = std::exchange(unreferenced, false);
     readings[kept++].restarts = std::exchange(restarts, false);
   }
   readings.resize(kept);
+  record.ends_unreferenced = record.ends_unreferenced || unreferenced;
   for (ClockEvent& each : record.events) each.reading = std::min(each.reading, kept - 1);
 }
 
@@ -206,6 +211,30 @@ Status convert_to_phase(ClockRecord& record, const SeriesOptions& options) {
                   reading.value * 1e-9, reading.time_s)};
   }
   return done();
+}
+
+// Times of events and counters move one way, faster than any clock drifts.
+Status check_is_offset(const ClockRecord& record, const SeriesOptions& options) {
+  constexpr double kFastest_ppb = 1e7;
+  if (!record.from_table || record.holds != ClockRecord::Holds::kOffsets || !options.input.empty())
+    return done();
+  const Readings& readings = record.readings;
+  std::vector<double> moves;
+  for (std::size_t k = 1; k < readings.size(); ++k)
+    moves.push_back(readings[k].value - readings[k - 1].value);
+  const bool one_way = quantile(moves, 0.02) * quantile(moves, 0.98) >= 0.0 && median(moves) != 0.0;
+  const double rate_ppb = line_through(readings).slope;
+  if (!one_way || std::fabs(rate_ppb) < kFastest_ppb) return done();
+  return Error{
+      formatted("the values move one way by %.3g s each second, like times of events or a counter: "
+                "check --column and --unit, or give --input if they are a clock's offsets",
+                rate_ppb * 1e-9)};
+}
+
+Error too_few_values(const ClockRecord& record) {
+  if (!record.ends_unreferenced && std::ranges::none_of(record.readings, &Reading::unreferenced))
+    return {"fewer than 8 values"};
+  return {"the clock was never synchronized to a master or server, or for fewer than 8 values"};
 }
 
 // Whether reading k comes so soon after `last_s` that the next place is not its own.
@@ -274,14 +303,14 @@ std::optional<Unit> find_unit(std::string_view word) {
 }
 
 Status finish_record(ClockRecord& record, const SeriesOptions& options) {
-  if (!has_enough_values(record)) return Error{"fewer than 8 values"};
+  if (!has_enough_values(record)) return too_few_values(record);
   if (Status unit = settle_unit(record, options); !unit.ok()) return unit;
   if (Status times = settle_times(record, options); !times.ok()) return times;
   if (Status skipped = skip_start(record, options.skip_s); !skipped.ok()) return skipped;
   drop_missing(record);
   if (Status phase = convert_to_phase(record, options); !phase.ok()) return phase;
   lay_on_grid(record);
-  return done();
+  return check_is_offset(record, options);
 }
 
 std::string describe_reading(const ClockRecord& record) {

@@ -48,6 +48,7 @@ struct Reading {
   double value = kMissing;     // once finished: the clock less its reference, ns
   double delay_ns = kMissing;  // of the path to the reference, one way
   double bound_ns = kMissing;  // largest error, as stated by who wrote the file
+  bool unreferenced = false;   // the clock had no master or server since the reading before
   bool restarts = false;       // the phase does not go on from the reading before
 };
 
@@ -76,6 +77,9 @@ struct ClockRecord {
   std::vector<ClockEvent> events;
   double unlocked_ns = 0.0;        // largest |offset| left out because a servo had lost its lock
   std::size_t times_lost = 0;      // that a node had a bound and then none
+  bool ends_unreferenced = false;  // it lost its master or server after the last reading
+  bool unit_assumed = false;
+  bool from_table = false;         // nothing but a column's name says that the values are a clock's
   std::vector<std::string> notes;  // what was assumed or left out
 
   double interval_s = 0.0;  // of the grid; a reader sets it where the file states it

@@ -22,6 +22,7 @@ class LoggedClock {
 
   void add(const LogLine& line, std::size_t number) {
     last_line_ = number;
+    record_.ends_unreferenced = record_.ends_unreferenced || line.unreferenced;
     const bool resumes = std::exchange(interrupted_, line.kind == LogKind::kState);
     if (line.kind == LogKind::kState) return record_.add_event(ClockEvent::Kind::kState, line.text);
     if (!line.text.empty() && line.text != reference_) {
@@ -32,6 +33,7 @@ class LoggedClock {
     add_reading(line);
     // chronyd's "Max. error" is that of the time before the line: at first, of no synchronization.
     Reading& reading = record_.readings.back();
+    reading.unreferenced = std::exchange(record_.ends_unreferenced, false) || reading.unreferenced;
     if (resumes && !line.text.empty()) reading.bound_ns = kMissing;
   }
 
@@ -51,6 +53,9 @@ class LoggedClock {
     }
     const auto& more = next.record_.readings;
     record_.readings.insert(record_.readings.end(), more.begin(), more.end());
+    if (!more.empty() && std::exchange(record_.ends_unreferenced, false))
+      record_.readings[sorts_.size()].unreferenced = true;
+    record_.ends_unreferenced = record_.ends_unreferenced || next.record_.ends_unreferenced;
     sorts_.insert(sorts_.end(), next.sorts_.begin(), next.sorts_.end());
     record_.calendar = std::max(record_.calendar, next.record_.calendar);
     if (record_.column.empty()) record_.column = next.record_.column;
@@ -152,7 +157,7 @@ ClockRecords records_of(std::vector<LoggedClock>& processes) {
   }
   ClockRecords records;
   for (LoggedClock* clock : clocks) {
-    if (ClockRecord record = clock->take(); !record.readings.empty())
+    if (ClockRecord record = clock->take(); !record.readings.empty() || record.ends_unreferenced)
       records.push_back(std::move(record));
   }
   return records;
@@ -160,7 +165,7 @@ ClockRecords records_of(std::vector<LoggedClock>& processes) {
 
 Status choose_field(LogLine& line, const table::Row& fields, const SeriesOptions& options) {
   const double number = table::parse_number(options.column).value_or(0.0);
-  if (number == static_cast<double>(line.field + 1)) return done();
+  if (number == static_cast<double>(line.field + 1) || options.column == line.column) return done();
   const bool there = number >= 1.0 && number <= static_cast<double>(fields.size());
   const auto value =
       there ? table::parse_number(fields[static_cast<std::size_t>(number) - 1]) : std::nullopt;
@@ -180,10 +185,11 @@ Status choose_field(LogLine& line, const table::Row& fields, const SeriesOptions
 
 bool is_daemon_log(table::TextFile& file) {
   table::Row fields;
-  return std::any_of(file.head().begin(), file.head().end(), [&](const std::string& text) {
+  return std::any_of(file.head().begin(), file.head().end(), [&](std::string text) {
+    unwrap_journal_entry(text);
     table::split(text, table::kBlanks, fields);
     const auto line = parse_log_line(text, fields);
-    return line && !std::isnan(line->reading.value);
+    return line && (line->unreferenced || !std::isnan(line->reading.value));
   });
 }
 
@@ -193,6 +199,7 @@ Result<ClockRecords> read_daemon_log(table::TextFile& file, const SeriesOptions&
   std::map<std::string, std::size_t> places;
   table::Row fields;
   for (std::string text; file.next(text);) {
+    unwrap_journal_entry(text);
     table::split(text, table::kBlanks, fields);
     std::optional<LogLine> line = parse_log_line(text, fields);
     if (!line) continue;

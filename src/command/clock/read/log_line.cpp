@@ -2,6 +2,8 @@
 // is positive where the clock is ahead, so those that NTP counts the other way are negated.
 #include "src/command/clock/read/log_line.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include "src/command/clock/words.hpp"
 
 namespace driftlock::cli {
@@ -18,7 +20,8 @@ struct Fields {
   [[nodiscard]] std::size_t size() const { return all.size() - first; }
   std::string_view operator[](std::size_t i) const { return i < size() ? all[first + i] : ""; }
   [[nodiscard]] double number(std::size_t i) const {
-    return table::parse_number((*this)[i]).value_or(kMissing);
+    const std::string_view field = (*this)[i];  // the last may end a quoted cell
+    return table::parse_number(field.substr(0, field.find('"'))).value_or(kMissing);
   }
   [[nodiscard]] bool is_exponential(std::size_t i) const {
     return (*this)[i].find('e') != kNowhere && !std::isnan(number(i));
@@ -54,7 +57,8 @@ LogLine chrony_tracking(const Fields& fields) {
   LogLine line = offset_line("chrony tracking log", "Offset", fields, 6);
   line.reading.delay_ns = fields.number(11) * 1e9 / 2;
   line.reading.bound_ns = fields.number(13) * 1e9;
-  if (fields[7] == "?") {
+  if (fields[7] == "?" || fields[2] == "127.127.1.1") {  // the second is chronyd's `local`
+    line.unreferenced = true;
     line.kind = LogLine::Kind::kState;
     line.text = "not synchronized";
   } else {
@@ -117,6 +121,32 @@ std::optional<LogLine> parse_ntpd(const Fields& fields) {
   return line;
 }
 
+// Time, state, master, one-way delay, offset, two delays, drift, and the type of the last message.
+// Only a Sync ("S") brings a new offset.
+std::optional<LogLine> parse_ptpd(std::string_view text) {
+  const std::size_t mark = text.find_first_of(",;\t|");
+  if (mark == kNowhere) return std::nullopt;
+  table::Row cells;
+  table::split(text, text[mark], cells);
+  if (cells.size() < 2) return std::nullopt;
+  const Fields fields{cells,
+                      table::is_number(cells[1]) ? 2U : 1U};  // Unix time may follow the date
+  const bool follows = fields[0] == "slv";
+  if (follows ? fields[7] != "S"
+              : !is_one_of(fields[0], {"lstn_init", "lstn_reset", "flt", "mst", "dsbl"}))
+    return std::nullopt;
+  LogLine line = offset_line("ptpd statistics", "Offset From Master", fields, 3);
+  line.date = table::parse_date(cells[0], {});
+  if (const auto unix_s = table::parse_number(cells[0]); unix_s > 1e9)
+    line.date = {*unix_s, table::Calendar::kFull};
+  if (!line.date) return std::nullopt;
+  line.reading.delay_ns = fields.number(2) * 1e9;
+  line.kind = follows ? LogLine::Kind::kOffset : LogLine::Kind::kState;
+  line.text = follows ? std::string(fields[1]) : "state " + std::string(fields[0]);
+  line.unreferenced = !follows;
+  return line;
+}
+
 std::optional<LogLine> linuxptp_message(const Fields& fields) {
   LogLine line = offset_line("linuxptp log", "offset", fields, 1);
   if (fields[0] == "offset" && fields[2].starts_with('s') && fields[3] == "freq") {
@@ -128,9 +158,11 @@ std::optional<LogLine> linuxptp_message(const Fields& fields) {
   } else if (fields[0] == "selected" && (fields[1] == "best" || fields[1] == "local")) {
     line.kind = LogLine::Kind::kReference;
     line.text = fields[1] == "best" ? "grandmaster " + std::string(fields[4]) : "its own clock";
+    line.unreferenced = fields[1] == "local";
   } else if (fields[0] == "port" && (fields[3] == "to" || fields[4] == "to")) {
     line.kind = LogLine::Kind::kState;
     line.text = std::string(fields[0].begin(), fields.all.back().end());
+    line.unreferenced = line.text.find("SLAVE to ") != kNowhere;
   } else {
     return std::nullopt;
   }
@@ -182,7 +214,11 @@ std::string_view read_prefix_date(std::string_view prefix, LogLine& line) {
 // Host, program, tag and device together name the clock.
 void read_prefix(std::string_view prefix, LogLine& line) {
   table::Row words;
-  table::split(read_prefix_date(table::trimmed(prefix), line), table::kBlanks, words);
+  std::string rest(read_prefix_date(table::trimmed(prefix), line));
+  // The message may be quoted in a table's row.
+  std::ranges::replace_if(
+      rest, [](char mark) { return mark == ',' || mark == ';' || mark == '"'; }, ' ');
+  table::split(rest, table::kBlanks, words);
   for (const std::string_view word : words) {
     const std::string_view name = read_prefix_word(word, line);
     if (!line.clock.ends_with(name)) line.clock.append(line.clock.empty() ? "" : " ").append(name);
@@ -190,6 +226,19 @@ void read_prefix(std::string_view prefix, LogLine& line) {
 }
 
 }  // namespace
+
+void unwrap_journal_entry(std::string& line) {
+  if (line.find('{') > 1 || line.find("\"MESSAGE\"") == kNowhere) return;
+  const auto entry = nlohmann::json::parse(
+      line.substr(line.find('{'), line.rfind('}') + 1 - line.find('{')), nullptr, false);
+  const auto field = [&](const char* name) {
+    return entry.contains(name) && entry[name].is_string() ? entry[name].get<std::string>() : "";
+  };
+  const double time_us = table::parse_number(field("__REALTIME_TIMESTAMP")).value_or(0.0);
+  line = formatted("%.6f %s %s[%s]: %s", time_us * 1e-6, field("_HOSTNAME").c_str(),
+                   field("SYSLOG_IDENTIFIER").c_str(), field("_PID").c_str(),
+                   field("MESSAGE").c_str());
+}
 
 std::optional<LogLine> parse_log_line(std::string_view line, const table::Row& fields) {
   if (fields.empty() || fields[0].starts_with('#')) return std::nullopt;
@@ -205,7 +254,7 @@ std::optional<LogLine> parse_log_line(std::string_view line, const table::Row& f
       return found;
     }
   }
-  return std::nullopt;
+  return parse_ptpd(line);
 }
 
 }  // namespace driftlock::cli

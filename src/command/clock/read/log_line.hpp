@@ -1,6 +1,6 @@
 // One line of a time daemon's log: chronyd's statistics, tracking, measurements and refclocks,
-// ntpd's loopstats and peerstats, the messages of ptp4l, phc2sys and ts2phc. Whatever syslog, the
-// journal or a container has put in front is allowed. Pure.
+// ntpd's loopstats and peerstats, ptpd's statistics, the messages of ptp4l, phc2sys and ts2phc.
+// Whatever syslog, the journal or a container has put in front is allowed. Pure.
 #pragma once
 
 #include "src/command/clock/read/clock_record.hpp"
@@ -21,10 +21,14 @@ struct LogLine {
   std::string text;     // of an event; beside an offset: the server that is followed
   std::optional<table::Date> date;
   double uptime_s = kMissing;
-  std::size_t field = 0;  // of the offset, from 0
-  Reading reading;        // without its time
+  std::size_t field = 0;      // of the offset, from 0
+  Reading reading;            // without its time
+  bool unreferenced = false;  // the line says that the clock follows no master or server
   Servo servo = Servo::kLocked;
 };
+
+// Rewrites an entry of `journalctl -o json` as a plain line. Other lines stay as they are.
+void unwrap_journal_entry(std::string& line);
 
 // `fields`: the line between blanks. None where it is no such line, or cut off.
 [[nodiscard]] std::optional<LogLine> parse_log_line(std::string_view line,

@@ -19,6 +19,7 @@ std::vector<std::string> words_of(const TableHead& head, std::size_t column) {
     const bool in_word =
         std::isalpha(letter) || letter >= 0x80 || (letter == '/' && find_unit(words.back()));
     const bool hump = std::isupper(letter) && std::islower(before) && words.back().size() > 1;
+    if (std::isdigit(letter) && words.back() == "s") words.back().clear();  // "S0" is no unit
     if (!in_word || hump) words.emplace_back();
     if (in_word) words.back() += static_cast<char>(std::tolower(letter));
     before = letter;
@@ -43,6 +44,16 @@ bool holds_values(const TableHead& head, std::size_t column) {
     if (!table::is_missing(cell_at(row, column))) votes += is_value(row[column]) ? 1 : -1;
   }
   return votes > 0;
+}
+
+// A named column of 0 and 1 alone, or of durations, is an offset only if its name says so.
+bool is_no_offset(const TableHead& head, std::size_t column) {
+  if (head.layout.names.empty() || head.names_in_comment || is_called_offset(head, column))
+    return false;
+  return is_called(head, column, {"rtt", "latency", "duration", "jitter", "temperature"}) ||
+         std::ranges::all_of(head.rows, [&](const Row& row) {
+           return table::is_one_of(cell_at(row, column), {"0", "1", ""});
+         });
 }
 
 // The column's own cells decide its decimal mark, else those of the whole table.
@@ -126,8 +137,8 @@ std::optional<TimeColumn> calendar_time(const TableHead& head, const TableColumn
     }
   }
   const bool mjd = is_called(head, column.index, {"mjd"});
-  if (!mjd && (column.unit || !(first > 36'000 && first < 80'000 && pace < 0.05)))
-    return std::nullopt;
+  const bool in_days = pace < 0.05 || is_called(head, column.index, {"date", "datetime", "day"});
+  if (!mjd && (column.unit || !(first > 36'000 && first < 80'000 && in_days))) return std::nullopt;
   TimeColumn days{column, 1, false, table::kDay_s, table::seconds_of_mjd(0), kFull, "as MJD"};
   const bool whole = std::all_of(head.rows.begin(), head.rows.end(), [&](const Row& row) {
     return number(row) == std::floor(number(row));
@@ -201,10 +212,15 @@ Result<std::vector<std::size_t>> find_values(const TableHead& head) {
   std::vector<std::size_t> numeric;
   std::vector<std::size_t> offsets;
   std::vector<std::size_t> with_unit;
+  std::vector<std::size_t> others;
   for (std::size_t i = 0; i < layout.width; ++i) {
     if ((layout.time && i - layout.time->column.index < layout.time->cells) ||
         !holds_values(head, i))
       continue;
+    if (is_no_offset(head, i)) {
+      others.push_back(i);
+      continue;
+    }
     numeric.push_back(i);
     if (is_called(head, i,
                   {"rms", "sd", "std", "stddev", "max", "min", "bound", "delay", "rtt", "jitter",
@@ -225,6 +241,10 @@ Result<std::vector<std::size_t>> find_values(const TableHead& head) {
                  std::string(cell_at(head.rows[0], i)) + "\": give --column"};
   }
   if (numeric.size() == 1) return numeric;
+  if (numeric.empty() && !others.empty()) {
+    return Error{"no column is a clock's offset: logic levels or other quantities are in " +
+                 list_columns(layout, others) + " (--column overrules)"};
+  }
   if (numeric.empty()) return Error{"it has times but no values: give --column, or --separator"};
   return Error{"the offset may be in " + list_columns(layout, numeric) + ": give --column"};
 }
@@ -233,7 +253,7 @@ Result<std::vector<std::size_t>> find_values(const TableHead& head) {
 bool names_clocks(const TableHead& head, std::size_t column) {
   if (is_called(head, column,
                 {"server", "source", "host", "hostname", "peer", "port", "interface", "node",
-                 "instance", "device", "channel", "address"})) {
+                 "instance", "device", "channel", "address", "remote"})) {
     return !holds_values(head, column) || words_of(head, column).size() == 1;
   }
   if (holds_values(head, column)) return false;
@@ -249,12 +269,25 @@ bool names_clocks(const TableHead& head, std::size_t column) {
   return false;
 }
 
+void find_reference_state(TableHead& head, std::size_t column) {
+  const auto add = [&](Words names, Words values) {
+    if (!is_called(head, column, names)) return;
+    for (const std::string_view value : values)
+      head.layout.unreferenced.emplace_back(column, value);
+  };
+  add({"stratum", "st"}, {"16"});
+  add({"reach", "synchronized", "synced"}, {"0", "false", "no"});
+  add({"refid"}, {".init.", "init", ".step.", ".locl.", "00000000", "7f7f0101"});
+  add({"state", "status", "leap"}, {"listening", "faulty", "unsynchronized", "not synchronised"});
+}
+
 void find_others(TableHead& head, const SeriesOptions& options) {
   TableLayout& layout = head.layout;
   for (std::size_t i = 0; i < layout.width; ++i) {
     if (i == layout.values[0].index ||
         (layout.time && i - layout.time->column.index < layout.time->cells))
       continue;
+    find_reference_state(head, i);
     if (!layout.clock && names_clocks(head, i)) layout.clock = i;
     if (layout.delay || layout.values.size() > 1 || !is_called(head, i, {"delay"})) continue;
     const Result<TableColumn> column = column_at(head, i, options);

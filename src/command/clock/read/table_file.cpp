@@ -153,6 +153,8 @@ class TableReader {
         record.notes.push_back(counted(empty_between_, "empty line") +
                                " skipped (NaN marks a gap)");
       }
+      if (const auto rows = std::ranges::count_if(record.readings, &Reading::unreferenced))
+        record.notes.push_back(counted(rows, "unsynchronized row") + " left out");
       if (short_rows_ != 0)
         record.notes.push_back(counted(short_rows_, "short row") + " taken as missing");
       if (footer_lines_ != 0) {
@@ -189,13 +191,16 @@ class TableReader {
     if (records_.size() > kClocksMax) return "more than 256 clocks";
     short_rows_ += is_short ? 1 : 0;
     Reading reading;
+    for (const auto& [column, value] : layout_.unreferenced) {
+      if (!is_short && table::lower(cell_at(cells_, column)) == value) reading.unreferenced = true;
+    }
     if (times_) reading.time_s = static_cast<double>(times_->size() - 1);
     if (layout_.delay) {
       reading.delay_ns =
           value_at(cells_, *layout_.delay).value_or(kMissing) * layout_.delay->unit->factor;
     }
     for (std::size_t i = 0; i < layout_.values.size(); ++i) {
-      if (!is_short) reading.value = *value_at(cells_, layout_.values[i]);
+      if (!is_short && !reading.unreferenced) reading.value = *value_at(cells_, layout_.values[i]);
       records_[first + i].readings.push_back(reading);
     }
     return "";

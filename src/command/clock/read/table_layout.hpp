@@ -36,6 +36,8 @@ struct TableLayout {
   std::optional<TimeColumn> time;
   std::optional<TableColumn> delay;
   std::optional<std::size_t> clock;  // the column that says whose a row is
+  // Columns that tell of the reference, each with a value that means "not synchronized".
+  std::vector<std::pair<std::size_t, std::string>> unreferenced;
 
   // Without its comment; no cells where the line has nothing else.
   void split(std::string_view line, table::Row& cells) const;
