@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
+
+#include "src/command/clock_tools.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -14,6 +17,26 @@ bool takes_next(const CLI::App& app, const std::string& option) {
 
 bool takes_command(const std::string& subcommand) {
   return subcommand == "run" || subcommand == "lead";
+}
+
+bool is_clock_tool(const std::string& subcommand, const std::string& word) {
+  return subcommand == "clock" &&
+         std::ranges::any_of(kClockTools, [&](const ClockTool& tool) { return word == tool.name; });
+}
+
+// The common options stay with driftlock; all other words are the tool's.
+void split_for_tool(const CLI::App& app, std::span<const std::string> words, Arguments& found) {
+  bool words_only = false;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    words_only = words_only || word == "--";
+    const CLI::Option* option = words_only || !word.starts_with('-')
+                                    ? nullptr
+                                    : app.get_option_no_throw(word.substr(0, word.find('=')));
+    const bool common = option != nullptr && option != app.get_help_ptr();
+    (common ? found.own : found.command).push_back(word);
+    if (common && takes_next(app, word) && i + 1 < words.size()) found.own.push_back(words[++i]);
+  }
 }
 
 // Letters to be put in, left out or changed to make one word of the other.
@@ -63,6 +86,10 @@ Arguments arrange(const CLI::App& app, const std::vector<std::string>& given) {
       sub = find_subcommand(app, each);
       if (sub != nullptr) continue;
       found.own = given;
+      return found;
+    }
+    if (is_clock_tool(found.subcommand, each)) {
+      split_for_tool(app, std::span(given).subspan(i), found);
       return found;
     }
     if (!takes_command(found.subcommand)) continue;

@@ -10,7 +10,7 @@ namespace driftlock::cli {
 
 struct Arguments {
   std::vector<std::string> own;      // of driftlock itself
-  std::vector<std::string> command;  // of `run` and `lead`: all behind the lock's name, as it is
+  std::vector<std::string> command;  // what `run` and `lead` run; or a clock tool with its words
   std::string subcommand;            // the first word; empty: there is none
   bool timeout_behind = false;       // --timeout stands behind the subcommand
 };

@@ -12,7 +12,7 @@
 #include "src/client/blocking/client.hpp"
 #include "src/command/admin/live_clock.hpp"
 #include "src/command/arguments.hpp"
-#include "src/command/clock/commands.hpp"
+#include "src/command/clock_tools.hpp"
 #include "src/command/doctor/commands.hpp"
 #include "src/command/report.hpp"
 #include "src/command/run/hold.hpp"
@@ -188,11 +188,9 @@ void add_clock(const CommandAdder& add, Settings& settings) {
                   "socket");
   clock->add_flag("--watch", settings.watch, "a sample at each interval, until interrupted");
   add_duration(*clock, "--interval", settings.interval_ns, "from one sample to the next [1s]");
-  // The subcommands work on clocks themselves. A parent's callback comes after its child's.
-  const auto choose = [&chosen](const ClockCommand& command) {
-    chosen = [command](const Settings& given, const Report&) { return command(given.json); };
-  };
-  add_clock_commands(*clock, choose, [&settings] { return fetch_clock_recording(settings); });
+  // A parent's callback comes after its child's.
+  for (const ClockTool& tool : kClockTools)
+    CommandAdder{*clock, chosen}(tool.name, tool.help, clock_tool_command);
   add_clock_wait(*clock, settings).parse_complete_callback([&chosen] {
     chosen = clock_wait_command;
   });
@@ -290,14 +288,6 @@ int no_such_command(const CLI::App& app, const std::string& word) {
                                            : "did you mean `driftlock " + nearest + "`?";
   return Report(false).fail(kExitUsage, "usage",
                             "there is no command \"" + printable(word) + "\": " + hint);
-}
-
-// What could not be written was not said: a full disk must not pass for success.
-int after_output(int code) {
-  const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
-  if (written) return code;
-  std::fprintf(stderr, "driftlock: the output cannot be written: %s\n", std::strerror(errno));
-  return code == kExitOk ? kExitOutput : code;
 }
 
 int main_with(int argc, char** argv) {

@@ -1,4 +1,13 @@
 # The `driftlock` command. tools/driftlock links it.
+
+# Shared with driftlock-clock.
+command_common_lib = static_library('driftlock_command_common',
+  'admin/admin_socket.cpp',
+  'report.cpp',
+  'words.cpp',
+  dependencies: [base_dep, json_dep],
+  override_options: wiring)
+
 subdir('text')
 subdir('clock')
 subdir('doctor')
@@ -7,14 +16,14 @@ subdir('admin')
 
 command_lib = static_library('driftlock_command',
   'arguments.cpp',
+  'clock_tools.cpp',
   'keygen.cpp',
   'main.cpp',
   'probe.cpp',
-  'report.cpp',
   'settings.cpp',
   'signals.cpp',
-  link_with: [command_run_lib, command_admin_lib],
-  dependencies: [bpf_dep, clock_commands_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
+  link_with: [command_run_lib, command_admin_lib, command_common_lib],
+  dependencies: [bpf_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg,
   override_options: wiring)
-install_man('driftlock.1')
+install_man('driftlock.1', 'driftlock-clock.1')

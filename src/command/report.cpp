@@ -1,9 +1,13 @@
 #include "src/command/report.hpp"
 
 #include <array>
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <ctime>
 #include <nlohmann/json.hpp>
+
+#include "src/command/settings.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -15,6 +19,14 @@ std::string line_of(const nlohmann::json& object) {
 }
 
 }  // namespace
+
+// What could not be written was not said: a full disk must not pass for success.
+int after_output(int code) {
+  const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
+  if (written) return code;
+  std::fprintf(stderr, "driftlock: the output cannot be written: %s\n", std::strerror(errno));
+  return code == kExitOk ? kExitOutput : code;
+}
 
 void Report::result(const nlohmann::json& object, const std::string& text) const {
   std::printf("%s\n", json_ ? line_of(object).c_str() : text.c_str());

@@ -33,4 +33,7 @@ class Report {
 // "1.234 ms"
 [[nodiscard]] std::string format_duration(Nanoseconds duration_ns);
 
+// Flushes the standard output, and returns the exit code.
+[[nodiscard]] int after_output(int code);
+
 }  // namespace driftlock::cli

@@ -3,4 +3,5 @@ test('site', find_program('python3'), args: [files('site_test.py'), meson.projec
   timeout: 300)
 test('commands', find_program('python3'),
   args: [files('commands_test.py'), meson.project_source_root(), meson.project_build_root()],
-  depends: [driftlockd, driftlock_exe, driftlock_sim], suite: 'docs', is_parallel: false, timeout: 1800)
+  depends: [driftlockd, driftlock_exe, driftlock_clock_exe, driftlock_sim],
+  suite: 'docs', is_parallel: false, timeout: 1800)

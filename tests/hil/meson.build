@@ -7,7 +7,7 @@ lab_environment = {'PYTHONPATH': meson.project_source_root() / 'tests/integratio
 foreach name : ['ptp', 'dpdk', 'cluster', 'keepers']
   test('hil_' + name, python,
     args: [files(name + '_test.py'), meson.current_build_dir() / 'lab', driftlockd, driftlock_exe,
-           witness, igb_latch, lock_storm, cluster_storm],
+           witness, igb_latch, lock_storm, cluster_storm, driftlock_clock_exe],
     env: lab_environment, suite: 'hil', is_parallel: false, timeout: 1800)
 endforeach
 test('hil_service', python,

@@ -193,10 +193,13 @@ test('linuxptp_config', python,
 test('chrony', python, args: [files('clocks/chrony_test.py'), clock_watch],
   suite: 'integration', is_parallel: false, timeout: 180)
 test('ptp4l', python, args: [files('clocks/ptp4l_test.py'), clock_watch, driftlock_exe],
+  depends: driftlock_clock_exe,
   suite: 'integration', is_parallel: false, timeout: 180)
 test('clock_files', python, args: [files('clocks/clock_files_test.py'), driftlock_exe],
+  depends: driftlock_clock_exe,
   suite: 'integration', timeout: 180)
 test('clock_live', python, args: [files('clocks/clock_live_test.py'), driftlockd, driftlock_exe],
+  depends: driftlock_clock_exe,
   suite: 'integration', is_parallel: false, timeout: 180)
 clock_truth = executable('clock_truth', 'programs/clock_truth.cpp', override_options: wiring,
   dependencies: [base_dep, driftlock_clock_dep])

@@ -52,7 +52,7 @@ def install_by_meson(build, root):
 
 
 def check_contents(root):
-    for path in ("/usr/sbin/driftlockd", "/usr/bin/driftlock", "/usr/include/driftlock.h",
+    for path in ("/usr/sbin/driftlockd", "/usr/bin/driftlock", "/usr/bin/driftlock-clock", "/usr/include/driftlock.h",
                  "/usr/include/driftlock_clock.h", "/lib/systemd/system/driftlockd.service",
                  "/lib/systemd/system/driftlock-ptp4l@.service",
                  "/lib/systemd/system/driftlock-phc2sys@.service",

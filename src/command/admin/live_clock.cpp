@@ -1,13 +1,11 @@
 #include "src/command/admin/live_clock.hpp"
 
-#include <sodium/utils.h>
-
 #include <chrono>
 
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
-#include "src/command/clock/words.hpp"
 #include "src/command/signals.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -121,21 +119,6 @@ int clock_wait_command(const Settings& settings, const Report& report) {
     const auto signal = signals.wait(std::min(kPauseNs, left_ns));
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
-}
-
-Result<std::string> fetch_clock_recording(const Settings& settings) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "clock_recording"}});
-  if (!answer.ok()) return answer.error();
-  const std::string encoded = text(answer.value(), "recording");
-  std::string bytes(encoded.size(), '\0');
-  std::size_t size = 0;
-  if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(),
-                        encoded.data(), encoded.size(), nullptr, &size, nullptr,
-                        sodium_base64_VARIANT_ORIGINAL) != 0) {
-    return Error{"the node's answer holds no recording"};
-  }
-  bytes.resize(size);
-  return bytes;
 }
 
 }  // namespace driftlock::cli

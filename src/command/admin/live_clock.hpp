@@ -1,5 +1,4 @@
-// The clock of the running node, by its admin socket: its story in words, waiting for it, and its
-// recent samples.
+// The clock of the running node, by its admin socket: its story in words, and waiting for it.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -16,8 +15,5 @@ namespace driftlock::cli {
 
 // driftlock clock wait
 [[nodiscard]] int clock_wait_command(const Settings& settings, const Report& report);
-
-// A compact recording of what the node has in memory.
-[[nodiscard]] Result<std::string> fetch_clock_recording(const Settings& settings);
 
 }  // namespace driftlock::cli

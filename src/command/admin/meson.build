@@ -1,5 +1,4 @@
 command_admin_lib = static_library('driftlock_command_admin',
-  'admin_socket.cpp',
   'ask.cpp',
   'clock_evidence.cpp',
   'cluster.cpp',

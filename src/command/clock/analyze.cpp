@@ -7,7 +7,7 @@
 #include "src/command/clock/output.hpp"
 #include "src/command/clock/plot.hpp"
 #include "src/command/clock/replay/stability.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -1,5 +1,4 @@
-#include "src/command/clock/commands.hpp"
-
+// driftlock-clock: its subcommands, their options, and main().
 #include <CLI/CLI.hpp>
 #include <memory>
 
@@ -7,12 +6,17 @@
 #include "src/command/clock/record.hpp"
 #include "src/command/clock/replay_command.hpp"
 #include "src/command/clock/report_command.hpp"
+#include "src/command/clock_tools.hpp"
 
 namespace driftlock::cli {
 namespace {
 
+using ClockCommand = std::function<int(bool json)>;
+using ChooseClockCommand = std::function<void(ClockCommand)>;
+
 constexpr const char* kFileHelp =
-    "a log of chronyd, ntpd, ptp4l, phc2sys or ts2phc, a Stable32 or TimeLab file, a table, a "
+    "a log of chronyd, ntpd, ptpd, ptp4l, phc2sys or ts2phc, a Stable32 or TimeLab file, a table, "
+    "a "
     "column of values or a recording; - is the standard input";
 
 void add_series_options(CLI::App& app, SeriesOptions& series) {
@@ -41,11 +45,9 @@ void add_series_options(CLI::App& app, SeriesOptions& series) {
       ->check(CLI::IsMember({"dmy", "mdy"}));
 }
 
-void add_report(CLI::App& clock, const ChooseClockCommand& choose, const FetchRecording& fetch) {
+void add_report(CLI::App& clock, const ChooseClockCommand& choose, const Settings& settings) {
   auto options = std::make_shared<ReportOptions>();
-  CLI::App* app = clock.add_subcommand(
-      "report", "an HTML page and a PNG of the clocks in files, or of the running node");
-  app->fallthrough();
+  CLI::App* app = clock.get_subcommand("report");
   app->add_option("files", options->files, kFileHelp);
   app->add_option("--out,-o", options->out, "the page; the picture is beside it, as .png")
       ->capture_default_str();
@@ -55,15 +57,14 @@ void add_report(CLI::App& clock, const ChooseClockCommand& choose, const FetchRe
   app->add_flag("--no-png", options->no_png, "the page alone");
   app->add_option("--font", options->font, "TrueType file for the picture [DejaVu Sans]");
   add_series_options(*app, options->series);
-  app->parse_complete_callback([choose, options, fetch] {
-    choose([options, fetch](bool json) { return report_command(*options, fetch, json); });
+  app->parse_complete_callback([choose, options, &settings] {
+    choose([options, &settings](bool) { return report_command(*options, settings); });
   });
 }
 
 void add_analyze(CLI::App& clock, const ChooseClockCommand& choose) {
   auto options = std::make_shared<AnalyzeOptions>();
-  CLI::App* app = clock.add_subcommand("analyze", "stability of a recorded clock: ADEV to MTIE");
-  app->fallthrough();
+  CLI::App* app = clock.get_subcommand("analyze");
   app->add_option("file", options->series.file, kFileHelp)->required();
   add_series_options(*app, options->series);
   app->add_option("--averaging", options->averaging, "averaging factors, 1,2,10 [octaves]")
@@ -77,11 +78,7 @@ void add_analyze(CLI::App& clock, const ChooseClockCommand& choose) {
 void add_replay(CLI::App& clock, const ChooseClockCommand& choose) {
   auto options = std::make_shared<ReplayCommandOptions>();
   auto outliers = std::make_shared<std::vector<double>>();
-  CLI::App* app =
-      clock.add_subcommand("replay",
-                           "run the clock model over a recorded oscillator and score its "
-                           "forecasts; of a compact recording, make the node's decisions again");
-  app->fallthrough();
+  CLI::App* app = clock.get_subcommand("replay");
   app->add_option("file", options->series.file, kFileHelp)->required();
   add_series_options(*app, options->series);
   ReplayOptions& replay = options->replay;
@@ -115,9 +112,7 @@ void add_replay(CLI::App& clock, const ChooseClockCommand& choose) {
 
 void add_simulate(CLI::App& clock, const ChooseClockCommand& choose) {
   auto options = std::make_shared<SimulateOptions>();
-  CLI::App* app = clock.add_subcommand(
-      "simulate", "a long simulated run with faults; exit code 1 where the hard bound failed");
-  app->fallthrough();
+  CLI::App* app = clock.get_subcommand("simulate");
   app->add_option("--samples", options->run.samples, "how many")->capture_default_str();
   app->add_option("--noise-type", options->noise,
                   "all, white-phase, white-frequency, flicker-frequency, random-walk-frequency or "
@@ -134,8 +129,7 @@ void add_simulate(CLI::App& clock, const ChooseClockCommand& choose) {
 
 void add_record(CLI::App& clock, const ChooseClockCommand& choose) {
   auto options = std::make_shared<RecordOptions>();
-  CLI::App* app = clock.add_subcommand("record", "write the samples of this machine's source");
-  app->fallthrough();
+  CLI::App* app = clock.get_subcommand("record");
   app->add_option("--ptp4l-events", options->ptp4l_events,
                   "also ptp4l's event timestamps: the path in its slave_event_monitor");
   app->add_option("--source", options->source, "system, chrony, or phc:/dev/ptpN")
@@ -153,15 +147,37 @@ void add_record(CLI::App& clock, const ChooseClockCommand& choose) {
       [choose, options] { choose([options](bool) { return record_command(*options); }); });
 }
 
-}  // namespace
-
-void add_clock_commands(CLI::App& clock, const ChooseClockCommand& choose,
-                        const FetchRecording& fetch) {
-  add_report(clock, choose, fetch);
+int run_clock_tool(int argc, char** argv) {
+  Settings settings;
+  CLI::App clock("Record, analyze and replay clocks.", "driftlock clock");
+  clock.require_subcommand(1);
+  clock.add_flag("--json", settings.json, "one JSON object per line");
+  clock.add_option("--admin", settings.admin, "the node's admin socket");
+  clock.add_option("--timeout-ns", settings.timeout_ns, "how long to wait for its answer");
+  for (const ClockTool& tool : kClockTools)
+    clock.add_subcommand(tool.name, tool.help)->fallthrough();
+  ClockCommand chosen;
+  const ChooseClockCommand choose = [&chosen](ClockCommand command) {
+    chosen = std::move(command);
+  };
+  add_report(clock, choose, settings);
   add_analyze(clock, choose);
   add_replay(clock, choose);
   add_simulate(clock, choose);
   add_record(clock, choose);
+  try {
+    clock.parse(argc, argv);
+    return chosen(settings.json);
+  } catch (const CLI::ParseError& error) {
+    return clock.exit(error) == 0 ? kExitOk : kExitUsage;
+  } catch (const std::bad_alloc&) {
+    return Report(false).fail(kExitUsage, "memory", "the record does not fit in memory");
+  }
 }
 
+}  // namespace
 }  // namespace driftlock::cli
+
+int main(int argc, char** argv) {
+  return driftlock::cli::after_output(driftlock::cli::run_clock_tool(argc, argv));
+}

@@ -33,12 +33,12 @@ clock_workbench_lib = static_library('driftlock_clock_workbench',
   'report/html.cpp',
   'report/png.cpp',
   'series.cpp',
-  'words.cpp',
   include_directories: root_include,
-  dependencies: [clock_replay_dep, text_dep, stb_dep])
-clock_workbench_dep = declare_dependency(link_with: clock_workbench_lib, dependencies: [clock_replay_dep, text_dep])
+  dependencies: [clock_replay_dep, text_dep, stb_dep, json_dep])
+clock_workbench_dep = declare_dependency(link_with: [clock_workbench_lib, command_common_lib],
+  dependencies: [clock_replay_dep, text_dep])
 
-# The clock subcommands of the driftlock command.
+# The program driftlock-clock. tools/driftlock links it.
 clock_commands_lib = static_library('driftlock_clock_commands',
   'analyze.cpp',
   'commands.cpp',
@@ -47,7 +47,5 @@ clock_commands_lib = static_library('driftlock_clock_commands',
   'replay_command.cpp',
   'report_command.cpp',
   include_directories: root_include,
-  override_options: ['optimization=0'],  # options and printing: quicker to build, no slower to run
-  dependencies: [clock_workbench_dep, hw_dep, cli11_dep, json_dep])
-clock_commands_dep = declare_dependency(link_with: clock_commands_lib,
-  dependencies: [clock_workbench_dep, hw_dep, cli11_dep, sodium_dep])
+  override_options: wiring,
+  dependencies: [clock_workbench_dep, hw_clock_dep, cli11_dep, json_dep, sodium_dep])

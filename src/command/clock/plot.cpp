@@ -5,7 +5,7 @@
 #include <cmath>
 #include <cstdio>
 
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "src/command/clock/analysis/decisions.hpp"
 #include "src/command/clock/output.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

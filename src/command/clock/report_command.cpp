@@ -1,22 +1,38 @@
 #include "src/command/clock/report_command.hpp"
 
+#include <sodium/utils.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 
+#include "src/command/admin/admin_socket.hpp"
 #include "src/command/clock/output.hpp"
 #include "src/command/clock/report/document.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
 
 using nlohmann::json;
 constexpr const char* kReportCommand = "report";
-constexpr int kExitUnreachable = 3;
 constexpr std::size_t kForecastValuesMax =
     250'000;  // of a report: the model takes most of its time
+
+Result<std::string> fetch_clock_recording(const Settings& settings) {
+  const AdminAnswer answer = ask_admin(settings, {{"command", "clock_recording"}});
+  if (!answer.ok()) return answer.error();
+  const std::string encoded = text(answer.value(), "recording");
+  std::string bytes(encoded.size(), '\0');
+  std::size_t size = 0;
+  if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(),
+                        encoded.data(), encoded.size(), nullptr, &size, nullptr,
+                        sodium_base64_VARIANT_ORIGINAL) != 0) {
+    return Error{"the node's answer holds no recording"};
+  }
+  bytes.resize(size);
+  return bytes;
+}
 
 Result<ClockRecords> read_files(const ReportOptions& options) {
   ClockRecords all;
@@ -122,9 +138,9 @@ int report(Result<ClockRecords> records, const ReportOptions& options, bool as_j
 
 }  // namespace
 
-int report_command(const ReportOptions& options, const FetchRecording& fetch, bool json) {
-  if (!options.files.empty()) return report(read_files(options), options, json);
-  Result<std::string> recording = fetch();
+int report_command(const ReportOptions& options, const Settings& settings) {
+  if (!options.files.empty()) return report(read_files(options), options, settings.json);
+  Result<std::string> recording = fetch_clock_recording(settings);
   if (!recording.ok()) {
     tell(kReportCommand, "no file is named (- is the standard input), so the node was asked: " +
                              recording.error().message);
@@ -132,7 +148,7 @@ int report_command(const ReportOptions& options, const FetchRecording& fetch, bo
   }
   SeriesOptions series = options.series;
   series.file = "live node";
-  return report(ClockFile(series, std::move(*recording)).read(), options, json);
+  return report(ClockFile(series, std::move(*recording)).read(), options, settings.json);
 }
 
 }  // namespace driftlock::cli

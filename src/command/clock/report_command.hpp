@@ -1,8 +1,8 @@
 // driftlock clock report: a page and a picture of the clocks in some files, or of the running node.
 #pragma once
 
-#include "src/command/clock/commands.hpp"
 #include "src/command/clock/series.hpp"
+#include "src/command/settings.hpp"
 
 namespace driftlock::cli {
 
@@ -14,7 +14,6 @@ struct ReportOptions {
   std::string font;
   double lease_ms = 100.0;
 };
-[[nodiscard]] int report_command(const ReportOptions& options, const FetchRecording& fetch,
-                                 bool json);
+[[nodiscard]] int report_command(const ReportOptions& options, const Settings& settings);
 
 }  // namespace driftlock::cli

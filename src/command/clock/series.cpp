@@ -3,7 +3,7 @@
 #include "src/clock/recording.hpp"
 #include "src/command/clock/read/formats.hpp"
 #include "src/command/clock/read/table_layout.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -80,13 +80,14 @@ systemd-tmpfiles --create driftlockd.conf
 %dir %{_sysconfdir}/driftlock
 %config(noreplace) %{_sysconfdir}/driftlock/*
 %{_bindir}/driftlock
+%{_bindir}/driftlock-clock
 %{_sbindir}/driftlockd
 %{_prefix}/lib/systemd/system/driftlock*.service
 %{_prefix}/lib/sysusers.d/driftlock.conf
 %{_prefix}/lib/tmpfiles.d/driftlockd.conf
 %{_datadir}/driftlock
 %{_datadir}/bash-completion/completions/driftlock
-%{_mandir}/man1/driftlock.1*
+%{_mandir}/man1/driftlock*.1*
 %{_mandir}/man8/driftlockd.8*
 %endif
 

@@ -1,6 +1,6 @@
 #include "src/command/clock/analysis/assessment.hpp"
 
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

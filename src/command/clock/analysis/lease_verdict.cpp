@@ -2,7 +2,7 @@
 // the next is served e late. A clock is good enough where those 2 e, at the record's worst, are no
 // more than a tenth of the lease.
 #include "src/command/clock/analysis/assessment.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <numbers>
 
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <span>
 
-#include "src/command/clock/words.hpp"
 #include "src/command/text/cells.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

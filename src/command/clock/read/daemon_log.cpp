@@ -3,7 +3,7 @@
 
 #include "src/command/clock/read/formats.hpp"
 #include "src/command/clock/read/log_line.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

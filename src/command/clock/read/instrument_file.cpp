@@ -1,7 +1,7 @@
 // Files with a header that says what their values are: TimeLab's .tim, Stable32's .phd and .frd.
 #include "src/command/clock/read/formats.hpp"
-#include "src/command/clock/words.hpp"
 #include "src/command/text/cells.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

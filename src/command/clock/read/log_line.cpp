@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

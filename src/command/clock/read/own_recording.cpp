@@ -4,8 +4,8 @@
 
 #include "src/command/clock/read/formats.hpp"
 #include "src/command/clock/read/recording_reader.hpp"
-#include "src/command/clock/words.hpp"
 #include "src/command/text/cells.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

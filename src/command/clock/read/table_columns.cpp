@@ -2,7 +2,7 @@
 #include <cctype>
 
 #include "src/command/clock/read/table_layout.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

@@ -1,7 +1,7 @@
 #include "src/command/clock/report/chart.hpp"
 
 #include "src/command/clock/statistics.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

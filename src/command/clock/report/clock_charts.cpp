@@ -1,6 +1,6 @@
 // The charts of a report. Their size does not depend on the record's length.
 #include "src/command/clock/report/document.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

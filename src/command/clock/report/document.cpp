@@ -1,6 +1,6 @@
 #include "src/command/clock/report/document.hpp"
 
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -73,9 +73,9 @@ Table event_table(const ClockRecord& record) {
 
 Table forecast_table(const Assessment& clock) {
   Table table{"Forecasts",
-              {{"ahead", "made", "rms error", "bound", "held"}},
+              {{"ahead", "made", "rms error", "bound", "held", "stated"}},
               "driftlock's clock model, run over this record. Its statistical bound should hold "
-              "99.9% of the time."};
+              "as often as stated, which is less in a short record."};
   if (clock.forecast_stride > 1) {
     table.note += formatted(" One value in %zu was used; driftlock clock replay uses all.",
                             clock.forecast_stride);
@@ -85,7 +85,8 @@ Table forecast_table(const Assessment& clock) {
   for (const HorizonResult& at : clock.forecasts.horizons) {
     table.rows.push_back({time_text(at.horizon_s * 1e9), std::to_string(at.forecasts),
                           time_text(at.rms_ns), time_text(at.statistical_half_width_ns),
-                          formatted("%.3f%%", 100 * at.statistical_coverage)});
+                          formatted("%.3f%%", 100 * at.statistical_coverage),
+                          formatted("%.1f%%", 100 * at.stated_coverage)});
   }
   return table;
 }

@@ -1,7 +1,7 @@
 // A chart stretches with the page while its labels keep their size: lines are in an inner SVG that
 // is scaled, labels are placed in percent.
 #include "src/command/clock/report/document.hpp"
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

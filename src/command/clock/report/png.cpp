@@ -2,8 +2,8 @@
 // and charts.
 #include "src/command/clock/report/canvas.hpp"
 #include "src/command/clock/report/document.hpp"
-#include "src/command/clock/words.hpp"
 #include "src/command/text/cells.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {

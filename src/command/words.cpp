@@ -1,4 +1,4 @@
-#include "src/command/clock/words.hpp"
+#include "src/command/words.hpp"
 
 #include <cmath>
 #include <cstdarg>
