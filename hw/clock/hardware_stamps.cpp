@@ -21,6 +21,20 @@ StampReading paired(const PairedReading& device, const PairedReading& phc, doubl
 
 }  // namespace
 
+StampRules stamp_rules(std::string_view driver) {
+  if (driver.find("mlx5") != std::string_view::npos) {
+    return {false, true,
+            ": under flow isolation mlx5 needs REAL_TIME_CLOCK_ENABLE=1 (mlxconfig), and "
+            "port.stamps_phc"};
+  }
+  if (driver == "net_ice" || driver == "net_igc") {
+    return {true, driver == "net_ice",
+            ": set port.stamps_phc if the kernel keeps this card's PHC; if not, port.stamps = "
+            "\"counter\" starts the card's timer"};
+  }
+  return {false, false, ": if the stamps are a PHC's nanoseconds, set port.stamps = \"phc\""};
+}
+
 HardwareStamps::HardwareStamps(HardwareStampsOptions options, Read device, Read phc)
     : options_(std::move(options)),
       device_(std::move(device)),
@@ -66,7 +80,10 @@ Status HardwareStamps::judge(std::span<const StampReading> against_phc,
                              std::size_t phc_readings) {
   if (options_.policy == StampPolicy::kPhc) return judge_phc(against_phc, phc_readings);
   if (against_ticks.empty()) {
-    return Error{"the NIC stamps packets but its clock cannot be read"};
+    if (options_.policy == StampPolicy::kAuto && options_.rules.may_be_phc && phc_)
+      return judge_phc(against_phc, phc_readings);
+    return Error{std::string("the NIC stamps packets but its clock cannot be read") +
+                 options_.rules.advice};
   }
   Status even =
       check_stamp_clock(against_ticks, {StampUnit::kCounter, 64}, "this machine's tick counter");

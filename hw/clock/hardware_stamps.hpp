@@ -30,11 +30,21 @@ struct PairedReading {
   std::uint64_t width_ticks = 0;
 };
 
+// How a DPDK driver's receive stamps are related to time (docs/nics.md).
+struct StampRules {
+  // rte_eth_timesync_read_time reads the stamps' clock; rte_eth_read_clock may be the system's.
+  bool by_timesync = false;
+  bool may_be_phc = false;  // `auto` tries the PHC if the driver's clock cannot be read
+  const char* advice = "";  // if neither can be read
+};
+[[nodiscard]] StampRules stamp_rules(std::string_view driver);
+
 struct HardwareStampsOptions {
   StampPolicy policy = StampPolicy::kAuto;
   unsigned bits = 64;           // of the stamps, where they are the PHC's nanoseconds
   std::string phc = "the PHC";  // its name, for messages
   double ns_per_tick = 1.0;
+  StampRules rules{};
 };
 
 class HardwareStamps {

@@ -4,9 +4,11 @@
 #include <rte_flow.h>
 #include <rte_mbuf.h>
 #include <rte_mbuf_dyn.h>
+#include <rte_version.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstring>
 #include <ctime>
 
@@ -69,12 +71,28 @@ void retire_buffers_beyond_umem(rte_mempool* pool) {
   rte_mempool_generic_put(pool, buffers.data(), static_cast<unsigned>(buffers.size()), nullptr);
 }
 
-// Stamps turn the vector receive path of some drivers off (ice, iavf). With `auto` they are used
-// only where the NIC's clock can be read.
-bool uses_stamps(std::uint16_t port_id, StampPolicy policy) {
-  std::uint64_t count = 0;
-  if (policy == StampPolicy::kAuto) return rte_eth_read_clock(port_id, &count) != -ENOTSUP;
-  return policy != StampPolicy::kOff;
+std::atomic<bool> reset_wanted{false};  // writer: DPDK's interrupt thread
+
+int note_reset(std::uint16_t /*port*/, rte_eth_event_type /*event*/, void* /*own*/,
+               void* /*result*/) {
+  reset_wanted = true;
+  return 0;
+}
+
+// DPDK ignores a second registration of the same callback.
+void watch_for_resets() {
+  rte_eth_dev_callback_register(RTE_ETH_ALL, RTE_ETH_EVENT_INTR_RESET, note_reset, nullptr);
+#if RTE_VERSION >= RTE_VERSION_NUM(22, 11, 0, 0)
+  rte_eth_dev_callback_register(RTE_ETH_ALL, RTE_ETH_EVENT_RECOVERY_FAILED, note_reset, nullptr);
+#endif
+}
+
+bool read_stamp_clock(std::uint16_t port_id, const StampRules& rules, std::uint64_t& count) {
+  if (!rules.by_timesync) return rte_eth_read_clock(port_id, &count) == 0;
+  timespec now{};
+  if (rte_eth_timesync_read_time(port_id, &now) != 0) return false;
+  count = static_cast<std::uint64_t>(now.tv_sec) * kSecond + now.tv_nsec;
+  return true;
 }
 
 }  // namespace
@@ -106,6 +124,7 @@ Result<std::shared_ptr<DpdkDevice>> DpdkDevice::open(const DpdkPortOptions& opti
         "DPDK has no device " + options.device +
         "; check its name and arguments, and that its driver is installed (librte-meta-net)"};
   }
+  watch_for_resets();
   const Status configured = device->configure(options, queues);
   if (!configured.ok()) return configured.error();
   return device;
@@ -122,9 +141,15 @@ Status DpdkDevice::configure(const DpdkPortOptions& options, std::uint16_t queue
                  std::to_string(std::min(info.max_rx_queues, info.max_tx_queues)) +
                  " queues: too few for port.lcores = " + std::to_string(queues)};
   }
+  if (rte_flow_error error{}; options.isolated) {  // before all else, as the drivers want it
+    result = rte_flow_isolate(port_id, 1, &error);
+    if (result != 0) return device_error(device, "cannot leave the kernel its traffic", result);
+  }
+  rules_ = stamp_rules(info.driver_name);
   rte_eth_conf conf{};
   std::uint64_t wanted = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
-  if (uses_stamps(port_id, options.stamps.policy)) wanted |= RTE_ETH_RX_OFFLOAD_TIMESTAMP;
+  if ((info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_TIMESTAMP) != 0 && wants_stamps(options))
+    wanted |= RTE_ETH_RX_OFFLOAD_TIMESTAMP;
   if (options.vlan != 0) wanted |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
   conf.rxmode.offloads = info.rx_offload_capa & wanted;
   conf.txmode.offloads = info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
@@ -139,10 +164,6 @@ Status DpdkDevice::configure(const DpdkPortOptions& options, std::uint16_t queue
     if (conf.rx_adv_conf.rss_conf.rss_hf != 0) conf.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
   }
   conf.intr_conf.rxq = options.interrupts ? 1 : 0;
-  if (rte_flow_error error{}; options.isolated) {  // before all else, as the drivers want it
-    result = rte_flow_isolate(port_id, 1, &error);
-    if (result != 0) return device_error(device, "cannot leave the kernel its traffic", result);
-  }
   result = rte_eth_dev_configure(port_id, queues, queues, &conf);
   if (result != 0) {
     return device_error(device, "refuses " + std::to_string(queues) + " queues each way", result);
@@ -231,8 +252,30 @@ Status DpdkDevice::steer(const DpdkPortOptions& options, std::uint16_t queues) {
   return done();
 }
 
-// Nothing here writes to the device: rte_eth_timesync_enable would reset a PHC that the kernel's
-// ptp4l shares.
+// The timers of ice and igc read the same until somebody starts them.
+bool DpdkDevice::has_running_clock() const {
+  const std::optional<PairedReading> first = read_clock();
+  const std::optional<PairedReading> second = read_clock();
+  return first && second && (!rules_.by_timesync || first->value != second->value);
+}
+
+// Stamps turn the vector receive path of some drivers off (ice, iavf), so `auto` asks for them only
+// if they can be related to time.
+bool DpdkDevice::wants_stamps(const DpdkPortOptions& options) {
+  if (options.stamps.policy != StampPolicy::kAuto)
+    return options.stamps.policy != StampPolicy::kOff;
+  std::uint64_t count = 0;
+  const bool readable = rules_.by_timesync
+                            ? has_running_clock()
+                            : rte_eth_read_clock(traits_.port_id, &count) != -ENOTSUP;
+  if (readable || (rules_.may_be_phc && options.read_phc)) return true;
+  remarks_.push_back("the stamps of " + options.device +
+                     " are not used, since its clock cannot be read" + rules_.advice);
+  return false;
+}
+
+// rte_eth_timesync_enable resets a PHC that the kernel's ptp4l may share. It is called only if the
+// operator says that the stamps are a counter, and no PHC is known.
 Status DpdkDevice::enable_hardware_stamps(const DpdkPortOptions& options, bool offered) {
   if (!offered) {
     const StampPolicy policy = options.stamps.policy;
@@ -241,8 +284,13 @@ Status DpdkDevice::enable_hardware_stamps(const DpdkPortOptions& options, bool o
   }
   HardwareStampsOptions stamps = options.stamps;
   stamps.ns_per_tick = nominal_ns_per_tick();
-  std::uint64_t count = 0;
-  const bool readable = rte_eth_read_clock(traits_.port_id, &count) == 0;
+  stamps.rules = rules_;
+  if (rules_.by_timesync && stamps.policy == StampPolicy::kCounter && !options.read_phc &&
+      !has_running_clock()) {
+    const int result = rte_eth_timesync_enable(traits_.port_id);
+    if (result != 0) return device_error(options.device, "does not start its timer", result);
+  }
+  const bool readable = has_running_clock();
   stamps_.emplace(stamps,
                   readable ? HardwareStamps::Read([this] { return read_clock(); }) : nullptr,
                   options.read_phc);
@@ -261,7 +309,7 @@ std::optional<PairedReading> DpdkDevice::read_clock() const {
   for (int attempt = 0; attempt < 5; ++attempt) {
     std::uint64_t device = 0;
     const std::uint64_t before = read_ticks();
-    if (rte_eth_read_clock(traits_.port_id, &device) != 0) return std::nullopt;
+    if (!read_stamp_clock(traits_.port_id, rules_, device)) return std::nullopt;
     const std::uint64_t width = read_ticks() - before;
     if (!best || width < best->width_ticks) best = {device, before + width / 2, width};
   }
@@ -289,6 +337,10 @@ bool DpdkDevice::has_link() const {
   rte_eth_link link{};
   return rte_eth_link_get_nowait(traits_.port_id, &link) != 0 ||
          link.link_status == RTE_ETH_LINK_UP;
+}
+
+bool DpdkDevice::needs_reset() {
+  return reset_wanted;
 }
 
 bool DpdkDevice::is_removed() const {

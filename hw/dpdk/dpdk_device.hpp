@@ -84,6 +84,8 @@ class DpdkDevice {
   [[nodiscard]] std::uint64_t drops() const;  // by the device: no buffer, or a damaged frame
   [[nodiscard]] bool has_link() const;
   [[nodiscard]] bool is_removed() const;
+  // A device of this process, or of its bond, has lost its queues: a VF does if its PF is reset.
+  [[nodiscard]] static bool needs_reset();
   [[nodiscard]] const std::vector<std::string>& remarks() const { return remarks_; }
 
  private:
@@ -92,11 +94,14 @@ class DpdkDevice {
   [[nodiscard]] Status open_queues(const DpdkPortOptions& options, std::uint16_t queues);
   [[nodiscard]] Status start(const DpdkPortOptions& options, std::uint64_t receive_offloads);
   void open_filters(const DpdkPortOptions& options, std::uint64_t receive_offloads);
+  [[nodiscard]] bool wants_stamps(const DpdkPortOptions& options);
+  [[nodiscard]] bool has_running_clock() const;
   [[nodiscard]] Status enable_hardware_stamps(const DpdkPortOptions& options, bool offered);
   [[nodiscard]] std::optional<PairedReading> read_clock() const;
 
   const std::shared_ptr<const DpdkPool> pool_;
   Traits traits_;
+  StampRules rules_;
   bool configured_ = false;
   bool started_ = false;
   std::optional<HardwareStamps> stamps_;  // where the NIC offers any

@@ -48,6 +48,7 @@ Status DpdkWatch::turn() {
     seconds_up_ = 0;
     return done();
   }
+  tell_of_stamps();
   tell_of_neighbours();
   for (const frame::ControlFrame& frame : port_.host().frames_due(seconds_up_++)) port_.post(frame);
   return done();
@@ -55,6 +56,8 @@ Status DpdkWatch::turn() {
 
 Status DpdkWatch::check_unchanged() const {
   if (port_.device().is_removed()) return Error{options_.device + " was removed"};
+  if (DpdkDevice::needs_reset())
+    return Error{options_.device + " was reset, by its physical function or its firmware"};
   if (Status unchanged = shared_ ? shared_->check_unchanged() : done(); !unchanged.ok())
     return unchanged;
   const IpHostOptions now = host_options(options_);
@@ -63,6 +66,17 @@ Status DpdkWatch::check_unchanged() const {
     return Error{"the kernel has taken or given up the address " + options_.address};
   }
   return done();
+}
+
+void DpdkWatch::tell_of_stamps() {
+  const DpdkPortCounters& counters = port_.counters();
+  if (told_of_stamps_ || counters.stamps_out_of_range.read() <= counters.received.read() / 2 + 8)
+    return;
+  told_of_stamps_ = true;
+  log_line(LogLevel::kWarning,
+           "port: most of the NIC's stamps do not fit its clock, and the TSC replaces them; check "
+           "port.stamps_phc, and on mlx5 REAL_TIME_CLOCK_ENABLE",
+           {{"device", options_.device}});
 }
 
 void DpdkWatch::tell_of_neighbours() {

@@ -24,12 +24,14 @@ class DpdkWatch final : public PortWatch {
 
  private:
   [[nodiscard]] Status check_unchanged() const;
+  void tell_of_stamps();
   void tell_of_neighbours();
 
   const Options::Port options_;
   const IpHostOptions host_;
   DpdkPort& port_;
   const std::unique_ptr<SharedInterface> shared_;
+  bool told_of_stamps_ = false;
   std::uint64_t seconds_up_ = 0;
 };
 

@@ -206,6 +206,23 @@ TEST(HardwareStamps, MapsByThePhcWhereTheNicsClockCannotBeRead) {
   EXPECT_NE(automatic.remark().find("cannot be read"), std::string::npos);
 }
 
+TEST(HardwareStamps, AnIsolatedMlx5OrAnIceIsMappedByThePhcOrSaysWhatItNeeds) {
+  EXPECT_TRUE(stamp_rules("net_ice").by_timesync);
+  EXPECT_FALSE(stamp_rules("mlx5_pci").by_timesync);
+  for (const char* driver : {"mlx5_pci", "mlx5_auxiliary", "net_ice"}) {
+    Bench bench;
+    HardwareStampsOptions options = stamp_options(StampPolicy::kAuto);
+    options.rules = stamp_rules(driver);
+    HardwareStamps by_phc(options, nullptr, bench.phc());
+    ASSERT_TRUE(by_phc.open(bench.pause()).ok());
+    EXPECT_TRUE(by_phc.used() && by_phc.map().valid()) << driver;
+    HardwareStamps alone(options, nullptr, nullptr);
+    ASSERT_TRUE(alone.open(bench.pause()).ok());
+    EXPECT_FALSE(alone.used());
+    EXPECT_NE(alone.remark().find("port.stamps_phc"), std::string::npos) << driver;
+  }
+}
+
 TEST(HardwareStamps, ReadsASlowDeviceSeldom) {
   Bench bench;
   int reads = 0;
