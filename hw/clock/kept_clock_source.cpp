@@ -35,7 +35,8 @@ Result<Nanoseconds> judge_silent_keeper(ClockKeeper keeper, const KernelClockSta
     return Error{who(keeper) + " slews it, from an offset that nobody states"};
   }
   const double drifted_ns = age_ns * options.worst_case_drift_ppb * 1e-9;
-  return options.unstated_error_ns + state.slewing_doubt_ns +
+  const Nanoseconds estimated_ns = state.errors_stated() ? state.estimated_error_ns : 0;
+  return std::max(options.unstated_error_ns, estimated_ns) + state.slewing_doubt_ns +
          static_cast<Nanoseconds>(std::ceil(drifted_ns));
 }
 
@@ -121,10 +122,12 @@ Result<ClockSample> KeptClockSource::sample_copied_phc() {
 // Behind a daemon that polls every 1,024 s that would be half a second.
 ClockSample KeptClockSource::with_told_error(ClockSample sample) {
   const Nanoseconds drifted_ns =
-      told_error_.drifted_ns(monotonic_ns(), options_.worst_case_drift_ppb);
+      told_error_.grown_ns(monotonic_ns(), options_.worst_case_drift_ppb);
   sample.max_error_ns = told_error_.written_ns() + drifted_ns + system_.state().slewing_doubt_ns;
   evidence_ = {};
   evidence_.stated = "maximum error, by the kernel";
+  evidence_.assumed = "drift since that error was written (clock.worst_case_drift_ppb)";
+  evidence_.assumed_ns = drifted_ns;
   return sample;
 }
 
@@ -134,7 +137,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   Result<ClockSample> sample = system_.sample();
   const KernelClockState& state = system_.state();
   evidence_ = system_.evidence();
-  told_error_.update(state.max_error_ns, monotonic_ns());
+  told_error_.update(state.max_error_ns, monotonic_ns(), state.steering_ppb);
   // Who kept it has given it up where the kernel takes its word back.
   was_synchronized_ = was_synchronized_ || state.synchronized;
   const bool given_up =
@@ -146,7 +149,9 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   if (!error.ok()) return Error{"the kernel's clock: " + error.error().message};
   if (!sample.ok()) sample = bare_clock()->sample();  // the flag alone speaks against it
   if (!sample.ok()) return sample;
-  if (keeper_ == ClockKeeper::kUnknown && told_error_.told()) {
+  // A stated error is never replaced by a smaller assumption.
+  if (told_error_.told() &&
+      (keeper_ == ClockKeeper::kUnknown || told_error_.written_ns() > options_.unstated_error_ns)) {
     return with_told_error(sample.value());
   }
   sample->max_error_ns = error.value();
@@ -174,7 +179,9 @@ Result<ClockSample> KeptClockSource::sample() {
     const bool has_answered = ptp4l_->state().port_state != PtpPortState::kUnknown;
     if (sample.ok() || has_answered || options_.needs_ptp4l) return sample;
   }
-  return judge_kernel();
+  Result<ClockSample> sample = judge_kernel();
+  evidence_.unasked = trouble_.empty() ? who(keeper_) + " does not answer" : trouble_;
+  return sample;
 }
 
 std::string KeptClockSource::name() const {

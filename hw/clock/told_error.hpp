@@ -3,6 +3,7 @@
 // kernel adds 500 us each second. Pure; owned by a clock source.
 #pragma once
 
+#include <algorithm>
 #include <cmath>
 
 #include "src/base/time.hpp"
@@ -12,7 +13,7 @@ namespace driftlock {
 class ToldError {
  public:
   // A reading of the maximum error, and when it was taken by a clock that never steps.
-  void update(Nanoseconds max_error_ns, Nanoseconds now_ns) {
+  void update(Nanoseconds max_error_ns, Nanoseconds now_ns, double steering_ppb = 0.0) {
     const Nanoseconds seconds =
         (now_ns - since_ns_) / kSecond - 1;  // at least so many were counted
     const Nanoseconds gap_ns = now_ns - read_at_ns_;
@@ -23,7 +24,9 @@ class ToldError {
       told_ = since_ns_ != 0 && max_error_ns > kEachSecondNs * (gap_ns / kSecond + 1);
       since_ns_ = now_ns;
       from_ns_ = max_error_ns;
+      before_ppb_ = steering_ppb_;
     }
+    steering_ppb_ = steering_ppb;
     read_at_ns_ = now_ns;
     read_ns_ = max_error_ns;
   }
@@ -35,6 +38,14 @@ class ToldError {
     const auto age_ns = static_cast<double>(now_ns - since_ns_ + kSecond);
     return static_cast<Nanoseconds>(std::ceil(age_ns * drift_ppb / 1e9));
   }
+  // What the error can have grown by. A daemon that polls often may not know the oscillator's rate
+  // yet, so the kernel's own growth holds for two usual polls. One that died while it slewed leaves
+  // its slew running, so a change of the steering since the write counts as drift.
+  [[nodiscard]] Nanoseconds grown_ns(Nanoseconds now_ns, double drift_ppb) const {
+    constexpr Nanoseconds kFirstPollsNs = 128 * kEachSecondNs;
+    return std::max(std::min(read_ns_ - from_ns_, kFirstPollsNs),
+                    drifted_ns(now_ns, drift_ppb + std::fabs(steering_ppb_ - before_ppb_)));
+  }
 
  private:
   static constexpr Nanoseconds kEachSecondNs = 500 * kMicrosecond;
@@ -43,6 +54,8 @@ class ToldError {
   Nanoseconds from_ns_ = 0;
   Nanoseconds read_at_ns_ = 0;
   Nanoseconds read_ns_ = 0;
+  double before_ppb_ = 0.0;  // the steering before the latest write
+  double steering_ppb_ = 0.0;
   bool told_ = false;
 };
 

@@ -54,6 +54,7 @@ struct ClockEvidence {
   std::string contradiction;   // with another clock of the machine; empty: none
   std::optional<ClockReference> reference{};
   std::vector<ClockUpstream> upstreams{};
+  std::string unasked{};  // why no time daemon could be asked; empty if one was
 };
 
 class ClockSource {

@@ -48,10 +48,14 @@ Findings ask_node(const std::string& socket) {
 
 }  // namespace
 
+const std::string& node_socket(const Site& site) {
+  const Options::Admin& admin = site.options.admin;
+  return access(admin.watch_socket.c_str(), W_OK) == 0 ? admin.watch_socket : admin.socket;
+}
+
 Findings check_node(const Site& site) {
   const Options::Admin& admin = site.options.admin;
-  const std::string& socket =
-      access(admin.watch_socket.c_str(), W_OK) == 0 ? admin.watch_socket : admin.socket;
+  const std::string& socket = node_socket(site);
   if (!exists(socket))
     return {
         {kNode, Level::kNote, "no node runs here: there is no " + socket + " (admin.socket)", ""}};

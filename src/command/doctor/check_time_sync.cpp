@@ -81,7 +81,10 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers, Fin
   const int result = adjtimex(&state);
   const bool synchronized = result >= 0 && result != TIME_ERROR && (state.status & STA_UNSYNC) == 0;
   const bool trusted = site.options.clock.trust_unsynchronized;
-  if (!synchronized && site.options.clock.source == "system") {
+  const Findings running = check_running_clock(site);
+  findings.insert(findings.end(), running.begin(), running.end());
+  const bool has_bound = !running.empty() && running.front().level == Level::kGood;
+  if (!synchronized && !has_bound && site.options.clock.source == "system") {
     findings.push_back(
         {kTimeSyncCheck, trusted ? Level::kWarning : Level::kError,
          "the kernel's clock is not synchronized" +
@@ -107,7 +110,7 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers, Fin
                          "# not with servers that smear leap seconds, as Amazon's and Google's do",
                          "systemctl restart chrony"}});
   }
-  if (synchronized) check_evidence(site, findings);
+  if (synchronized && running.empty()) check_evidence(site, findings);
 }
 
 // As the file's mode says; true for what is not known.
@@ -153,7 +156,8 @@ Findings check_time_sync(const Site& site) {
                         "the node cannot ask ptp4l what its clock is worth",
                         {"grep uds_address /etc/driftlock/ptp4l.conf /etc/linuxptp/ptp4l.conf"}});
   }
-  if (!socket.empty() && !may_write(site.user, socket)) {
+  if (!socket.empty() && !may_write(site.user, socket) &&
+      !(exists(socket + "ro") && may_write(site.user, socket + "ro"))) {
     findings.push_back({kTimeSyncCheck,
                         Level::kError,
                         site.user + " may not use " + socket,

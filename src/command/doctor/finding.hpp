@@ -40,6 +40,11 @@ struct Site {
   [[nodiscard]] bool polls() const { return options.port.kind == "dpdk"; }
 };
 
+// The socket at which this user best asks the running node.
+[[nodiscard]] const std::string& node_socket(const Site& site);
+// The clock as the running node sees it, inside its sandbox. Empty if no node answers.
+[[nodiscard]] Findings check_running_clock(const Site& site);
+
 Findings check_configuration(const Site& site);
 Findings check_nic(const Site& site);
 Findings check_pci(const Site& site);

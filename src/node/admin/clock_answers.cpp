@@ -24,6 +24,7 @@ json evidence_answer(const ClockEvidence& evidence) {
   if (!evidence.keeper.empty()) answer["keeper"] = evidence.keeper;
   if (!evidence.stated.empty()) answer["stated"] = evidence.stated;
   if (!evidence.assumed.empty()) answer["assumed"] = evidence.assumed;
+  if (!evidence.unasked.empty()) answer["unasked"] = evidence.unasked;
   if (!evidence.contradiction.empty()) answer["contradiction"] = evidence.contradiction;
   return answer;
 }

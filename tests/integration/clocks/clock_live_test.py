@@ -28,6 +28,12 @@ def clock_json(site: Site, *arguments: str) -> Any:
     return json.loads(clock(site, *arguments, "--json").splitlines()[0])
 
 
+def doctor(site: Site) -> str:
+    config = site.folder / "doctor.toml"
+    config.write_text(f'admin.socket = "{site.admin_socket}"')
+    return str(site.run_client("doctor", "--only", "time_sync", "--node-config", str(config))[1])
+
+
 def clockbound(segment: mmap.mmap) -> tuple[int, int]:
     """Status and bound of layout 2."""
     while True:
@@ -46,6 +52,7 @@ def step_and_lose_source(site: Site, segment: mmap.mmap) -> None:
     site.ask("rehearse", unreadable=True)
     until("free running", lambda: clockbound(segment)[0] == 2 and "synchronized_age_ns" not in site.ask("clock"))
     assert "HOLDOVER" in clock(site, "wait", "--wait", "0", code=1)
+    assert "the node's clock is HOLDOVER" in doctor(site)
     said = clock(site)
     for line in (r"time .* UTC\n .* TAI \(UTC \+ 37 s\)", "HOLDOVER for .* since", "grows by .*/s: valid for",
                  r"\d steps? \(last", "sampled .* simulated"):
@@ -91,6 +98,7 @@ def under_chronyd(site: Site, chronyd: str) -> None:
         metrics = until("its metrics", lambda: re.search(r'(?s)_grandmaster_info\{identity="10.97.0.1".*',
                                                          fetch(site, "http://127.0.0.1:9478/metrics")))[0]
         assert re.search(r"(?s)\ndriftlock_clock_path_delay_seconds \d.*\ndriftlock_clock_steps_removed 9\n", metrics)
+        until("doctor knows what the node asks", lambda: re.search("bound rests on .*chronyd", doctor(site)))
         until("a log", lambda: (site.folder / "tracking.log").read_text().count("10.97.0.1") > 20)
     for name in ("measurements", "statistics", "tracking"):
         read = clock_json(site, "report", f"{site.folder}/{name}.log", "--no-png", "--out", f"{site.folder}/log")
