@@ -4,13 +4,14 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <toml++/toml.h>
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <fstream>
 #include <string_view>
+
+#include "hw/client/toml_file.hpp"
 
 namespace driftlock {
 namespace {
@@ -212,23 +213,19 @@ Result<std::vector<ClientKey>> load_key_file(const std::string& path) {
   const Status secret = check_secret_file(path);
   if (!secret.ok()) return secret.error();
   std::vector<ClientKey> keys;
-  try {
-    const toml::table file = toml::parse_file(path);
-    const toml::array* clients = file["client"].as_array();
-    if (clients == nullptr) return Error{path + ": no [[client]] in it"};
-    for (const toml::node& node : *clients) {
-      Result<ClientKey> client = read_client(path, node);
-      if (!client.ok()) return client.error();
-      for (const ClientKey& other : keys) {
-        if (other.id == client->id) {
-          return Error{path + ": two clients have the id " + std::to_string(other.id)};
-        }
+  const Result<toml::table> file = read_toml_file(path);
+  if (!file.ok()) return file.error();
+  const toml::array* clients = file.value()["client"].as_array();
+  if (clients == nullptr) return Error{path + ": no [[client]] in it"};
+  for (const toml::node& node : *clients) {
+    Result<ClientKey> client = read_client(path, node);
+    if (!client.ok()) return client.error();
+    for (const ClientKey& other : keys) {
+      if (other.id == client->id) {
+        return Error{path + ": two clients have the id " + std::to_string(other.id)};
       }
-      keys.push_back(std::move(client).value());
     }
-  } catch (const toml::parse_error& error) {
-    return Error{path + ":" + std::to_string(error.source().begin.line) + ": " +
-                 std::string(error.description())};
+    keys.push_back(std::move(client).value());
   }
   return keys;
 }

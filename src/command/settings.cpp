@@ -1,12 +1,12 @@
 #include "src/command/settings.hpp"
 
-#include <toml++/toml.h>
 #include <cmath>
 #include <cstdlib>
 #include <filesystem>
 #include <limits>
 
 #include "hw/client/process_description.hpp"
+#include "hw/client/toml_file.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -62,13 +62,11 @@ Status read_table(const toml::table& file, Settings& settings) {
 Status load_settings(const std::string& path, bool required, Settings& settings) {
   std::error_code ignored;
   if (!required && !std::filesystem::exists(path, ignored)) return done();
-  try {
-    const Status read = read_table(toml::parse_file(path), settings);
-    if (!read.ok()) return Error{path + ": " + read.error().message};
-    return done();
-  } catch (const toml::parse_error& error) {
-    return Error{path + ": " + std::string(error.description())};
-  }
+  const Result<toml::table> file = read_toml_file(path);
+  if (!file.ok()) return file.error();
+  const Status read = read_table(file.value(), settings);
+  if (!read.ok()) return Error{path + ": " + read.error().message};
+  return done();
 }
 
 Result<Nanoseconds> parse_duration(const std::string& text) {

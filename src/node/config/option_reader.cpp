@@ -1,9 +1,8 @@
 // The one file that sees toml++.
-#include <toml++/toml.h>
-
 #include <algorithm>
 #include <optional>
 
+#include "hw/client/toml_file.hpp"
 #include "src/node/config/options.hpp"
 
 namespace driftlock {
@@ -64,26 +63,21 @@ void read_section(Options& options, const std::string& path, std::string_view se
 
 std::vector<std::string> read_options_file(Options& options, const std::string& path) {
   std::vector<std::string> wrong;
-  try {
-    const toml::table file = toml::parse_file(path);
-    for (const auto& [key, node] : file) {
-      const std::string name(key.str());
-      const auto sections = option_sections();
-      const bool known = std::any_of(sections.begin(), sections.end(),
-                                     [&](const auto& section) { return section.name == name; });
-      const toml::table* table = node.as_table();
-      if (!known || table == nullptr) {
-        wrong.push_back(place(path, node) + name + ": " +
-                        (known ? "must be a section, [" + name + "]"
-                               : "no such section; there are " + known_sections()));
-        continue;
-      }
-      read_section(options, path, name, *table, wrong);
+  const Result<toml::table> file = read_toml_file(path);
+  if (!file.ok()) return {file.error().message};
+  for (const auto& [key, node] : file.value()) {
+    const std::string name(key.str());
+    const auto sections = option_sections();
+    const bool known = std::any_of(sections.begin(), sections.end(),
+                                   [&](const auto& section) { return section.name == name; });
+    const toml::table* table = node.as_table();
+    if (!known || table == nullptr) {
+      wrong.push_back(place(path, node) + name + ": " +
+                      (known ? "must be a section, [" + name + "]"
+                             : "no such section; there are " + known_sections()));
+      continue;
     }
-  } catch (const toml::parse_error& error) {
-    const auto line = error.source().begin.line;
-    wrong.push_back(path + (line != 0 ? ":" + std::to_string(line) : "") + ": " +
-                    std::string(error.description()));
+    read_section(options, path, name, *table, wrong);
   }
   return wrong;
 }

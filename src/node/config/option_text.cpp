@@ -102,7 +102,8 @@ std::string options_markdown() {
       "`driftlockd --config FILE` reads a TOML file; every option has a default, so that a file\n"
       "states only what differs. `driftlockd --check-config FILE` says what is wrong with a file,\n"
       "all of it at once; `driftlockd --config FILE --print-config` shows what is in effect;\n"
-      "`--set section.key=value` overrides the file. An unknown key is an error.\n\n"
+      "`--set section.key=value` overrides the file. An unknown key is an error.\n"
+      "A TOML file, also of keys or of a client, may have 64 MiB and 16 levels of nesting.\n\n"
       "This page is generated: `driftlockd --options-markdown > docs/configuration.md`.\n";
   for (const OptionSection& section : option_sections()) {
     out += "\n## [" + std::string(section.name) + "]\n\n" + wrapped(section.help, "", 100) +

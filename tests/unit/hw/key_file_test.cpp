@@ -24,6 +24,22 @@ class SharedKeyFile : public testing::Test {
   const std::string client_ = "[[client]]\nid = 1\nname = \"n\"\nkey = \"" + digits_ + "\"\n";
 };
 
+TEST_F(SharedKeyFile, NestingIsLimitedButDotsInStringsAndCommentsAreNot) {
+  const std::string dots(100, '.');
+  write(client_ + "# it's " + dots + "\n[[client]]\nid = 2\nname = '" + dots.substr(70) +
+        "'\nkey = '" + std::string(64, '7') + "'\n");
+  EXPECT_TRUE(load_key_file(path_).ok());
+  std::string key = "a";
+  for (int i = 0; i < 50'000; ++i) key += i % 2 == 0 ? ".a" : R"( . "=\"")";
+  for (const std::string& deep :
+       {key + " = 1", "[" + key + "]", "a = {b = '''x'''', c = \"\", " + key + " = 1}",
+        "a = " + std::string(17, '[')}) {
+    write("\n" + deep);
+    EXPECT_EQ(load_key_file(path_).error().message,
+              path_ + ":2: is nested beyond the limit of 16 levels");
+  }
+}
+
 // One file is what cluster.key_file and gossip.key_file name by default; they used to want it in
 // two formats.
 TEST_F(SharedKeyFile, SharedKeyIsDigitsOrAKeyFile) {
