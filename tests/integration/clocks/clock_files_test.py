@@ -8,6 +8,7 @@ import itertools
 import json
 import pathlib
 import random
+import shutil
 import struct
 import subprocess
 import sys
@@ -39,6 +40,12 @@ FORMATS: dict[str, tuple[str, Line]] = {
                                 lambda k, x: logs.ptp4l(k, x, at(k, "%FT%T+0200") + " a ptp4l[9]: ptp4l[{}]:")),
     "ptp4l restarted": ("", lambda k, x: logs.ptp4l(k, x, f"[ {k}.100000] a ptp4l[{9 + k // 90}]: [{{}}]")),
     "ptp4l in a container": ("", lambda k, x: logs.ptp4l(k, x, at(k, "%FT%T.%fZ") + " stdout F ptp4l[{}]: [p.0:6]")),
+    "ptp4l as JSON": ("", lambda k, x: json.dumps({"MESSAGE": logs.ptp4l(k, x, "[{}]"), "__CURSOR": f"i={k}",
+                                                   "__REALTIME_TIMESTAMP": f"{1807000000 + k}000000", "_PID": "9"})),
+    "ptp4l beside its offsets": ("t,offset_ns,line", lambda k, x: f"{k},{x},{logs.ptp4l(k, x)}"),
+    "ptp4l in cells": ("n;line", lambda k, x: f'{k};"{logs.ptp4l(k, x)}"'),
+    "ptpd": (f"{at(-1)}, lstn_init, 1", lambda k, x: "\n".join(
+        f"{at(k)}.{part}, slv, 0a/1, 0.00005, {x / 1e9:.9f}, 0.1, 0.1, 7.5, {kind}" for part, kind in ("1S", "6D"))),
     "phc2sys": ("", logs.phc2sys),
     "Stable32": ("File: a.phd\nType: Phase\nTau: 1.0e+00\n# Header End",
                  lambda k, x: f"{61500 + k / 86400:.5f} {x}e-9"),
@@ -165,6 +172,29 @@ class Reading(Case):
         self.refused(["1"] * 20 + ["\x1b[2J"] + ["1"] * 20, r'line 21: "\\x1b\[2J"')
         self.refused(lines_of("tracking"), "unit is s", "--input", "offset")
 
+    def test_what_is_no_record_of_offsets_is_refused(self) -> None:
+        self.refused(["Time [s],PinS1", *(f"{k},{k % 2}" for k in range(50))], "logic levels")
+        self.refused(["time,rtt_ms", *(f"{k},{x}" for k, x in enumerate(VALUES))], "no column is a clock's offset")
+        self.refused((f"{k + x / 1e4}" for k, x in enumerate(VALUES)), "times of events")
+        self.refused(["time,reach,offset_ms", *(f"{k},0,0.0" for k in range(50))], "never synchronized")
+        self.refused((f"ptp4l[{k}.0]: selected local clock 0a as best master" for k in range(50)), "never synchronized")
+        self.refused(["System time : 0.1 seconds slow of NTP time"] * 50, "chronyc.*tracking.log")
+        self.refused(["  remote  refid  st t when poll reach  delay  offset  jitter"], "ntpq.*peerstats")
+
+    def test_gzip_expands_within_limits(self) -> None:
+        self.refused(gzip.compress(b"\n" * 10**6) * 11, "limit for gzip")
+        self.refused(gzip.compress(b"#" * 10**6 + b"\n") * 540, "limit for gzip")
+
+    def test_whole_days_of_a_spreadsheet(self) -> None:
+        rows = ["Date,offset_ns", *(f"{45000 + 7 * k},{x}" for k, x in enumerate(VALUES))]
+        self.check(self.ask("analyze", rows), allan(VALUES, 7 * 86400))
+
+    def test_common_options_may_follow_and_a_missing_program_is_named(self) -> None:
+        self.check(self.ask("analyze", lines_of("CSV"), "--timeout=1s", "--tau", "1", "-n", "3"), allan(VALUES))
+        alone = shutil.copy(DRIFTLOCK, self.folder)
+        ended = subprocess.run([alone, "clock", "analyze", "-"], env={"PATH": str(self.folder)}, capture_output=True)
+        self.assertIn(b"cannot run driftlock-clock", ended.stderr)
+
     def test_damaged_files_are_read_or_refused(self) -> None:
         chance = random.Random(3)
         for name in FORMATS:
@@ -180,6 +210,10 @@ class Replay(Case):
         horizon, = self.ask("replay", rows, "--horizons", "1,1000", "--baselines")["horizons"]
         self.assertEqual(horizon["forecasts"], 59 + 69)
         self.assertLess(horizon["rms_ns"], 60)
+
+    def test_a_hard_bound_that_never_formed_is_no_number(self) -> None:
+        horizon, = self.ask("replay", (logs.ptp4l(k, x * 2e4) for k, x in enumerate(VALUES[:50])))["horizons"]
+        self.assertIsNone(horizon["hard_half_width_ns"])
 
     def test_a_clock_that_is_set_back_by_an_hour(self) -> None:
         answer = self.ask("replay", (logs.ptp4l(k, x - 3600e9 * (k >= 100)) for k, x in enumerate(VALUES)))
@@ -202,6 +236,22 @@ class Report(Case):
         rows = [logs.ptp4l(k, x) for k, x in enumerate(VALUES)]
         self.assertFalse(self.report([*rows, logs.ptp4l(200, 2e9, state=0)])["good_enough"])
         self.assertEqual(self.report([logs.ptp4l(-1, 2e9), *rows], "--skip", "1")["max_abs_te_ns"], max(VALUES))
+
+    def test_time_without_a_reference_counts(self) -> None:
+        ways: list[tuple[Line, str]] = [
+            (logs.ptp4l, "ptp4l[700.0]: port 1 (eth0): SLAVE to FAULTY on FAULT_DETECTED"),
+            (logs.tracking, logs.tracking(200, 0).replace(" N ", " ? ")),
+            (FORMATS["ptpd"][1], f"{at(200)}, lstn_reset, 2"), (lambda k, x: f"{k},2,{x}", "200,16,0")]
+        for line, loss in ways:
+            rows = ["time,stratum,offset_ns", *itertools.starmap(line, enumerate(VALUES)), loss]
+            for end, good in (([], False), ([line(210, 2000)], True), ([line(900, 2000)], False)):
+                clock = self.report(rows + end)
+                self.assertIs(clock["good_enough"], good, loss)
+                self.assertIn("lost its master", str(clock["reasons"]))
+
+    def test_no_verdict_without_evidence(self) -> None:
+        self.assertIsNone(self.report(logs.ptp4l(k, 0) for k in range(50))["good_enough"])
+        self.assertIsNone(self.report(map(str, VALUES))["good_enough"])
 
     def test_the_error_before_chronyd_synchronized_does_not_count(self) -> None:
         first = logs.tracking(-1, 2000).replace("1.200e-04", "1.500e+00")

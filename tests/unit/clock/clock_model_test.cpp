@@ -170,6 +170,24 @@ TEST(ClockModel, AcceptsAPersistentStepAndCountsIt) {
   EXPECT_LT(std::abs(node.read().estimate_ns - node.source.true_tai_ns() - 3 * kMillisecond), 500);
 }
 
+// ptp4l's offset changes once a second, and is read ten times in between.
+TEST(ClockModel, JitterWithinTheStatedErrorIsNeitherSuspectNorAStep) {
+  Node node;
+  node.source.faults().max_error_ns = 100'000;
+  node.run(200, 100 * kMillisecond);
+  for (Nanoseconds k = 1; k < 400; ++k) {
+    if (k % 10 == 1) node.source.faults().offset_ns = k * k * 37'507 % 90'000;
+    node.run(1, 100 * kMillisecond);
+    ASSERT_EQ(node.read().state, ClockState::kSync) << k;
+  }
+  EXPECT_EQ(node.status().steps + node.status().suspicious, 0U);
+  EXPECT_EQ(node.status().accepted, 599U);
+  node.source.faults().offset_ns = 400'000;
+  node.run(1, 100 * kMillisecond);
+  EXPECT_EQ(node.read().state, ClockState::kSuspect);
+  EXPECT_EQ(node.violations, 0);
+}
+
 TEST(ClockModel, AnUnsynchronizedSourceIsNoSource) {
   Node node;
   node.run(100);

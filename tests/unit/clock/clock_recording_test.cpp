@@ -91,6 +91,20 @@ TEST(Recording, AnEstimateMayBeRoundedTheOtherWay) {
   EXPECT_EQ(cli::replay_decisions(block.bytes()).different, 2U);
 }
 
+TEST(Recording, DecisionsOfTheFirstModelNeedOnlyOverlap) {
+  ClockModel model({});
+  RecordingBlock block({});
+  for (int k = 0; k < 20; ++k) {
+    ClockTurn turn = turn_at(k);
+    take_turn(model, turn);
+    turn.by_first_model = true;
+    turn.decision.estimate_ns += 100;
+    if (k == 15) turn.decision.hard = {0, 1};
+    block.add(turn);
+  }
+  EXPECT_EQ(cli::replay_decisions(block.bytes()).different, 1U);
+}
+
 TEST(Recording, DamageCostsOneBlockAndWhatFollowsIsNotCalledReplayed) {
   std::string bytes = recording_of(50);
   bytes[bytes.find(kRecordingMagic, 1) + 100] ^= 1;
@@ -128,6 +142,8 @@ TEST(Recording, ABlockOfFormat2Opens) {
     EXPECT_EQ(turn.sample.steering_ppb, turn_at(k).sample.steering_ppb);
   }
   EXPECT_EQ(reader.header().reference, "a");
+  EXPECT_EQ(cli::replay_decisions(bytes).by_first_model, 3U);
+  EXPECT_EQ(cli::replay_decisions(bytes).same, 3U);
 }
 
 TEST_F(ClockOutputs, AFullRecordingKeepsItsOlderHalfAndIsReadWithIt) {

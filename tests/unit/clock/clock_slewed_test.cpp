@@ -82,6 +82,50 @@ TEST(Replay, AClockThatNeverMovesHasAFiniteBound) {
   }
 }
 
+// Five minutes of white noise, plus what `added` gives for each second in standard deviations.
+ReplayResult replay_short(double sigma_ns, double (*added)(int)) {
+  std::mt19937_64 random(2);
+  std::normal_distribution<double> normal;
+  std::vector<double> phase(300);
+  for (int k = 0; k < 300; ++k)
+    phase[k] = sigma_ns * (std::round(3.0 * normal(random)) / 3.0 + added(k));
+  return replay(phase, {.horizons_s = {10.0, 100.0}});
+}
+
+TEST(Replay, NoiseIsLearntFromPicosecondsToMillisecondsWithOrWithoutAPullIn) {
+  for (const double sigma_ns : {0.003, 500.0, 400'000.0}) {
+    for (const auto pull_in :
+         {+[](int) { return 0.0; }, +[](int k) { return 600.0 * std::pow(-0.4, k); },
+          +[](int k) { return 200.0 * std::pow(0.7, k); }}) {
+      const ReplayResult result = replay_short(sigma_ns, pull_in);
+      EXPECT_NEAR(result.learned_noise_ns / sigma_ns, 1.0, 0.25) << sigma_ns;
+      EXPECT_LT(result.horizons[0].rms_ns / sigma_ns, 1.2) << sigma_ns;
+      EXPECT_LT(result.horizons[0].statistical_half_width_ns / sigma_ns, 8.0) << sigma_ns;
+      EXPECT_LT(result.horizons[1].rms_ns / sigma_ns, 2.0) << sigma_ns;
+      for (const HorizonResult& at : result.horizons) EXPECT_EQ(at.statistical_coverage, 1.0);
+    }
+  }
+}
+
+TEST(Replay, OnlyTheFirstOfRecurringOutliersIsMissed) {
+  const ReplayResult result =
+      replay_short(500.0, [](int k) { return k >= 100 && k % 20 == 0 ? 0.2 * k : 0.0; });
+  ASSERT_EQ(result.misses.size(), 1U);
+  EXPECT_GE(result.horizons[0].statistical_coverage, result.horizons[0].stated_coverage);
+}
+
+TEST(PullIn, AWanderingOscillatorKeepsItsReadings) {
+  std::mt19937_64 random(3);
+  std::normal_distribution<double> normal;
+  PullIn pull_in;
+  double rate_ppb = 12'000.0;
+  double phase_ns = 0.0;
+  for (int k = 0; k < 600; ++k) {
+    phase_ns += rate_ppb += 2.0 * normal(random);
+    EXPECT_FALSE(pull_in.add({1.0 * k, phase_ns + 50.0 * normal(random)})) << k;
+  }
+}
+
 TEST(RecordJumps, AreSinglesThatStay) {
   std::mt19937_64 random(9);
   std::normal_distribution<double> normal;

@@ -34,6 +34,19 @@ TEST(ToldError, WhoWritesAnErrorTellsIt) {
   }
 }
 
+TEST(ToldError, CoversAnUnknownRateAtFirstAndASlewThatWasLeftRunning) {
+  const auto after = [](Nanoseconds span_ns, double steering_ppb) {
+    ToldError told;
+    told.update(300 * kMillisecond, kSecond, 10'000.0);
+    for (Nanoseconds at = 0; at <= span_ns; at += kSecond)
+      told.update(grown(5 * kMillisecond, 0, at), 2 * kSecond + at, steering_ppb);
+    return told.grown_ns(2 * kSecond + span_ns, 50'000.0);
+  };
+  EXPECT_EQ(after(64 * kSecond, 10'000.0), 32 * kMillisecond);
+  EXPECT_EQ(after(999 * kSecond, 10'000.0), 64 * kMillisecond);
+  EXPECT_EQ(after(999 * kSecond, 100'000.0), 140 * kMillisecond);
+}
+
 TEST(ToldError, GrowsByTheOscillatorsDriftBetweenLongPolls) {
   ToldError told;
   told.update(300 * kMillisecond, kStart - kSecond);
