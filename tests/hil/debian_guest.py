@@ -5,8 +5,10 @@ import glob
 import os
 import pathlib
 import shutil
+from collections.abc import Iterable
 
 import image
+from lab import Guest
 from netns import run
 
 PACKAGES = "systemd-sysv udev dbus kmod procps iproute2 ethtool openssh-server driverctl librte-net-e1000-23"
@@ -74,3 +76,28 @@ def build(folder, debs):
         os.rename(disk + ".new", disk)
         shutil.rmtree(root)
     return kernel, initramfs, disk
+
+
+def prepare(folder: str, top: str, built: str, files: Iterable[str]) -> tuple[str, str, list[str]]:
+    """Packages a finished build. Returns kernel, initramfs and QEMU's options for two disks: the system, and a tar
+    archive of the packages and `files`."""
+    given = f"{folder}/given"
+    shutil.rmtree(given, ignore_errors=True)
+    run(["env", "DEB_BUILD_OPTIONS=noautodbgsym", "DPKG_DEB_COMPRESSOR_TYPE=none",
+         f"{top}/tools/package", "--build", built, "--output", given], timeout_s=900)
+    kernel, initramfs, disk = build(folder, glob.glob(f"{given}/driftlock*_*.deb"))
+    for file in files:
+        shutil.copy(file, given)
+    run(["tar", "cf", f"{given}.tar", "-C", given, *os.listdir(given)])
+    return kernel, initramfs, [word for file in (disk, f"{given}.tar")
+                               for word in ("-drive", f"file={file},format=raw,if=virtio,snapshot=on")]
+
+
+def journal(guest: Guest) -> str:
+    return str(guest.run("journalctl -u 'driftlock*' -o cat --no-pager -n 60"))
+
+
+def must(guest: Guest, command: str) -> str:
+    said: str = guest.run(f"(set -e; {command}); echo exit $?", timeout_s=600)
+    assert said.endswith("exit 0\n"), f"{command}: {said}\n{journal(guest)}"
+    return said.removesuffix("exit 0\n")

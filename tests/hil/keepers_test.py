@@ -1,22 +1,25 @@
-"""Nodes on kernel clocks as people have them: one guest each for systemd-timesyncd, chronyd, ntpd, phc2sys and a
+"""The packaged service under systemd, in one guest each for systemd-timesyncd, chronyd, ntpd, phc2sys and a
 ptp4l boundary clock two steps from the grandmaster. The host's clock is the truth, and is served by NTP and PTP.
 Each guest's clock is pushed, cut off from its source and brought back, while the host holds every published bound
-against the truth. No node is told who keeps its clock.
+against the truth. Only the node under phc2sys is told whom to ask.
 
-usage: keepers_test.py FOLDER DRIFTLOCKD DRIFTLOCK WITNESS PROGRAM...      KEEPERS=a,b chooses some
+usage: keepers_test.py FOLDER TOP BUILD WITNESS IGB_LATCH      KEEPERS=a,b chooses some
 """
 
 import concurrent.futures
 import contextlib
+import json
 import os
 import sys
 import tempfile
 import time
 
+import debian_guest
 import image
-from guest_clocks import PHC, SEGMENT, clock, latch, start, start_node, wait_for, wait_for_state
+from guest_clocks import PHC, SEGMENT, clock, latch, start, wait_for, wait_for_state
 from lab import Lab, need_qemu
 from netns import Namespace, Process, need_namespaces, run
+from node_site import until
 from truth import Truth
 
 HOST = "10.0.0.100"
@@ -24,15 +27,17 @@ TAI_NS = 37_000_000_000
 PUSH_S = 0.15  # more than is assumed of a keeper that states nothing, less than any of them steps at once
 CUT_OFF_S = 40
 NODE = f"""clock.segment = "{SEGMENT}"
-auth.keys_file = "/tmp/me.key"
-node.new_service = true
-node.state_directory = "/tmp/state"
-admin.socket = "/tmp/admin"
+auth.keys_file = "/etc/driftlock/keys.toml"
 predict.mode = "off"
 """
 PTP = "ptp4l -2 -m --tx_timestamp_timeout=2000 --announceReceiptTimeout=5 --logAnnounceInterval=0"
-ACCOUNTS = """printf '%s\\n' root:x:0:0::/: systemd-timesync:x:99:99::/: >/etc/passwd
-echo 'ntp 123/udp' >/etc/services; chmod 755 /; mkdir -p /etc/systemd /run/systemd/timesync /var/lib/systemd"""
+INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ln -s $PWD/ptp4l /usr/sbin
+dpkg -i driftlock_*.deb driftlockd_*.deb libdriftlock1_*.deb; ln -s /run/driftlock/admin.sock /tmp/admin
+ln -s $(dirname $(grep -l 0x1110 /sys/bus/pci/devices/*/device))/resource2 /dev/shared
+useradd -r systemd-timesync; echo 'ntp 123/udp' >>/etc/services; mkdir -p /run/systemd/timesync
+ip link set eth0 up; echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
+PTP_UNIT = """printf '%s\\n' [global] 'network_transport L2' 'tx_timestamp_timeout 2000' 'announceReceiptTimeout 5' \\
+'logAnnounceInterval 0' {} >/etc/driftlock/ptp4l.conf; systemctl start driftlock-ptp4l@eth0"""
 # What prepares each keeper, and its programs.
 KEEPERS = {
     "timesyncd": (f"printf '[Time]\\nNTP={HOST}\\nFallbackNTP=\\nPollIntervalMinSec=16\\nPollIntervalMaxSec=16\\n"
@@ -41,10 +46,10 @@ KEEPERS = {
     "ntpd": (f"printf 'server {HOST} iburst minpoll 2 maxpoll 2\\ntinker stepout 10\\nrestrict 127.0.0.1\\n"
              "restrict source\\ndriftfile /tmp/drift\\n' >/etc/ntp.conf; echo 0.0 >/tmp/drift",
              ["ntpd -n -G -g -c /etc/ntp.conf"]),
-    "phc2sys": ("true", [f"{PTP} -H -i eth0 -p {PHC} -s --pi_proportional_const=0.1 --pi_integral_const=0.005",
-                         f"phc2sys -s {PHC} -c CLOCK_REALTIME -O 0 -w -m"]),
-    "ptp4l": ("ip link add down0 type veth; ip link set down0 up; ip link set veth0 up",
-              [f"{PTP} -S -i down0 -i eth0 --pi_proportional_const=0.3 --pi_integral_const=0.03"]),
+    "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'pi_proportional_const 0.1' 'pi_integral_const 0.005'"),
+                [f"phc2sys -s {PHC} -c CLOCK_REALTIME -O 0 -w -m"]),
+    "ptp4l": ("ip link add down0 type veth; ip link set down0 up; ip link set veth0 up; " + PTP_UNIT.format(
+        "'time_stamping software' 'pi_proportional_const 0.3' 'pi_integral_const 0.03' [down0]"), []),
 }
 
 
@@ -84,22 +89,32 @@ def serve_time(stack, wire, folder, chronyd, names):
         stack.enter_context(Process(["setpriv", "--bounding-set=-sys_time", *command], wire))
 
 
-def start_keeper(guest):
+def start_keeper(guest, address):
     preparation, programs = KEEPERS[guest.name]
-    guest.run(f"{ACCOUNTS}; {preparation}; umask 077; driftlock keygen --name me >/tmp/me.key")
+    debian_guest.must(guest, f"{INSTALL}; ip address add {address} dev eth0; {preparation}")
     if guest.name == "phc2sys":
         latch(guest, "sync")
     for program in programs:
         start(guest, program, program.split()[0] + ".log")
-    start_node(guest, NODE)
+    asks = 'clock.ptp4l_socket = "/var/run/ptp4l"' if guest.name == "phc2sys" else ""
+    guest.write("/etc/driftlock/driftlockd.toml", NODE + asks)
+    assert debian_guest.must(guest, "systemctl restart driftlockd; ps -o user:20= -C driftlockd").strip() == "driftlock"
+
+
+def doctor_agrees(guest):
+    said = json.loads(guest.run("driftlock --json doctor --only time_sync"))
+    wanted = "nobody states" if guest.name == "timesyncd" else "bound rests on"
+    return said["exit"] == 0 and any(wanted in finding["what"] for finding in said["findings"])
 
 
 def scenario(guest, wire):
     """The node's clock after each step."""
-    def kept(now):  # but for timesyncd each is asked, or its ptp4l
-        asked = guest.name == "timesyncd" or now["source"].startswith("system by")
-        return now["state"] == "SYNC" and guest.name in str(now) and asked
+    def kept(now):
+        if guest.name == "timesyncd":  # it answers no questions, and the service cannot see its process
+            return now["state"] == "SYNC" and "unstated_error_ns" in now["evidence"].get("assumed", "")
+        return now["state"] == "SYNC" and now["evidence"].get("keeper") == guest.name and "system by" in now["source"]
     seen = {"kept": wait_for(guest, kept, "keeper")}
+    until("doctor says what the service sees", lambda: doctor_agrees(guest), 300)
     guest.run(f"phc_ctl CLOCK_REALTIME adj {PUSH_S}")
     time.sleep(10)
     seen["pushed"] = clock(guest)
@@ -121,11 +136,11 @@ def judge(guest, truth, played):
     try:
         widths = ", ".join(f"{step} {now['state']} {now.get('half_width_ns', 0) / 1e6:.3f}"
                            for step, now in played.result().items())
-        print(f"{guest.name}: half width, ms: {widths}", flush=True)
+        print(f"{guest.name}: source {played.result()['kept']['source']}; half width, ms: {widths}", flush=True)
         truth.finish()
         checks, lost, room_ns = truth.check()
     except AssertionError as trouble:
-        print(f"{guest.name}: FAILED: {trouble}", flush=True)
+        print(f"{guest.name}: FAILED: {trouble}\n{debian_guest.journal(guest)}", flush=True)
         return False
     print(f"{guest.name}: the truth was inside at all of {checks} checks ({lost} more: LOST), "
           f"{room_ns / 1e3:.1f} us from a limit at the nearest", flush=True)
@@ -136,11 +151,11 @@ def judge(guest, truth, played):
 def main():
     need_qemu()
     need_namespaces()
-    folder, *programs = map(os.path.abspath, sys.argv[1:])
-    witness = programs[2]
+    folder, top, build, witness, igb_latch = map(os.path.abspath, sys.argv[1:])
     names = os.environ.get("KEEPERS", ",".join(KEEPERS)).split(",")
     keepers = image.unpack_keepers(folder)
-    kernel, initramfs = image.build(folder, *programs, *keepers)
+    programs = [witness, igb_latch, *keepers, *image.unpack_linuxptp(folder)]
+    kernel, initramfs, drives = debian_guest.prepare(folder, top, build, programs)
     with contextlib.ExitStack() as stack:
         wire = stack.enter_context(Namespace("time"))
         serve_time(stack, wire, stack.enter_context(tempfile.TemporaryDirectory()), keepers[0], names)
@@ -149,9 +164,10 @@ def main():
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(names)))
         runs = []
         for number, name in enumerate(names, 1):
-            guest = lab.start(name, f"10.0.0.{number}/24", wire=wire)
+            address = f"10.0.0.{number}/24"
+            guest = lab.start(name, address, wire=wire, more=drives, boot="rw net.ifnames=0")
             guest.wait_until_up()
-            start_keeper(guest)
+            start_keeper(guest, address)
             truth = HostTruth(witness, f"{folder}/kept/shared", recording, guest)
             runs.append((guest, truth, pool.submit(scenario, guest, wire)))
         assert all([judge(*each) for each in runs])

@@ -4,13 +4,16 @@ witness = executable('witness', 'witness.cpp', include_directories: root_include
   dependencies: [driftlock_clock_dep, hw_dep])
 igb_latch = executable('igb_latch', 'igb_latch.cpp')
 lab_environment = {'PYTHONPATH': meson.project_source_root() / 'tests/integration/support'}
-foreach name : ['ptp', 'dpdk', 'cluster', 'keepers']
+foreach name : ['ptp', 'dpdk', 'cluster']
   test('hil_' + name, python,
     args: [files(name + '_test.py'), meson.current_build_dir() / 'lab', driftlockd, driftlock_exe,
            witness, igb_latch, lock_storm, cluster_storm, driftlock_clock_exe],
     env: lab_environment, suite: 'hil', is_parallel: false, timeout: 1800)
 endforeach
-test('hil_service', python,
-  args: [files('service_test.py'), meson.current_build_dir() / 'lab', meson.project_source_root(),
-         meson.project_build_root(), driftlock_exe, igb_latch],
-  env: lab_environment, suite: 'hil', is_parallel: false, timeout: 3600)
+foreach name, program : {'keepers': witness, 'service': driftlock_exe}
+  test('hil_' + name, python,
+    args: [files(name + '_test.py'), meson.current_build_dir() / 'lab', meson.project_source_root(),
+           meson.project_build_root(), program, igb_latch],
+    depends: [driftlockd, driftlock_exe, driftlock_clock_exe, libdriftlock, driftlock_clock_lib],
+    env: lab_environment, suite: 'hil', is_parallel: false, timeout: 3600)
+endforeach

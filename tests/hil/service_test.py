@@ -7,7 +7,6 @@ usage: service_test.py FOLDER TOP BUILD DRIFTLOCK IGB_LATCH
 
 import collections
 import contextlib
-import glob
 import json
 import os
 import re
@@ -42,12 +41,10 @@ class Appliance:
         self._client = f"{driftlock} --json --key-file {folder}/client.key --timeout 20s"
 
     def must(self, command):
-        said = self.guest.run(f"(set -e; {command}); echo exit $?", timeout_s=600)
-        assert said.endswith("exit 0\n"), f"{command}: {said}\n{self.journal()}"
-        return said.removesuffix("exit 0\n")
+        return debian_guest.must(self.guest, command)
 
     def journal(self):
-        return self.guest.run("journalctl -u driftlockd -o cat --no-pager -n 60")
+        return debian_guest.journal(self.guest)
 
     def install(self):
         self.must(f"""cd /tmp; tar xf /dev/vdb; mkdir -p ~root/.ssh; cp login.pub ~root/.ssh/authorized_keys
@@ -104,6 +101,11 @@ def over_vfio(node, login):
     node.serve(DRIVEN + f'device = "{VIRTUAL}"', "pci", "huge_pages")
     node.crowd("igbvf by vfio", NODE, login)
     node.ping(NODE6)
+    node.must("ip link set eth0 down; sleep 3; ip link set eth0 up")  # igb resets the device for that
+    until("the node notices the reset", lambda: "was reset" in node.journal(), 300)
+    until("it serves", lambda: "bytes from" in run(["ping", "-c1", NODE], node.wire, check=False), 300)
+    node.ping(NODE)
+    print("igbvf after a reset of its physical function: answered", flush=True)
     node.must("systemctl stop driftlockd; echo 0 >/sys/class/net/eth0/device/sriov_numvfs")
 
 
@@ -140,12 +142,9 @@ def main():
     lab_folder, top, build, driftlock, igb_latch = map(os.path.abspath, sys.argv[1:])
     folder = f"{lab_folder}/service"
     shutil.rmtree(folder, ignore_errors=True)
-    run([f"{top}/tools/package", "--build", build, "--output", folder], timeout_s=900)
-    kernel, initramfs, disk = debian_guest.build(lab_folder, glob.glob(f"{folder}/driftlock*_*.deb"))
-    run(["sh", "-ec", '''cd "$0"; cp "$1" .; ssh-keygen -q -t ed25519 -N "" -f login
-         tar cf given.tar driftlock_*.deb driftlockd_*.deb login.pub igb_latch''', folder, igb_latch])
-    drives = [word for file in (disk, f"{folder}/given.tar")
-              for word in ("-drive", f"file={file},format=raw,if=virtio,snapshot=on")]
+    os.makedirs(folder)
+    run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{folder}/login"])
+    kernel, initramfs, drives = debian_guest.prepare(lab_folder, top, build, [igb_latch, f"{folder}/login.pub"])
     with contextlib.ExitStack() as stack:
         wire = stack.enter_context(Namespace("service"))
         run(["sh", "-ec", f"""ip tuntap add node mode tap; ip link set node up
