@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <utility>
 
 namespace driftlock {
 namespace {
@@ -133,11 +132,11 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
     return settle_bound(ticks);
   }
   // Two honest readings can differ by the width of a sample. A smaller surprise is the source's
-  // jitter: the bound holds both times, but nothing is reported.
+  // jitter: the bound holds both times, but the state stays SYNC and no step is counted.
   const bool jitter =
       agrees && !is_rivals &&
       std::fabs(estimator_.innovation_ns()) <= 2.0 * static_cast<double>(sample.half_width());
-  counts_.suspicious += agrees && (!doubted || jitter) ? 0 : 1;
+  counts_.suspicious += agrees && !doubted ? 0 : 1;
   counts_.contradictions += agrees ? 0 : 1;
   if (unproven_ != 0 && agrees &&
       doubted) {  // the forecast knows better than a bound that has grown wide
@@ -153,7 +152,7 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
   }
   has_rival_ = true;
   suspicious_ = suspicious_ || !jitter;
-  if (!suspicious_ && unproven_ == 0) count_good(ticks);
+  if (!suspicious_ && unproven_ == 0) good_ticks_ = ticks;
   if (++contradicted_ >= options_.estimator.step_after)
     end_run(ticks, proven, !agrees || is_rivals, verdict);
 }
@@ -180,11 +179,8 @@ void ClockModel::end_run(std::uint64_t ticks, const Interval& proven, bool contr
 void ClockModel::settle_bound(std::uint64_t ticks) {
   has_rival_ = suspicious_ = false;
   contradicted_ = unproven_ = 0;
-  count_good(ticks);
-}
-
-void ClockModel::count_good(std::uint64_t ticks) {
-  counts_.accepted += std::exchange(good_ticks_, ticks) != ticks ? 1 : 0;
+  ++counts_.accepted;
+  good_ticks_ = ticks;
 }
 
 // Whether the sample comes after much longer than samples did; a source that is slower from now on

@@ -40,7 +40,7 @@ struct ClockStatus {
   ProcessNoise noise;                 // learned noise of the oscillator
   double steering_ppb = 0.0;
   std::uint64_t accepted = 0;
-  std::uint64_t suspicious = 0;      // beyond the stated error, or against the hard bound
+  std::uint64_t suspicious = 0;      // gated by the filter or contradicting the hard bound
   std::uint64_t contradictions = 0;  // of these, against the hard bound
   std::uint64_t missed = 0;          // source unreadable or unsynchronized
   std::uint64_t steps = 0;
@@ -76,7 +76,6 @@ class ClockModel {
   void bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
   void end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
                SampleVerdict verdict);
-  void count_good(std::uint64_t ticks);
   void settle_bound(std::uint64_t ticks);
   [[nodiscard]] bool was_silent(std::uint64_t ticks);
   void begin_bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);

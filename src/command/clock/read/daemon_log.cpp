@@ -186,7 +186,7 @@ Status choose_field(LogLine& line, const table::Row& fields, const SeriesOptions
 bool is_daemon_log(table::TextFile& file) {
   table::Row fields;
   return std::any_of(file.head().begin(), file.head().end(), [&](std::string text) {
-    unwrap_journal_entry(text);
+    unwrap_log_line(text);
     table::split(text, table::kBlanks, fields);
     const auto line = parse_log_line(text, fields);
     return line && (line->unreferenced || !std::isnan(line->reading.value));
@@ -199,7 +199,7 @@ Result<ClockRecords> read_daemon_log(table::TextFile& file, const SeriesOptions&
   std::map<std::string, std::size_t> places;
   table::Row fields;
   for (std::string text; file.next(text);) {
-    unwrap_journal_entry(text);
+    unwrap_log_line(text);
     table::split(text, table::kBlanks, fields);
     std::optional<LogLine> line = parse_log_line(text, fields);
     if (!line) continue;

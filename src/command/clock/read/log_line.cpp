@@ -20,8 +20,7 @@ struct Fields {
   [[nodiscard]] std::size_t size() const { return all.size() - first; }
   std::string_view operator[](std::size_t i) const { return i < size() ? all[first + i] : ""; }
   [[nodiscard]] double number(std::size_t i) const {
-    const std::string_view field = (*this)[i];  // the last may end a quoted cell
-    return table::parse_number(field.substr(0, field.find('"'))).value_or(kMissing);
+    return table::parse_number((*this)[i]).value_or(kMissing);
   }
   [[nodiscard]] bool is_exponential(std::size_t i) const {
     return (*this)[i].find('e') != kNowhere && !std::isnan(number(i));
@@ -217,7 +216,7 @@ void read_prefix(std::string_view prefix, LogLine& line) {
   std::string rest(read_prefix_date(table::trimmed(prefix), line));
   // The message may be quoted in a table's row.
   std::ranges::replace_if(
-      rest, [](char mark) { return mark == ',' || mark == ';' || mark == '"'; }, ' ');
+      rest, [](char mark) { return mark == ',' || mark == ';'; }, ' ');
   table::split(rest, table::kBlanks, words);
   for (const std::string_view word : words) {
     const std::string_view name = read_prefix_word(word, line);
@@ -227,8 +226,11 @@ void read_prefix(std::string_view prefix, LogLine& line) {
 
 }  // namespace
 
-void unwrap_journal_entry(std::string& line) {
-  if (line.find('{') > 1 || line.find("\"MESSAGE\"") == kNowhere) return;
+void unwrap_log_line(std::string& line) {
+  if (line.find('{') > 1 || line.find("\"MESSAGE\"") == kNowhere) {
+    std::ranges::replace(line, '"', ' ');
+    return;
+  }
   const auto entry = nlohmann::json::parse(
       line.substr(line.find('{'), line.rfind('}') + 1 - line.find('{')), nullptr, false);
   const auto field = [&](const char* name) {

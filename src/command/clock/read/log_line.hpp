@@ -27,8 +27,8 @@ struct LogLine {
   Servo servo = Servo::kLocked;
 };
 
-// Rewrites an entry of `journalctl -o json` as a plain line. Other lines stay as they are.
-void unwrap_journal_entry(std::string& line);
+// Rewrites an entry of `journalctl -o json` as a plain line. Other lines lose their quotes.
+void unwrap_log_line(std::string& line);
 
 // `fields`: the line between blanks. None where it is no such line, or cut off.
 [[nodiscard]] std::optional<LogLine> parse_log_line(std::string_view line,
