@@ -116,6 +116,7 @@ void OffsetEstimator::accept(double offset_ns, double measurement_ns2, double re
   const double filtered = straight_.curve(prior_ns2_).mean[0];
   windows_.add(now_s_, offset_ns, filtered);
   as_read_.add(now_s_, offset_ns, filtered);
+  steady_.add(now_s_, offset_ns);
   sample_s_ = now_s_;
   accepted_ = std::min(accepted_ + 1, kMany);
   if (accepted_ >= kUngated && scoreboard_.wants_record(now_s_)) record();
@@ -161,6 +162,7 @@ SampleVerdict OffsetEstimator::reject(double offset_ns, double measurement_ns2,
   for (int i = 0; i < reject_count_; ++i) {
     const Reject& one = rejects_[static_cast<std::size_t>(i)];
     as_read_.add(one.time_s, one.offset_ns, one.offset_ns);
+    steady_.add(one.time_s, one.offset_ns);
   }
   const Reject& first = rejects_[0];
   const double span = now_s_ - first.time_s;
@@ -266,6 +268,13 @@ ForecastCurve OffsetEstimator::curve(double ahead_s) const {
   const double together = curve.variance_at(horizon) + measurement;
   curve.variance[0] += std::max(stretch.least_ns2 - together, 0.0);
   if (near.line) curve.mean = *near.line;
+  if (const auto steady = steady_.mean(now_s_, ahead_s); steady && !pull_in_.has_tail()) {
+    // The filters may be right after all, so the bound reaches their forecast too.
+    const double filters_ns = curve.mean_at(ahead_s);
+    curve.mean = *steady;
+    const double apart_ns = (filters_ns - curve.mean_at(ahead_s)) / 3.0;
+    curve.variance[0] += apart_ns * apart_ns;
+  }
   const double near_together = curve.variance_at(ahead_s) + measurement;
   curve.variance[0] += std::max(near.least_ns2 - near_together, 0.0);
   curve.variance[0] += doubt_ns2_;

@@ -14,6 +14,7 @@
 #include "src/clock/near_forecasts.hpp"
 #include "src/clock/pull_in.hpp"
 #include "src/clock/scoreboard.hpp"
+#include "src/clock/steady_line.hpp"
 #include "src/clock/window_forecasts.hpp"
 
 namespace driftlock {
@@ -22,9 +23,9 @@ namespace driftlock {
 inline constexpr double kStatisticalSigmas = 4.5;
 
 // The share of its first `samples` forecasts that this bound is stated to cover. No filter foresees
-// a clock's first burst, so eight misses are allowed for: 99.9% holds from 8,000 samples on.
+// a clock's first burst, so 16 misses are allowed for: 99.9% holds from 16,000 samples on.
 [[nodiscard]] constexpr double stated_coverage(double samples) {
-  return std::min(1.0 - 8.0 / std::max(samples, 8.0), 0.999);
+  return std::min(1.0 - 16.0 / std::max(samples, 16.0), 0.999);
 }
 
 struct EstimatorOptions {
@@ -93,6 +94,7 @@ class OffsetEstimator {
   NearForecasts near_;  // of all readings
   Dither dither_;
   PullIn pull_in_;
+  SteadyLine steady_;
   ForecastMeans means_;  // of all experts, in the scoreboard's order
   bool started_ = false;
   int accepted_ = 0;  // since the start, held at a large number

@@ -12,6 +12,7 @@ bool PullIn::add(const Reading& reading) {
   if (++seen_ % kCheckEvery != 0 || readings_.size() < kFewestReadings) return false;
   const auto count = static_cast<std::ptrdiff_t>(unsettled());
   readings_.erase(readings_.begin(), readings_.begin() + count);
+  cuts_ += count != 0 ? 1 : 0;
   return count != 0;
 }
 
@@ -38,8 +39,7 @@ std::size_t PullIn::unsettled() const {
   const Eigen::ArrayXd sigmas = z.abs() / (variance * (1.0 + t.square() / spread)).sqrt();
   for (Eigen::Index end = 0; end <= half; ++end) {
     if (sigmas.segment(end, kQuietRun).maxCoeff() > kQuietSigmas) continue;
-    const bool follows_pull_in = readings_.size() < seen_;
-    const double least = std::max(kPeakSigmas, follows_pull_in ? 0.0 : static_cast<double>(end));
+    const double least = std::max(kPeakSigmas, cuts_ > 0 ? 0.0 : static_cast<double>(end));
     return end > 0 && sigmas.head(end).maxCoeff() > least ? end : 0;
   }
   return 0;

@@ -23,6 +23,8 @@ class PullIn {
   // True if leading readings were dropped. Does nothing after kWatched readings.
   [[nodiscard]] bool add(const Reading& reading);
   [[nodiscard]] const std::vector<Reading>& settled() const { return readings_; }
+  // The source went on settling after the first cut.
+  [[nodiscard]] bool has_tail() const { return cuts_ > 1; }
 
  private:
   static constexpr std::size_t kWatched = 512;
@@ -31,6 +33,7 @@ class PullIn {
 
   std::vector<Reading> readings_;
   std::size_t seen_ = 0;
+  int cuts_ = 0;
 };
 
 }  // namespace driftlock

@@ -114,6 +114,15 @@ TEST(Replay, OnlyTheFirstOfRecurringOutliersIsMissed) {
   EXPECT_GE(result.horizons[0].statistical_coverage, result.horizons[0].stated_coverage);
 }
 
+TEST(Replay, AYoungServosSwingsAreNotTakenForItsRate) {
+  const ReplayResult result = replay_short(
+      500.0, [](int k) { return 24.0 * k + 5.0 * std::sin(k / 3.0) + 3.0 * std::sin(k / 4.7); });
+  for (const HorizonResult& at : result.horizons) {
+    EXPECT_LT(at.rms_ns, 1.5 * 4.2 * 500.0) << at.horizon_s;  // the swings' own rms is 4.2
+    EXPECT_EQ(at.statistical_coverage, 1.0);
+  }
+}
+
 TEST(PullIn, AWanderingOscillatorKeepsItsReadings) {
   std::mt19937_64 random(3);
   std::normal_distribution<double> normal;
