@@ -74,6 +74,8 @@ class ClockModel {
                                        Nanoseconds error_ns);
   [[nodiscard]] bool much_worse_than_usual(Nanoseconds error_ns);
   void bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
+  void end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
+               SampleVerdict verdict);
   void settle_bound(std::uint64_t ticks);
   [[nodiscard]] bool was_silent(std::uint64_t ticks);
   void begin_bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
@@ -85,9 +87,10 @@ class ClockModel {
   HardBound rival_;    // of the suspicious ones since the last that agreed
   OffsetEstimator estimator_;
   bool begun_ = false;
-  bool suspicious_ = false;
-  int contradicted_ = 0;  // suspicious samples in a row; while young: that agree
-  bool young_ = true;     // no bound is proven yet
+  bool has_rival_ = false;
+  bool suspicious_ = false;  // the rival is more than jitter
+  int contradicted_ = 0;     // suspicious samples in a row; while young: that agree
+  bool young_ = true;        // no bound is proven yet
   // Samples in which to prove the time, at the start and after a silence; then a source that never
   // agrees with itself for long enough is judged like any other.
   static constexpr int kLongEnough = 64;

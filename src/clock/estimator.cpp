@@ -62,6 +62,26 @@ void OffsetEstimator::start(double offset_ns, double prior_ns2) {
 }
 
 SampleVerdict OffsetEstimator::observe(double offset_ns, double floor_ns2, double prior_ns2) {
+  const SampleVerdict verdict = take(offset_ns, floor_ns2, prior_ns2);
+  if (pull_in_.add({origin_s_ + now_s_, offset_ns, floor_ns2})) forget_pull_in(prior_ns2);
+  return verdict;
+}
+
+// Learns everything again from the settled readings alone.
+void OffsetEstimator::forget_pull_in(double prior_ns2) {
+  OffsetEstimator settled(options_);
+  double before_s = settled.origin_s_ = pull_in_.settled().front().time_s;
+  for (const PullIn::Reading& reading : pull_in_.settled()) {
+    settled.coast(std::max(reading.time_s - before_s, 0.0));
+    settled.take(reading.offset_ns, reading.floor_ns2, prior_ns2);
+    before_s = reading.time_s;
+  }
+  settled.innovation_ = innovation_;  // belongs to the verdict that was given
+  settled.pull_in_ = std::move(pull_in_);
+  *this = std::move(settled);
+}
+
+SampleVerdict OffsetEstimator::take(double offset_ns, double floor_ns2, double prior_ns2) {
   const double spread_ns = dither_.apply(offset_ns);
   if (!started_) {
     start(offset_ns, prior_ns2);
@@ -96,12 +116,17 @@ void OffsetEstimator::accept(double offset_ns, double measurement_ns2, double re
   const double filtered = straight_.curve(prior_ns2_).mean[0];
   windows_.add(now_s_, offset_ns, filtered);
   as_read_.add(now_s_, offset_ns, filtered);
+  steady_.add(now_s_, offset_ns);
   sample_s_ = now_s_;
   accepted_ = std::min(accepted_ + 1, kMany);
   if (accepted_ >= kUngated && scoreboard_.wants_record(now_s_)) record();
   const double weight = 1.0 / std::min(kNisMemory, static_cast<double>(accepted_));
   mean_nis_ += weight * (std::min(innovation_.nis(), 25.0) - mean_nis_);
   gate_ = std::max(gate_ * kGateFading, 1.0);
+  outlier_ns2_ *= 1.0 - 1.0 / kNisMemory;
+  for (int i = 0; i < reject_count_; ++i) {
+    outlier_ns2_ = std::max(outlier_ns2_, rejects_[i].surprise_ns * rejects_[i].surprise_ns);
+  }
   doubt_ns2_ = 0.0;
   reject_count_ = 0;
 }
@@ -137,6 +162,7 @@ SampleVerdict OffsetEstimator::reject(double offset_ns, double measurement_ns2,
   for (int i = 0; i < reject_count_; ++i) {
     const Reject& one = rejects_[static_cast<std::size_t>(i)];
     as_read_.add(one.time_s, one.offset_ns, one.offset_ns);
+    steady_.add(one.time_s, one.offset_ns);
   }
   const Reject& first = rejects_[0];
   const double span = now_s_ - first.time_s;
@@ -242,6 +268,13 @@ ForecastCurve OffsetEstimator::curve(double ahead_s) const {
   const double together = curve.variance_at(horizon) + measurement;
   curve.variance[0] += std::max(stretch.least_ns2 - together, 0.0);
   if (near.line) curve.mean = *near.line;
+  if (const auto steady = steady_.mean(now_s_, ahead_s); steady && !pull_in_.has_tail()) {
+    // The filters may be right after all, so the bound reaches their forecast too.
+    const double filters_ns = curve.mean_at(ahead_s);
+    curve.mean = *steady;
+    const double apart_ns = (filters_ns - curve.mean_at(ahead_s)) / 3.0;
+    curve.variance[0] += apart_ns * apart_ns;
+  }
   const double near_together = curve.variance_at(ahead_s) + measurement;
   curve.variance[0] += std::max(near.least_ns2 - near_together, 0.0);
   curve.variance[0] += doubt_ns2_;
