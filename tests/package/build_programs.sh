@@ -19,7 +19,7 @@ from_packages() {
   read -ra flags < <(pkg-config --cflags --libs driftlock)
   cc -Wall -Werror turn.c "${flags[@]}" -o bin/c
   c++ -std=c++20 -fno-exceptions -Wall -Wextra -Werror -fsyntax-only turn.cpp
-  printf '%s\n' 'cmake_minimum_required(VERSION 3.20)' 'project(turn CXX)' 'set(CMAKE_CXX_STANDARD 20)' \
+  printf '%s\n' 'cmake_minimum_required(VERSION 3.20)' 'project(turn CXX)' \
     'find_package(driftlock 0.2 REQUIRED)' 'add_executable(cpp turn.cpp)' \
     'target_link_libraries(cpp driftlock::driftlock)' >CMakeLists.txt
   cmake -G Ninja -B bin
