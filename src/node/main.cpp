@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "hw/client/key_file.hpp"
+#include "hw/os/socket_address.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/service_manager.hpp"
@@ -51,6 +52,12 @@ std::vector<std::string> gather(const CommandLine& line, const std::string& file
   return wrong;
 }
 
+bool lacks_peer_address(const Options& options) {
+  if (options.port.kind != "dpdk" || !options.cluster.peer_address.empty()) return false;
+  const SocketAddress address = parse_addresses(options.port.address).front();
+  return !address.is_any() && !kernel_has_address(address.endpoint());
+}
+
 int check_config(const CommandLine& line) {
   Options options = default_options();
   std::vector<std::string> wrong = gather(line, line.check, options);
@@ -62,6 +69,11 @@ int check_config(const CommandLine& line) {
     wrong.push_back(line.check + ": " + clients.error().message);
   if (options.cluster.coordinator == "etcd") {
     check_key("cluster.key_file", load_shared_keys(options.cluster.key_file));
+    if (wrong.empty() && lacks_peer_address(options)) {
+      wrong.push_back(line.check +
+                      ": cluster.peer_address must be set: nodes talk to each other through the "
+                      "kernel, which does not have the DPDK port's address");
+    }
   } else if (!options.gossip.address.empty()) {
     check_key("gossip.key_file", load_shared_keys(options.gossip.key_file));
   }

@@ -1,6 +1,7 @@
 // ClusterThread: from the node's options to what it says of itself in the cluster.
 #include <sys/eventfd.h>
 
+#include "src/node/log/log.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
@@ -92,7 +93,12 @@ Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
   Result<EtcdOptions> etcd = etcd_options(parts.options.cluster);
   if (!etcd.ok()) return etcd.error();
   Result<std::unique_ptr<PeerSocket>> peers = PeerSocket::open(peer_address(parts.options));
-  if (!peers.ok()) return Error{"cluster.peer_port: " + peers.error().message};
+  if (!peers.ok())
+    return Error{"cluster.peer_address, cluster.peer_port: " + peers.error().message};
+  if (parts.gossip == nullptr) {
+    log_line(LogLevel::kWarning,
+             "cluster: gossip.address is empty, so no other node checks this node's clock");
+  }
   return std::unique_ptr<ClusterThread>(
       new ClusterThread(parts, std::move(peers).value(), std::move(etcd).value()));
 }

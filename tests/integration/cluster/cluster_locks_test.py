@@ -3,8 +3,10 @@
 import concurrent.futures
 import itertools
 import urllib.request
+import sys
 
 from harness import until
+from netns import run
 from service import driftlock, run_cases
 
 
@@ -89,6 +91,15 @@ def case_a_held_lock_is_free_at_no_node(service):
             said = service.command(number, "holders", "deploy")[1]
             assert (str(lock.token) if number == owner else f"unknown: node {owner} serves") in said, said
     until("its owner says that it is free", lambda: "is free" in service.command(owner, "holders", "deploy")[1])
+
+
+def case_a_dpdk_node_needs_a_peer_address(service):
+    def check(**changes):
+        return run([sys.argv[1], "--check-config", service.configure(1, **changes)], check=False)
+
+    said = check(cluster__coordinator="etcd", port__kind="dpdk", port__device="net_null0", port__address="10.99.0.1")
+    assert "cluster.peer_address must be set" in said, said
+    assert "good" in check(cluster__peer_address="127.0.0.1")
 
 
 if __name__ == "__main__":
