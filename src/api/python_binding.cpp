@@ -27,7 +27,7 @@ struct [[gnu::packed]] Question {
   std::uint16_t name_length;
 };
 
-struct Settings {
+struct PythonSettings {
   const char* servers;
   const char* key;  // 32 bytes
   const char* key_file;
@@ -41,7 +41,7 @@ struct Settings {
   bool early_grants;  // in what was padding, which ctypes clears
 };
 
-struct Connection {
+struct PythonConnection {
   std::mutex mutex;  // guards `answered` and `ended`
   std::condition_variable changed;
   std::deque<client::OperationId> answered;
@@ -122,12 +122,12 @@ struct Handle {
 
 namespace {
 
-Call& begin(Handle& handle, const Connection& connection) {
+Call& begin(Handle& handle, const PythonConnection& connection) {
   handle.call = new std::shared_ptr<Call>(std::make_shared<Call>(connection.client));
   return **handle.call;
 }
 
-void read_question(const Question& asked, const Connection& connection,
+void read_question(const Question& asked, const PythonConnection& connection,
                    client::Operation& operation) {
   operation.op = asked.op;
   operation.mode = asked.mode;
@@ -155,8 +155,8 @@ void read_question(const Question& asked, const Connection& connection,
 extern "C" {
 
 // Null where it fails; `failure` says why.
-Connection* driftlock_python1_connect(const Settings* settings, Handle* failure) {
-  auto connection = std::make_unique<Connection>();
+PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
+  auto connection = std::make_unique<PythonConnection>();
   ClientKey key;
   key.id = settings->client_id;
   std::memcpy(key.key.words.data(), settings->key, sizeof(key.key.words));
@@ -182,7 +182,7 @@ Connection* driftlock_python1_connect(const Settings* settings, Handle* failure)
 }
 
 // Blocks until a pending call has its answer; 0 after driftlock_python1_end().
-std::uint64_t driftlock_python1_next(Connection* connection) {
+std::uint64_t driftlock_python1_next(PythonConnection* connection) {
   std::unique_lock held(connection->mutex);
   connection->changed.wait(
       held, [connection] { return connection->ended || !connection->answered.empty(); });
@@ -192,25 +192,25 @@ std::uint64_t driftlock_python1_next(Connection* connection) {
   return id;
 }
 
-void driftlock_python1_end(Connection* connection) {
+void driftlock_python1_end(PythonConnection* connection) {
   if (!connection->client->is_ours()) return;
   const std::lock_guard held(connection->mutex);
   connection->ended = true;
   connection->changed.notify_all();
 }
 
-void driftlock_python1_close(Connection* connection) {
+void driftlock_python1_close(PythonConnection* connection) {
   std::call_once(connection->closed, [connection] { connection->client->close(); });
 }
 
-void driftlock_python1_disconnect(Connection* connection) {
+void driftlock_python1_disconnect(PythonConnection* connection) {
   if (!connection->client->is_ours()) return;
   driftlock_python1_close(connection);
   delete connection;
 }
 
 // The node's status, kNoAnswer or kPending.
-int driftlock_python1_ask(Connection* connection, Handle* handle, const Question* asked,
+int driftlock_python1_ask(PythonConnection* connection, Handle* handle, const Question* asked,
                           const Handle* granted_by) {
   constexpr Nanoseconds kBlocksNs = 5 * kMillisecond;
   Call& call = begin(*handle, *connection);
@@ -235,7 +235,7 @@ int driftlock_python1_ask(Connection* connection, Handle* handle, const Question
 }
 
 // Its text has, for each lock, seven numbers of 64 bits and the key.
-int driftlock_python1_held(Connection* connection, Handle* handle) {
+int driftlock_python1_held(PythonConnection* connection, Handle* handle) {
   Call& call = begin(*handle, *connection);
   const Result<std::vector<OwnLock>> locks = connection->client->held();
   if (!locks.ok()) {
