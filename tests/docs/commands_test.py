@@ -6,10 +6,10 @@ usage: commands_test.py TOP BUILD [PAGE...]
 
 All of it happens in a copy of this machine that is thrown away: the root's files under an overlay in memory, a
 network namespace, and processes that end with the shell. A command counts as good if it exits 0; `doctor`
-and `setup` may also find something. Two comments mean something here, as they do to the reader:
+and `setup` may also find something. Two comments mean something here:
 
     command    # ... until Ctrl-C      goes on beside the commands that follow, and is interrupted at the end
-    command    # ... untested: REASON  is not run, and listed with its reason
+    <!-- untested 1 3: REASON -->      before a block: these commands of it are listed, and not run
 """
 
 import pathlib
@@ -25,6 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "integra
 from netns import Namespace, need_namespaces, run, skip  # noqa: E402
 
 FENCE = re.compile(r"^( *)```(\S*)\n(.*?)^\1```$", re.M | re.S)
+UNTESTED = re.compile(r"<!-- untested ([\d ]+): (.*) -->")
 LANGUAGES = {"sh", "text", "toml", "python", "cpp", "c", "sql", "json"}
 # On these the daemon is not installed yet.
 FROM_SOURCE = {"README.md", "CONTRIBUTING.md"}
@@ -48,7 +49,7 @@ exec chroot "$SANDBOX/root" bash "$SCRIPT"
 
 SHELL = r"""
 set -m
-GOES_ON='ready:|locked|Ctrl-C|watching|is free|listening on'   # what programs say that do not end by themselves
+GOES_ON='ready:|locked|Ctrl-C|watching|is free|listening on|ready to serve'   # what programs say that do not end by themselves
 cd "$TOP"
 export HOME=/reader
 mkdir -p "$HOME"
@@ -130,11 +131,13 @@ def read_page(path):
         assert language in LANGUAGES, f"{path}:{first - 1}: say what it is: one of {sorted(LANGUAGES)}"
         if language != "sh":
             continue
-        for offset, command in commands(re.sub("^" + indent, "", body[3], flags=re.M)):
+        before = text[:body.start()].rstrip().rpartition("\n\n")[2]
+        reasons = {int(number): why for numbers, why in UNTESTED.findall(before) for number in numbers.split()}
+        for number, (offset, command) in enumerate(commands(re.sub("^" + indent, "", body[3], flags=re.M)), 1):
             line = first + offset
-            reason = re.search(r"#.*\buntested: ([^)]*)", command)
+            reason = reasons.get(number)
             if reason:
-                untested.append(f"{path.name}:{line}: {command.split('#')[0].strip()}: {reason[1]}")
+                untested.append(f"{path.name}:{line}: {command.split('#')[0].strip()}: {reason}")
             elif "until Ctrl-C" in command:
                 steps.append(f"beside {line} {shlex.quote(command)}")
             else:
