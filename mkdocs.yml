@@ -14,30 +14,35 @@ markdown_extensions:
   - toc:
       permalink: "#"
 nav:
-  - Start: README.md
-  - Run it:
+  - Start:
+      - Overview: README.md
+      - Tutorial: tutorial.md
       - Installing: install.md
+  - Concepts:
+      - Leases, tokens and clocks: concepts.md
+      - Prediction: prediction.md
+      - Glossary: glossary.md
+  - Guides:
       - Clients: clients.md
+      - Python client: tools/python/README.md
       - Operations: operations.md
       - Running a cluster: cluster.md
+      - Networks and ports: network.md
+      - Network cards: nics.md
       - Security in short: SECURITY.md
       - Security: security.md
+  - Reference:
       - Configuration: configuration.md
-      - Networks and ports: network.md
       - Clock tools: clock-tools.md
-      - Network cards: nics.md
-  - Know it:
-      - Architecture: architecture.md
-      - Glossary: glossary.md
       - Protocol: protocol.md
-      - Timekeeping: timekeeping.md
-      - Prediction: prediction.md
-      - Performance: performance.md
-      - Who owns a slot: ownership.md
-      - Decisions: decisions.md
       - Compatibility: compatibility.md
-  - Work on it:
-      - Contributing: CONTRIBUTING.md
       - Releases: releases.md
+      - Performance: performance.md
+      - Measurements of clusters: cluster-measurements.md
+  - Internals:
+      - Architecture: architecture.md
+      - Who owns a slot: ownership.md
+      - Timekeeping: timekeeping.md
       - The simulator: simulator.md
-      - Python client: tools/python/README.md
+      - Decisions: decisions.md
+      - Contributing: CONTRIBUTING.md

@@ -49,7 +49,7 @@ exec chroot "$SANDBOX/root" bash "$SCRIPT"
 
 SHELL = r"""
 set -m
-GOES_ON='ready:|locked|Ctrl-C|watching|is free|listening on|ready to serve'   # what programs say that do not end by themselves
+GOES_ON='ready:|locked|Ctrl-C|watching|is free|listening on'   # what programs say that do not end by themselves
 cd "$TOP"
 export HOME=/reader
 mkdir -p "$HOME"
