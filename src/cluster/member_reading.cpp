@@ -72,17 +72,7 @@ void Member::absorb_map(const KeyValue& pair) {
   for (std::size_t i = 0; i < kSlotCount; ++i) {
     SlotEntry& slot = map->slots[i];
     const SlotEntry& before = map_.slots[i];
-    if (slot.owner.node != self_.id) continue;
-    // Under a new epoch it holds nothing any more, but what it has promised runs on. Who made the
-    // map need not know of that.
-    if (before.owner.node == self_.id) {
-      const bool renamed = before.epoch != slot.epoch;
-      DRIFTLOCK_MARK("new-epoch-over-promised-leases",
-                     renamed && horizon() > slot.leases_until_tai_ns);
-      slot.leases_until_tai_ns = std::max(
-          {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
-    }
-    if (!slot.handed_over) continue;
+    if (slot.owner.node != self_.id || !slot.handed_over) continue;
     const bool same = before.owner == slot.owner && before.epoch == slot.epoch;
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
@@ -93,7 +83,19 @@ void Member::absorb_map(const KeyValue& pair) {
 // Whatever was bound to the map before can no longer be applied.
 void Member::take_map(const SlotMap& map, std::int64_t revision) {
   DRIFTLOCK_MARK("another-map-but-no-newer-version", map.version <= map_.version && map != map_);
-  map_ = map;
+  // A new epoch empties a slot, but this node's leases run on. The map may not know of them, even
+  // if this node wrote it: its request may have been applied late.
+  for (std::size_t i = 0; i < kSlotCount; ++i) {
+    SlotEntry& slot = map_.slots[i];
+    const SlotEntry before = std::exchange(slot, map.slots[i]);
+    if (slot.owner.node != self_.id || before.owner.node != self_.id) continue;
+    const bool renamed = before.epoch != slot.epoch;
+    DRIFTLOCK_MARK("new-epoch-over-promised-leases",
+                   renamed && horizon() > slot.leases_until_tai_ns);
+    slot.leases_until_tai_ns = std::max(
+        {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
+  }
+  map_.version = map.version;
   ++map_changes_;
   revisions_.map = revision;
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());

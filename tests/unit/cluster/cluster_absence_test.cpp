@@ -90,6 +90,35 @@ TEST_F(MissedPeer, TellsOfTheLostStateFromItsDiskAfterARestart) {
   EXPECT_EQ(world_.member(0).counters().put_backs, 1U);
 }
 
+TEST_F(MissedPeer, NewEpochsThatAreWrittenLateWaitForTheLeasesGivenMeanwhile) {
+  Member& member = world_.member(0);
+  MemoryStore store = world_.save_store();
+  std::optional<CoordinatorRequest> held;
+  const auto come_back = [&](bool hears_peer) {
+    world_.now_ns += 3 * kSecond;
+    for (int turn = 0; turn < 500; ++turn, world_.now_ns += kMillisecond) {
+      if (hears_peer) member.received({.op = PeerOp::kNews, .from = 2, .to = 1});
+      member.step(kLongAgo);
+      for (CoordinatorRequest request; member.next_request(request);) {
+        if (!request.puts.empty() && request.puts[0].key.ends_with("map")) {
+          held = request;
+        } else {
+          member.answered(store.apply(request));
+        }
+      }
+    }
+  };
+  come_back(false);
+  ASSERT_TRUE(held.has_value());
+  come_back(true);
+  ASSERT_GT(member.serve_until(), world_.now_ns);
+  const Nanoseconds horizon_ns = member.horizon();
+  member.answered(store.apply(*held));
+  for (const SlotEntry& slot : member.map().slots) {
+    ASSERT_TRUE(slot.owner.node != 1 || slot.leases_until_tai_ns >= horizon_ns);
+  }
+}
+
 TEST_F(MissedPeer, CostsNoEpochsAfterAShortAbsence) {
   const std::uint32_t before = world_.member(0).highest_epoch();
   world_.node(1).running = false;
