@@ -154,7 +154,7 @@ void read_question(const Question& asked, const PythonConnection& connection,
 
 extern "C" {
 
-// Null where it fails; `failure` says why.
+// Null if it fails; `failure` says why.
 PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
   auto connection = std::make_unique<PythonConnection>();
   ClientKey key;

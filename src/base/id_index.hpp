@@ -17,7 +17,7 @@ class IdIndex {
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
 
-  // Null where it is not there. Valid until the next change.
+  // Null if it is not there. Valid until the next change.
   [[nodiscard]] const Value* find(std::uint64_t id) const {
     const Place& place = places_[place_of(id)];
     return place.used ? &place.value : nullptr;

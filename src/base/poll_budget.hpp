@@ -24,7 +24,7 @@ class PollBudget {
     return now_ns >= even_at_ns_.load(std::memory_order_relaxed);
   }
   void note_success(Nanoseconds now_ns) { spend(-kWakeUpNs, now_ns); }
-  // It has just ended. What several threads have lost at the same time counts once.
+  // Call right after the wasted time. Overlapping waste of several threads counts once.
   void note_waste(Nanoseconds wasted_ns, Nanoseconds now_ns) {
     const Nanoseconds counted_ns = counted_until_ns_.exchange(now_ns, std::memory_order_relaxed);
     const Nanoseconds new_ns = now_ns - std::max(now_ns - wasted_ns, counted_ns);

@@ -11,8 +11,7 @@
 
 namespace driftlock {
 
-// Of the character that `text` begins with: its bytes and its code point; 0 bytes where it is no
-// UTF-8.
+// The length and code point of the first character of a text. The length is 0 if it is not UTF-8.
 struct Character {
   std::size_t bytes = 0;
   std::uint32_t code = 0;

@@ -13,8 +13,8 @@
 
 namespace driftlock::cluster {
 
-// So many epochs are left out after a coordinator was found to be put back. Unheard::epoch leaves
-// out fewer: what it was used for may have been lost in turn.
+// The epochs that are skipped after a restore of the coordinator. Unheard::epoch skips fewer,
+// because the state that used them may be lost too.
 inline constexpr std::uint32_t kEpochsLeftOut = 1024;
 
 struct Absence {
@@ -35,14 +35,14 @@ struct Unheard {
 };
 
 // Nothing after an absence shorter than `grace`, for which a coordinator is away when it is put
-// back; and nothing where other nodes have all slots of this node and of the missing ones.
+// back; and nothing if other nodes have all slots of this node and of the missing ones.
 // `term_ns`: of the leases that this node gives.
 [[nodiscard]] std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& self,
                                                     Nanoseconds term_ns, const Peers& peers,
                                                     const SlotMap& map, const ClockReading& now);
 
 // The next map, with that node's slots above what was given unheard, and above `highest_epoch`.
-// Nothing where they are above the former already.
+// Nothing if they are above the former already.
 [[nodiscard]] std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node,
                                                 const Unheard& unheard,
                                                 std::uint32_t highest_epoch);

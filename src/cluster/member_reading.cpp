@@ -67,14 +67,14 @@ void Member::absorb_map(const KeyValue& pair) {
     return;
   }
   if (revisions_.map != 0 && contradicts(*map, map_)) return was_put_back();
-  // The map says what the owner before has given; what counts is what has arrived, in this
-  // incarnation.
+  // A slot counts as handed over only if its holders have arrived in this incarnation, whatever the
+  // map says.
   for (std::size_t i = 0; i < kSlotCount; ++i) {
     SlotEntry& slot = map->slots[i];
     const SlotEntry& before = map_.slots[i];
     if (slot.owner.node != self_.id) continue;
-    // Under a new epoch it holds nothing any more, but what it has promised runs on. Who made the
-    // map need not know of that.
+    // A new epoch empties the slot, but this node's leases run on. The map's writer may not know of
+    // them.
     if (before.owner.node == self_.id) {
       const bool renamed = before.epoch != slot.epoch;
       DRIFTLOCK_MARK("new-epoch-over-promised-leases",
@@ -136,8 +136,8 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
   }
   if (!all) return;
   if (std::find(seen.begin(), seen.end(), self_.id) == seen.end()) {
-    // This incarnation has left, or the one before had, and that was applied late. What it promised
-    // still counts; what is written next must not expect it there.
+    // The record is gone: this incarnation has left, or a late request of the previous one was
+    // applied. Its leases still count, but the next write must not expect a record.
     if (phase_ == MemberPhase::kLeaving) phase_ = MemberPhase::kLeft;
     revisions_.self = 0;
   }

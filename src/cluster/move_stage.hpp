@@ -55,7 +55,7 @@ inline constexpr MoveStep kMoveSteps[] = {
     {MoveStage::kCalledOff, MoveEvent::kNewerMap, MoveStage::kNone},
 };
 
-// Nothing where that cannot happen in this stage.
+// Nothing if that cannot happen in this stage.
 [[nodiscard]] constexpr std::optional<MoveStage> after(MoveStage stage, MoveEvent event) {
   for (const MoveStep& step : kMoveSteps) {
     if (step.from == stage && step.event == event) return step.to;

@@ -17,7 +17,7 @@
 
 namespace driftlock::cluster {
 
-// Which numbers have come, of the latest so many (RFC 4303, section 3.4.3).
+// The recently received sequence numbers (RFC 4303, section 3.4.3).
 class ReplayWindow {
  public:
   [[nodiscard]] bool take(std::uint64_t number);
@@ -54,8 +54,9 @@ class PeerChannel {
   std::map<std::uint64_t, ReplayWindow> windows_;  // by the sender's start
 };
 
-// What of it is for a Member. Unbound, it can only tell of maps and epochs, which never fall: that
-// is how nodes find out that the coordinator's records are out of date.
+// The datagram as a message for a Member. One that is not bound to both incarnations counts only as
+// news of maps and epochs, which never fall. So nodes learn that the coordinator's records are
+// stale.
 [[nodiscard]] std::optional<PeerMessage> message_for(const Member& member,
                                                      std::span<const std::uint8_t> datagram,
                                                      Arrival arrival);

@@ -27,7 +27,7 @@ using Peers = std::map<NodeId, PeerState>;
 
 // Whether its lease, as far as is known here, has not passed.
 [[nodiscard]] bool seems_alive(const PeerState& peer, const ClockReading& now);
-// The least of what all the others have promised; kNever where there are none.
+// The earliest promise of all other nodes; kNever if there are none.
 [[nodiscard]] Nanoseconds promised_by_all(const Peers& peers, Nanoseconds PeerState::*what);
 // Whether a node on record has neither renewed its lease nor been heard.
 [[nodiscard]] bool misses_a_peer(const Peers& peers, const ClockReading& now);
@@ -35,7 +35,7 @@ using Peers = std::map<NodeId, PeerState>;
 [[nodiscard]] std::optional<NodeId> peer_with_another_key(const Peers& peers,
                                                           const NodeRecord& self,
                                                           const ClockReading& now);
-// Who can take slots, in the order of their ids; this node among them where it serves.
+// The lcores that can take slots, ordered by id. This node's are included if it `serves`.
 [[nodiscard]] std::vector<OwnerEndpoint> living(const Peers& peers, const NodeRecord& self,
                                                 bool serves, const ClockReading& now);
 

@@ -41,8 +41,8 @@ struct PendingRequest {
   SlotMap map;              // what the map is to become
   NodeId gone = 0;          // take over: from whom
   std::uint32_t taken = 0;  // slots that come to this node
-  // What the coordinator had told by then: it cannot know less afterwards. `known`: the map, and
-  // whatever else was there.
+  // The revisions that the coordinator had told when this was asked. A lower one later means a
+  // restore.
   std::int64_t revision = 0;
   std::vector<CoordinatorRequest::Expected> known;
   std::uint64_t map_version = 0;  // that somebody knew by then
@@ -59,7 +59,7 @@ class PendingRequests {
   PendingRequest& begin(std::uint64_t id) { return waiting_[id]; }
   // It is on its way now, bound to what it names.
   void sent(const CoordinatorRequest& request);
-  // What that was the answer to, once; nothing where nobody waits for it any more.
+  // Returns the answered request, once. Nothing if the member no longer waits for it.
   [[nodiscard]] std::optional<PendingRequest> answered(const CoordinatorAnswer& answer);
   // Drops what can no longer be applied. `known`: the newest revision known of a key, 0: it is
   // gone.

@@ -140,7 +140,7 @@ inline bool is_martian(const Interface& self, const Ipv6Address& source) {
   return wire::load<std::uint64_t>(source.data()) == 0 || source[0] == 0xFF || source == self.ipv6;
 }
 
-// Whoever it is from or for. An extension header counts as a protocol.
+// Accepts any source and destination. An extension header counts as a protocol.
 inline Refusal read_ipv6(std::span<const std::uint8_t> frame, std::size_t offset,
                          Network& network) {
   if (frame.size() < offset + kIpv6Bytes) return Refusal::kTruncated;

@@ -34,11 +34,10 @@ class IpHost {
   // By an lcore.
   // `peer` with the MAC address of the next hop. Until a gateway has answered that stays as it is.
   [[nodiscard]] Endpoint routed(Endpoint peer) const;
-  // False where the message comes with our own MAC address or IP address, and gets no answer.
+  // False if the message comes with our own MAC address or IP address, and gets no answer.
   [[nodiscard]] bool hear(const frame::NeighbourMessage& message);
 
-  // By a control thread.
-  // What is to be sent so many seconds after the link came up; to be asked once a second.
+  // The frames to send at `second` after the link came up. A control thread calls it once a second.
   [[nodiscard]] std::vector<frame::ControlFrame> frames_due(std::uint64_t second) const;
   [[nodiscard]] std::vector<Endpoint> silent_gateways() const;
   // Our addresses that others have claimed since the last call, with their MAC addresses.

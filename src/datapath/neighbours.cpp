@@ -30,7 +30,7 @@ Endpoint group_endpoint(const Ipv6Address& group) {
   return {0, 0, {0x33, 0x33, group[12], group[13], group[14], group[15]}, group};
 }
 
-// 0 where the message has the right one in it.
+// 0 if the message has the right one in it.
 std::uint16_t icmpv6_checksum(const std::uint8_t* ipv6, const std::uint8_t* icmp,
                               std::size_t bytes) {
   return fold(ones_sum({icmp, bytes}, ipv6_pseudo_sum(ipv6, kProtocolIcmpv6, bytes)));
@@ -57,7 +57,7 @@ Refusal answer_arp(const Interface& self, std::span<std::uint8_t> frame, std::si
   }
   arp[7] = 2;  // reply
   std::memcpy(target_mac, sender_mac, 6);
-  std::memcpy(target_ipv4, sender_ipv4, 4);  // 0.0.0.0 where it probes for a duplicate: answered
+  std::memcpy(target_ipv4, sender_ipv4, 4);  // 0.0.0.0 if it probes for a duplicate: answered
   std::memcpy(sender_mac, self.mac.data(), 6);
   put_big32(sender_ipv4, self.ipv4);
   return Refusal::kNone;

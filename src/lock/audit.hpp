@@ -30,7 +30,7 @@ inline void tell(AuditRing& ring, const AuditEvent& event) {
   if (!ring.events.push(event)) ring.lost.add();
 }
 
-// What a claim's holder loses; to be called before the claim is gone.
+// Audits the end of a hold. Call it before the claim is removed.
 inline void audit(AuditRing* ring, AuditEvent::Kind kind, const Ledger& ledger, std::uint32_t claim,
                   std::uint64_t by_client_id = 0, std::uint32_t count = 1) {
   if (ring == nullptr) return;
@@ -50,7 +50,7 @@ inline void audit_grant(AuditRing* ring, const Ledger& ledger, std::uint32_t cla
   tell(*ring, event);
 }
 
-// What a session that ends of itself still held: the newest of it, and how much.
+// Audits a session that ends while it holds locks: their number, and the newest.
 inline void audit_end(AuditRing* ring, AuditEvent::Kind kind, const Ledger& ledger,
                       std::uint32_t session) {
   constexpr std::uint32_t kClaimsCounted = 64;

@@ -39,7 +39,7 @@ class EarlyGrants {
   }
   [[nodiscard]] bool full() const { return free_ == kNil; }
 
-  // The lock is free, and may be granted. False where nothing worth a push can be promised, or
+  // The lock is free, and may be granted. False if nothing worth a push can be promised, or
   // there is no room.
   bool make(std::uint32_t lock, std::uint32_t session, Nanoseconds term_ns,
             const ClockReading& now);
@@ -50,12 +50,12 @@ class EarlyGrants {
   // As make(), for the answer to that release: the claim, or kNil.
   [[nodiscard]] std::uint32_t make_again(std::uint32_t lock, std::uint32_t session,
                                          const ClockReading& now);
-  // The owner before had granted it early. Its client cannot be asked, but who tries waits all the
-  // same until it is taken up or released. Without room it stays an ordinary hold.
+  // Takes over an early grant of the former owner. It cannot be recalled, but a try-lock waits
+  // until it is reclaimed or released. If the table is full it stays an ordinary hold.
   void adopt(std::uint32_t claim) {
     if (!full()) static_cast<void>(note(claim, kNever, kNever));
   }
-  // The claim that the lock was granted early by, kNil where it was not.
+  // The claim of the lock's early grant, or kNil.
   [[nodiscard]] std::uint32_t on(std::uint32_t lock) const {
     const std::uint32_t first = ledger_.locks.first_holder(lock);
     return first != kNil && ledger_.locks.claim(first).granted_early() ? first : kNil;
@@ -91,7 +91,7 @@ class EarlyGrants {
   // use it or not: which of the two came first is not known before.
   void note_asked(std::uint64_t key_hash, std::uint32_t lock, std::uint32_t session,
                   const ClockReading& now);
-  // False where the push is out of date.
+  // False if the push is out of date.
   [[nodiscard]] bool write(const PushRef& ref, Push& push) const;
 
  private:

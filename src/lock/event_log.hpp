@@ -1,6 +1,5 @@
-// EventLog: what has happened to locks, for who predicts what will. Taken after each turn; a full
-// log loses the newest and counts them. Where nobody asks for events it has no room, and every call
-// ends at its first line. Owned by one lcore.
+// EventLog: lock events for the forecast of contention, drained after each turn. A full log drops
+// the newest and counts them. If events are off, every call returns at once. Owned by one lcore.
 #pragma once
 
 #include <algorithm>

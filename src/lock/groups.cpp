@@ -32,7 +32,7 @@ bool Groups::parse(const wire::AcquireGroupRequest& request, std::span<const std
   return true;
 }
 
-// What forbids the whole group, seen before anything is touched.
+// Checks the whole group before anything is changed.
 Status Groups::check(std::uint32_t session, std::span<const GroupLock> members, bool may_wait,
                      bool own_hold, const ClockReading& now) {
   const Status granting = may_grant_all(members, now);
@@ -67,7 +67,7 @@ Status Groups::check(std::uint32_t session, const GroupLock& member, bool may_wa
   if (lock == kNil) return Status::kOk;
   const LockRecord& state = ledger_.locks.lock(lock);
   if (state.permits_max != kRwPermits) return Status::kModeConflict;
-  // What another part of the session's program has is waited for.
+  // A separate hold waits for the session's own holds too.
   const std::uint32_t own = own_hold ? kNil : ledger_.holder_of(lock, session);
   if (own != kNil && !ledger_.locks.claim(own).granted_early()) return Status::kModeConflict;
   const bool free =
@@ -118,7 +118,7 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const std::uint32_t predicted = waited ? 0 : predicted_us(request.predicted_release_ns);
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
-  // Also where it has to wait: the standbys must hear that the session asks for locks.
+  // Also if the group has to wait: the standbys must hear that the session asks for locks.
   const bool covered =
       authority_.leases.covers(ledger_.sessions.at(group.session), member.name, now);
   const bool granted =
@@ -162,7 +162,7 @@ void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32
       holds_.answer_for(holder, ledger_.locks.hash_of(ledger_.locks.lock_of(holder)));
   group.grants[static_cast<std::size_t>(at - members.begin())] = {answer.token, answer.ticket};
   if (--group.pending != 0) return;
-  // What came first may be in a slot that has gone to another owner meanwhile, or is about to.
+  // An earlier member's slot may have moved meanwhile, or may be moving.
   for (const std::uint32_t claim : members) {
     const DutyState state = authority_.ownership.duty_of_lock(ledger_.locks.lock_of(claim)).state;
     if (state == DutyState::kServed) continue;

@@ -25,7 +25,7 @@ class Holds {
   Holds(Ledger& ledger, Outputs& out, Authority& authority)
       : ledger_(ledger), out_(out), authority_(authority) {}
 
-  // A new hold, under a new token; kNil where the pool of claims is used up.
+  // A new hold, under a new token; kNil if the pool of claims is used up.
   [[nodiscard]] std::uint32_t grant(std::uint32_t lock, std::uint32_t session,
                                     std::uint16_t permits, std::uint32_t predicted_release_us,
                                     const ClockReading& now, std::uint32_t waited_us = 0) {
@@ -49,7 +49,7 @@ class Holds {
   }
 
   // Ends a hold that is not an early grant (see EarlyGrants). Whoever waits behind it is served
-  // soon. key_hash: 0 where it is not at hand. after_early: it had been one.
+  // soon. key_hash: 0 if it is not at hand. after_early: it had been one.
   void give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash = 0,
                  bool after_early = false);
   // The same, where nobody knows of the hold: an early grant that was not used, and that was wanted

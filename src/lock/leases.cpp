@@ -99,7 +99,7 @@ void Leases::survey_session(std::uint32_t index, const ClockReading& now) {
         std::max(saturating_add(session.lease_end_ns, delay_of(session)), next_end(session, now)));
   }
   if (session.claims.empty()) {
-    // Until then a client that came back may count on what it has not taken up again.
+    // Until then a returning client may count on locks that it has not reclaimed yet.
     const Nanoseconds first_end_ns = session.first_end_s * kSecond;
     if (session.state == SessionState::kActive && first_end_ns >= now.tai.earliest) {
       survey_.raise_all(saturating_add(first_end_ns, delay_of(session)));
@@ -110,7 +110,7 @@ void Leases::survey_session(std::uint32_t index, const ClockReading& now) {
   const bool renews = session.state == SessionState::kActive;
   const Nanoseconds end_ns = renews ? std::max(told_ns, next_end(session, now)) : told_ns;
   if (end_ns <= survey_.of_all()) return;
-  // What anybody may have at any time is no long lease.
+  // A lease within the default term does not count as long.
   if (end_ns <= saturating_add(now.tai.latest, options_.term_default_ns)) {
     return survey_.raise_all(end_ns);
   }
@@ -119,7 +119,7 @@ void Leases::survey_session(std::uint32_t index, const ClockReading& now) {
   for (std::uint32_t i = locks.last_of_session(session.claims); i != kNil;
        i = locks.next_of_session(i)) {
     if (budget-- == 0) return survey_.raise_all(end_ns);
-    // Who never renews has what it was told, until it asks for more.
+    // A session with a fixed term needs only the lease end that it was told.
     const bool settled = is_fixed(index) && locks.claim(i).holds();
     survey_.raise(ledger_.slot_of_lock(locks.lock_of(i)), settled ? told_ns : end_ns);
   }

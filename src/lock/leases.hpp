@@ -31,7 +31,7 @@ inline Nanoseconds duration_of(std::uint64_t wire_ns) {
   return static_cast<Nanoseconds>(std::min(wire_ns, static_cast<std::uint64_t>(kNever)));
 }
 
-// Who only tries waits for so long until its lease is on disk.
+// How long a try-lock waits for its lease to be on disk.
 inline constexpr Nanoseconds kCoverNs = 500 * kMillisecond;
 
 class Leases {

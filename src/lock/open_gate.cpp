@@ -124,7 +124,7 @@ void OpenGate::note_begun(const Open& open, std::uint64_t session_id) {
   Begun& oldest = begun_[count_++ % kRemembered];
   forgotten_ns_ = std::max(forgotten_ns_, oldest.pass_time_ns);
   oldest = {digest_of(open), session_id};
-  // Also where it came by a cookie: a copy that was refused before may come again.
+  // Also if it came by a cookie: a copy that was refused before may come again.
   if ((open.request.flags & wire::kWithPass) != 0) {
     oldest.pass_time_ns =
         std::min(Nanoseconds{open.request.pass_time_ns}, open.context.now.tai.middle() + kFreshNs);

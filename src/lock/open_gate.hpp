@@ -34,7 +34,7 @@ class OpenGate {
 
   [[nodiscard]] wire::Bytes16 cookie_for(const Open& open) const;
   [[nodiscard]] wire::PassProof pass_for(const Open& open) const;
-  // The session that this open has begun, or kNil where it may begin one. Nothing: it needs a fresh
+  // The session that this open has begun, or kNil if it may begin one. Nothing: it needs a fresh
   // cookie.
   [[nodiscard]] std::optional<std::uint32_t> admit(const Open& open, const Duties* duties) const;
   void note_begun(const Open& open, std::uint64_t session_id);

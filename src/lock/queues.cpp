@@ -48,7 +48,7 @@ bool Queues::end_hopeless(std::uint32_t head) {
   return true;
 }
 
-// A plain waiter whose session is suspect keeps waiting, at the end. False where nobody better is
+// A plain waiter whose session is suspect keeps waiting, at the end. False if nobody better is
 // near.
 bool Queues::lets_others_go_first(std::uint32_t head) {
   if (ledger_.suspects.none()) return false;

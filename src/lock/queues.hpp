@@ -33,17 +33,17 @@ class Queues {
   void end_all(std::uint32_t lock, wire::Status status);
   // All waits of a session.
   void end_all_of(std::uint32_t session, wire::Status status);
-  // Who only tried, while the lock was granted early, hears that it is in use.
+  // Answers a try-lock that waited for an early grant: the lock is in use.
   void end_try(std::uint32_t lock);
 
-  // What was put off, and a slice of all locks where that was too much to remember.
+  // Serves the postponed locks. If their list overflowed, it scans a slice of all locks.
   void resume(const ClockReading& now);
 
  private:
   void settle(const Vacancy& vacancy, const ClockReading& now);
   [[nodiscard]] bool end_hopeless(std::uint32_t head);
   [[nodiscard]] bool lets_others_go_first(std::uint32_t head);
-  // The hold that a wait is to upgrade, kNil where it is held no more.
+  // The hold that a wait is to upgrade; kNil if it has ended.
   [[nodiscard]] std::uint32_t upgraded(std::uint32_t head) const;
   [[nodiscard]] bool fits(std::uint32_t lock, std::uint32_t head) const;
   void grant(const Vacancy& vacancy, std::uint32_t head, const ClockReading& now);

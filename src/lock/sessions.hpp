@@ -29,8 +29,7 @@ class Sessions {
              const ClockReading& now);
   // Every wait ends, and every lock is given back.
   void end(std::uint32_t session);
-  // Nothing is served in it any more. What it holds stays taken until its lease, and the delay that
-  // it asked for, are over.
+  // Stops serving the session. Its locks stay taken until its lease and its lock delay are over.
   void leave_to_lease(std::uint32_t session);
 
   // Ends what is due.
@@ -38,11 +37,11 @@ class Sessions {
   // Goes on giving back what ended sessions had.
   void give_back_claims(const ClockReading& now);
 
-  // A session without a client, for what another node has handed over; kNil where there is no room.
+  // A session without a client, for what another node has handed over; kNil if there is no room.
   // It lasts until set_end() says.
   [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id);
-  // Ahead by so much, or back. Then clients that hear losses go by their own clocks; the others
-  // count on a lease until the node's clock has caught up with its end.
+  // `by_ns` is negative for a step back. After that, clients that hear losses go by their own
+  // clocks; the others count on a lease until the node's clock reaches its end again.
   void clock_was_set(Nanoseconds by_ns);
   void set_end(std::uint32_t session, Nanoseconds end_ns);
   // Has been told the time: before, nobody could say when a lease is over.

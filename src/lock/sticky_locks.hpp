@@ -4,7 +4,7 @@
 // A lock is granted early after a run of releases by one session. A grant that comes back unused
 // costs what 16 used ones earn. Where the run has not earned that, the next one must be four times
 // as long; and a session in debt needs long runs at all its locks. So where locks go round, grants
-// stop after a few mistakes. Locks that share a place forget each other.
+// stop after a few mistakes. A hash collision evicts the entry.
 #pragma once
 
 #include <algorithm>

@@ -98,8 +98,8 @@ OrderResult Suspects::ask_renewal(const SessionOrder& order) {
   return result;
 }
 
-// Who is next in the queues of what the session holds renews now, so that the grant, when it comes,
-// finds a fresh lease, or a client that is known to be silent.
+// Asks the next waiters of the session's locks to renew, so that a grant finds a fresh lease or a
+// client that is known to be silent.
 void Suspects::ask_successors(std::uint32_t session) {
   const LockTable& locks = ledger_.locks;
   std::uint32_t budget = kClaimsScanned;

@@ -30,7 +30,8 @@ class Suspects {
                                    std::uint16_t wanted) const;
   // Every other holder loses the lock at once; what it guards must refuse their tokens from now on.
   void take_over(std::uint32_t lock, std::uint32_t by_session);
-  // An operator's word: who has the lock, or has it by that token (0: any), loses it at once.
+  // The operator's order: the holder with that token, or every holder if it is 0, loses the lock at
+  // once.
   std::uint32_t force_release(std::uint32_t lock, std::uint64_t token);
 
  private:

@@ -64,7 +64,7 @@ void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
   remove(claim);
   slot.state = SlotState::kAnswered;
   slot.status = tried ? wire::Status::kBusy : status;
-  // What the wait had noted there would be read as the address of the new owner.
+  // The wait's own data there would be read as the new owner's address.
   if (status == wire::Status::kWrongOwner) slot.elsewhere = {0, 0};
   slot.waiter = kNil;
   if (push) out_.pushes.answer(waiter.session, waiter.request_slot, slot.sequence);

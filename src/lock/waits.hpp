@@ -33,7 +33,7 @@ class Waits {
     std::uint32_t predicted_release_us = 0;
     Nanoseconds since_ns = kNever;  // earlier than now: it has waited at the last incarnation, too
   };
-  // Joins the lock's queue; kNil where the pool of claims is used up.
+  // Joins the lock's queue; kNil if the pool of claims is used up.
   [[nodiscard]] std::uint32_t add(std::uint32_t lock, std::uint32_t session, const Wanted& wanted,
                                   const ClockReading& now);
   void remove(std::uint32_t claim) {

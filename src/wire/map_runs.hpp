@@ -12,9 +12,9 @@ namespace driftlock::wire {
 // Slot map: the answer may be in runs.
 inline constexpr std::uint8_t kInRuns = 2;
 
-// Returns how many bytes of `out` it has taken; 0 where they do not suffice.
+// Returns how many bytes of `out` it has taken; 0 if they do not suffice.
 [[nodiscard]] std::size_t pack_map(std::span<const std::uint8_t> map, std::span<std::uint8_t> out);
-// Leaves a map alone that is not in runs. False where it is malformed.
+// Leaves a map alone that is not in runs. False if it is malformed.
 [[nodiscard]] bool unpack_map(std::vector<std::uint8_t>& map);
 
 }  // namespace driftlock::wire

@@ -136,11 +136,11 @@ template <typename To, typename From>
   return *reinterpret_cast<const To*>(&record);
 }
 
-// The token by which a request names a hold; 0 where it names none.
+// The token by which a request names a hold; 0 if it names none.
 inline std::uint64_t token_of(const Request& request) {
   return names_hold(request.op) ? std::uint64_t{as<ReleaseRequest>(request).token} : 0;
 }
-// Records that follow a request, if there are so many.
+// The number of records that follow a request.
 inline std::size_t more_count(const Request& request) {
   return takes_more(request.op) ? as<PageRequest>(request).more_count : 0;
 }
@@ -187,11 +187,11 @@ inline constexpr std::size_t kDescriptionBytesMax = 240;
 inline constexpr std::uint8_t kTakeOver = 1;
 // Release and keep: the lock was granted early and taken without asking; `used_after_us` is stated.
 inline constexpr std::uint8_t kUsedInAdvance = 2;
-// Release: the client has nothing of the lock any more, however often it had taken it. Only so it
-// ends a hold that another node has handed over, and that the client has not taken up.
+// Release: the client holds nothing of the lock, however often it had taken it. Only this flag ends
+// a hold that was handed over and not reclaimed.
 inline constexpr std::uint8_t kHeldNoMore = 4;
-// Acquire and group: a hold of its own. What the session has of the lock already is held by another
-// part of its program, and kept out as other clients are. Where the node offers kSeparateHolds.
+// Acquire and group: a separate hold, which excludes the session's other holds as it excludes other
+// clients. The node must offer kSeparateHolds.
 inline constexpr std::uint8_t kOwnHold = 8;
 // Acquire and group: it has waited before, at the node's last incarnation. `predicted_release_ns`
 // says since when, by the node's clock: it comes before those who came later.

@@ -27,7 +27,7 @@ class KeyShare {
  public:
   explicit KeyShare(const SecretKey& secret);
   [[nodiscard]] const PublicKey& public_key() const { return public_; }
-  // The key of an encrypted session, from the one that it would have had otherwise. Nothing where
+  // The key of an encrypted session, from the one that it would have had otherwise. Nothing if
   // the other side's key is one that yields no secret.
   [[nodiscard]] std::optional<SecretKey> agree(const SecretKey& session_key,
                                                const PublicKey& other) const;

@@ -1,5 +1,5 @@
-// BriefMutex: a mutex that is held for microseconds. Whoever finds it taken tries again for about
-// as long before it sleeps, since to be woken takes ten times that.
+// BriefMutex: a mutex that is held for microseconds. A thread spins for about that time before it
+// sleeps, because a wake-up takes ten times as long.
 #pragma once
 
 #include <mutex>

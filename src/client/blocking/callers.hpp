@@ -65,7 +65,7 @@ class Callers {
         present_, [](const Caller& each) { return each.thread != std::this_thread::get_id(); });
   }
 
-  // Who waits for this operation; null: none of them.
+  // The caller that waits for this operation, or null.
   [[nodiscard]] Caller* of(OperationId id) {
     const auto found = std::ranges::find_if(
         present_, [id](const Caller& each) { return id - each.first < each.answers.size(); });
@@ -82,7 +82,7 @@ class Callers {
     caller.state = Caller::State::kRunning;
     --waking_;
   }
-  // Takes effect at notify(). False where it does not sleep.
+  // Takes effect at notify(). False if it does not sleep.
   bool wake(Caller& caller) {
     if (caller.state != Caller::State::kAsleep) return false;
     caller.state = Caller::State::kWoken;

@@ -55,7 +55,7 @@ void Client::hand_out(Held& held) {
   callers_.notify(held);
 }
 
-// One datagram. False where none came. Sets `now`.
+// One datagram. False if none came. Sets `now`.
 bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
   std::array<std::uint8_t, wire::kDatagramBytesMax + 64> buffer;
   Endpoint from;

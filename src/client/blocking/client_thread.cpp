@@ -10,8 +10,8 @@ namespace {
 using client::Completion;
 
 constexpr Nanoseconds kSleepMax = kSecond;
-// For so long after an answer the I/O thread sleeps for less than a new operation's first repeat is
-// away: whoever starts one need not wake it up for that.
+// For this time after an answer, the I/O thread wakes more often than a request is repeated. So a
+// caller that starts an operation need not wake it.
 constexpr Nanoseconds kBusyNs = 100 * kMillisecond;
 
 }  // namespace

@@ -20,12 +20,12 @@ enum class ThreadNumber : std::uint64_t {};
 
 class ThreadHolds {
  public:
-  // What the thread has of the lock, taken once more; or `mode_conflict`, where that is less than
-  // it asks for. Nothing where it has none.
+  // Re-enters the thread's hold, or answers `mode_conflict` if the thread asks for more than it
+  // holds. Nothing if the thread does not hold the lock.
   [[nodiscard]] std::optional<Completion> take_again(ThreadNumber thread,
                                                      const Operation& operation);
   void add(ThreadNumber thread, const Operation& operation, const Completion& granted);
-  // By any thread. False where it is held on, having been taken more than once.
+  // Any thread may call it. False if the lock was re-entered and is still held.
   [[nodiscard]] bool release(std::uint64_t token);
 
  private:

@@ -1,4 +1,4 @@
-// ClusterCore: what its sessions have to say, and what of that its program is told.
+// ClusterCore: collects its sessions' answers and events, and filters them for the program.
 #include <algorithm>
 #include <utility>
 

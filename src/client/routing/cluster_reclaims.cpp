@@ -32,8 +32,8 @@ void ClusterCore::find_successors(const LocalTime& now) {
   }
 }
 
-// Who asks an owner that is none any more asks the new one, if the old one says nothing or its
-// grant must not be believed any more.
+// Sends pending acquires to their new owner if the former owner is silent, or if its grants must no
+// longer be believed.
 void ClusterCore::leave_former_owners(const LocalTime& now) {
   for (Routed& routed : routed_) {
     Link* link = routed.link;
@@ -55,7 +55,7 @@ void ClusterCore::leave_former_owners(const LocalTime& now) {
 void ClusterCore::tell_successors(const LocalTime& now) {
   const auto reclaims = [](const auto& link) { return link->core().is_reclaiming(); };
   if (locks_moving() != 0 || std::ranges::any_of(links_, reclaims)) return;
-  // What lies in a slot without a known owner has not moved yet.
+  // A lock cannot be reclaimed while its slot has no known owner.
   if (std::ranges::find(owners_, 0, &Endpoint::udp_port) != owners_.end()) return;
   // A lock that was lost stays taken for its delay: nobody would keep it so after this word.
   if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();

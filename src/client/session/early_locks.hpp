@@ -40,15 +40,14 @@ class EarlyLocks {
   // Of any answer: no early grant below it counts, since it may be out of date.
   void note_token(std::uint64_t token) { newest_token_ = std::max(newest_token_, token); }
 
-  // The node has granted `named`, and `wanted` says whether that can be of use. True where it is
-  // kept.
+  // Takes an early grant of `named`. True if it is kept, which requires `wanted`.
   bool receive(const wire::Reply& reply, const wire::AcquireRequest& named, bool wanted,
                const LocalTime& now);
   // The hold is about to be released, and nothing of this session asks for its lock. Whatever does
   // before the answer comes ends the expectation: the node would answer it with the same grant.
   void expect_again(const wire::AcquireRequest& named, std::uint64_t token);
   [[nodiscard]] bool expects_again(const wire::Request& release) const;
-  // That answer; true where it has brought a grant. `current`: under the newest map that is known.
+  // That answer; true if it has brought a grant. `current`: under the newest map that is known.
   bool receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
                      const LocalTime& now);
   void forget(std::uint64_t token) {
@@ -81,12 +80,12 @@ class EarlyLocks {
   [[nodiscard]] bool has_any() const { return !empty() || held_.any_early(); }  // or in use
   // A recall may come, or another grant that was not asked for.
   [[nodiscard]] bool expects_pushes() const { return was_pushed_ || has_any(); }
-  // What the acquire wants, where it can still be held by that. In any case it is unused no more.
+  // Removes the early grant that the acquire asks for, and returns it if it is still valid.
   [[nodiscard]] std::optional<EarlyLock> take(const Operation& operation, const LocalTime& now);
-  // What is about to be asked for in another way is not to be taken early any more; and what is in
-  // use is kept before it is asked for again.
+  // Before a lock is asked for at the node: drops its unused early grant, or has the used one
+  // confirmed.
   void make_way_for(const Operation& operation, const LocalTime& now);
-  // Asks to keep what is in use, where it is time to.
+  // Queues a keep request for each early grant in use that is due for one.
   void plan_keeps(const LocalTime& now);
   [[nodiscard]] Nanoseconds wake_at() const;
   // The node has it for this session, whatever the early grant said of its end.

@@ -39,7 +39,8 @@ class Flights {
     beside_.clear();
     busy_ = unsent_ = releasing_ = converting_ = taking_again_ = 0;
   }
-  // The node has granted no more than so many. None of the others is in use.
+  // Shrinks to the number of request slots that the node has granted. The removed ones must be
+  // unused.
   void limit_slots(std::size_t slots) { slots_.resize(slots); }
   [[nodiscard]] bool empty() const {
     return !any([](const Flight&) { return true; });
@@ -70,16 +71,16 @@ class Flights {
     return found;
   }
   [[nodiscard]] Flight* find(OperationId id);
-  // Null where nothing is under way in that slot.
+  // Null if nothing is under way in that slot.
   [[nodiscard]] Flight* in_slot(std::size_t slot) {
     return slot < wire::kSlotsMax && is_busy(slot) ? &slots_[slot].flight : nullptr;
   }
 
-  // A free slot for the operation. Who waits may occupy one for long: what does not wait always
-  // finds one, and threads that wait for one lock leave half of them to others. `renewing`: slot 0
-  // is wanted for a renewal.
+  // A free request slot for the operation. A wait may occupy one for long, so one stays free for
+  // operations that do not wait, and waits for one lock take half at most. `renewing`: slot 0 is
+  // reserved for a renewal.
   [[nodiscard]] std::size_t free_slot(const Operation& operation, bool renewing) const;
-  // False where no operation with that need would find a place now.
+  // False if no operation with that need would find a place now.
   [[nodiscard]] bool has_room(Need need, bool renewing) const;
   // An empty flight to be filled in, for a free slot or kNoSlot. It counts once it is placed.
   [[nodiscard]] Flight& draft(std::size_t slot) {
@@ -90,7 +91,7 @@ class Flights {
   void place(std::size_t slot);
   // Frees its place, and returns its id. The rest of it can be read until the next draft().
   OperationId end(Flight& flight);
-  // False where too many are there.
+  // False if too many are there.
   [[nodiscard]] bool place_beside(const Flight& flight);
 
   // The only way in which the next_send_ns of a placed flight changes.
@@ -129,8 +130,8 @@ class Flights {
     });
   }
 
-  // The node answers after a silence: what was repeated less and less often meanwhile is repeated
-  // now. A lease may be all but over by the time its turn would have come.
+  // Resets the backoff when the node answers after a silence. Otherwise the lease could end before
+  // the next repeat.
   void ask_again(Nanoseconds local_ns);
 
   // Whether one of them goes first.
@@ -154,7 +155,7 @@ class Flights {
   [[nodiscard]] std::uint64_t free_others() const {
     return ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
   }
-  // So many must be free for a wait to get one.
+  // The number of request slots that must be free before a wait gets one.
   [[nodiscard]] std::size_t free_to_wait() const {
     return std::min<std::size_t>(2, slots_.size() - 1);
   }

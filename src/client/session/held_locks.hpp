@@ -110,15 +110,14 @@ class HeldLocks {
   std::shared_ptr<LockView> convert(std::uint64_t token, wire::Mode mode, const wire::Grant& to);
   [[nodiscard]] MovingLock moving(std::uint64_t token, const HeldLock& held) const;
 
-  // Others may read from the moment at which the node hears of it: who takes the lock up before
-  // this client has heard must not be asked for more than is left of it. A refusal leaves it as it
-  // was.
+  // Once a downgrade is sent, other clients may hold the lock shared. So a reclaim before the
+  // answer must ask for a shared hold. A refusal restores the mode.
   void note_lowered(const wire::Request& record, bool asked);
   // For a release of a lock whose depth the node has forgotten: only the last is for the node.
   [[nodiscard]] bool release_here(const Operation& operation);
 
   void revoke(std::uint64_t token);
-  // What another took over is told once, and that may overtake the answer by which it was granted.
+  // The notice of a take-over is sent once, and may arrive before the grant that it revokes.
   void hear_revoked(std::uint64_t token);
   void revoke_heard_before();
 
@@ -133,8 +132,8 @@ class HeldLocks {
   // Whether a lock that the operation asks for must first be kept here, which the node is to hear
   // before.
   [[nodiscard]] bool keeps_first(const Operation& operation) const;
-  // The same for one that is still to be taken up here: whether the node would count it with what
-  // is asked for depends on which of the two it hears first.
+  // The same for a lock that is still to be reclaimed here: the node's count of its holds depends
+  // on the order of the reclaim and the acquire.
   [[nodiscard]] bool takes_up_first(const Operation& operation) const;
 
   // Whether what is held here forbids what is asked for.

@@ -116,7 +116,7 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
   });
   if (released_on_its_way(token, held, now)) return std::nullopt;
   held.releasing = 0;
-  // What this session is granted from now on is for the locks that stay.
+  // Later renewals of this session do not extend the lock.
   held.view->detach();
   return held_.moving(token, held);
 }
@@ -132,7 +132,7 @@ void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
   });
 }
 
-// What was to be released here once it had come. False where some of it is held on.
+// Settles the queued releases and conversions of a lock that moves. False if it is still held.
 bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const LocalTime& now) {
   outbox_.erase_changes_if(name_in(held.record), [&](const PendingOperation& change) {
     if (held.depth == 0 || held_.newest(change.operation.token) != token) return false;
@@ -151,9 +151,8 @@ bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const L
   return held.depth == 0;
 }
 
-// A release that the move of its lock has overtaken. The last one is asked for again where the lock
-// goes: what was to be released is not taken up there, but the owner before may have named its
-// holder.
+// A release whose lock moved first. The last release is sent again to the new owner, because the
+// hold may have been handed over to it.
 void LockMoves::release_on_its_way(std::uint64_t token, HeldLock& held, OperationId id, Asker asker,
                                    Nanoseconds took_ns) {
   const bool last = --held.depth == 0;

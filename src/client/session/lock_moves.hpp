@@ -21,17 +21,17 @@ class LockMoves {
   void adopt(const MovingLock& lock, const LocalTime& now);
   // Reclaims that are not answered.
   [[nodiscard]] std::size_t adopting() const { return adopting_; }
-  // The reclaim has been answered, which `flight` was. The lease that holds the lock from now on is
-  // `lease`. True where the lock is this session's.
+  // Takes the answer to a reclaim. True if this session holds the lock now, under `lease`.
   bool settle(const Flight& flight, const wire::Reply& reply,
               const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
-  // The session has ended: what was not reclaimed yet has never been its own.
+  // The session has ended: returns the locks that it had not reclaimed yet.
   void return_adoptions(const LocalTime& now);
 
-  // Takes a lock out, as it is now; nothing where none of it is held on.
+  // Detaches a lock from this session. Nothing if pending releases end the hold.
   [[nodiscard]] std::optional<MovingLock> take_out(std::uint64_t token, HeldLock& held,
                                                    const LocalTime& now);
-  // What is wanted no more, and may be held at another owner for this client.
+  // Notes an unwanted hold that another owner may keep for this client, so that it is released
+  // there.
   void forsake(const wire::AcquireRequest& named, std::uint64_t token, bool asked_before) {
     MovingLock lock;
     lock.record = named;
@@ -64,7 +64,7 @@ class LockMoves {
   std::deque<MovingLock> forsaken_;
 };
 
-// The request by which a lock is taken up again.
+// The request that reclaims a lock.
 [[nodiscard]] wire::Request reclaim_record(const MovingLock& lock);
 
 }  // namespace driftlock::client

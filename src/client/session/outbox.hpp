@@ -63,7 +63,7 @@ class Outbox {
   // Not before `delay_ns` from now.
   PendingOperation& add_own(wire::Op op, const LocalTime& now, Nanoseconds delay_ns = 0);
   PendingOperation& add_own_last(wire::Op op, const LocalTime& now);
-  // Gives a lock back that nobody waits to be rid of, until it is.
+  // Releases in the background, and repeats that until it is answered.
   void release(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
                const LocalTime& now);
   void cancel(OperationId id, Nanoseconds delay_ns, const LocalTime& now) {
@@ -76,7 +76,7 @@ class Outbox {
 
   [[nodiscard]] const List& pending() const { return pending_; }
   [[nodiscard]] bool empty() const { return pending_.empty(); }
-  // Linear in those before it; end() where it is not there.
+  // Linear in those before it; end() if it is not there.
   [[nodiscard]] List::const_iterator find(OperationId id) const {
     return std::ranges::find(pending_, id, &PendingOperation::id);
   }

@@ -11,10 +11,10 @@
 
 namespace driftlock::client {
 
-// False where there is nothing to send: what a cancel names has ended meanwhile.
+// False if there is nothing to send, because the operation to cancel has ended.
 [[nodiscard]] bool fill_record(const Operation& operation, OperationId cancels,
                                const HeldLocks& held, Flights& flights, wire::Request& record);
-// Puts the names of a group's locks into the records that follow its request; false where there are
+// Puts the names of a group's locks into the records that follow its request; false if there are
 // none, or too many.
 [[nodiscard]] bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight);
 

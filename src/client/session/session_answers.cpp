@@ -190,7 +190,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   Flight* flight = flights_.in_slot(reply.slot);
   // A late repeat of an answer already had is no news.
   if (flight == nullptr || flight->record.sequence != reply.sequence) return;
-  // What is cancelled before it arrives is answered as a plain acquire, whatever it was.
+  // A request that arrives after its cancel is answered as an acquire, whatever its operation was.
   const bool cancelled = reply.status == wire::Status::kCancelled &&
                          flight->state != FlightState::kAsked &&
                          flight->state != FlightState::kQueued;
@@ -274,8 +274,8 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   if (flight.state == FlightState::kDivided && before != flight.state)
     outbox_.cancel(flight.id, 0, now);
   if (flight.state != FlightState::kOver) {
-    // Whose it is, the cancel's answer tells. What it was granted before it was divided may come
-    // late.
+    // The cancel's answer decides whether the grant stands. A late grant must not replace the
+    // answer that the group was divided.
     if (!flight.answer || news != FlightNews::kGranted) flight.answer = reply;
     flights_.send_at(flight, kNever);
     return;
@@ -432,8 +432,8 @@ void SessionCore::note_release(const Flight& flight, wire::Status status, const 
   }
   if (held->releasing > 0) --held->releasing;
   if (is_elsewhere(status)) {
-    // The node serves its slot again in a moment, or the map says who does. Until it is released
-    // somewhere the lock is this client's; who waits for the answer asks again.
+    // The client holds the lock until some owner confirms the release. A program's release is sent
+    // again by ClusterCore.
     if (flight.asker == Asker::kProgram) return;
     ++held->releasing;
     return outbox_.release(name_in(flight.record), token, kElsewhereNs, now);

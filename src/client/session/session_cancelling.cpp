@@ -9,7 +9,7 @@ namespace driftlock::client {
 
 void SessionCore::cancel(OperationId id, const LocalTime& now) {
   observe(now);
-  // What is the session's own by now has been answered: a release that was given up.
+  // A release that the program gave up was answered already, and must still be sent.
   const auto waiting = outbox_.find(id);
   if (waiting != outbox_.pending().end() && waiting->asker == Asker::kProgram) {
     const Operation& operation = waiting->operation;

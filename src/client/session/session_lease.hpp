@@ -32,7 +32,7 @@ class SessionLease {
   void renew_view() { view_ = std::make_shared<LeaseView>(); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
 
-  // False where the exchange contradicts what the node's clock said before.
+  // False if the exchange contradicts what the node's clock said before.
   [[nodiscard]] bool learn_clock(const wire::Header& header, const Moment& sent,
                                  const LocalTime& now) {
     return node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns, header.time_ns,
@@ -44,16 +44,15 @@ class SessionLease {
     return header.error_ns != wire::kUnknownError && node_clock_.measured() &&
            header.time_ns - Nanoseconds{header.error_ns} > node_clock_.at(now.local_ns).latest;
   }
-  // An answer with a lease end. Where the node extended the lease under a map of slots that is not
-  // known here, some of the locks may be another's by now: it counts from when the map is.
+  // Takes an answer's lease end. If the answer is under an unknown map, some locks may have moved,
+  // so the end counts only once the map is known.
   void learn(const wire::Reply& reply);
   void learn(Nanoseconds end_ns, Nanoseconds term_ns) {
     end_ns_ = std::max(end_ns_, end_ns);
     if (term_ns > 0) term_ns_ = term_ns;
   }
-  // How long after `since_ns` to renew: after a part of the term or, where that is less, of what is
-  // promised so far, since a node promises no more than it has on disk, and may answer with a
-  // nearer end than the term's.
+  // The time from `since_ns` to the next renewal: 1/`part` of the term, or of the granted lease if
+  // that is shorter. A node grants no lease past the horizon on its disk.
   [[nodiscard]] Nanoseconds renewal_gap(Nanoseconds since_ns, int part) const;
   void note_map(std::uint32_t version) { map_seen_ = std::max(map_seen_, version); }
   [[nodiscard]] bool is_current(std::uint32_t version) const { return version >= map_known_; }
@@ -61,8 +60,8 @@ class SessionLease {
   void know_map(std::uint32_t version);
   [[nodiscard]] std::uint32_t map_version_seen() const { return map_seen_; }
 
-  // Lets the view know of all this. What follows from an earlier reading stays true, unless the
-  // node's clock was stepped (`afresh`): then it ends sooner, or when it would have.
+  // Publishes the lease end. An earlier bound stays valid unless the node's clock was stepped
+  // (`afresh`). A step never makes the lease longer.
   void extend_view(const LocalTime& now, bool afresh);
   // It is in doubt from now on, and ends as it would have.
   void doubt() { view_->extend(view_->safe_until_ns(), kLongAgo); }

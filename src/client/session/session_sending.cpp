@@ -57,7 +57,7 @@ bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
                             const Operation& operation) const {
   const wire::Op op = operation.op;
   if (op == wire::Op::kRenew) return false;
-  // What is held comes before what is wanted.
+  // Reclaims go before all other requests.
   if (op != wire::Op::kReclaim && reclaiming_ > 0) return true;
   if (op == wire::Op::kReclaim) {
     const LockName name = name_in(flight.record);
@@ -91,7 +91,7 @@ void bound_by_term(const HeldLock* moving, const SessionLease& lease, double dri
 
 }  // namespace
 
-// False where it has to wait. `ready`: its record, where that was made beforehand.
+// False if it has to wait. `ready`: its record, where that was made beforehand.
 bool SessionCore::assign(const Submission& asked, const Operation& operation,
                          const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;
@@ -152,7 +152,7 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
   return true;
 }
 
-// What depends on the time of sending is written once: a repeat is the same record.
+// Fields that depend on the time are set at the first sending only: a repeat is the same record.
 void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
   if (flight.times_sent > 0) {
     ++counters_.repeated;

@@ -31,7 +31,7 @@ std::vector<std::uint8_t> datagram_of(const std::string& body, NodeId from,
   return datagram;
 }
 
-// Null where it has another operation.
+// Null if it has another operation.
 std::optional<Reader> body_of(std::span<const std::uint8_t> datagram, std::uint8_t op) {
   if (!is_between_nodes(datagram)) return std::nullopt;
   Reader body({reinterpret_cast<const char*>(wire::record(datagram.data(), 0)),

@@ -1,6 +1,5 @@
-// LeaseHorizon: until when leases may run at the latest, as the disk remembers it. What is longer
-// than usual counts in its lock's slot alone, so that after a crash a lock that somebody has taken
-// for an hour keeps nobody from other locks. A value; no thread owns it.
+// LeaseHorizon: the latest end of any lease, as the disk records it. An unusually long lease counts
+// only for its lock's slot, so that after a crash it does not delay other locks. A plain value.
 #pragma once
 
 #include <array>

@@ -69,7 +69,7 @@ class ReclaimWindows {
   // Swaps it for the oldest one, or for none: that is the caller's to destroy.
   void open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t sessions_used);
   void take(std::uint32_t session, const ReclaimsComplete& word);
-  // Null where nobody is known to be awaited or not: then all earlier leases are.
+  // Null if nobody is known to be awaited or not: then all earlier leases are.
   [[nodiscard]] const ReclaimWindow* of(std::uint16_t slot, std::uint32_t epoch) const;
 
  private:

@@ -29,7 +29,7 @@ class Roster {
  public:
   Roster(const EngineOptions& options, const Ledger& ledger, std::pmr::memory_resource* memory);
 
-  // False where the node has no standby: then everything is admitted, and nothing is told.
+  // False if the node has no standby: then everything is admitted, and nothing is told.
   [[nodiscard]] bool is_kept() const { return !lines_.empty(); }
 
   void session_began(std::uint32_t session);

@@ -13,7 +13,7 @@
 
 namespace driftlock {
 
-// A session with more is listed as one that may hold any lock. So many fit a datagram.
+// As many as fit a datagram. A session with more is listed as one that may hold any lock.
 inline constexpr std::size_t kListedLocksMax = 224;
 
 // Whose a session is, and for how long its locks stay taken.

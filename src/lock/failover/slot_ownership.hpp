@@ -72,7 +72,8 @@ class SlotOwnership {
   // Those of earlier incarnations: of any slot.
   [[nodiscard]] Nanoseconds ready_after() const { return as_set(options_.ready_after_tai_ns); }
   void add_leases_before(const ClockReading& now, LeaseHorizon& needed) const;
-  // Ahead by so much, or back. In a cluster these ends are others', and told in a time of theirs.
+  // `by_ns` is negative for a step back. In a cluster the lease ends are other nodes', and do not
+  // move.
   void clock_was_set(Nanoseconds by_ns) {
     DRIFTLOCK_MARK("clock-set-back", by_ns < 0);
     if (!options_.horizon_only_rises) set_ns_ += by_ns;

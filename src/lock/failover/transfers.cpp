@@ -111,14 +111,14 @@ void Transfers::forget() {
   stand_ins_.clear();
 }
 
-// A grant that its session may not have heard of is none any more: who asks again, or is yet to be
-// told, is sent to the current owner, and is to give it back there.
+// Withdraws the cached answer of a grant that has moved. A repeat or a pending push sends the
+// client to the new owner, to release the hold there.
 void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
   for (std::uint8_t i = 0; i < ledger_.sessions.at(session).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(session, i);
     if (slot.state != SlotState::kAnswered) continue;
-    // The rest of a group is held on: who has not heard of it is to cancel it. That must leave this
-    // hold alone, should it have come back.
+    // The rest of a group stays held until its client cancels it. That cancel must not free this
+    // hold if its slot comes back.
     if (slot.op == wire::Op::kAcquireGroup && slot.group != kNil) {
       LockGroup& group = ledger_.groups.at(slot.group);
       for (std::size_t member = 0; member < group.count; ++member) {
@@ -149,7 +149,7 @@ void Transfers::drop_foreign(std::uint32_t lock, const ClockReading& now) {
   for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;) {
     const std::uint32_t next = ledger_.locks.next_holder(i);
     const std::uint32_t session = ledger_.locks.claim(i).session;
-    // What has just come will be served soon.
+    // A hold that has just arrived is in a slot that will be served soon.
     const bool taken_in =
         std::ranges::find(stand_ins_, session, &StandIn::session) != stand_ins_.end();
     if (!taken_in) {

@@ -29,9 +29,9 @@ class Transfers {
   // A holder as the next owner is told of it. False for one of a group that is not complete: nobody
   // was told of it.
   [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim);
-  // False where a table is full, or the time has not been known yet.
+  // False if a table is full, or the time has not been known yet.
   [[nodiscard]] bool take_in(const HandedClaim& claim);
-  // What has come for slots that are served now ends with its lease.
+  // Starts the leases of the holds that arrived for slots that are served now.
   void follow_duties();
   // The hand-over came to nothing.
   void forget();
@@ -47,7 +47,8 @@ class Transfers {
   }
 
  private:
-  // Beyond so many, or where sessions are scarce, a client's holds share the latest of their ends.
+  // Above this number of lease ends, or if sessions are scarce, a client's holds share their latest
+  // end.
   static constexpr std::size_t kEndsApartMax = 256;
   struct StandIn {
     std::uint64_t client_id = 0;

@@ -64,7 +64,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     slot.granted = {0, static_cast<std::uint64_t>(
                            authority_.ownership.leases_until(authority_.ownership.duty_of(name)))};
   }
-  // Who is willing to wait may do so until the node is ready; without a clock no wait can be
+  // A waiting acquire may wait until the node is ready. Without a clock its deadline cannot be
   // judged.
   if (asked.granting != Status::kOk &&
       (asked.granting == Status::kClockLost || request.wait_ns == 0)) {
@@ -163,7 +163,7 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
 
 void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot,
                           const ClockReading& now) {
-  // Who only tries waits for the answer of who was granted it early, or for the disk.
+  // A try-lock waits only for the recall of an early grant, or for the horizon to reach the disk.
   const bool tries = asked.request.wait_ns == 0;
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
   const bool for_early = tries && claims_.early.on(lock) != kNil;

@@ -20,7 +20,7 @@ class Answers {
   // Into a reply that is empty.
   void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
              wire::Reply& reply) const;
-  // False where it is out of date.
+  // False if it is out of date.
   [[nodiscard]] bool write(const PushRef& ref, Push& push) const;
 
  private:

@@ -30,7 +30,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
   RequestSlot& other = ledger_.sessions.slot(session, request.other_slot);
   const bool waits = other.state == SlotState::kWaiting;
   if (sequence == other.sequence + 1 && !waits) {
-    // What is cancelled has not arrived, and may never: it will find its answer waiting.
+    // The cancelled request has not arrived. If it does, it finds this answer.
     ledger_.groups.release(other);
     other = RequestSlot{};
     other.sequence = sequence;
@@ -80,7 +80,8 @@ void LockOperations::give_back_granted(std::uint32_t session, const RequestSlot&
   }
 }
 
-// What the slot was granted is being handed to another owner, who would hold on to it.
+// Whether the request's grant is being handed over. The next owner would keep it despite a cancel
+// here.
 bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted) const {
   if (!ledger_.options.clustered) return false;
   const auto gives = [this, &granted](std::uint64_t token) {

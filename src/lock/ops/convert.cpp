@@ -54,7 +54,7 @@ void LockOperations::change_mode(std::uint32_t claim, std::uint16_t wanted,
     locks.change_permits(claim, wanted);
   } else if (locks.lock(lock).permits_used == holder.permits) {
     locks.change_permits(claim, wanted);
-    // What readers wrote under must not pass for the writer's.
+    // A new token, so that a resource can tell the writer from earlier readers.
     slot.former_low = claims_.holds.reissue(claim);
   } else if (request.wait_ns <= 0) {
     slot.status = Status::kBusy;

@@ -13,7 +13,7 @@
 
 namespace driftlock {
 
-// What a request of some mode takes of how many permits.
+// The permits that a request takes, and the size of its lock.
 struct PermitsWanted {
   std::uint16_t wanted = 0;  // 0: a field is out of its range
   std::uint16_t size = 0;
@@ -68,7 +68,7 @@ class LockOperations {
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,
                     const ClockReading& now);
   void wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot, const ClockReading& now);
-  // What the session has of the lock, where that is to be taken again: kNil for a hold of its own.
+  // The session's claim that this acquire re-enters; kNil for a separate hold.
   [[nodiscard]] std::uint32_t taken_before(std::uint32_t lock, const Asked& asked) const;
   [[nodiscard]] wire::Status reenter(std::uint32_t claim, std::uint16_t permits);
   // convert.cpp

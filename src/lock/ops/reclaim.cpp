@@ -1,5 +1,4 @@
-// LockOperations: what a client still holds after a restart, or after a move of its lock, is taken
-// up again, by its ticket.
+// LockOperations: a client reclaims a lock by its ticket, after a restart or a move.
 #include <algorithm>
 
 #include "src/lock/failover/ticket.hpp"
@@ -33,8 +32,8 @@ bool LockOperations::proves(const wire::ReclaimRequest& request, std::uint64_t c
                      });
 }
 
-// What the ticket was written for; 0: it is none of this hold. Who held the lock alone may have
-// given that up since, and have no other ticket yet.
+// The permits that the ticket proves; 0 if it is not this hold's. After a downgrade a client may
+// have only its exclusive ticket.
 std::uint16_t LockOperations::proven_permits(const wire::ReclaimRequest& request,
                                              const PermitsWanted& permits, std::uint64_t client_id,
                                              std::uint64_t key_hash) const {
@@ -64,7 +63,7 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
   return over || released ? Status::kNotHeld : Status::kOk;
 }
 
-// For a lock that is taken up under this token.
+// Makes room for a reclaim under this token.
 void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uint16_t wanted) {
   const LockTable& locks = ledger_.locks;
   // The same token again is the same client, with a newer session or taking it up twice: that takes
@@ -87,7 +86,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   }
 }
 
-// Who only waits may have made the lock's record anew, in another mode.
+// A waiter may have created the lock's record again, in another mode.
 void LockOperations::end_waits_of_another_mode(std::uint64_t key_hash, const LockKey& name,
                                                std::uint16_t size, const ClockReading& now) {
   const std::uint32_t lock = ledger_.locks.find(key_hash, name);

@@ -18,7 +18,7 @@ namespace driftlock {
 
 class Descriptions {
  public:
-  // clients_max: of so many sessions the text is kept, of the newest where there are more.
+  // Keeps the texts of the newest `clients_max` sessions.
   Descriptions(std::uint32_t clients_max, std::uint32_t locks_max,
                std::pmr::memory_resource* memory)
       : clients_(std::max(clients_max, 1U), memory),
@@ -30,14 +30,14 @@ class Descriptions {
     client.length = static_cast<std::uint8_t>(std::min(text.size(), client.text.size()));
     std::copy_n(text.begin(), client.length, client.text.begin());
   }
-  // Empty where the client has said nothing.
+  // Empty if the client has said nothing.
   [[nodiscard]] std::string_view of_session(std::uint32_t session, std::uint64_t session_id) const {
     const ClientText& client = clients_[session % clients_.size()];
     if (client.session_id != session_id) return {};
     return {client.text.data(), client.length};
   }
 
-  // False where the name is not one whose key that is: nobody can give a lock another's name.
+  // False if `key` is not the key of `full`, so that a client cannot rename another lock.
   bool name(std::string_view key, std::string_view full);
   // The key itself where its full name is not known.
   [[nodiscard]] std::string_view name_of(std::string_view key) const;

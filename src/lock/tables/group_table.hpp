@@ -41,7 +41,7 @@ class GroupTable {
     for (std::uint32_t i = groups_max; i-- > 0;) release(i);
   }
 
-  // kNil where the table is full.
+  // kNil if the table is full.
   [[nodiscard]] std::uint32_t allocate(std::uint32_t session, std::uint8_t slot) {
     const std::uint32_t index = free_;
     if (index == kNil) return kNil;

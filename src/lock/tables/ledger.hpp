@@ -21,7 +21,7 @@
 
 namespace driftlock {
 
-// What was promised by one node, or in one incarnation, is kept by the next whatever a quota says.
+// A hold that another node or incarnation granted is accepted whatever a quota says.
 enum class LockRight : std::uint8_t { kAsked, kPromised };
 
 class Ledger {
@@ -61,14 +61,14 @@ class Ledger {
     why_not = wire::Status::kModeConflict;
     return kNil;
   }
-  // key_hash: 0 where it is not at hand.
+  // key_hash: 0 if it is not at hand.
   void forget_if_idle(std::uint32_t lock, std::uint64_t key_hash = 0) {
     if (!locks.idle(lock)) return;
     namespaces.erased(locks.namespace_of(lock));
     locks.erase(lock, key_hash != 0 ? key_hash : locks.hash_of(lock));
   }
 
-  // New claims; kNil where the pool of claims is used up.
+  // New claims; kNil if the pool of claims is used up.
   [[nodiscard]] std::uint32_t add_holder(std::uint32_t lock, std::uint32_t session,
                                          std::uint16_t permits, std::uint64_t token) {
     const std::uint32_t claim =

@@ -49,7 +49,7 @@ class PushQueue {
   }
 
   [[nodiscard]] bool empty() const { return head_ == tail_; }
-  // Half full: what may as well be said later gives way to grants.
+  // If the queue is half full, pushes that can wait give way to grants.
   [[nodiscard]] bool crowded() const { return tail_ - head_ >= ring_.size() / 2; }
   [[nodiscard]] PushRef take() { return ring_[head_++ & (ring_.size() - 1)]; }
 

@@ -55,7 +55,7 @@ class Vacancies {
     later_[(later_first_ + later_count_++) % later_.size()] = lock;
   }
   void put_off() { put_off_ = true; }
-  // Calls visit(lock) for those that were put off by themselves, the oldest so many.
+  // Calls visit(lock) for a limited number of the postponed locks, oldest first.
   template <typename Visit>
   void take_put_off(std::size_t budget, const Visit& visit) {
     for (std::size_t left = std::min(budget, later_count_); left > 0; --left) {
