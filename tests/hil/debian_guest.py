@@ -12,6 +12,7 @@ from lab import Guest
 from netns import run
 
 PACKAGES = "systemd-sysv udev dbus kmod procps iproute2 ethtool openssh-server driverctl librte-net-e1000-23"
+BOOT = "rw net.ifnames=0 quiet mitigations=off tsc=nowatchdog systemd.mask=e2scrub_reap.service"
 MOUNT_ROOT = """#!/bin/busybox sh
 for module in /modules/*; do /bin/busybox insmod $module; done
 /bin/busybox mount -t devtmpfs dev /dev

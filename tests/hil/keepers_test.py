@@ -12,6 +12,7 @@ import json
 import os
 import sys
 import tempfile
+import threading
 import time
 
 import debian_guest
@@ -54,6 +55,8 @@ KEEPERS = {
 
 
 class HostTruth(Truth):
+    _shared_memory = threading.Lock()
+
     def __init__(self, witness, memory, recording, node):
         self._leader, self._recording = [witness, "lead", memory], recording
         super().__init__(None, node)
@@ -66,7 +69,7 @@ class HostTruth(Truth):
         return [(before, after, utc_ns + TAI_NS) for before, after, utc_ns in rows]
 
     def _exchange(self):
-        with Process(self._leader):
+        with self._shared_memory, Process(self._leader):
             least, most, ns_per_tick = self._node.run("witness follow /dev/shared 2000").split()
         self._ns_per_tick = float(ns_per_tick)
         return int(least), int(most)
@@ -131,12 +134,13 @@ def scenario(guest, wire):
     return seen
 
 
-def judge(guest, truth, played):
+def judge(guest, truth, wire):
     """Whether the bound has held."""
     try:
+        seen = scenario(guest, wire)
         widths = ", ".join(f"{step} {now['state']} {now.get('half_width_ns', 0) / 1e6:.3f}"
-                           for step, now in played.result().items())
-        print(f"{guest.name}: source {played.result()['kept']['source']}; half width, ms: {widths}", flush=True)
+                           for step, now in seen.items())
+        print(f"{guest.name}: source {seen['kept']['source']}; half width, ms: {widths}", flush=True)
         truth.finish()
         checks, lost, room_ns = truth.check()
     except AssertionError as trouble:
@@ -144,7 +148,6 @@ def judge(guest, truth, played):
         return False
     print(f"{guest.name}: the truth was inside at all of {checks} checks ({lost} more: LOST), "
           f"{room_ns / 1e3:.1f} us from a limit at the nearest", flush=True)
-    guest.stop()
     return True
 
 
@@ -161,16 +164,22 @@ def main():
         serve_time(stack, wire, stack.enter_context(tempfile.TemporaryDirectory()), keepers[0], names)
         recording = stack.enter_context(Process([witness, "time"]))
         lab = stack.enter_context(Lab(f"{folder}/kept", kernel, initramfs))
-        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(names)))
-        runs = []
-        for number, name in enumerate(names, 1):
-            address = f"10.0.0.{number}/24"
-            guest = lab.start(name, address, wire=wire, more=drives, boot="rw net.ifnames=0")
+        starting = threading.Lock()
+
+        def try_keeper(name):
+            address = f"10.0.0.{names.index(name) + 1}/24"
+            with starting:
+                guest = lab.start(name, address, wire=wire, more=drives, boot=debian_guest.BOOT)
             guest.wait_until_up()
             start_keeper(guest, address)
-            truth = HostTruth(witness, f"{folder}/kept/shared", recording, guest)
-            runs.append((guest, truth, pool.submit(scenario, guest, wire)))
-        assert all([judge(*each) for each in runs])
+            held = judge(guest, HostTruth(witness, f"{folder}/kept/shared", recording, guest), wire)
+            guest.keep_logs()
+            guest.stop()
+            return held
+
+        # Even an idle guest takes a part of a processor.
+        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            assert all(list(pool.map(try_keeper, names)))
 
 
 if __name__ == "__main__":

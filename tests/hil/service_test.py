@@ -151,7 +151,7 @@ def main():
             ip address add fd00::2/64 dev node nodad
             for i in $(seq {CLIENTS}); do ip address add 10.0.1.$i/16 dev node; done"""], wire)
         guest = stack.enter_context(Lab(folder, kernel, initramfs)).start(
-            "node", KERNEL, dpdk=True, wire=wire, more=["-smp", "2", "-m", "1536", *drives], boot="rw net.ifnames=0")
+            "node", KERNEL, dpdk=True, wire=wire, more=["-smp", "2", "-m", "1536", *drives], boot=debian_guest.BOOT)
         guest.wait_until_up()
         node = Appliance(guest, wire, folder, driftlock)
         node.install()
