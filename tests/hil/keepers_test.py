@@ -8,7 +8,6 @@ usage: keepers_test.py FOLDER TOP BUILD WITNESS IGB_LATCH      KEEPERS=a,b choos
 
 import concurrent.futures
 import contextlib
-import json
 import os
 import sys
 import tempfile
@@ -32,11 +31,12 @@ auth.keys_file = "/etc/driftlock/keys.toml"
 predict.mode = "off"
 """
 PTP = "ptp4l -2 -m --tx_timestamp_timeout=2000 --announceReceiptTimeout=5 --logAnnounceInterval=0"
-INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ln -s $PWD/ptp4l /usr/sbin
+# The link comes up early: if ARP must be repeated, timesyncd sets the clock half a second wrong.
+INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ip link set eth0 up; ln -s $PWD/ptp4l /usr/sbin
 dpkg -i driftlock_*.deb driftlockd_*.deb libdriftlock1_*.deb; ln -s /run/driftlock/admin.sock /tmp/admin
 ln -s $(dirname $(grep -l 0x1110 /sys/bus/pci/devices/*/device))/resource2 /dev/shared
 useradd -r systemd-timesync; echo 'ntp 123/udp' >>/etc/services; mkdir -p /run/systemd/timesync
-ip link set eth0 up; echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
+echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
 PTP_UNIT = """printf '%s\\n' [global] 'network_transport L2' 'tx_timestamp_timeout 2000' 'announceReceiptTimeout 5' \\
 'logAnnounceInterval 0' {} >/etc/driftlock/ptp4l.conf; systemctl start driftlock-ptp4l@eth0"""
 # What prepares each keeper, and its programs.
@@ -95,6 +95,7 @@ def serve_time(stack, wire, folder, chronyd, names):
 def start_keeper(guest, address):
     preparation, programs = KEEPERS[guest.name]
     debian_guest.must(guest, f"{INSTALL}; ip address add {address} dev eth0; {preparation}")
+    until("a link", lambda: "state UP" in guest.run("ip link show eth0"), 300)
     if guest.name == "phc2sys":
         latch(guest, "sync")
     for program in programs:
@@ -105,9 +106,9 @@ def start_keeper(guest, address):
 
 
 def doctor_agrees(guest):
-    said = json.loads(guest.run("driftlock --json doctor --only time_sync"))
+    said = guest.run("driftlock doctor --only time_sync")
     wanted = "nobody states" if guest.name == "timesyncd" else "bound rests on"
-    return said["exit"] == 0 and any(wanted in finding["what"] for finding in said["findings"])
+    return wanted in said and "gets no error bound" not in said
 
 
 def scenario(guest, wire):

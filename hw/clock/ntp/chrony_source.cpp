@@ -35,6 +35,7 @@ void ChronySource::judge_reference() {
 }
 
 Result<ClockSample> ChronySource::sample() {
+  const Nanoseconds asked_at_ns = monotonic_ns();
   const Result<ChronyTracking> told = client_.tracking(options_.timeout_ns);
   answered_ = told.ok();
   if (!told.ok()) return told.error();
@@ -49,7 +50,9 @@ Result<ClockSample> ChronySource::sample() {
   judge_reference();
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
-  const double drifted_ns = silence_.overdue_s * options_.worst_case_drift_ppb;
+  // On a busy machine the report is old by now. chronyd accepts a skew of up to 1,000 ppm.
+  const double aged_ns = 1e-3 * static_cast<double>(monotonic_ns() - asked_at_ns);
+  const double drifted_ns = aged_ns + silence_.overdue_s * options_.worst_case_drift_ppb;
   sample->max_error_ns =
       error.value() + reference_ns_ +
       steps_.update(read_boot_time(), tracking_.last_offset_s, tracking_.correction_s) +

@@ -52,7 +52,7 @@ Findings check_running_clock(const Site& site) {
     findings.push_back(clock_finding(Level::kWarning, "two clocks of this machine disagree",
                                      cli::shown(evidence, "contradiction")));
   }
-  if (findings.empty()) findings.push_back(judge_evidence(clock));
+  if (clock.contains("half_width_ns")) findings.push_back(judge_evidence(clock));
   return findings;
 }
 

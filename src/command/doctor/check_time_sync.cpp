@@ -83,7 +83,7 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers, Fin
   const bool trusted = site.options.clock.trust_unsynchronized;
   const Findings running = check_running_clock(site);
   findings.insert(findings.end(), running.begin(), running.end());
-  const bool has_bound = !running.empty() && running.front().level == Level::kGood;
+  const bool has_bound = !running.empty() && running.back().level == Level::kGood;
   if (!synchronized && !has_bound && site.options.clock.source == "system") {
     findings.push_back(
         {kTimeSyncCheck, trusted ? Level::kWarning : Level::kError,
