@@ -47,7 +47,9 @@ KEEPERS = {
     "ntpd": (f"printf 'server {HOST} iburst minpoll 2 maxpoll 2\\ntinker stepout 10\\nrestrict 127.0.0.1\\n"
              "restrict source\\ndriftfile /tmp/drift\\n' >/etc/ntp.conf; echo 0.0 >/tmp/drift",
              ["ntpd -n -G -g -c /etc/ntp.conf"]),
-    "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'pi_proportional_const 0.1' 'pi_integral_const 0.005'"),
+    # Emulated stamps are milliseconds late on a busy host. A faster servo would slew the clock all the time.
+    "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'sanity_freq_limit 0' "
+                                "'pi_proportional_const 0.02' 'pi_integral_const 0.0004'"),
                 [f"phc2sys -s {PHC} -c CLOCK_REALTIME -O 0 -w -m"]),
     "ptp4l": ("ip link add down0 type veth; ip link set down0 up; ip link set veth0 up; " + PTP_UNIT.format(
         "'time_stamping software' 'pi_proportional_const 0.3' 'pi_integral_const 0.03' [down0]"), []),
