@@ -8,10 +8,10 @@ usage: keepers_test.py FOLDER TOP BUILD WITNESS IGB_LATCH      KEEPERS=a,b choos
 
 import concurrent.futures
 import contextlib
-import json
 import os
 import sys
 import tempfile
+import threading
 import time
 
 import debian_guest
@@ -31,11 +31,12 @@ auth.keys_file = "/etc/driftlock/keys.toml"
 predict.mode = "off"
 """
 PTP = "ptp4l -2 -m --tx_timestamp_timeout=2000 --announceReceiptTimeout=5 --logAnnounceInterval=0"
-INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ln -s $PWD/ptp4l /usr/sbin
+# The link comes up early: if ARP must be repeated, timesyncd sets the clock half a second wrong.
+INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ip link set eth0 up; ln -s $PWD/ptp4l /usr/sbin
 dpkg -i driftlock_*.deb driftlockd_*.deb libdriftlock1_*.deb; ln -s /run/driftlock/admin.sock /tmp/admin
 ln -s $(dirname $(grep -l 0x1110 /sys/bus/pci/devices/*/device))/resource2 /dev/shared
 useradd -r systemd-timesync; echo 'ntp 123/udp' >>/etc/services; mkdir -p /run/systemd/timesync
-ip link set eth0 up; echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
+echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
 PTP_UNIT = """printf '%s\\n' [global] 'network_transport L2' 'tx_timestamp_timeout 2000' 'announceReceiptTimeout 5' \\
 'logAnnounceInterval 0' {} >/etc/driftlock/ptp4l.conf; systemctl start driftlock-ptp4l@eth0"""
 # What prepares each keeper, and its programs.
@@ -46,7 +47,9 @@ KEEPERS = {
     "ntpd": (f"printf 'server {HOST} iburst minpoll 2 maxpoll 2\\ntinker stepout 10\\nrestrict 127.0.0.1\\n"
              "restrict source\\ndriftfile /tmp/drift\\n' >/etc/ntp.conf; echo 0.0 >/tmp/drift",
              ["ntpd -n -G -g -c /etc/ntp.conf"]),
-    "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'pi_proportional_const 0.1' 'pi_integral_const 0.005'"),
+    # Emulated stamps are milliseconds late on a busy host. A faster servo would slew the clock all the time.
+    "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'sanity_freq_limit 0' "
+                                "'pi_proportional_const 0.02' 'pi_integral_const 0.0004'"),
                 [f"phc2sys -s {PHC} -c CLOCK_REALTIME -O 0 -w -m"]),
     "ptp4l": ("ip link add down0 type veth; ip link set down0 up; ip link set veth0 up; " + PTP_UNIT.format(
         "'time_stamping software' 'pi_proportional_const 0.3' 'pi_integral_const 0.03' [down0]"), []),
@@ -54,6 +57,8 @@ KEEPERS = {
 
 
 class HostTruth(Truth):
+    _shared_memory = threading.Lock()
+
     def __init__(self, witness, memory, recording, node):
         self._leader, self._recording = [witness, "lead", memory], recording
         super().__init__(None, node)
@@ -66,7 +71,7 @@ class HostTruth(Truth):
         return [(before, after, utc_ns + TAI_NS) for before, after, utc_ns in rows]
 
     def _exchange(self):
-        with Process(self._leader):
+        with self._shared_memory, Process(self._leader):
             least, most, ns_per_tick = self._node.run("witness follow /dev/shared 2000").split()
         self._ns_per_tick = float(ns_per_tick)
         return int(least), int(most)
@@ -92,6 +97,7 @@ def serve_time(stack, wire, folder, chronyd, names):
 def start_keeper(guest, address):
     preparation, programs = KEEPERS[guest.name]
     debian_guest.must(guest, f"{INSTALL}; ip address add {address} dev eth0; {preparation}")
+    until("a link", lambda: "state UP" in guest.run("ip link show eth0"), 300)
     if guest.name == "phc2sys":
         latch(guest, "sync")
     for program in programs:
@@ -102,9 +108,9 @@ def start_keeper(guest, address):
 
 
 def doctor_agrees(guest):
-    said = json.loads(guest.run("driftlock --json doctor --only time_sync"))
+    said = guest.run("driftlock doctor --only time_sync")
     wanted = "nobody states" if guest.name == "timesyncd" else "bound rests on"
-    return said["exit"] == 0 and any(wanted in finding["what"] for finding in said["findings"])
+    return wanted in said and "gets no error bound" not in said
 
 
 def scenario(guest, wire):
@@ -131,12 +137,13 @@ def scenario(guest, wire):
     return seen
 
 
-def judge(guest, truth, played):
+def judge(guest, truth, wire):
     """Whether the bound has held."""
     try:
+        seen = scenario(guest, wire)
         widths = ", ".join(f"{step} {now['state']} {now.get('half_width_ns', 0) / 1e6:.3f}"
-                           for step, now in played.result().items())
-        print(f"{guest.name}: source {played.result()['kept']['source']}; half width, ms: {widths}", flush=True)
+                           for step, now in seen.items())
+        print(f"{guest.name}: source {seen['kept']['source']}; half width, ms: {widths}", flush=True)
         truth.finish()
         checks, lost, room_ns = truth.check()
     except AssertionError as trouble:
@@ -144,7 +151,6 @@ def judge(guest, truth, played):
         return False
     print(f"{guest.name}: the truth was inside at all of {checks} checks ({lost} more: LOST), "
           f"{room_ns / 1e3:.1f} us from a limit at the nearest", flush=True)
-    guest.stop()
     return True
 
 
@@ -161,16 +167,22 @@ def main():
         serve_time(stack, wire, stack.enter_context(tempfile.TemporaryDirectory()), keepers[0], names)
         recording = stack.enter_context(Process([witness, "time"]))
         lab = stack.enter_context(Lab(f"{folder}/kept", kernel, initramfs))
-        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(names)))
-        runs = []
-        for number, name in enumerate(names, 1):
-            address = f"10.0.0.{number}/24"
-            guest = lab.start(name, address, wire=wire, more=drives, boot="rw net.ifnames=0")
+        starting = threading.Lock()
+
+        def try_keeper(name):
+            address = f"10.0.0.{names.index(name) + 1}/24"
+            with starting:
+                guest = lab.start(name, address, wire=wire, more=drives, boot=debian_guest.BOOT)
             guest.wait_until_up()
             start_keeper(guest, address)
-            truth = HostTruth(witness, f"{folder}/kept/shared", recording, guest)
-            runs.append((guest, truth, pool.submit(scenario, guest, wire)))
-        assert all([judge(*each) for each in runs])
+            held = judge(guest, HostTruth(witness, f"{folder}/kept/shared", recording, guest), wire)
+            guest.keep_logs()
+            guest.stop()
+            return held
+
+        # Even an idle guest takes a part of a processor.
+        with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+            assert all(list(pool.map(try_keeper, names)))
 
 
 if __name__ == "__main__":
