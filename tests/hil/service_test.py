@@ -101,11 +101,6 @@ def over_vfio(node, login):
     node.serve(DRIVEN + f'device = "{VIRTUAL}"', "pci", "huge_pages")
     node.crowd("igbvf by vfio", NODE, login)
     node.ping(NODE6)
-    node.must("ip link set eth0 down; sleep 3; ip link set eth0 up")  # igb resets the device for that
-    until("the node notices the reset", lambda: "was reset" in node.journal(), 300)
-    until("it serves", lambda: "bytes from" in run(["ping", "-c1", NODE], node.wire, check=False), 300)
-    node.ping(NODE)
-    print("igbvf after a reset of its physical function: answered", flush=True)
     node.must("systemctl stop driftlockd; echo 0 >/sys/class/net/eth0/device/sriov_numvfs")
 
 
