@@ -123,7 +123,7 @@ void FilterBank<kStates>::start(double offset_ns) {
 }
 
 template <int kStates>
-[[gnu::flatten]] void FilterBank<kStates>::coast(double dt_s) {
+void FilterBank<kStates>::coast(double dt_s) {
   DRIFTLOCK_ASSERT(dt_s >= 0.0);
   const typename KalmanFilter<kStates>::Step step(dt_s);
   for (Member& member : members_) member.filter.predict(step, member.noise);
@@ -132,7 +132,7 @@ template <int kStates>
 
 // Memory grows with age, a quarter of it, so that a disturbed start is soon forgotten.
 template <int kStates>
-[[gnu::flatten]] void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
+void FilterBank<kStates>::observe(double offset_ns, double relative_noise) {
   const double discount =
       1.0 - 1.0 / std::min(options_.memory, 8.0 + static_cast<double>(observed_) / 4.0);
   const bool informative = observed_ >= kStates;

@@ -34,9 +34,10 @@ class FilterBank {
   ~FilterBank();
 
   void start(double offset_ns);
-  void coast(double dt_s);
+  // Flattened, since a call for each member costs as much as its arithmetic.
+  [[gnu::flatten]] void coast(double dt_s);
   // `relative_noise` is this measurement's variance over the usual one.
-  void observe(double offset_ns, double relative_noise);
+  [[gnu::flatten]] void observe(double offset_ns, double relative_noise);
   // A sample that the filters must not follow, but may learn from: how wrong they can be.
   void learn(double offset_ns, double relative_noise);
   void restart_offset(double offset_ns, double frequency_variance);
@@ -64,7 +65,7 @@ class FilterBank {
   };
   void weigh();
   [[nodiscard]] const Mixture& mixture(double prior_ns2) const;
-  [[nodiscard]] Mixture mix(double prior_ns2) const;
+  [[nodiscard, gnu::flatten]] Mixture mix(double prior_ns2) const;
   [[nodiscard]] double learned(std::size_t index) const;
   [[nodiscard]] double scale(std::size_t index, double prior_ns2) const;
 
