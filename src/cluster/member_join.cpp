@@ -130,9 +130,11 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
   DRIFTLOCK_MARK("no-majority-for-a-gap", counters_.put_backs > 1 && !quorum_.accepts(0));
   if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
     notes_.kept_out(
-        "etcd may have lost epochs, so this node waits for a majority of its cluster. Silent "
-        "nodes: " +
-            ids + ". Start them; if one is gone for good, run `driftlock cluster remove ID` here",
+        "etcd may have been restored meanwhile, so this node waits for a majority of its cluster. "
+        "Silent nodes: " +
+            ids +
+            ". Start enough of them. If one is gone for good, run `driftlock cluster remove ID` "
+            "here; tokens that only it knew of may then be given again",
         true);
   }
   return false;

@@ -15,7 +15,8 @@ int keygen_command(const Settings& settings, const Report& report) {
                 "[[client]]\nid = " + std::to_string(id) + "\nname = \"" + settings.name +
                     "\"\nkey = \"" + key + "\"");
   report.note(
-      "add this to the node's auth.keys_file and, alone, to the client's key file; mode 600");
+      "for a client, add this to the node's auth.keys_file and, alone, to the client's key file; a "
+      "cluster's key goes into cluster.key_file only; mode 600");
   return kExitOk;
 }
 

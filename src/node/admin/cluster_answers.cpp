@@ -111,8 +111,7 @@ json remove(ClusterThread& cluster, std::int64_t id) {
   bool is_known = node == id && report.voters.contains(node);
   for (const ClusterReport::NodeLine& line : report.nodes) {
     if (line.record.id != id) continue;
-    if (line.alive || node == report.self)
-      return {{"error", who + " runs: stop it, and it leaves by itself"}};
+    if (line.alive || node == report.self) return {{"error", who + " runs: stop it first"}};
     if (line.slots != 0 && report.serving)
       return {{"error", who + " still owns slots: wait until they are taken over"}};
     is_known = true;
