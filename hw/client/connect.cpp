@@ -17,7 +17,7 @@ std::string_view variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
-// An empty variable says nothing.
+// An empty variable counts as unset.
 template <typename T>
 Status read_number(const char* name, T& number) {
   const std::string_view text = variable(name);

@@ -1,5 +1,5 @@
 // A client as its environment says: DRIFTLOCK_SERVER (127.0.0.1:4780), DRIFTLOCK_KEY_FILE
-// (/etc/driftlock/client.key), DRIFTLOCK_CLIENT_ID where that file has several keys, and
+// (/etc/driftlock/client.key), DRIFTLOCK_CLIENT_ID if that file has several keys, and
 // DRIFTLOCK_NAMESPACE (0), as the `driftlock` command has them.
 #pragma once
 

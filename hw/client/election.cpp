@@ -12,7 +12,7 @@ void pause(Nanoseconds duration_ns) {
   std::this_thread::sleep_for(std::chrono::nanoseconds(duration_ns));
 }
 
-// What no later try would change.
+// Whether a retry would get the same status.
 bool is_final(wire::Status status) {
   return status == wire::Status::kDenied || status == wire::Status::kBadRequest ||
          status == wire::Status::kModeConflict;

@@ -1,6 +1,6 @@
-// Leader election: who has a lock leads. Those who stand for it wait for the lock; others watch who
-// has it. A leader that fails or is cut off has led when its lease is over, by its own clock
-// earlier than by the node's: so there are never two.
+// Leader election: the holder of a lock is the leader. Candidates wait for the lock, and observers
+// watch its holder. A failed or isolated leader stops leading when its lease ends, which is earlier
+// by its own clock than by the node's. So there are never two leaders.
 #pragma once
 
 #include <functional>
@@ -10,18 +10,18 @@
 
 namespace driftlock {
 
-// Waits until this client leads, then calls lead(lock) on this thread, which is to return when
-// lock.still_held() is false or its work is done. Where the lead was lost by then it stands again.
-// Returns once lead() has ended by itself; an Error: this client may not have the lock.
+// Waits until this client leads, then calls lead(lock) on this thread. lead() must return when
+// lock.still_held() is false or its work is done. In the first case the client competes again; in
+// the second, this function returns. An Error means that this client may not have the lock.
 [[nodiscard]] Status lead(Client& client, std::string_view key,
                           const std::function<void(const Lock&)>& lead);
 
-// Calls told(claims) at once and whenever another has the lock, or nobody, or nobody can say it
-// (an Error), until it returns false. Takes no part itself.
+// Calls told(claims) at once and whenever the holder changes or becomes unknown (an Error), until
+// it returns false. Does not compete for the lock.
 void watch(Client& client, std::string_view key,
            const std::function<bool(const Result<LockClaims>&)>& told);
 
-// What watch() goes by: equal while nothing has changed.
+// The value that watch() compares to detect a change.
 [[nodiscard]] std::uint64_t holder_of(const Result<LockClaims>& claims);
 inline constexpr Nanoseconds kWatchIntervalNs = 250 * kMillisecond;
 

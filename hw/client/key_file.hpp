@@ -8,7 +8,7 @@
 //   write = "7, 100-199"   # at the node: namespaces in which it may take any lock,
 //   read = "*"             # and where only shared ones.
 //   watch = "*"            # where it may only ask who holds. With none of these: everything.
-//   former_key = "..."     # at the node: taken too, while the key is changed
+//   former_key = "..."     # at the node: also accepted, while the key is changed
 //   service = "payments"   # the key is good for the service of this name alone
 //   encrypt = true         # no session in clear
 //   sessions_max = 10      # at most, of each lcore; as locks_max and acquires_per_second_max
@@ -30,12 +30,12 @@ namespace driftlock {
                                                 std::optional<std::uint64_t> client_id);
 
 // The key that all nodes of a cluster share: 64 hexadecimal digits on a line, or a file such as
-// above (`driftlock keygen`). The first is used; what the others sign is taken, too, so that the
+// above (`driftlock keygen`). The first key signs, and the others are also accepted, so that the
 // key can be changed at one node after the other.
 inline constexpr std::size_t kSharedKeysMax = 3;
 [[nodiscard]] Result<std::vector<SecretKey>> load_shared_keys(const std::string& path);
 
-// What is used in the place of a key that is for one service; the key itself without a name.
+// Derives the key for one service. Returns `key` itself if `service` is empty.
 [[nodiscard]] SecretKey bind_key(const SecretKey& key, const std::string& service);
 
 // The 32 bytes of 64 hexadecimal digits, in order.

@@ -22,8 +22,8 @@ class NodePath {
   [[nodiscard]] Endpoint node() const { return node_.endpoint(); }
   // Opens a new socket. An Error: there is no route.
   [[nodiscard]] Status reconnect();
-  // Lets go of `held`, which guards this, during the system call: the answer may be there before
-  // that returns.
+  // Unlocks `held`, which guards this object, during the system call: the answer may arrive before
+  // the call returns.
   [[nodiscard]] Status send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns,
                             std::unique_lock<std::mutex>& held);
   // 0: nothing there.

@@ -78,7 +78,7 @@ class PortTransport final : public SystemTransport {
  private:
   std::size_t take(std::span<std::uint8_t> buffer, Endpoint& from) {
     const std::lock_guard held(mutex_);
-    // A whole burst: some drivers hand out nothing where fewer are asked for.
+    // A whole burst: some drivers hand out nothing if fewer are asked for.
     if (untaken_.empty()) untaken_ = std::span(burst_).first(port_.receive(burst_));
     if (untaken_.empty()) return 0;
     Datagram& datagram = untaken_.front();
@@ -101,7 +101,7 @@ class PortTransport final : public SystemTransport {
   NappingWatch threads_nap_{kMillisecond};
 };
 
-// As connect_udp(). The port is the client's alone, and outlives it.
+// Like connect_udp(). The client has exclusive use of the port, which must outlive it.
 template <Port P>
 [[nodiscard]] Result<std::unique_ptr<Client>> connect_port(P& port, const Endpoint& node,
                                                            ClientOptions options) {

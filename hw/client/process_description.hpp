@@ -11,13 +11,13 @@
 namespace driftlock {
 
 struct Telling {
-  std::string what{};     // as DRIFTLOCK_TELL, which comes first; empty: all of it
-  std::string text{};     // of its own; else DRIFTLOCK_DESCRIPTION
-  std::string program{};  // else the program's name
-  int process = 0;        // else its number
+  std::string what{};     // like DRIFTLOCK_TELL, which overrides it; empty: everything
+  std::string text{};     // default: DRIFTLOCK_DESCRIPTION
+  std::string program{};  // default: the program's name
+  int process = 0;        // default: the process id
 };
 [[nodiscard]] ClientDescription describe_process(const Telling& telling = {});
-// Whether `what` names nothing else than that.
+// Checks that `what` names only known fields.
 [[nodiscard]] Status check_telling(const std::string& what);
 
 }  // namespace driftlock

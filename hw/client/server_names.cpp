@@ -60,11 +60,11 @@ Result<std::vector<SocketAddress>> look_up(const ServerName& name) {
 }  // namespace
 
 struct ServerNames::State {
-  std::mutex mutex;  // of the names' addresses
+  std::mutex mutex;  // guards the names' addresses
   std::vector<ServerName> names;
   std::atomic<bool> resolving{false};
 
-  // The last name's trouble, where one has any.
+  // Returns the last error of any name.
   Status look_up_all() {
     Status status = done();
     for (ServerName& name : names) {
@@ -115,7 +115,7 @@ void ServerNames::resolve_again() {
       static_cast<void>(state->look_up_all());
       state->resolving = false;
     }).detach();
-  } catch (const std::system_error&) {  // no thread to be had: at the next silence
+  } catch (const std::system_error&) {  // no thread available; retry at the next silence
     state_->resolving = false;
   }
 }

@@ -12,13 +12,13 @@ namespace driftlock {
 
 class ServerNames {
  public:
-  // HOST or HOST:PORT, an IPv6 address in brackets where a port follows; or several with commas
-  // between. An Error where the text is wrong, or no name has an address.
+  // HOST or HOST:PORT, an IPv6 address in brackets if a port follows; or several with commas
+  // between. An Error if the text is wrong, or no name has an address.
   [[nodiscard]] static Result<ServerNames> resolve(const std::string& servers);
 
-  // In the order of the names; of one name IPv4 first.
+  // In the order of the names; for each name, IPv4 first.
   [[nodiscard]] std::vector<SocketAddress> addresses() const;
-  // In the background. A name that cannot be resolved keeps its addresses.
+  // Resolves the names in the background. A name that fails keeps its addresses.
   void resolve_again();
 
  private:
@@ -27,7 +27,7 @@ class ServerNames {
   std::shared_ptr<State> state_;  // the resolving thread may outlive this
 };
 
-// Whether the text is such a list, each with a port that there is.
+// Checks the syntax and port numbers of a server list.
 [[nodiscard]] Status check_servers(const std::string& servers);
 
 }  // namespace driftlock

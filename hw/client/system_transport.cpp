@@ -17,7 +17,7 @@ namespace driftlock {
 // sleeper on another processor costs several times as much as such a turn.
 void SystemTransport::yield_for_bit(const std::atomic<std::uint32_t>& word, std::uint32_t bit) {
   constexpr int kTurns = 16;
-  constexpr Nanoseconds kTurnMaxNs = kMillisecond;  // longer: another program has had it
+  constexpr Nanoseconds kTurnMaxNs = kMillisecond;  // a longer turn means that another program ran
   Nanoseconds now_ns = monotonic_ns();
   if (!budget_.allows(now_ns)) return;
   const Nanoseconds begin_ns = now_ns;
@@ -43,7 +43,7 @@ void SystemTransport::wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32
 
 void SystemTransport::set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) {
   word |= bits;
-  if (asleep_ == 0) return;  // whoever comes later sees the bits
+  if (asleep_ == 0) return;  // later callers see the bits
   syscall(SYS_futex, &word, FUTEX_WAKE_BITSET_PRIVATE, INT_MAX, nullptr, nullptr, bits);
 }
 

@@ -14,7 +14,7 @@ namespace driftlock {
 class SystemTransport : public client::Transport {
  public:
   [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
-  // On a futex, of which one system call wakes any number of bits.
+  // Uses a futex, so that one system call wakes the waiters of any number of bits.
   void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override;
   void set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) override;
 

@@ -54,7 +54,7 @@ class UdpTransport final : public SystemTransport {
   std::optional<DescriptorWatch> watch_;
   ServerNames names_;
   std::mutex mutex_;            // send() may make a socket while receive() waits
-  std::deque<NodePath> paths_;  // none moves
+  std::deque<NodePath> paths_;  // addresses are stable
 };
 
 // CLOCK_BOOTTIME, which counts on through a suspend, for local instants; CLOCK_REALTIME and the
@@ -67,7 +67,7 @@ class SystemClock final : public client::LocalClock {
  private:
   Nanoseconds refresh(Nanoseconds local_ns);
 
-  // Each is true by itself, so that any thread may read and refresh them without a mutex.
+  // Each value is valid on its own, so any thread may read and refresh them without a mutex.
   std::atomic<Nanoseconds> refresh_at_ns_ = kLongAgo;
   std::atomic<Nanoseconds> tai_offset_ns_ = 0;
   // The kernel's maximum error, less its growth since local time 0. kNever: not synchronized.

@@ -55,7 +55,7 @@ int convert(driftlock_client& owner, Lock& lock, wire::Mode mode, std::int64_t w
   operation.patience_ns = owner.timeout_ns;
   Result<client::Completion> answer = owner.client->call(operation);
   if (!answer.ok()) {
-    lock = Lock();  // its mode is not known
+    lock = Lock();  // give the lock up: its mode is unknown
     return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
   }
   if (answer->reply.status != wire::Status::kOk) return static_cast<int>(answer->reply.status);

@@ -1,4 +1,4 @@
-// The C interface: many independent locks in common datagrams.
+// The C interface: many independent locks batched into shared datagrams.
 #include <algorithm>
 #include <span>
 #include <vector>

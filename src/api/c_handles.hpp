@@ -14,7 +14,7 @@
 struct driftlock_lock {
   driftlock_client* owner = nullptr;
   driftlock::Lock lock;
-  const driftlock::Lock* view = nullptr;  // of a lock that is the library's; else null
+  const driftlock::Lock* view = nullptr;  // set if the library owns the lock, else null
   bool reentrant = false;                 // other handles may share its token
 
   [[nodiscard]] const driftlock::Lock& get() const { return view != nullptr ? *view : lock; }
@@ -51,8 +51,8 @@ struct driftlock_client {
   bool disconnected = false;  // by a callback; writer and reader: the client's thread
   std::unique_ptr<driftlock::Client> client;
 
-  // Its thread writes to the descriptor until it has ended, and the locks that it leaves are the
-  // client's.
+  // The client's thread writes to the descriptor until it ends, and its remaining locks refer to
+  // the client.
   ~driftlock_client() {
     if (client) client->close();
     for (const Outcome& each : outcomes) delete each.lock;
@@ -65,7 +65,7 @@ namespace driftlock::c_api {
 
 inline thread_local std::string last_error;
 inline thread_local const driftlock_client* calling_back =
-    nullptr;  // whose callback this thread is in
+    nullptr;  // the client whose callback this thread is running
 
 class InCallback {
  public:

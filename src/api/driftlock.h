@@ -20,8 +20,8 @@ extern "C" {
 
 #define DRIFTLOCK_FOREVER INT64_MAX
 
-/* Outcomes. 0 and above are the node's answers (docs/protocol.md lists them all); below, there is
- * none. */
+/* Outcomes. 0 and above are the node's answers (docs/protocol.md lists them all); negative ones
+ * come from the library. */
 enum {
   DRIFTLOCK_OK = 0,
   DRIFTLOCK_BUSY = 2,
@@ -47,7 +47,7 @@ enum {
 
 enum { DRIFTLOCK_EXCLUSIVE = 0, DRIFTLOCK_SHARED = 1, DRIFTLOCK_SEMAPHORE = 2 };
 
-/* How a lock, or a session, stands. */
+/* The state of a lock or a session. */
 enum { DRIFTLOCK_SAFE = 0, DRIFTLOCK_JEOPARDY = 1, DRIFTLOCK_LOST = 2 };
 
 /* Events of a session. */
@@ -81,12 +81,12 @@ typedef struct driftlock_options {
   uint16_t namespace_id;
   driftlock_event_callback on_event; /* may be null */
   void* user;                        /* for on_event */
-  uint32_t lock_delay_ms; /* locks stay taken so much longer if the lease runs out; 60000 at most */
+  uint32_t lock_delay_ms; /* extra time that locks stay taken after an expiry; 60000 at most */
   /* For people who ask who has a lock, beside host, process and program; may be null. Sent signed,
    * not encrypted; the environment's DRIFTLOCK_TELL names what may be told at all. */
   const char* description;
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
-  int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id where 0 */
+  int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
   size_t slots; /* operations under way at once: 2 to 64, as far as the node allows; 0 = 16 */
 } driftlock_options;
 
@@ -98,10 +98,9 @@ typedef struct driftlock_lock_options {
   uint16_t permits;     /* semaphore */
   uint16_t permits_max; /* semaphore */
   uint32_t reserved;    /* 0 */
-  int exclude_own;   /* 1: a thread that has the lock waits for itself, too; 0: it may take it again
-                      */
-  int interruptible; /* 1: a signal handler that runs in this thread ends the wait:
-                        DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
+  int exclude_own;      /* 1: the holding thread waits for itself, too; 0: it may re-enter */
+  int interruptible;    /* 1: a signal handler that runs in this thread ends the wait:
+                           DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -119,7 +118,7 @@ void driftlock_disconnect(driftlock_client* client);
 /* Blocking. `options` may be null: exclusive, without waiting. */
 int driftlock_acquire(driftlock_client* client, const char* key, size_t key_length,
                       const driftlock_lock_options* options, driftlock_lock** lock);
-/* Releases and frees. DRIFTLOCK_OK where it was held until now. Null is allowed. */
+/* Releases and frees. DRIFTLOCK_OK if it was held until now. Null is allowed. */
 int driftlock_release(driftlock_lock* lock);
 /* The same without waiting for the node's answer. */
 void driftlock_release_start(driftlock_lock* lock);
@@ -133,15 +132,15 @@ typedef struct driftlock_group_member {
  * itself. In a cluster one node must serve them all, else DRIFTLOCK_WRONG_OWNER. */
 int driftlock_acquire_group(driftlock_client* client, const driftlock_group_member* members,
                             size_t count, int64_t wait_ns, driftlock_lock** locks);
-/* Blocking, pipelined. Tries any number of independent locks in common datagrams, each as with
+/* Blocking, pipelined. Tries any number of independent locks in shared datagrams, each as with
  * exclude_own; it waits for none. `locks` and `outcomes` (may be null) have room for `count`.
- * DRIFTLOCK_OK where all were granted, else the first other outcome: what was granted is held all
- * the same. Once a node has not answered, the rest is DRIFTLOCK_NO_ANSWER without being asked. */
+ * DRIFTLOCK_OK if all were granted, else the first other outcome; granted locks are held in any
+ * case. Once a node has not answered, the rest is DRIFTLOCK_NO_ANSWER without being asked. */
 int driftlock_try_each(driftlock_client* client, const driftlock_group_member* members,
                        size_t count, int* outcomes, driftlock_lock** locks);
-/* Blocking. Releases and frees those that are not null, and sets them to null: pipelined where they
- * were taken by driftlock_try_each(), with exclude_own or in a group, of the first one's client.
- * DRIFTLOCK_OK where all were held until now, else the outcome of one that was not. */
+/* Blocking. Releases and frees the locks that are not null, and sets them to null. Pipelined if
+ * they were taken by driftlock_try_each(), with exclude_own or in a group, and belong to the first
+ * lock's client. DRIFTLOCK_OK if all were held until now, else the outcome of one that was not. */
 int driftlock_release_each(driftlock_lock** locks, size_t count);
 /* Blocking. Makes a lock shared or exclusive; an upgrade issues a new token. For locks taken with
  * exclude_own or in a group. No other thread may use the lock meanwhile. After a refusal it is held
@@ -161,14 +160,13 @@ typedef struct driftlock_held_lock {
   uint64_t session_id;
   int64_t lease_end_ns; /* TAI */
 } driftlock_held_lock;
-/* Blocking. Calls visit() for each of them; what it is given is valid until it returns. */
+/* Blocking. Calls visit() for each such lock; the argument is valid until it returns. */
 int driftlock_held(driftlock_client* client,
                    void (*visit)(void* user, const driftlock_held_lock* lock), void* user);
 
-/* Leader election: who has the lock leads. Waits until this client does, then calls lead(), which
- * is to return when driftlock_still_held(lock) is 0 or its work is done; stands again where the
- * lead was lost by then. DRIFTLOCK_OK once lead() has ended by itself. The lock stays the
- * library's. */
+/* Leader election: the lock's holder leads. Waits until this client does, then calls lead(), which
+ * must return when driftlock_still_held(lock) is 0 or its work is done. In the first case the
+ * client competes again; in the second, the result is DRIFTLOCK_OK. The library owns the lock. */
 int driftlock_lead(driftlock_client* client, const char* key, size_t key_length,
                    void (*lead)(void* user, const driftlock_lock* lock), void* user);
 
@@ -176,18 +174,18 @@ int driftlock_lead(driftlock_client* client, const char* key, size_t key_length,
 typedef struct driftlock_holder {
   int known;        /* 0: no node can say it now, and the rest is 0 */
   uint32_t holders; /* 0: nobody has it */
-  uint32_t waiters; /* who wait for it */
+  uint32_t waiters; /* length of the queue */
   uint64_t token;   /* of the newest holder, as are those below */
   uint64_t client_id;
-  const char* who;     /* as it describes itself; "" where it does not */
+  const char* who;     /* as it describes itself; "" if it does not */
   const char* address; /* "192.0.2.7:40000" */
 } driftlock_holder;
-/* Calls told() at once, and whenever another has the lock or nobody has, until it returns 0. What
- * it is given is valid until it returns. Takes the right to read in the namespace. */
+/* Calls told() at once, and whenever the holder changes, until it returns 0. The argument is valid
+ * until told() returns. Needs the right to read in the namespace. */
 int driftlock_watch(driftlock_client* client, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user);
 
-/* Without blocking. Returns the operation's number, 0 where an argument is wrong. With a null
+/* Without blocking. Returns the operation's number, 0 if an argument is wrong. With a null
  * callback the outcome waits for driftlock_next(). */
 uint64_t driftlock_acquire_start(driftlock_client* client, const char* key, size_t key_length,
                                  const driftlock_lock_options* options,

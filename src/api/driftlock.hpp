@@ -40,7 +40,7 @@ enum class errc {
   deadlock = DRIFTLOCK_DEADLOCK,
   quota = DRIFTLOCK_QUOTA,
   wrong_owner = DRIFTLOCK_WRONG_OWNER,
-  no_answer = DRIFTLOCK_NO_ANSWER,  // of this and the next, driftlock_last_error() tells more
+  no_answer = DRIFTLOCK_NO_ANSWER,  // driftlock_last_error() explains this error and the next
   invalid = DRIFTLOCK_INVALID,
 };
 }  // namespace driftlock
@@ -175,7 +175,7 @@ class held_lock {
   [[nodiscard]] std::chrono::nanoseconds remaining() const noexcept {
     return std::chrono::nanoseconds(lock_ ? driftlock_remaining_ns(lock_) : 0);
   }
-  // An error unless it was held until now.
+  // Returns an error if the lock was not held until now.
   std::error_code unlock() noexcept {
     const bool was_held = held();
     const int outcome = driftlock_release(std::exchange(lock_, nullptr));
@@ -183,7 +183,7 @@ class held_lock {
   }
   // Returns at once; the library repeats the release until it is answered.
   void unlock_nowait() noexcept { driftlock_release_start(std::exchange(lock_, nullptr)); }
-  // As unlock() of each, in common datagrams.
+  // Unlocks all of them, batched into shared datagrams.
   friend std::error_code unlock_each(std::vector<held_lock>& locks) {
     std::vector<driftlock_lock*> handles;
     handles.reserve(locks.size());
@@ -226,7 +226,7 @@ struct pending {
   }
 };
 
-// `done` may destroy the caller before this returns: nothing of the caller's is used after the
+// `done` may destroy the caller before this returns, so the caller's data is not used after the
 // start.
 inline void start(client_ptr owner, std::string_view name, const lock_options& given,
                   lock_handler done) {
@@ -337,8 +337,8 @@ class connection {
     return locks;
   }
 
-  // Tries any number of independent locks in common datagrams. What was not granted is empty, and
-  // `errors` has the reason at the same place.
+  // Tries any number of independent locks, batched into shared datagrams. If one is not granted,
+  // its result is empty and `errors` has the reason at the same index.
   [[nodiscard]] std::vector<held_lock> try_lock_each(const std::vector<group_member>& wanted,
                                                      std::vector<std::error_code>& errors) const {
     std::vector<int> outcomes(wanted.size());
@@ -419,7 +419,7 @@ class lockable {
  public:
   lockable(connection service, std::string name)
       : service_(std::move(service)), name_(std::move(name)) {}
-  // Of the calling thread's grant; false and 0 without one.
+  // These describe the calling thread's grant; false and 0 if it has none.
   [[nodiscard]] bool held() const { return of_own(&held_lock::held); }
   [[nodiscard]] std::uint64_t token() const { return of_own(&held_lock::token); }
 

@@ -15,7 +15,7 @@ extern "C" {
 #define DRIFTLOCK_CLOCK_API __attribute__((visibility("default")))
 
 enum driftlock_clock_state {
-  DRIFTLOCK_CLOCK_LOST = 0, /* no promise at all */
+  DRIFTLOCK_CLOCK_LOST = 0, /* no guarantee */
   DRIFTLOCK_CLOCK_SYNC = 1,
   DRIFTLOCK_CLOCK_HOLDOVER = 2,
   DRIFTLOCK_CLOCK_SUSPECT = 3
@@ -38,11 +38,11 @@ DRIFTLOCK_CLOCK_API driftlock_clock* driftlock_clock_open(const char* path, char
                                                           size_t error_bytes);
 DRIFTLOCK_CLOCK_API void driftlock_clock_close(driftlock_clock* clock);
 
-/* The time now. Returns 0, or -1 where the state is LOST. */
+/* The time now. Returns 0, or -1 if the state is LOST. */
 DRIFTLOCK_CLOCK_API int driftlock_clock_now(const driftlock_clock* clock,
                                             struct driftlock_clock_reading* reading);
 
-/* Sleeps until true time is certainly past `tai_ns` (earliest_ns > tai_ns). Returns 0; or -1 where
+/* Sleeps until true time is certainly past `tai_ns` (earliest_ns > tai_ns). Returns 0; or -1 if
  * the clock was or got LOST, or at most `timeout_ns` of local time passed before. */
 DRIFTLOCK_CLOCK_API int driftlock_clock_wait_until_past(const driftlock_clock* clock,
                                                         int64_t tai_ns, int64_t timeout_ns);

@@ -97,7 +97,7 @@ class Call {
   const std::weak_ptr<Client> client;
   client::Operation operation;
   std::shared_ptr<Hold> named;          // by a release or a conversion
-  std::atomic<int> outcome = kPending;  // what follows is written before it
+  std::atomic<int> outcome = kPending;  // published after the fields below are written
   std::string text;                     // the reply and its page, or why there is none
   std::vector<Hold> holds;
 

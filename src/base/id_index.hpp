@@ -34,7 +34,7 @@ class IdIndex {
     std::size_t gap = place_of(id);
     if (!places_[gap].used) return;
     --size_;
-    // Whatever was pushed past the gap moves up, so that no search ends too early.
+    // Shift displaced entries back into the gap, so that no search ends too early.
     for (std::size_t at = wrap(gap + 1); places_[at].used; at = wrap(at + 1)) {
       if (wrap(at - home_of(places_[at].id)) < wrap(at - gap)) continue;
       places_[gap] = std::move(places_[at]);
@@ -55,7 +55,7 @@ class IdIndex {
   [[nodiscard]] std::size_t home_of(std::uint64_t id) const {
     return static_cast<std::size_t>(id * 0x9E3779B97F4A7C15U >> std::countl_zero(mask_));
   }
-  // Where it is, or would be put.
+  // The index that has `id`, or the free one where it would be inserted.
   [[nodiscard]] std::size_t place_of(std::uint64_t id) const {
     std::size_t at = home_of(id);
     while (places_[at].used && places_[at].id != id) at = wrap(at + 1);
@@ -70,7 +70,7 @@ class IdIndex {
   }
 
   std::vector<Place> places_ =
-      std::vector<Place>(16);  // a power of two, a quarter of them used at most
+      std::vector<Place>(16);  // size: a power of two; at most a quarter full
   std::uint64_t mask_ = places_.size() - 1;
   std::size_t size_ = 0;
 };

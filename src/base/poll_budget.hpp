@@ -14,9 +14,10 @@ namespace driftlock {
 
 class PollBudget {
  public:
-  static constexpr Nanoseconds kWakeUpNs = 20 * kMicrosecond;  // what a success is worth
+  // The time that a successful poll saves.
+  static constexpr Nanoseconds kWakeUpNs = 20 * kMicrosecond;
   static constexpr Nanoseconds kShare = 500;
-  // Of savings, and of debts: a processor that is taken away once does not end polling for long.
+  // Caps both savings and debt, so that one preemption does not stop polling for long.
   static constexpr Nanoseconds kBalanceMaxNs = 10 * kMillisecond;
 
   // Times are those of a clock that never steps.

@@ -1,6 +1,5 @@
-// prefetch(): has a cache line fetched that is about to be written. The compiler takes a function
-// that does nothing but fetch for one without effect, and drops the calls of it without a word; the
-// empty statement is an effect.
+// prefetch(): fetches a cache line that is about to be written. The compiler silently drops calls
+// of a function that only prefetches; the empty asm statement prevents that.
 #pragma once
 
 namespace driftlock {

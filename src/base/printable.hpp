@@ -1,5 +1,5 @@
-// Names come from clients and are bytes: what a terminal, a log or a person would take for
-// something else than text is shown escaped. Ordinary text in any script stays as it is.
+// Escapes the bytes of a client's name that a terminal, a log or a reader could misinterpret.
+// Ordinary text in any script is unchanged.
 #pragma once
 
 #include <array>
@@ -33,7 +33,7 @@ inline Character first_character(std::string_view text) {
                                                               : Character{bytes, code};
 }
 
-// Control characters, and what turns the direction of the text around it or begins another line.
+// Control characters, bidirectional overrides and line separators.
 inline bool is_control(std::uint32_t code) {
   return code < 0x20 || (code >= 0x7F && code < 0xA0) || code == 0x061C || code == 0x200E ||
          code == 0x200F || (code >= 0x2028 && code <= 0x202E) ||

@@ -40,7 +40,7 @@ class Random {
   }
   // In [0, 1).
   double uniform() { return static_cast<double>(next() >> 11) * 0x1.0p-53; }
-  // In [0, bound), bound below 2^32. The bias is beyond notice.
+  // In [0, bound), bound below 2^32. The bias is negligible.
   std::uint64_t below(std::uint64_t bound) { return ((next() >> 32) * bound) >> 32; }
   double normal() {
     const double radius = std::sqrt(-2.0 * std::log(1.0 - uniform()));
@@ -53,7 +53,7 @@ class Random {
   Nanoseconds between(Nanoseconds low, Nanoseconds high) {
     return low + static_cast<Nanoseconds>(uniform() * static_cast<double>(high - low));
   }
-  // Between the two with equal weight for every order of magnitude.
+  // Log-uniform between `low` and `high`.
   Nanoseconds spread(Nanoseconds low, Nanoseconds high) {
     const double ratio = static_cast<double>(high) / static_cast<double>(low);
     return static_cast<Nanoseconds>(static_cast<double>(low) * std::pow(ratio, uniform()));

@@ -1,5 +1,5 @@
-// Result<T>: the value of an operation that the world may refuse (a file, a device, a peer), or an
-// Error whose message tells a person what to do. Not for programmers' errors: those assert.
+// Result<T>: the value of an operation that can fail (a file, a device, a peer), or an Error whose
+// message tells a person what to do. Not for programmers' errors: those assert.
 #pragma once
 
 #include <string>
@@ -49,7 +49,7 @@ class [[nodiscard]] Result {
   std::variant<T, Error> state_;
 };
 
-// An operation that yields nothing but may be refused.
+// The result of an operation that can fail but has no value.
 struct Done {};
 using Status = Result<Done>;
 inline Status done() {

@@ -37,7 +37,7 @@ class alignas(64) Seqlock {
     return value;
   }
 
-  // False where a write was under way; `value` is then unspecified.
+  // False if a write was under way; `value` is then unspecified.
   [[nodiscard]] bool try_load(T& value) const {
     Words words;
     const std::uint32_t before = sequence_.load(std::memory_order_acquire);

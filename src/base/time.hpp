@@ -1,6 +1,5 @@
-// The words for time. The timebase is TAI in integer nanoseconds since 1970-01-01 00:00:00 TAI (as
-// a PHC under PTP counts it); a name ends in its unit. What is published is an Interval, never a
-// point.
+// Time types. The timebase is TAI in integer nanoseconds since 1970-01-01 00:00:00 TAI (as a PHC
+// under PTP counts it); a name ends in its unit. The clock publishes an Interval, never a point.
 #pragma once
 
 #include <algorithm>
@@ -9,8 +8,8 @@
 
 namespace driftlock {
 
-using Nanoseconds = std::int64_t;  // a duration, or a TAI instant where the name says tai or the
-                                   // type is Interval
+// A duration, or a TAI instant if the name says tai or the type is Interval.
+using Nanoseconds = std::int64_t;
 
 inline constexpr Nanoseconds kNanosecond = 1;
 inline constexpr Nanoseconds kMicrosecond = 1'000;
@@ -19,14 +18,14 @@ inline constexpr Nanoseconds kSecond = 1'000'000'000;
 inline constexpr Nanoseconds kNever = std::numeric_limits<Nanoseconds>::max();
 inline constexpr Nanoseconds kLongAgo = std::numeric_limits<Nanoseconds>::min();
 
-// a + b, held at the ends of the range: bounds that have grown without limit must not wrap.
+// a + b, saturating: bounds that have grown without limit must not wrap.
 constexpr Nanoseconds saturating_add(Nanoseconds a, Nanoseconds b) {
   Nanoseconds sum = 0;
   if (!__builtin_add_overflow(a, b, &sum)) return sum;
   return b > 0 ? kNever : kLongAgo;
 }
 
-// The true time lies in [earliest, latest]. A happened before B only where A.latest < B.earliest.
+// The true time lies in [earliest, latest]. A happened before B only if A.latest < B.earliest.
 struct Interval {
   Nanoseconds earliest = kLongAgo;
   Nanoseconds latest = kNever;

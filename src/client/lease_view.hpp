@@ -82,16 +82,16 @@ class LockView {
       if (until_ns_.compare_exchange_weak(until_ns, kLongAgo)) return HolderState::kLost;
     }
     const HolderState state = lease().state(local_ns);
-    if (state == HolderState::kLost) lose();  // and no other lease brings it back
+    if (state == HolderState::kLost) lose();  // final: no other lease restores it
     return state;
   }
   [[nodiscard]] Nanoseconds safe_until_ns() const {
     return std::min(lease().safe_until_ns(), until_ns_.load(std::memory_order_acquire));
   }
-  // A lock granted early is held until then, and not longer, unless it is kept.
+  // An early grant is held only until `local_ns`, unless keep() is called.
   void hold_until(Nanoseconds local_ns) { until_ns_.store(local_ns, std::memory_order_release); }
-  // From now on it is held like any other. False where it has lapsed: somebody was told that it is
-  // gone, and that stays.
+  // Turns an early grant into an ordinary hold. False if it has lapsed: a lock that was reported
+  // lost stays lost.
   [[nodiscard]] bool keep() {
     Nanoseconds until_ns = until_ns_.load(std::memory_order_acquire);
     while (until_ns != kLongAgo) {
@@ -104,13 +104,13 @@ class LockView {
            until_ns_.load(std::memory_order_acquire) == kLongAgo || lease().lost();
   }
   void lose() { lost_.store(true, std::memory_order_release); }
-  // The lock has another owner, and is kept by the session with that one from now on. Called by the
-  // session's thread; earlier leases are kept, for a reader may still look at one.
+  // Moves the lock to the lease of the session with its new owner. Called by the session's thread.
+  // Earlier leases stay allocated, because a reader may still use one.
   void attach(std::shared_ptr<LeaseView> lease) {
     lease_.store(lease.get(), std::memory_order_release);
     kept_.push_back(std::move(lease));
   }
-  // For another lock, once nobody else refers to this view.
+  // Resets the view for another lock. Requires that nothing else refers to it.
   void reuse(const std::shared_ptr<LeaseView>& lease) {
     if (kept_.size() != 1 || kept_.front() != lease) {
       kept_.clear();
@@ -125,7 +125,7 @@ class LockView {
     if (name_.empty()) name_ = name;
   }
   [[nodiscard]] const std::string& name() const { return name_; }
-  // No renewal extends it any more; it ends when it would have, at `local_ns` at the latest.
+  // Stops renewals from extending the lock. It keeps its current end, capped at `local_ns`.
   void detach(Nanoseconds local_ns = kNever) {
     auto own = std::make_shared<LeaseView>();
     own->extend(std::min(safe_until_ns(), local_ns), kLongAgo);
@@ -135,7 +135,8 @@ class LockView {
  private:
   [[nodiscard]] LeaseView& lease() const { return *lease_.load(std::memory_order_acquire); }
 
-  std::vector<std::shared_ptr<LeaseView>> kept_;  // the session's thread
+  // Earlier leases; used by the session's thread only.
+  std::vector<std::shared_ptr<LeaseView>> kept_;
   std::string name_;
   std::atomic<LeaseView*> lease_;
   std::atomic<bool> lost_{false};

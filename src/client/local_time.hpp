@@ -22,7 +22,7 @@ struct LocalTime {
   Nanoseconds local_ns = 0;
   // What the system clock says of TAI, right or wrong.
   Nanoseconds tai_ns = 0;
-  // The hard bound on TAI where something disciplines the system clock; unlimited elsewhere.
+  // The hard bound on TAI if something disciplines the system clock; unlimited elsewhere.
   Interval tai;
   ClockState state = ClockState::kLost;
 };
@@ -40,10 +40,10 @@ class LocalClock {
 class DatagramWatch {
  public:
   virtual ~DatagramWatch() = default;
-  // Until wake(), the timeout or, unless it is muted, a datagram.
+  // Blocks until wake(), the timeout or, unless muted, a datagram.
   virtual void wait(Nanoseconds timeout_ns) = 0;
   virtual void wake() = 0;
-  virtual void mute(bool muted) = 0;  // also during wait()
+  virtual void mute(bool muted) = 0;  // may be called during wait()
 };
 
 // Datagrams to and from nodes. receive() is called by one thread, send() and wake() by
@@ -51,9 +51,9 @@ class DatagramWatch {
 class Transport {
  public:
   virtual ~Transport() = default;
-  // Nodes to begin with, one at least.
+  // The nodes to contact first; at least one.
   [[nodiscard]] virtual std::vector<Endpoint> servers() const = 0;
-  // No node answers: names are to be resolved again, for a later servers(). Never blocks.
+  // Called if no node answers: resolves the host names again for a later servers(). Never blocks.
   virtual void resolve_again() {}
   // An error is a lost datagram with a reason ("connection refused"): the caller carries on.
   [[nodiscard]] virtual Status send(const Endpoint& to, std::span<const std::uint8_t> datagram) = 0;
@@ -61,11 +61,11 @@ class Transport {
   [[nodiscard]] virtual Result<std::size_t> receive(std::span<std::uint8_t> buffer,
                                                     Nanoseconds timeout_ns, Endpoint& from) = 0;
   virtual void wake() = 0;
-  // False in a process that was forked since: a client belongs to the one that made it.
+  // False in a forked child: a client belongs to the process that created it.
   [[nodiscard]] virtual bool is_ours() const { return true; }
-  // For poll(2); -1 where there is none.
+  // For poll(2); -1 if there is none.
   [[nodiscard]] virtual int descriptor() const { return -1; }
-  // With one, any thread may call receive(); only one at a time with a timeout.
+  // If there is a watch, any thread may call receive(), but only one at a time with a timeout.
   [[nodiscard]] virtual DatagramWatch* watch() { return nullptr; }
 
   // How callers sleep while another receives, and are woken. The standard library's way yields

@@ -28,7 +28,7 @@ struct LockName {
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes{};
 
   LockName() = default;
-  // Of a name that is longer than a key what all clients send in its place: see key_of_name().
+  // A name that is longer than a key is replaced by key_of_name(), as in all clients.
   LockName(std::uint16_t id, std::string_view name) : namespace_id(id) {
     DRIFTLOCK_ASSERT(!name.empty() && name.size() <= kNameBytesMax);
     const auto set = [this](std::string_view key) {
@@ -73,34 +73,34 @@ struct Operation {
   // acquire, acquire group, release, convert, query, time or probe report
   wire::Op op = wire::Op::kNone;
   LockName name;
-  std::string full_name;  // where the name is longer than a key: told to the node, for people
+  std::string full_name;  // a name longer than a key; sent to the node for display
   wire::Mode mode = wire::Mode::kExclusive;
   std::uint16_t permits = 0;  // semaphore: how many of permits_max
   std::uint16_t permits_max = 0;
   Nanoseconds wait_ns = 0;  // acquire: 0 = try
   std::uint64_t token = 0;  // release, convert
   bool take_over = false;   // acquire, in a namespace whose policy is `fence`
-  // Acquire, group: what the session has of the lock is held by another part of the program, which
-  // it keeps out as it does other clients.
+  // Acquire, group: take a separate hold. The session's other holds of the lock exclude it, as
+  // those of other clients do.
   bool own_hold = false;
-  Nanoseconds waited_ns = 0;       // the same: for so long already, in a session that is over
+  Nanoseconds waited_ns = 0;       // acquire, group: time already waited in an earlier session
   wire::ProbeReport report;        // probe report; the library numbers it
   std::vector<GroupMember> group;  // acquire group: 1 to wire::kGroupKeysMax locks
   Nanoseconds hold_ns = 0;         // acquire: how long the lock will be held; 0 = as predicted
-  // What is answered in pages: where this one begins; and of whom it is asked, port 0 = of anybody.
+  // Paged answers: where this page begins, and which node is asked (port 0: any).
   std::uint64_t page_from = 0;
   Endpoint at;
-  bool asks_who = false;  // query: who holds and who waits, too; in Completion::page
+  bool asks_who = false;  // query: also list holders and waiters, in Completion::page
   std::string text;       // describe: of the client, or the full name of the lock
   // Slot map: an owner that does not answer (wire::endpoint_word()), 0 = none.
   std::uint64_t unreachable = 0;
   // After this long beyond wait_ns without an answer the operation ends as kUnreachable. An acquire
   // is then cancelled in the background, so that a late grant does not stay behind.
   Nanoseconds patience_ns = 5 * kSecond;
-  // With own_hold: it need not wait for the answer to a release of the same lock. Where it gets to
-  // the node first it queues behind the old hold; if it is refused for that, it is asked again.
+  // With own_hold: the acquire may be sent before a release of the same lock is answered. If it
+  // arrives first, it queues behind the old hold; if it is refused for that reason, it is retried.
   bool passes_release = false;
-  std::uint32_t map_version = 0;  // reclaim complete: by which the locks have moved
+  std::uint32_t map_version = 0;  // reclaim complete: the map under which the locks moved
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
@@ -121,13 +121,13 @@ struct Completion {
   Verdict verdict = Verdict::kAnswered;
   alignas(8) wire::Reply reply;  // kAnswered; aligned, so that its fields may be referred to
   Nanoseconds took_ns = 0;
-  std::uint32_t tries = 1;  // in a cluster: more where an owner sent it elsewhere, or later
-  // So often it was asked anew, the session having ended in which it was asked before, or its slot
-  // having moved before an answer was heard: it may have been granted there, too, to nobody's use.
+  std::uint32_t tries = 1;  // in a cluster, redirects and deferrals add tries
+  // How often the operation was resubmitted because its session ended or its slot moved before an
+  // answer came. Each earlier attempt may have left an unused grant.
   std::uint32_t asked_anew = 0;
-  // Release: no node has answered it. The lock was between two owners, or two lives of one, and is
-  // free by not being taken up; or it is held on, taken more than once. Whether another had taken
-  // it over before, by policy `fence`, is not known.
+  // Release: no node answered it. The lock was between two owners or incarnations, and becomes free
+  // because it is not reclaimed; a re-entered lock stays held. It is unknown whether another client
+  // had taken it over under policy `fence`.
   bool unheard = false;
   bool repeated = false;           // asked more than once: an answer may have been lost
   std::shared_ptr<LockView> lock;  // acquire, convert: granted
@@ -136,7 +136,7 @@ struct Completion {
     std::shared_ptr<LockView> lock;
   };
   std::vector<Granted> group;      // acquire group: granted, in the order of the request
-  std::vector<std::uint8_t> page;  // slot map, held, query: what further records say
+  std::vector<std::uint8_t> page;  // slot map, held, query: the continuation records
   bool passed_release = false;     // it was sent while a release of its lock was unanswered
 };
 
@@ -146,7 +146,7 @@ enum class EventKind : std::uint8_t {
   kSafe,         // renewals are answered again
   kJeopardy,     // the lease ends at `safe_until_ns` unless a renewal is answered before
   kLost,         // the session and all its locks are gone
-  // The node restarted; what this client held is its again, except where kRevoked says otherwise.
+  // The node restarted and the locks were reclaimed, except those reported by kRevoked.
   kReclaimed,
   kRevoked,       // the lock with this `token` is gone, the session is not
   kPaused,        // this program did not run for `pause_ns` although it had something to do
@@ -164,7 +164,7 @@ struct Event {
   Nanoseconds safe_until_ns = 0;
   Nanoseconds pause_ns = 0;
   std::uint64_t token = 0;
-  std::size_t locks = 0;  // kLost: so many were held
+  std::size_t locks = 0;  // kLost: the number of locks that were held
 };
 
 }  // namespace driftlock::client

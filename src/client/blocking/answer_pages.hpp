@@ -1,4 +1,4 @@
-// What the further records of an answer say, as plain values.
+// Decodes the continuation records of an answer into plain values.
 #pragma once
 
 #include <vector>

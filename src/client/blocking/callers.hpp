@@ -18,10 +18,10 @@
 
 namespace driftlock::client {
 
-// Up to 32 callers sleep on one, and are woken together. No condition variable: a signal handler
-// may end the program while its thread waits here.
+// Up to 32 callers sleep on one bell, and are woken together. No condition variable: a signal
+// handler may end the program while its thread waits here.
 struct Bell {
-  std::atomic<std::uint32_t> rung = 0;  // a bit for each
+  std::atomic<std::uint32_t> rung = 0;  // one bit per caller
   std::uint32_t to_be_rung = 0;
 };
 
@@ -30,7 +30,7 @@ struct Caller {
     kRunning,
     kReceiving,  // in the transport, which wakes it
     kAsleep,
-    kWoken,  // and has not run yet
+    kWoken,  // woken, but has not run yet
   };
   State state = State::kRunning;
   OperationId first = 0;  // its operations are numbered from here
@@ -82,7 +82,7 @@ class Callers {
     caller.state = Caller::State::kRunning;
     --waking_;
   }
-  // Takes effect at notify(). False if it does not sleep.
+  // Takes effect at notify(). False if the caller is not asleep.
   bool wake(Caller& caller) {
     if (caller.state != Caller::State::kAsleep) return false;
     caller.state = Caller::State::kWoken;
@@ -100,10 +100,10 @@ class Callers {
     return std::any_of(present_.rbegin(), present_.rend(),
                        [this](Caller& each) { return wake(each); });
   }
-  // Whether one of them is about to run.
+  // Whether a woken caller is about to run.
   [[nodiscard]] bool any_waking() const { return waking_ != 0; }
 
-  // Lets go of the mutex meanwhile, which is the first thing that they need.
+  // Unlocks the mutex during the wake-up, because the woken threads need it first.
   void notify(std::unique_lock<BriefMutex>& held) {
     if (!std::exchange(any_to_be_rung_, false)) return;
     for (std::size_t i = 0; i < bells_.size(); ++i) {
@@ -129,7 +129,7 @@ class Callers {
   Transport& transport_;
   std::list<Caller> present_;
   std::list<Caller> spare_;
-  std::deque<Bell> bells_;  // none moves
+  std::deque<Bell> bells_;  // addresses are stable
   bool any_to_be_rung_ = false;
   std::size_t asleep_ = 0;
   std::size_t waking_ = 0;  // woken, and have not run yet

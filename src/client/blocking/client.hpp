@@ -1,12 +1,12 @@
-// driftlock::Client: the blocking C++ API. One client is one session with a node, or with each of
-// the nodes of a cluster that own what it locks; a blocking call sends and receives by itself, and
-// a thread of the client does so, repeats and renews while no call is there. Every member may be
-// called from any thread; callbacks run on that thread and must not block in calls of this class. A
-// lock excludes other threads as it excludes other machines. A Client outlives its Locks, and
-// belongs to the process that made it.
+// driftlock::Client: the blocking C++ API. One client is one session with a node, or with each
+// cluster node that owns one of its locks. A blocking call sends and receives by itself. Between
+// calls, the client's own thread receives, retries and renews. Every member may be called from any
+// thread; callbacks run on that thread and must not block in calls of this class. A lock excludes
+// other threads as it excludes other machines. A Client outlives its Locks, and belongs to the
+// process that made it.
 //
-// A Lock says what it knows, not what it hopes: still_held() is false from the moment at which the
-// node might grant the lock to another, whatever this program was doing then.
+// Lock::still_held() is false as soon as the node might grant the lock to another client, even if
+// this program was paused at that time.
 #pragma once
 
 #include <functional>
@@ -36,12 +36,12 @@ struct ClientOptions {
   client::SessionOptions session;
   std::uint16_t namespace_id = 0;
   SecretKey seed;                         // random; a source of nonces
-  Nanoseconds patience_ns = 5 * kSecond;  // without any answer, beyond what was asked to wait
+  Nanoseconds patience_ns = 5 * kSecond;  // timeout for an answer, on top of the requested wait
   std::string node_name = "the node";     // for messages: "192.0.2.7:4780"
   std::function<void(const client::Event&)> on_event;
-  // A blocking call polls for so long before it sleeps: it saves the wake-up, and uses a processor
-  // meanwhile. Worth it from a little more than a round trip. Where it is 0,
-  // connect_udp() takes DRIFTLOCK_SPIN_US.
+  // How long a blocking call polls before it sleeps. Polling saves the wake-up but occupies a
+  // processor; it pays from a little over one round trip. If 0, connect_udp() uses
+  // DRIFTLOCK_SPIN_US.
   Nanoseconds spin_ns = 0;
 };
 
@@ -50,8 +50,8 @@ struct LockOptions {
   Nanoseconds wait_ns = 0;    // 0 = try; kNever = as long as it takes
   std::uint16_t permits = 1;  // semaphore: of permits_max
   std::uint16_t permits_max = 1;
-  Nanoseconds hold_ns = 0;  // how long it will be held; 0 = as learnt from earlier holds
-  bool reentrant = true;  // the thread that has it may take it again; else it waits for itself, too
+  Nanoseconds hold_ns = 0;    // how long it will be held; 0 = as learned from earlier holds
+  bool reentrant = true;      // the holding thread may lock again; if false, it waits for itself
   std::stop_token stop = {};  // ends the wait: kCancelled
 };
 
@@ -76,7 +76,7 @@ class Lock {
   // How long the lock is sure to be held without another renewal; 0 when it is lost.
   [[nodiscard]] Nanoseconds remaining_ns() const;
   [[nodiscard]] bool valid() const { return client_ != nullptr; }
-  // Gives the object up and not the lock, which stays held for as long as its session's lease.
+  // Detaches this object. The lock stays held for as long as its session's lease lasts.
   void leave_held() { client_ = nullptr; }
 
  private:
@@ -115,9 +115,9 @@ struct Claimant {
   std::uint16_t permits = 0;
   std::uint64_t client_id = 0;
   std::uint64_t session_id = 0;
-  std::uint64_t token = 0;       // holder
+  std::uint64_t token = 0;       // holders only
   Nanoseconds lease_end_ns = 0;  // holder; TAI
-  Nanoseconds since_ns = 0;      // it has held, or waited
+  Nanoseconds since_ns = 0;      // how long it has held or waited
   Endpoint address;
   ClientDescription description;
 };
@@ -126,8 +126,7 @@ struct LockClaims {
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;
   std::uint64_t token = 0;  // the newest holder's; 0 while nobody has it
-  // Holders first, then who waits, in order; those that one datagram has room for. Of an older node
-  // none.
+  // Holders, then waiters in order, as many as fit one datagram. Empty from an older node.
   std::vector<Claimant> claimants;
 };
 
@@ -154,17 +153,16 @@ class Client {
       ClientOptions options, const client::SavedSession& saved,
       std::unique_ptr<client::Transport> transport, std::unique_ptr<client::LocalClock> clock);
   ~Client();
-  // Closes the session, which releases all its locks. Whatever is asked afterwards is an error.
+  // Closes the session, which releases all its locks. Later calls return an error.
   void close();
-  // False in a process that was forked since: every call is an error there, and the parent's locks
-  // are left alone.
+  // False in a forked child: every call fails there, and the parent's locks are unaffected.
   [[nodiscard]] bool is_ours() const { return transport_->is_ours(); }
-  // An Error once it is closed, and in a process that was forked since.
+  // An Error after close(), and in a forked child.
   [[nodiscard]] Status usable() const;
 
   [[nodiscard]] Result<LockAnswer> lock(std::string_view key, const LockOptions& options = {});
-  // An answer other than kOk says that it was not held any more. An Error: unknown whether the node
-  // has heard it; the lock counts as given up here in any case.
+  // A status other than kOk means that the lock was no longer held. After an Error the node may not
+  // have received the release. In both cases the lock counts as released here.
   Result<wire::Status> unlock(Lock& lock);
   Result<wire::Status> unlock(std::string_view key, std::uint64_t token);
   // Returns at once, as a Lock's destructor does; the release is repeated until it is answered. The
@@ -173,13 +171,13 @@ class Client {
   [[nodiscard]] Result<wire::Reply> query(std::string_view key);
   // Who holds the lock and who waits for it. Takes the right to read in the namespace.
   [[nodiscard]] Result<LockClaims> who(std::string_view key);
-  // All that this client's key holds, by whatever program; of every node in a cluster.
+  // All locks held under this client's key, by any program, at every node of a cluster.
   [[nodiscard]] Result<std::vector<OwnLock>> held();
   [[nodiscard]] Result<wire::Reply> time();
   [[nodiscard]] Result<PingAnswer> ping();
 
-  // An acquire as lock() makes it, blocking, or with its answer for `done` on the client's thread.
-  // What this thread has already it takes again, where that is `reentrant`.
+  // The acquire behind lock(): it blocks, or passes its answer to `done` on the client's thread. If
+  // `reentrant`, a lock that this thread holds is re-entered.
   [[nodiscard]] Result<Completion> acquire(client::Operation operation, bool reentrant = true,
                                            const std::stop_token& stop = {});
   client::OperationId start_acquire(client::Operation operation, bool reentrant, Callback done);
@@ -187,17 +185,17 @@ class Client {
   // Any operation, blocking for its answer; `stop` cancels it.
   [[nodiscard]] Result<Completion> call(const client::Operation& operation,
                                         const std::stop_token& stop = {});
-  // Pipelined: independent operations leave in common datagrams, up to kCallsAtOnce under way, and
-  // it blocks until each has its answer, at the same place in `answers`. After one that is
-  // kUnreachable so are all that have not begun; releases among them go on in the background.
+  // Pipelines independent operations in shared datagrams, up to kCallsAtOnce at a time, and blocks
+  // until each has its answer at the same index of `answers`. After one ends as kUnreachable, so do
+  // all that have not started; releases among them continue in the background.
   [[nodiscard]] Status call_each(std::span<const client::Operation> operations,
                                  std::span<Completion> answers, const std::stop_token& stop = {});
   static constexpr std::size_t kCallsAtOnce = 5 * wire::kOpsSentMax;
   // Without blocking: `done` gets the answer, on the client's thread. A kOk of an acquire becomes a
   // Lock by adopt().
   client::OperationId start(const client::Operation& operation, Callback done);
-  // As call() where the answer comes within `within_ns` and no other thread is receiving; else as
-  // start(), and nothing is returned. For callers that have to wait in a way of their own.
+  // Like call() if the answer comes within `within_ns` and no other thread is receiving. Otherwise
+  // like start(), and returns nothing. For callers with their own way of waiting.
   [[nodiscard]] std::optional<Result<Completion>> call_briefly(const client::Operation& operation,
                                                                Nanoseconds within_ns, Callback late,
                                                                client::OperationId& id);
@@ -205,8 +203,8 @@ class Client {
   [[nodiscard]] Lock adopt(const client::Operation& operation, const Completion& granted);
 
   // Leaves the session open on the node, for resume() in another process: its locks stay held until
-  // its lease ends. Of several sessions, in a cluster, one that holds locks. The Client is of no
-  // use afterwards. To be called with nothing under way.
+  // its lease ends. In a cluster it picks a session that holds locks. Call it with no operation in
+  // flight; the Client is unusable afterwards.
   [[nodiscard]] client::SavedSession detach();
 
   [[nodiscard]] std::uint64_t session_id() const;
@@ -223,11 +221,11 @@ class Client {
   Client(ClientOptions options, std::unique_ptr<client::Transport> transport,
          std::unique_ptr<client::LocalClock> clock);
 
-  // Is let go of meanwhile, by whatever takes it.
+  // A function that takes a Held may unlock it temporarily.
   using Held = std::unique_lock<client::BriefMutex>;
 
-  // client_io.cpp: for any thread.
-  // Threads that are about to wake will mostly ask again: the last of them sends for all.
+  // client_io.cpp: for any thread. Threads that are about to wake usually submit another request,
+  // so the last one sends for all.
   [[nodiscard]] bool is_gathering() const {
     return callers_.any_waking() && unsent_ < wire::kOpsSentMax;
   }
@@ -289,11 +287,11 @@ class Client {
   std::optional<wire::Status> hint_;
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
-  Nanoseconds receiving_until_ns_ = kNever;   // a caller, which sees to the timers then
+  Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers
   std::size_t unsent_ = 0;                    // operations begun or answered since pump()
-  std::size_t unwatched_ = 0;                 // begun without blocking since anybody received
-  bool receiving_ = false;                    // a caller has that role
-  bool muted_ = false;                        // the watch
+  std::size_t unwatched_ = 0;  // non-blocking operations begun since the last receive
+  bool receiving_ = false;     // a caller is the receiver
+  bool muted_ = false;         // the DatagramWatch is muted
   bool stopping_ = false;
   std::thread thread_;
 };

@@ -61,7 +61,7 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     const auto unreachable = client::Verdict::kUnreachable;
     if (next < parts &&
         std::ranges::count(caller->answers, unreachable, &Completion::verdict) > 0) {
-      parts = next;  // each further part would wait for as long again
+      parts = next;  // every further part would time out too
       for (std::size_t at = next * kPart; at < operations.size(); ++at) {
         answers[at] = {};
         answers[at].op = operations[at].op;
@@ -158,7 +158,8 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
   }
 }
 
-// Until its own answers have come, or it has woken others: the last of those goes on.
+// Receives until the caller's answers have come, or until it has woken other callers; the last of
+// those takes over.
 void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
                              Nanoseconds until_ns) {
   constexpr int kPolls = 8;  // between two readings of the clock
@@ -176,12 +177,12 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
     while (!heard && caller.missing != 0 && spins()) heard = receive(held, 0, now, kPolls);
     if (!heard)
       heard = receive(held, std::max<Nanoseconds>(receiving_until_ns_ - now.local_ns, 0), now);
-    // All that is there: callers who are woken together ask again in one datagram.
+    // Drain the socket, so that callers who wake together send their next requests in one datagram.
     for (std::size_t more = heard ? callers_.asleep() : 0; more > 0 && receive(held, 0, now);)
       --more;
     caller.state = Caller::State::kRunning;
     if (callers_.count() > 1) {
-      ++unsent_;  // what waited for these answers leaves with whatever is begun next
+      ++unsent_;  // operations that these answers unblock leave with the next send
       hand_out(held);
       if (caller.missing == 0 || (heard && is_gathering())) break;
       now = clock_->read();

@@ -1,7 +1,7 @@
 // Client: sending and receiving, by whichever thread is there.
 //
-// Invariant: somebody sees to what is unsent, to the socket and to the timers. That is a caller
-// that is about to wake, else the caller that receives, else the client's thread. Whoever leaves
+// Invariant: some thread is responsible for unsent operations, the socket and the timers: a caller
+// that is about to wake, else the receiving caller, else the client's thread. A thread that leaves
 // calls pass_on().
 #include <array>
 
@@ -21,7 +21,7 @@ void Client::pump(Held& held, client::LocalTime now) {
     const Status sent = transport_->send(to, {bytes.data(), length});
     held.lock();
     if (!sent.ok()) transport_error_ = sent.error().message;
-    // Else it would send what others begin meanwhile one by one, for as long as they go on.
+    // Stop here, or this thread would keep sending other threads' new requests one by one.
     if (++count >= core_.sessions() && is_gathering()) {
       ++unsent_;
       break;
@@ -55,7 +55,7 @@ void Client::hand_out(Held& held) {
   callers_.notify(held);
 }
 
-// One datagram. False if none came. Sets `now`.
+// Receives one datagram and sets `now`. False if none came.
 bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
   std::array<std::uint8_t, wire::kDatagramBytesMax + 64> buffer;
   Endpoint from;
@@ -80,8 +80,8 @@ void Client::pass_on(Held& held) {
   if (callers_.any_waking()) return;
   if (watch_ != nullptr && !receiving_) {
     if (callers_.wake_newest()) return callers_.notify(held);
-    // In a loop of calls the next one is there in a moment. Where the client's thread wakes soon
-    // anyway, and nothing urgent can come, the answer to a release need not wake it.
+    // In a loop of calls, the next caller receives soon. So the answer to a release need not wake
+    // the client's thread, if that wakes soon anyway and nothing urgent can arrive.
     constexpr std::size_t kUnwatchedMax = 4;
     const bool can_wait = callbacks_.empty() && !core_.expects_early_pushes() &&
                           unwatched_ <= kUnwatchedMax &&

@@ -39,8 +39,8 @@ void Client::run() {
   Held held(mutex_);
   while (!stopping_) {
     client::LocalTime now = clock_->read();
-    // All that has come, so that what its callbacks begin leaves together. Also beside a caller
-    // that receives: that one may be held up in a signal handler.
+    // Drain the socket, so that the callbacks' new operations leave together. Do so even if a
+    // caller is receiving, since it may be stuck in a signal handler.
     constexpr int kAtOnce = 64;
     for (int count = 0; count < kAtOnce && receive(held, 0, now);) ++count;
     if (now.local_ns >= core_.search_at()) {

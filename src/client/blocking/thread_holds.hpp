@@ -47,7 +47,7 @@ class ThreadHolds {
   BlockCache memory_;
   CachedMap<std::uint64_t, Hold> holds_{memory_};  // by token
   CachedMap<Key, std::uint64_t, KeyHash> tokens_{memory_};
-  std::size_t swept_at_ = 64;  // so many holds: those that were lost are looked for
+  std::size_t swept_at_ = 64;  // the number of holds at which lost ones are swept
 };
 
 }  // namespace driftlock::client

@@ -1,7 +1,6 @@
-// ClusterCore: one client's life with all the nodes it needs: a SessionCore for each owner of
-// slots, the map of slots, and where every operation and every lock held belongs. A pure state
-// machine, as SessionCore is. With a node that is alone it is one session and nothing else: no map
-// is asked for.
+// ClusterCore: one client's state for a whole cluster: a SessionCore for each owner of slots, the
+// map of slots, and where every operation and every lock held belongs. A pure state machine, as
+// SessionCore is. With a single node it has one session and fetches no map.
 //
 // Invariant: a lock is held under one lease at a time. When its slot has another owner it keeps the
 // lease that it had, not extended any more, until the new owner has taken its ticket.
@@ -31,20 +30,19 @@ class ClusterCore {
 
   void open(const LocalTime& now);
   void resume(const SavedSession& saved, const LocalTime& now);
-  // The session that holds something, where one does.
+  // Saves a session, preferring one that holds locks.
   [[nodiscard]] SavedSession save() const;
   void close(const LocalTime& now);
 
   OperationId submit(const Operation& operation, const LocalTime& now,
                      Sending sending = Sending::kLater);
-  // The lock that an acquire wants, where it has been granted early: taken at once, without a
-  // datagram.
+  // Completes an acquire from an early grant, if there is one, without a datagram.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
-  // About early grants: somebody may wait until this client has heard it.
+  // Whether a push about an early grant may come. Another client may be waiting for our response.
   [[nodiscard]] bool expects_early_pushes() const;
   void cancel(OperationId id, const LocalTime& now);
-  // Something that has its answer already.
+  // Queues a completion that needs no request.
   OperationId answer(Completion completion) {
     completion.id = ++last_id_;
     completions_.push_back(std::move(completion));
@@ -56,7 +54,7 @@ class ClusterCore {
   void receive(const Endpoint& from, std::span<const std::uint8_t> datagram, const LocalTime& now);
   [[nodiscard]] Nanoseconds wake_at() const;
   [[nodiscard]] bool next_completion(Completion& completion);
-  // The same without a copy: take(completion) for each.
+  // Calls take(completion) for each completion, without copying.
   template <typename Take>
   void take_completions(Take&& take) {
     for (; !completions_.empty(); completions_.pop_front()) take(completions_.front());
@@ -64,22 +62,22 @@ class ClusterCore {
   [[nodiscard]] bool has_completion() const;
   [[nodiscard]] bool next_event(Event& event);
 
-  // Local time at which no node will have answered for too long; then search() is due, with the
-  // addresses that the nodes' names have by now.
+  // The local time at which all nodes will have been silent for too long. Call search() then, with
+  // freshly resolved addresses.
   [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
   void search(const std::vector<Endpoint>& servers, const LocalTime& now);
 
   [[nodiscard]] bool is_open() const;
   [[nodiscard]] bool is_closed() const;
-  [[nodiscard]] bool idle() const;  // nothing asked for is unanswered
+  [[nodiscard]] bool idle() const;  // no request is unanswered
   [[nodiscard]] std::uint32_t map_version() const { return map_version_; }
-  [[nodiscard]] bool lacks_map() const;  // a node goes by a newer one
+  [[nodiscard]] bool lacks_map() const;  // a node uses a newer map
   [[nodiscard]] std::size_t locks_held() const;
   [[nodiscard]] std::size_t locks_moving() const;  // being reclaimed from a new owner
   [[nodiscard]] std::size_t sessions() const { return links_.size(); }
-  // Who serves the lock, as far as is known; nobody (port 0) before there is a map.
+  // The lock's owner by the known map; port 0 if there is no map yet.
   [[nodiscard]] Endpoint owner_of(const LockName& name) const;
-  // Whoever serves some slot; see Operation::at.
+  // All endpoints that serve a slot; see Operation::at.
   [[nodiscard]] std::vector<Endpoint> owners() const;
   // The session that answers for the client: the first that is open.
   [[nodiscard]] const SessionCore& primary() const;
@@ -89,21 +87,20 @@ class ClusterCore {
   static constexpr Nanoseconds kMapAgainNs = 15 * kMillisecond;
   static constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
 
-  static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // before it is tried again
+  static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // delay before a retry
 
   struct Routed;
   using Route = CachedList<Routed>::iterator;
 
-  // A session. What changes it goes through touch(), and only that can; until then, and before the
-  // core's own wake_at(), it need not be checked: a program may have many clients, each with many
-  // links.
+  // A session with one node. Every change goes through touch(), so an untouched link needs no check
+  // before its core's wake_at(). A program may have many clients, each with many links.
   class Link {
    public:
     Link(const Endpoint& to, std::unique_ptr<SessionCore> core)
         : endpoint(to), core_(std::move(core)) {}
 
     Endpoint endpoint;
-    IdIndex<Route> ours;               // by its id
+    IdIndex<Route> ours;               // keyed by the session's operation id
     bool was_owner = false;            // in the last map
     bool was_asked_for_locks = false;  // so its roster may list this client
 
@@ -113,10 +110,10 @@ class ClusterCore {
       silent_since_ns_.reset();
       return *core_;
     }
-    // What it has to say is taken out, by which nothing falls due.
+    // Draining output does not change the next deadline.
     SessionCore& drain() { return *core_; }
     [[nodiscard]] bool settled() const { return settled_; }
-    // It has just had no datagram to send.
+    // Call when the core has no datagram to send.
     void settle() { settled_ = true; }
     [[nodiscard]] Nanoseconds wake_at() const {
       return settled_ ? core_->promised_wake_at() : core_->wake_at();
@@ -133,7 +130,7 @@ class ClusterCore {
    private:
     std::unique_ptr<SessionCore> core_;
     bool settled_ = false;
-    mutable std::optional<Nanoseconds> silent_since_ns_;  // of the core, where it is settled
+    mutable std::optional<Nanoseconds> silent_since_ns_;  // cached from the core while settled
   };
   struct Routed {
     Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
@@ -145,7 +142,7 @@ class ClusterCore {
     OperationId there = 0;
     Nanoseconds submitted_ns = 0;
     Nanoseconds retry_at_ns = kNever;
-    std::uint64_t sessions_lost = 0;  // by its link, before it was asked there
+    std::uint64_t sessions_lost = 0;  // the link's count when the operation was submitted
     std::uint32_t redirects = 0;
     std::uint32_t asked_anew = 0;
     std::uint32_t tries = 1;
@@ -153,7 +150,7 @@ class ClusterCore {
   };
 
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
-  // Its session is opened, where that is closed.
+  // The link to `endpoint`. Opens its session if it is closed.
   Link& reach(const Endpoint& endpoint, const LocalTime& now);
   [[nodiscard]] Link& open_link();
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
@@ -208,7 +205,7 @@ class ClusterCore {
   BlockCache memory_;
   std::vector<std::unique_ptr<Link>> links_;
   CachedList<Routed> routed_{memory_};  // oldest first
-  Nanoseconds retry_at_ns_ = kNever;    // none of them is due before
+  Nanoseconds retry_at_ns_ = kNever;    // no retry is due earlier
   OperationId last_id_ = 0;
   CachedList<Completion> completions_{memory_};
   std::deque<Event> events_;
@@ -220,9 +217,9 @@ class ClusterCore {
   OwnerAddresses addresses_;
   std::array<Endpoint, kSlotCount> owners_{};       // port 0: nobody is known
   std::array<std::uint32_t, kSlotCount> epochs_{};  // 0: not known
-  std::bitset<kSlotCount> reowned_;  // their epoch has changed, and what is held has yet to follow
+  std::bitset<kSlotCount> reowned_;  // slots with a new epoch whose locks have not moved yet
   std::uint32_t map_version_ = 0;
-  std::uint32_t map_version_told_ = 0;  // the newest by which a redirect was answered
+  std::uint32_t map_version_told_ = 0;  // the newest version seen in a redirect
   // The fetch under way.
   Link* map_from_ = nullptr;
   OperationId map_id_ = 0;
@@ -231,11 +228,11 @@ class ClusterCore {
   Nanoseconds map_due_ns_ = kNever;
   std::size_t map_turn_ = 0;
   std::uint32_t map_failures_ = 0;  // fetches in a row without an answer
-  std::uint32_t silent_asked_ = 0;  // times in a row because an owner says nothing
+  std::uint32_t silent_asked_ = 0;  // consecutive fetches caused by a silent owner
   Nanoseconds turned_at_ns_ = kLongAgo;
-  std::deque<MovingLock> homeless_;  // no owner is known for them
+  std::deque<MovingLock> homeless_;  // locks without a known owner
   Nanoseconds homeless_at_ns_ = kNever;
-  std::vector<MovingLock> undecided_;  // to be forsaken, unless they arrive at their owners
+  std::vector<MovingLock> undecided_;  // to be released unless they reach their owners
   std::vector<Endpoint> successors_;   // of a failed owner: to be told when all is reclaimed
   bool has_lost_locks_ = false;
 };

@@ -35,7 +35,7 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
   while (link.drain().next_event(event)) {
     if (event.kind == EventKind::kRevoked || event.locks != 0) has_lost_locks_ = true;
     if (event.kind == EventKind::kReclaimed && (moved_ || locks_moving() != 0)) {
-      moved_ = true;  // told once, when the reclaims that were put off are over, too
+      moved_ = true;  // told once, when the reclaims that were postponed are over, too
       continue;
     }
     const bool alone = links_.size() == 1;

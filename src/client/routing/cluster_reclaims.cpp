@@ -1,7 +1,7 @@
-// ClusterCore: when an owner has failed, those who have its slots wait for every client that it had
-// listed. This one tells them as soon as it has reclaimed all that it holds.
+// ClusterCore: after an owner fails, its successors wait for every client on its roster. This code
+// sends them "reclaim complete" as soon as all locks are reclaimed.
 //
-// Invariant: after that word the program is given no lock that a former owner has granted.
+// Invariant: after that message the program is given no lock that a former owner has granted.
 #include <algorithm>
 
 #include "src/client/routing/cluster_core.hpp"
@@ -15,7 +15,7 @@ bool is_among(std::span<const Endpoint> endpoints, const Endpoint& endpoint) {
 
 }  // namespace
 
-// Before the locks follow the new map.
+// Call before the locks move to their owners in the new map.
 void ClusterCore::find_successors(const LocalTime& now) {
   bool has_failed = false;
   for (const auto& link : links_) {
@@ -57,7 +57,7 @@ void ClusterCore::tell_successors(const LocalTime& now) {
   if (locks_moving() != 0 || std::ranges::any_of(links_, reclaims)) return;
   // A lock cannot be reclaimed while its slot has no known owner.
   if (std::ranges::find(owners_, 0, &Endpoint::udp_port) != owners_.end()) return;
-  // A lock that was lost stays taken for its delay: nobody would keep it so after this word.
+  // A lost lock must stay taken for its lock delay, which "reclaim complete" would cut short.
   if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
   for (const Endpoint& successor : std::exchange(successors_, {})) {
     if (!is_among(owners_, successor)) continue;

@@ -19,7 +19,7 @@ void ClusterCore::open(const LocalTime& now) {
   open_servers(now);
 }
 
-// One after the other, until one of them has answered.
+// Tries the servers in turn until one answers.
 void ClusterCore::open_servers(const LocalTime& now) {
   if (closing_ || now.local_ns < next_server_at_ns_ || servers_tried_ >= servers_.size()) return;
   if (is_open()) {
@@ -32,7 +32,8 @@ void ClusterCore::open_servers(const LocalTime& now) {
 
 ClusterCore::Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   Link& link = link_to(endpoint, now);
-  if (closing_ || !link.core().is_closed()) return link;  // nobody would close a new session
+  // A session opened now would never be closed.
+  if (closing_ || !link.core().is_closed()) return link;
   const auto slot = std::ranges::find(owners_, endpoint) - owners_.begin();
   // The pass of the latest link is likely the youngest.
   for (auto other = links_.rbegin(); slot < kSlotCount && other != links_.rend(); ++other) {

@@ -2,7 +2,7 @@
 // (wire::endpoint_word()); the map of slots adds IPv6 addresses. This translates between the words
 // and the endpoints that a client sends to. Owned by a ClusterCore.
 //
-// A client keeps to the family by which a node first answered it, where the owner has that family.
+// A client keeps to the family by which a node first answered it, if the owner has that family.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@ class OwnerAddresses {
  public:
   void prefer_family_of(const Endpoint& node) { prefers_ipv6_ = node.is_ipv6(); }
 
-  // What a map says of an owner. No `ipv6`: its node is of a version that knows none.
+  // Records an owner from a map. `ipv6` is absent if the node's version has no IPv6.
   void learn(std::uint64_t word, const std::optional<Ipv6Address>& ipv6) {
     if (word == 0 || (!prefers_ipv6_ && !wire::is_stand_in(word))) return;
     Endpoint owner = endpoint_of(word);
@@ -27,7 +27,7 @@ class OwnerAddresses {
     mapped_[word] = owner;
   }
 
-  // False where the map must be read first.
+  // False if the map must be read first.
   [[nodiscard]] bool knows(std::uint64_t word) const {
     return word != 0 && (mapped_.contains(word) || (!prefers_ipv6_ && !wire::is_stand_in(word)));
   }

@@ -81,7 +81,7 @@ std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation
   const auto found = unused_.find(operation.name);
   if (found == unused_.end()) return std::nullopt;
   const EarlyLock early = found->second;
-  unused_.erase(found);  // taken; or the request will find it at the node
+  unused_.erase(found);  // taken now, or the request will find it at the node
   const NodeClock& clock = lease_.node_clock();
   const Nanoseconds round_trips_ns = 4 * (clock.round_trip_ns() + 4 * clock.deviation_ns());
   if (early.grant.token == 0 || operation.mode != wire::Mode::kExclusive || operation.take_over ||
@@ -128,8 +128,8 @@ Nanoseconds EarlyLocks::wake_at() const {
   return at;
 }
 
-// Where its end had passed before, its holder was told that the lock is gone, and will not give it
-// back.
+// If the early grant had already ended, its holder was told that the lock is lost and will not
+// release it.
 void EarlyLocks::confirm(std::uint64_t token, const LocalTime& now) {
   HeldLock* held = held_.find(token);
   if (held == nullptr || held->early == EarlyUse::kNone) return;

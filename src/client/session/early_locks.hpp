@@ -1,8 +1,8 @@
-// EarlyLocks: locks that the node granted before they were asked for. One that is not used may be
-// taken at once, without a word to the node, which keeps it for this session until its end, or
-// until it is given back. What is taken is held by that end until the node has confirmed it: asked
-// for after a quarter of the time, or when the node wants it back, or before the lock is taken
-// again. One that came with the answer to a release has no end of its own. Owned by one thread.
+// EarlyLocks: locks that the node granted before they were requested. The node reserves each for
+// this session until the grant ends or is returned, so an acquire can take it without a request. A
+// taken lock is held only until the grant's end, unless the node confirms it. Confirmation is
+// requested after a quarter of that time, on a recall, or before the lock is taken again. A grant
+// that came with the answer to a release has no end of its own. Owned by one thread.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ namespace driftlock::client {
 class EarlyLocks {
  public:
   struct EarlyLock {
-    wire::AcquireRequest record;  // as an acquire of it would be
+    wire::AcquireRequest record;  // the equivalent acquire request
     wire::Grant grant;
     Nanoseconds end_ns = 0;  // TAI
     Nanoseconds arrived_ns = 0;
@@ -37,23 +37,25 @@ class EarlyLocks {
     unused_.clear();
     newest_token_ = 0;
   }
-  // Of any answer: no early grant below it counts, since it may be out of date.
+  // Call with the token of every answer. Early grants below it are ignored as possibly stale.
   void note_token(std::uint64_t token) { newest_token_ = std::max(newest_token_, token); }
 
   // Takes an early grant of `named`. True if it is kept, which requires `wanted`.
   bool receive(const wire::Reply& reply, const wire::AcquireRequest& named, bool wanted,
                const LocalTime& now);
-  // The hold is about to be released, and nothing of this session asks for its lock. Whatever does
-  // before the answer comes ends the expectation: the node would answer it with the same grant.
+  // Expects an early grant with the answer to this release. Requires that the session has no
+  // request for the lock. A new request ends the expectation, because the node would answer it with
+  // the same grant.
   void expect_again(const wire::AcquireRequest& named, std::uint64_t token);
   [[nodiscard]] bool expects_again(const wire::Request& release) const;
-  // That answer; true if it has brought a grant. `current`: under the newest map that is known.
+  // Takes the release's answer; true if it has a grant. `current`: it is under the newest known
+  // map.
   bool receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
                      const LocalTime& now);
   void forget(std::uint64_t token) {
     std::erase_if(unused_, [token](const auto& each) { return each.second.grant.token == token; });
   }
-  // Those of which elsewhere(record, token) says that their slot has another owner.
+  // Removes the grants whose slot has another owner, according to elsewhere(record, token).
   template <typename Elsewhere>
   [[nodiscard]] std::vector<EarlyLock> take_out(const Elsewhere& elsewhere) {
     std::vector<EarlyLock> out;
@@ -66,18 +68,19 @@ class EarlyLocks {
     });
     return out;
   }
-  // The node wants it back for others.
+  // The node recalls an early grant for another client.
   void receive_recall(const wire::Reply& reply, const wire::AcquireRequest& named,
                       const LocalTime& now);
 
-  // Its recall was answered kMoving or kWrongOwner. The next owner cannot call it back.
+  // Returns a grant whose recall was answered kMoving or kWrongOwner: the next owner cannot recall
+  // it.
   void give_back_elsewhere(const wire::Request& recall, wire::Status status, LockMoves& moves,
                            const LocalTime& now);
-  // By a request that is under way, or waits to be sent.
+  // Whether a sent or queued request asks for the lock.
   [[nodiscard]] bool is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const;
 
   [[nodiscard]] bool empty() const { return unused_.empty(); }
-  [[nodiscard]] bool has_any() const { return !empty() || held_.any_early(); }  // or in use
+  [[nodiscard]] bool has_any() const { return !empty() || held_.any_early(); }  // unused or in use
   // A recall may come, or another grant that was not asked for.
   [[nodiscard]] bool expects_pushes() const { return was_pushed_ || has_any(); }
   // Removes the early grant that the acquire asks for, and returns it if it is still valid.
@@ -88,7 +91,7 @@ class EarlyLocks {
   // Queues a keep request for each early grant in use that is due for one.
   void plan_keeps(const LocalTime& now);
   [[nodiscard]] Nanoseconds wake_at() const;
-  // The node has it for this session, whatever the early grant said of its end.
+  // The node has confirmed the hold, so the early grant's end no longer applies.
   void confirm(std::uint64_t token, const LocalTime& now);
 
  private:

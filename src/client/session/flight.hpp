@@ -15,20 +15,20 @@ enum class FlightState : std::uint8_t {
   kAsked,       // not answered yet
   kQueued,      // the node has it in a queue
   kCancelling,  // a cancel for it is pending or under way
-  kCrossed,     // granted before its cancel was heard: the cancel's answer tells whose it is
-  kDivided,     // a group that was granted, some of it another owner's now: the rest is given back
-  kCancelled,   // its cancel has been answered: it is asked for its own last word
+  kCrossed,     // granted before the cancel arrived; the cancel's answer decides
+  kDivided,     // a granted group, part of which has moved; the rest is released
+  kCancelled,   // the cancel is answered; the operation's final answer is pending
   kOver,        // its last answer is known
 };
 
 enum class FlightNews : std::uint8_t {
   kQueued,        // answered: the node has put it into a queue
-  kGranted,       // answered: granted, and to be given back where it was cancelled
+  kGranted,       // answered: granted; to be released if it was cancelled
   kDivided,       // answered: it had been granted, and some of it has gone to another owner
-  kAnswered,      // answered in any other way, for good
-  kCancel,        // it is given up
+  kAnswered,      // any other final answer
+  kCancel,        // the operation is given up
   kCancelled,     // its cancel has been done
-  kCancelFailed,  // its cancel came to nothing
+  kCancelFailed,  // its cancel had no effect
 };
 
 // The state after some news: the table of transitions.
@@ -52,7 +52,7 @@ enum class Asker : std::uint8_t {
   kProgram,
   kLibrary,
   kMove,    // the library, for a lock that comes from another owner
-  kNobody,  // any more: whoever asked has been told that no answer came, or that it is of no use
+  kNobody,  // the caller was already told that no usable answer came
 };
 
 // What every flight has.
@@ -66,7 +66,7 @@ struct PlainFlight {
   wire::Request record;
   Nanoseconds wait_ns = 0;
   Nanoseconds hold_ns = 0;
-  Nanoseconds waited_ns = 0;  // before, in a session that is over
+  Nanoseconds waited_ns = 0;  // in an earlier session
   OperationId cancels = 0;    // cancel: the operation that it gives up
   Nanoseconds submitted_ns = 0;
   Nanoseconds first_sent_ns = kNever;
@@ -74,8 +74,8 @@ struct PlainFlight {
   Nanoseconds next_send_ns = 0;
   Nanoseconds give_up_ns = kNever;
   std::uint32_t times_sent = 0;
-  std::uint32_t tries = 0;  // the same, since the node was last heard after a silence
-  bool is_counted = false;  // a release: its lock has left with one hold fewer
+  std::uint32_t tries = 0;  // counted since the node was last heard after a silence
+  bool is_counted = false;  // release: already subtracted from the depth of the moved lock
 };
 
 struct Flight : PlainFlight {
@@ -84,11 +84,11 @@ struct Flight : PlainFlight {
   std::optional<wire::Reply> answer;  // kCrossed, kDivided: what it was answered
   std::vector<wire::Grant> grants;    // acquire group
   std::vector<std::uint8_t> page;     // what the further records of the answer say
-  // Holds that have left for another owner meanwhile, and that this may have taken again or
-  // converted.
+  // Holds that have moved to another owner meanwhile, and that this operation may have re-entered
+  // or converted.
   std::vector<std::uint64_t> moved_tokens;
 
-  // As new, but it keeps its memory.
+  // Resets the flight but keeps its allocations.
   void clear() {
     static const PlainFlight kNew;
     PlainFlight::operator=(kNew);
@@ -103,7 +103,7 @@ struct Flight : PlainFlight {
     if (record.op == wire::Op::kAcquire) return name_in(record) == name;
     return std::ranges::find(group, name, &GroupMember::name) != group.end();
   }
-  // Nothing has been answered that is asked for now.
+  // Whether the current request still awaits an answer.
   [[nodiscard]] bool is_unanswered() const {
     return times_sent > 0 && (state == FlightState::kAsked || state == FlightState::kCancelled);
   }

@@ -1,6 +1,6 @@
-// Flights: the operations under way, each in one of the session's request slots, or beside them
-// where it needs none. Slot 0 is kept from acquires, which may occupy a slot for as long as they
-// wait, so that a renewal or a release never waits behind them. Owned by one thread.
+// Flights: the operations under way, each in one of the session's request slots, or beside them if
+// it needs none. Slot 0 is kept from acquires, which may occupy a slot for as long as they wait, so
+// that a renewal or a release never waits behind them. Owned by one thread.
 #pragma once
 
 #include <algorithm>
@@ -13,17 +13,17 @@
 
 namespace driftlock::client {
 
-// Of two operations with one lock: a release is answered before the next acquire is asked, or that
-// would find its own session there; a conversion before all else, since it changes what the session
-// has, and perhaps the token.
+// Orders two operations on one lock. A release is answered before the next acquire is sent, which
+// would otherwise find its own session's hold. A conversion precedes everything, because it changes
+// the hold and perhaps the token.
 [[nodiscard]] bool goes_first(wire::Op earlier, wire::Op later);
 
-// The room that an operation takes while it is under way.
+// The kind of request slot that an operation needs.
 enum class Need : std::uint8_t {
   kBeside,
   kAnySlot,     // it is answered at once
   kSlotToTry,   // not slot 0
-  kSlotToWait,  // nor the last of the others
+  kSlotToWait,  // neither slot 0 nor the last free one
   kOwnRule,     // a renewal or a conversion; they are few
 };
 inline constexpr std::size_t kNeeds = 5;
@@ -33,7 +33,7 @@ class Flights {
  public:
   static constexpr std::size_t kNoSlot = wire::kSlotsMax;
 
-  // A session begins, with no request sent in it yet; or goes on after these.
+  // Starts a new session, or resumes one from its last sequence numbers.
   void begin(std::size_t slots) {
     slots_.assign(slots, {});
     beside_.clear();
@@ -89,9 +89,10 @@ class Flights {
     return flight;
   }
   void place(std::size_t slot);
-  // Frees its place, and returns its id. The rest of it can be read until the next draft().
+  // Frees the flight's request slot and returns its id. Its other fields are valid until the next
+  // draft().
   OperationId end(Flight& flight);
-  // False if too many are there.
+  // Places a flight without a request slot. False if there are too many.
   [[nodiscard]] bool place_beside(const Flight& flight);
 
   // The only way in which the next_send_ns of a placed flight changes.
@@ -134,13 +135,13 @@ class Flights {
   // the next repeat.
   void ask_again(Nanoseconds local_ns);
 
-  // Whether one of them goes first.
+  // Whether a flight must end before `operation` is sent; see goes_first().
   [[nodiscard]] bool must_end_before(const Operation& operation, bool passes_release = false) const;
   [[nodiscard]] bool ask_for(const wire::AcquireRequest& named) const;
-  // Whether one of them may yet raise the node's count of how often the session has taken the lock.
-  // A reclaim resets that count, so the order of the two must be known.
+  // Whether a flight may still raise the hold's depth at the node. A reclaim resets the depth, so
+  // the order of the two must be known.
   [[nodiscard]] bool may_take_again(const LockName& name) const;
-  // The same for lowering it, and for changing the hold's mode.
+  // Whether a flight may still lower the hold's depth or change its mode.
   [[nodiscard]] bool may_change(const LockName& name) const;
 
  private:
@@ -151,7 +152,7 @@ class Flights {
   static constexpr std::size_t kBesideMax = 16;
 
   [[nodiscard]] bool is_busy(std::size_t slot) const { return (busy_ >> slot & 1U) != 0; }
-  // A bit for each, but for slot 0.
+  // The mask of free request slots, without slot 0.
   [[nodiscard]] std::uint64_t free_others() const {
     return ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
   }
@@ -179,15 +180,15 @@ class Flights {
   }
 
   std::vector<Slot> slots_;
-  std::uint64_t busy_ = 0;  // a bit for each slot; and some of these:
+  std::uint64_t busy_ = 0;  // one bit per request slot; the next masks are subsets
   std::uint64_t unsent_ = 0;
   std::uint64_t releasing_ = 0;
   std::uint64_t converting_ = 0;
-  std::uint64_t taking_again_ = 0;   // acquires that the node counts with a hold that is there
-  Nanoseconds give_up_ns_ = kNever;  // none is overdue before
-  Nanoseconds due_ns_ = kNever;      // none is due before, but for unsent_
+  std::uint64_t taking_again_ = 0;   // acquires that re-enter an existing hold
+  Nanoseconds give_up_ns_ = kNever;  // no flight is overdue earlier
+  Nanoseconds due_ns_ = kNever;      // no flight is due earlier, except those in unsent_
   std::vector<Flight> beside_;
-  Flight draft_;  // of one without a slot
+  Flight draft_;  // for a flight without a request slot
 };
 
 }  // namespace driftlock::client

@@ -43,7 +43,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
                                            const LocalTime& now) {
   if (HeldLock* held = find(newest(grant.token)); held != nullptr) {
     ++held->depth;
-    // The node has it exclusively, whatever the acquire was for whose answer came first.
+    // The hold is exclusive at the node, whichever acquire was answered first.
     if (record.mode == wire::Mode::kExclusive) held->record.mode = record.mode;
     return held->view;
   }
@@ -57,7 +57,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
   return held.view;
 }
 
-// One that the program has let go of is used again.
+// Reuses a view that the program no longer refers to.
 std::shared_ptr<LockView> HeldLocks::new_view(const std::shared_ptr<LeaseView>& lease) {
   if (spare_views_.empty()) return std::make_shared<LockView>(lease);
   if (spare_views_.front().use_count() > 1) {

@@ -1,6 +1,6 @@
-// HeldLocks: the locks that a session holds, from their grant to their release, by the token of
-// now. A conversion gives a hold another token, which its holder may not have heard of yet: former
-// ones still name it. Owned by one thread.
+// HeldLocks: the locks that a session holds, from their grant to their release, keyed by current
+// token. A conversion gives a hold another token, which its holder may not have heard of yet:
+// former tokens stay valid as aliases. Owned by one thread.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ namespace driftlock::client {
 // What a node has been told of a lock that was granted early and taken without asking.
 enum class EarlyUse : std::uint8_t {
   kNone,     // it is an ordinary hold
-  kUntold,   // to be kept by HeldLock::keep_at_ns
+  kUntold,   // a keep request is due at HeldLock::keep_at_ns
   kTelling,  // its keep is under way
 };
 
@@ -32,13 +32,13 @@ struct HeldLock {
   wire::AcquireRequest record;
   std::uint64_t ticket = 0;
   std::uint32_t depth = 1;       // how often it was taken
-  std::uint32_t depth_here = 0;  // of these, unknown to the node since its restart
+  std::uint32_t depth_here = 0;  // the part of `depth` that the node lost in its restart
   std::uint32_t releasing = 0;   // releases asked for and not answered
   Nanoseconds since_local_ns = 0;
   std::shared_ptr<LockView> view;
   OperationId adopted_by = 0;  // the reclaim, while `adopting`
-  bool adopting = false;       // reclaimed from an owner before; under that one's lease
-  bool lowered = false;        // to shared, and no answer says that it was not
+  bool adopting = false;       // being reclaimed; still under the former owner's lease
+  bool lowered = false;        // a downgrade to shared was sent and not refused
   EarlyUse early = EarlyUse::kNone;
   Nanoseconds keep_at_ns = kNever;
   std::uint32_t used_after_us = 0;
@@ -53,7 +53,7 @@ struct MovingLock {
   Nanoseconds since_local_ns = 0;
   std::shared_ptr<LockView> view;
   std::vector<std::uint64_t> former_tokens = {};  // its holder may use them
-  bool asked_before = false;                      // of one that is to be released: an owner was
+  bool asked_before = false;                      // its release was already sent to an owner
 };
 
 class HeldLocks {
@@ -62,7 +62,7 @@ class HeldLocks {
 
   explicit HeldLocks(Outcomes& outcomes) : outcomes_(outcomes) {}
 
-  // By the current token.
+  // Finds a hold by its current token.
   [[nodiscard]] HeldLock* find(std::uint64_t token) {
     const auto found = held_.find(token);
     return found == held_.end() ? nullptr : &found->second;
@@ -79,7 +79,7 @@ class HeldLocks {
   [[nodiscard]] Map::const_iterator begin() const { return held_.begin(); }
   [[nodiscard]] Map::const_iterator end() const { return held_.end(); }
 
-  // A token that is held already is a lock taken again, by the same session.
+  // Records a grant. A token that is already held means re-entry.
   std::shared_ptr<LockView> grant(const wire::AcquireRequest& record, wire::Grant grant,
                                   const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
   HeldLock& add(const MovingLock& lock);
@@ -91,10 +91,10 @@ class HeldLocks {
     if (at->second.early != EarlyUse::kNone) --early_;
     return held_.erase(at);
   }
-  // It was released for the last time.
+  // Removes a hold after its last release.
   void end(std::uint64_t token);
-  // Before that, where an acquire of the lock is unanswered: the node may have counted it first,
-  // and then has the hold still, in the mode that it had.
+  // Call before end() if an acquire of the lock is unanswered. If the node processed the acquire
+  // first, it still has the hold, in its old mode.
   void expect_again(std::uint64_t token);
   // The session is over: nothing is held any more.
   void lose_all();
@@ -113,7 +113,7 @@ class HeldLocks {
   // Once a downgrade is sent, other clients may hold the lock shared. So a reclaim before the
   // answer must ask for a shared hold. A refusal restores the mode.
   void note_lowered(const wire::Request& record, bool asked);
-  // For a release of a lock whose depth the node has forgotten: only the last is for the node.
+  // Releases one level locally if the node has lost the depth. Only the last release is sent.
   [[nodiscard]] bool release_here(const Operation& operation);
 
   void revoke(std::uint64_t token);
@@ -121,7 +121,7 @@ class HeldLocks {
   void hear_revoked(std::uint64_t token);
   void revoke_heard_before();
 
-  // Taken without asking, under an early grant.
+  // Notes that a lock was taken from an early grant, without a request.
   void note_early_use(std::uint64_t token, Nanoseconds keep_at_ns, Nanoseconds used_after_ns);
   void forget_early_use(HeldLock& held) {
     held.early = EarlyUse::kNone;
@@ -129,18 +129,17 @@ class HeldLocks {
     --early_;
   }
   [[nodiscard]] bool any_early() const { return early_ > 0; }
-  // Whether a lock that the operation asks for must first be kept here, which the node is to hear
-  // before.
+  // Whether an early grant of a requested lock must be confirmed before the operation is sent.
   [[nodiscard]] bool keeps_first(const Operation& operation) const;
-  // The same for a lock that is still to be reclaimed here: the node's count of its holds depends
-  // on the order of the reclaim and the acquire.
+  // Whether a requested lock must be reclaimed first: its depth at the node depends on the order of
+  // the reclaim and the acquire.
   [[nodiscard]] bool takes_up_first(const Operation& operation) const;
 
-  // Whether what is held here forbids what is asked for.
+  // Whether a hold of this session conflicts with the operation.
   [[nodiscard]] bool keeps_out(const Operation& operation) const;
 
   void note_release_sent(const wire::Request& record, const LocalTime& now);
-  // 0 = not known.
+  // The predicted hold time; 0 = not known.
   [[nodiscard]] Nanoseconds predicted_hold(const wire::Request& record) const {
     return hold_times_.predict(key_text(record), record.namespace_id);
   }
@@ -161,9 +160,10 @@ class HeldLocks {
   HoldTimes hold_times_;
   BlockCache memory_;
   Map held_{memory_};
-  CachedList<std::shared_ptr<LockView>> spare_views_{memory_};    // of released locks, oldest first
-  std::size_t early_ = 0;                                         // of these, with an early use
-  std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;  // token to token, oldest first
+  CachedList<std::shared_ptr<LockView>> spare_views_{memory_};  // of released locks, oldest first
+  std::size_t early_ = 0;  // the number of holds with an EarlyUse
+  // Old token to new token, oldest first.
+  std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;
   std::deque<std::uint64_t> revoked_before_grant_;  // tokens whose grant was not known here yet
   std::deque<std::uint64_t> ended_exclusive_;       // see expect_again()
 };

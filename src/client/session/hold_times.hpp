@@ -23,7 +23,7 @@ class HoldTimes {
   static constexpr std::size_t kLocksMax = 1024;
 
   void record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id = 0);
-  // 0 = not known.
+  // The predicted hold time; 0 = not known.
   [[nodiscard]] Nanoseconds predict(std::string_view name, std::uint16_t namespace_id = 0) const;
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
@@ -31,7 +31,7 @@ class HoldTimes {
   struct Entry {
     void add(Nanoseconds latest_ns);
 
-    // Of its name: two that share one only blur a guess.
+    // Hash of the lock's name. A collision only makes a prediction less accurate.
     std::uint64_t hash = 0;
     Nanoseconds longest_ns = 0;  // of held_ns
     Nanoseconds second_ns = 0;

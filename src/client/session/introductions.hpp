@@ -1,6 +1,5 @@
-// Introductions: what a session tells its node for people, who its client is and what locks are
-// called whose names are longer than a key. A node that starts anew knows neither. Owned by one
-// thread.
+// Introductions: the display texts that a session sends to its node: the client's description, and
+// lock names that are longer than a key. A restarted node knows neither. Owned by one thread.
 #pragma once
 
 #include <deque>
@@ -16,7 +15,7 @@ class Introductions {
   Introductions(std::string description, Outbox& outbox)
       : description_(std::move(description)), outbox_(outbox) {}
 
-  // A session begins: the node is told all of it.
+  // Sends all texts again for a new session.
   void begin_session(const LocalTime& now) {
     if (!description_.empty()) tell(LockName(), description_, now);
     for (const auto& [name, full_name] : names_) tell(name, full_name, now);
@@ -41,7 +40,7 @@ class Introductions {
 
   const std::string description_;
   Outbox& outbox_;
-  std::deque<std::pair<LockName, std::string>> names_;  // told, newest last
+  std::deque<std::pair<LockName, std::string>> names_;  // names already sent, newest last
 };
 
 }  // namespace driftlock::client

@@ -20,7 +20,7 @@ wire::Request reclaim_record(const MovingLock& lock) {
 }
 
 void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
-  if (held_.contains(lock.token)) {  // no node gives a token twice: whose it is, is not known
+  if (held_.contains(lock.token)) {  // no node issues a token twice, so its holder is unknown
     lock.view->lose();
     outcomes_.tell_revoked(lock.token);
     return;
@@ -39,8 +39,8 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
   const std::uint64_t token = wire::token_of(flight.record);
   const bool taken_up = reply.status == wire::Status::kOk;
   if (flight.asker == Asker::kNobody) {
-    // Taken up here after all, when it had been sent elsewhere. Its program may hold it still, and
-    // its slot may be back here: it is released only once no session has it.
+    // The reclaim succeeded here after the lock was sent to another owner. The program may still
+    // hold it, and its slot may be back here, so release it only when no session has it.
     wire::AcquireRequest named;
     named.name_lock_of(flight.record);
     DRIFTLOCK_MARK("abandoned-reclaim-succeeds", taken_up);
@@ -62,7 +62,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
       reply.status == wire::Status::kWrongOwner || reply.status == wire::Status::kMoving ||
       reply.status == wire::Status::kClockLost || reply.status == wire::Status::kFull;
   if (taken_up) {
-    // Its holder has given it up meanwhile, or had to: nobody else would give it back.
+    // The holder has released or lost the lock meanwhile, so the library must release it.
     held_.revoke(token);
     outbox_.release(name_in(flight.record), token, 0, now);
   } else if (again && wanted) {
@@ -93,8 +93,7 @@ void LockMoves::return_adoptions(const LocalTime& now) {
   adopting_ = 0;
 }
 
-// A conversion that is under way here comes to nothing that anybody learns of, since the lock moves
-// as it was.
+// The lock moves in its current mode; the result of a conversion in flight is discarded.
 std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& held,
                                               const LocalTime& now) {
   if (held.adopting) forget_adoption(token, held.adopted_by);
@@ -121,7 +120,7 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
   return held_.moving(token, held);
 }
 
-// Its slot has moved on: whatever this node answers yet is nobody's any more.
+// The lock's slot has moved again, so this node's answer to the reclaim is ignored.
 void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
   --adopting_;
   outbox_.erase_reclaim(reclaim);
@@ -138,7 +137,7 @@ bool LockMoves::released_on_its_way(std::uint64_t token, HeldLock& held, const L
     if (held.depth == 0 || held_.newest(change.operation.token) != token) return false;
     const wire::Op op = change.operation.op;
     const Nanoseconds took_ns = now.local_ns - change.submitted_ns;
-    if (op == wire::Op::kConvert) {  // asks again where the lock goes
+    if (op == wire::Op::kConvert) {  // retried at the lock's new owner
       outcomes_.add(change.id, op, Verdict::kAnswered, took_ns).reply.status =
           wire::Status::kMoving;
     } else {

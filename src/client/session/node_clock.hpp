@@ -31,8 +31,8 @@ class NodeClock {
  public:
   explicit NodeClock(double drift_bound) : drift_bound_(drift_bound) {}
 
-  // False where the exchange contradicts what was known: the node's clock has been stepped. The
-  // older knowledge is then dropped.
+  // False if the exchange contradicts what was known: the node's clock has been stepped. The older
+  // knowledge is then dropped.
   bool add(const Exchange& exchange);
 
   // The node's time at a local instant not before the last exchange.

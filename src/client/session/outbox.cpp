@@ -26,7 +26,8 @@ void Outbox::release(const LockName& name, std::uint64_t token, Nanoseconds dela
   Operation release = plain(wire::Op::kRelease);
   release.name = name;
   release.token = token;
-  // Before whoever takes the lock again: the node would count that with what it has to be rid of.
+  // Queue it before any new acquire of the lock, which the node would count as re-entering the
+  // unwanted hold.
   add(own_submission(now, true, delay_ns), release);
 }
 

@@ -1,8 +1,6 @@
-// Outbox: operations that wait for a request slot, the program's and the library's own, in the
-// order in which they are to have one. There may be very many: all that a program has begun, or a
-// reclaim for each lock that it holds. So they are also kept in a line for each kind of room that
-// they need, by lock, and by when they are due; who cannot move is not visited. Owned by one
-// thread.
+// Outbox: the queue of operations, the program's and the library's, that wait for a request slot.
+// It can be very long, for example one reclaim per held lock. So it is also indexed by Need, by
+// lock and by deadline, and blocked operations are not visited. Owned by one thread.
 #pragma once
 
 #include <algorithm>
@@ -28,9 +26,9 @@ struct Submission {
   Nanoseconds submitted_ns = 0;
   OperationId cancels = 0;
   Nanoseconds not_before_ns = kLongAgo;
-  bool is_urgent = false;  // it goes before all that is there
+  bool is_urgent = false;  // queued at the front
 
-  // Rises along the outbox.
+  // The sort key within the outbox.
   [[nodiscard]] std::int64_t rank() const {
     return (is_urgent ? -1 : 1) * static_cast<std::int64_t>(id);
   }
@@ -55,12 +53,12 @@ class Outbox {
  public:
   using List = CachedList<PendingOperation>;
 
-  // Counts on, whatever becomes of the operation.
+  // Ids are never reused.
   [[nodiscard]] OperationId new_id() { return ++last_id_; }
 
   PendingOperation& add(const Submission& submission, const Operation& operation);
-  // The library's own go first: they keep or end what is held.
-  // Not before `delay_ns` from now.
+  // Queues an operation of the library, due after `delay_ns`. These go first, because they keep or
+  // end holds.
   PendingOperation& add_own(wire::Op op, const LocalTime& now, Nanoseconds delay_ns = 0);
   PendingOperation& add_own_last(wire::Op op, const LocalTime& now);
   // Releases in the background, and repeats that until it is answered.
@@ -69,18 +67,18 @@ class Outbox {
   void cancel(OperationId id, Nanoseconds delay_ns, const LocalTime& now) {
     add_own(wire::Op::kCancel, now, delay_ns).cancels = id;
   }
-  // Says something of a hold: that it is kept, or released, or given back unused.
+  // Queues a request to keep a hold, release it, or return it unused.
   wire::KeepRequest& say(wire::Op op, const wire::AcquireRequest& named, std::uint64_t token,
                          const LocalTime& now, Nanoseconds delay_ns = 0);
   void close(Nanoseconds patience_ns, const LocalTime& now);
 
   [[nodiscard]] const List& pending() const { return pending_; }
   [[nodiscard]] bool empty() const { return pending_.empty(); }
-  // Linear in those before it; end() if it is not there.
+  // Linear search; end() if not found.
   [[nodiscard]] List::const_iterator find(OperationId id) const {
     return std::ranges::find(pending_, id, &PendingOperation::id);
   }
-  // Returns the next.
+  // Returns the iterator after the erased operation.
   List::const_iterator erase(List::const_iterator pending);
   template <typename Leaves>
   void erase_if(Leaves&& leaves) {
@@ -88,7 +86,7 @@ class Outbox {
       it = leaves(*it) ? erase(it) : std::next(it);
     }
   }
-  // The same for the releases and conversions of one lock alone.
+  // Erases the releases and conversions of one lock for which `leaves` is true.
   template <typename Leaves>
   void erase_changes_if(const LockName& name, Leaves&& leaves) {
     const Group changes = group_of(name, Kind::kChange);
@@ -96,11 +94,12 @@ class Outbox {
       if (const List::iterator pending = (it++)->second; leaves(*pending)) erase(pending);
     }
   }
-  // One of add_own_last(), if it is there still.
+  // Erases an operation queued by add_own_last(), if it is still queued.
   void erase_reclaim(OperationId id);
   void clear();
 
-  // In order, offer(pending) for each of which has_room(its need) is true. True: it leaves.
+  // Calls offer(pending) in order for each operation whose Need passes has_room(). Removes it if
+  // offer() returns true.
   template <typename HasRoom, typename Offer>
   void offer_room(HasRoom&& has_room, Offer&& offer) {
     for (Rank after = std::numeric_limits<Rank>::min(); !empty();) {
@@ -120,11 +119,11 @@ class Outbox {
   [[nodiscard]] bool has_earlier_change(const Submission& asked, const Operation& operation) const;
   [[nodiscard]] bool asks_for(const wire::AcquireRequest& named) const;
 
-  // The next time at which a delay, a wait or somebody's patience ends.
+  // The next time at which a delay, a wait or a timeout ends.
   [[nodiscard]] Nanoseconds due_ns() const {
     return by_due_.empty() ? kNever : by_due_.begin()->first.first;
   }
-  // is_over(pending) for each that is due, which may change its asker. True: it leaves.
+  // Calls is_over(pending), which may change the asker, for each due operation. Removes it on true.
   template <typename IsOver>
   void visit_due(Nanoseconds local_ns, IsOver&& is_over) {
     while (!by_due_.empty() && due_ns() <= local_ns) {
@@ -162,7 +161,7 @@ class Outbox {
 
   BlockCache memory_;
   List pending_{memory_};
-  // By Need. Of a group of waits only the first stands in a line.
+  // One queue per Need. Only the first of a group of waits is queued here.
   std::array<Line, kNeeds> lines_{Line(memory_), Line(memory_), Line(memory_), Line(memory_),
                                   Line(memory_)};
   Groups groups_{memory_};

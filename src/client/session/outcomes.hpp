@@ -32,8 +32,8 @@ class Outcomes {
 
   [[nodiscard]] bool has_completion() const { return !completions_.empty(); }
   [[nodiscard]] bool next(Completion& completion) { return take(completions_, completion); }
-  // Without a copy: each of which keep(completion) is true goes to the end of a list with the same
-  // memory. It may add others.
+  // Splices each completion for which keep(completion) is true onto `to`, which must use the same
+  // allocator. `keep` may add completions.
   template <typename Keep>
   void pass_on(CachedList<Completion>& to, Keep&& keep) {
     while (!completions_.empty()) {

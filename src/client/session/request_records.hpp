@@ -18,10 +18,10 @@ namespace driftlock::client {
 // none, or too many.
 [[nodiscard]] bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight);
 
-// The same for a text, which the node is told in the records that follow.
+// Puts a text into the records that follow the request.
 void fill_text(const std::string& text, Flight& flight);
 
-// What a node would have answered.
+// Builds locally the reply that a node would send.
 [[nodiscard]] wire::Reply answer_to(const wire::Request& record, wire::Status status);
 
 // signer: whose key signs the datagram, a session's id or the client's.

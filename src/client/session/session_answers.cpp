@@ -52,8 +52,8 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
   }
 }
 
-// The next owner counts a hold once, and as its client knew it, whatever the former one has
-// granted.
+// The next owner counts a hold once, in the mode that its client knew, whatever the former owner
+// granted later.
 bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
   if (flight.moved_tokens.empty() || reply.status != wire::Status::kOk) return false;
   const auto has_moved = [&](std::uint64_t token) {
@@ -176,7 +176,7 @@ void SessionCore::learn_clock(const wire::Header& header, const Moment& sent,
 void SessionCore::receive_record(const std::uint8_t* record, std::size_t records,
                                  OperationId expected, const LocalTime& now) {
   auto reply = wire::load<wire::Reply>(record);
-  if (reply.op == wire::Op::kMore) return;  // seen with the record before
+  if (reply.op == wire::Op::kMore) return;  // handled with the previous record
   if (reply.slot == wire::kNoSlot) {
     // The place in the datagram says which question this answers.
     Flight* flight = expected != 0 ? flights_.find(expected) : nullptr;
@@ -188,7 +188,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     return settle(*flight, reply, now);
   }
   Flight* flight = flights_.in_slot(reply.slot);
-  // A late repeat of an answer already had is no news.
+  // Ignore a late duplicate of an answer.
   if (flight == nullptr || flight->record.sequence != reply.sequence) return;
   // A request that arrives after its cancel is answered as an acquire, whatever its operation was.
   const bool cancelled = reply.status == wire::Status::kCancelled &&
@@ -203,8 +203,8 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
              records > wire::more_records(flight->group.size())) {
     forsake_moved_members(record, *flight, moves_);
   }
-  // Under a map that is not known here its slot may have been away and back: the node has the hold
-  // then, but in no session until it is reclaimed.
+  // Under an unknown map, the slot may have moved away and back. The node then has the hold, but
+  // outside this session until it is reclaimed.
   if (reply.op == wire::Op::kRelease && reply.status == wire::Status::kNotHeld &&
       !lease_.knows(reply.map_version) && held_.contains(wire::token_of(flight->record))) {
     DRIFTLOCK_MARK("released-where-the-slot-came-back", true);
@@ -229,7 +229,7 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
   if (named.key_length < 1 || named.key_length > wire::kKeyBytesMax) return;
   std::copy_n(more.body.begin() + wire::kGroupKeyHeadBytes, named.key_length, named.key.begin());
   if (granted) {
-    // Where this session asks for it already, its request will find it at the node.
+    // If this session asks for it already, its request will find it at the node.
     const bool wanted = options_.take_advances && phase_ == Phase::kOpen && reclaiming_ == 0 &&
                         !early_.is_asked_for(named, flights_);
     if (early_.receive(reply, named, wanted, now)) ++counters_.advances;
@@ -285,7 +285,7 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   }
   if (reply.status == wire::Status::kCancelled && flight.is_divided)
     return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
-  // It had been granted, and went to another owner before that was heard.
+  // The lock was granted, and moved to another owner before the grant arrived.
   if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && reply.token == 0 &&
       reply.ticket != 0) {
     moves_.forsake(wire::as<wire::AcquireRequest>(flight.record), reply.ticket, false);
@@ -293,8 +293,8 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   finish(flight, Verdict::kAnswered, reply, now);
 }
 
-// The notice of it may have been lost. The next renewal says that it was heard, and is told the
-// next.
+// A renewal reports a revoked hold, whose push may have been lost. The next renewal acknowledges it
+// and fetches the next loss.
 void SessionCore::hear_loss(std::uint64_t token, const LocalTime& now) {
   if (token == heard_loss_) return;
   heard_loss_ = token;
@@ -340,7 +340,7 @@ void SessionCore::settle_keep(Flight& flight, const wire::Reply& reply, const Lo
     extend_lease(now);
     early_.confirm(token, now);
   } else if (held != nullptr && is_elsewhere(reply.status)) {
-    // It moves like any other lock, or its slot is served here again in a moment.
+    // The early grant moves like any other lock, or its slot is served here again shortly.
     if (held->early == EarlyUse::kTelling) held->early = EarlyUse::kUntold;
     held->keep_at_ns = now.local_ns + kElsewhereNs;
   } else if (held != nullptr && held->releasing == 0) {
@@ -376,7 +376,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     note_grants(done, reply, told, now);
   } else if (answered && op == wire::Op::kConvert) {
     if (reply.status == wire::Status::kNotHeld) held_.revoke(wire::token_of(done.record));
-    // Sent elsewhere it may have been granted before, unheard.
+    // After a redirect, the downgrade may still have been granted with its answer lost.
     if (!is_elsewhere(reply.status)) held_.note_lowered(done.record, false);
   }
   held_.revoke_heard_before();
@@ -394,7 +394,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
 void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Completion* told,
                               const LocalTime& now) {
   const wire::Request& record = flight.record;
-  // Granted after its program was told that no answer came: nobody else would give it back.
+  // If the program was already told that no answer came, the library must release the grant.
   const bool unwanted = flight.asker == Asker::kNobody;
   std::shared_ptr<LockView> lock;
   if (record.op == wire::Op::kAcquire) {

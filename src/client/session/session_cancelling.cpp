@@ -44,11 +44,11 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const bool done = reply.status == wire::Status::kOk;
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);
-  // Its last word names the locks that have moved.
+  // The group's final answer names the locks that have moved.
   given_up->is_divided = given_up->is_divided || (done && reply.holders != 0);
   if (given_up->is_divided && done && before == FlightState::kCrossed)
     given_up->state = FlightState::kCancelled;
-  if (given_up->state != FlightState::kOver) {  // it is asked for its own last word
+  if (given_up->state != FlightState::kOver) {  // ask for its final answer
     flights_.send_at(*given_up, now.local_ns);
     return;
   }
@@ -58,8 +58,8 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   finish(*given_up, Verdict::kAnswered, last, now);
 }
 
-// An acquire whose time is over before it had a request slot, while the node answers: it was not
-// its turn.
+// Answers an acquire locally if its wait ended before it got a request slot, while the node is
+// responding.
 bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& now) {
   const Operation& operation = pending.operation;
   const bool acquires =
@@ -69,7 +69,7 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
     return false;
   }
   if (operation.wait_ns == 0 && !is_kept_out(pending.id, operation))
-    return false;  // it has its slot in a moment
+    return false;  // it gets a request slot shortly
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
   outcomes_.add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
       .reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;
@@ -77,7 +77,7 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
 }
 
 void SessionCore::give_up(const LocalTime& now) {
-  bool is_closed_in_vain = false;  // every slot is taken by what is not answered
+  bool is_closed_in_vain = false;  // all request slots have unanswered requests
   outbox_.visit_due(now.local_ns, [&](PendingOperation& pending) {
     const wire::Op op = pending.operation.op;
     if (op == wire::Op::kClose) is_closed_in_vain = true;
@@ -95,7 +95,7 @@ void SessionCore::give_up(const LocalTime& now) {
   });
   DRIFTLOCK_MARK("close-without-a-free-slot", is_closed_in_vain);
   if (is_closed_in_vain) return lose(now);
-  // A node without separate holds: a try may be kept out at any time.
+  // Without separate holds at the node, an own hold may block a try-lock at any time.
   const bool may_be_answered = has_late_waits_ || (features_ & wire::kSeparateHolds) == 0;
   if (may_be_answered && phase_ == Phase::kOpen &&
       saturating_add(silent_since(), kSilenceNs) > now.local_ns) {
@@ -105,7 +105,8 @@ void SessionCore::give_up(const LocalTime& now) {
   flights_.for_each_overdue(now.local_ns, [&](Flight& flight) { give_up(flight, now); });
 }
 
-// The program is told; the slot stays occupied, because the node may still act on what was sent.
+// Reports the timeout to the program. The request slot stays occupied, because the node may still
+// act on the request.
 void SessionCore::give_up(Flight& flight, const LocalTime& now) {
   if (flight.record.op == wire::Op::kClose) return lose(now);
   if (flight.record.slot == wire::kNoSlot) {

@@ -1,4 +1,4 @@
-// SessionCore: one client's life with one node, as a pure state machine. It is told the time and
+// SessionCore: one client's session with one node, as a pure state machine. It is told the time and
 // what arrived; it says what to send, when to wake it, and what has been answered. No clock, no
 // socket, no thread: the same code runs in programs and in the simulator. Owned by one thread; only
 // the LeaseView it publishes is read by others.
@@ -7,9 +7,9 @@
 // said to be held only while the node's `latest` (NodeClock), or the synchronized local clock's, is
 // before the end of the lease; what was said to be lost is never said to be held again.
 //
-// Its parts: SessionLease (until when), HeldLocks (what), EarlyLocks and LockMoves (what comes
-// without being asked for, or from elsewhere), Outbox and Flights (what is asked), Outcomes (what
-// is told).
+// Its parts: SessionLease (the lease's end), HeldLocks (holds), EarlyLocks (early grants),
+// LockMoves (locks that change owner), Outbox and Flights (requests), Outcomes (answers and
+// events).
 #pragma once
 
 #include <algorithm>
@@ -39,18 +39,18 @@
 
 namespace driftlock::client {
 
-// Nothing heard of a node for so long, though it was asked: it is silent.
+// A node counts as silent if a request is unanswered and nothing arrives for this long.
 inline constexpr Nanoseconds kSilenceNs = 40 * kMillisecond;
 
 struct SessionOptions {
   std::uint64_t client_id = 0;
   SecretKey client_key;
-  std::uint64_t life = 0;     // begins the nonces of all sessions of one client; 0: each its own
+  std::uint64_t life = 0;     // nonce prefix of all sessions of one client; 0: one per session
   std::uint8_t slots = 16;    // 2 to 64: operations under way at once, one kept for renewals
   Nanoseconds term_ns = 0;    // lease term wanted; 0 = the node's default
-  bool fixed_term = false;    // no other term, and nobody will answer the node's requests to renew
+  bool fixed_term = false;    // the node must not adapt the term; requests to renew go unanswered
   double drift_bound = 1e-3;  // local clock's worst rate error, against the node's clock
-  std::uint32_t lock_delay_ms = 0;  // locks stay taken so much longer if the lease runs out
+  std::uint32_t lock_delay_ms = 0;  // extra time for which locks stay taken after an expiry
   std::string description;          // for people who ask who has a lock; see describe_client()
   bool reopen = true;               // open a new session when one was lost
   bool take_advances = false;       // locks may be granted before they are asked for
@@ -58,15 +58,15 @@ struct SessionOptions {
   Nanoseconds retry_min_ns = 10 * kMillisecond;
   Nanoseconds retry_max_ns = 500 * kMillisecond;
   Nanoseconds queued_repeat_ns = 250 * kMillisecond;  // in case the pushed grant was lost
-  Nanoseconds pause_ns = 250 * kMillisecond;          // overslept by more: a pause worth an event
-  bool encrypt = false;                               // no session is taken that is not encrypted
+  Nanoseconds pause_ns = 250 * kMillisecond;  // waking later than this is reported as a pause
+  bool encrypt = false;                       // refuse unencrypted sessions
   // Called before each open. It may change client_key and encrypt, so that a running program
   // follows its key file.
   std::function<void(SessionOptions&)> refresh_key;
 };
 
-// All that a later process needs to go on with a session, for a lock held beyond its program's
-// life. Secret.
+// The state that another process needs to resume a session, for a lock that outlives its program.
+// Secret.
 struct SavedSession {
   std::uint64_t session_id = 0;
   SecretKey key;
@@ -74,17 +74,17 @@ struct SavedSession {
   Nanoseconds term_ns = 0;
   Nanoseconds lease_end_ns = 0;
   std::vector<std::uint32_t> sequences;  // last used, per slot
-  Endpoint owner;                        // whom it is with; port 0: the first server
+  Endpoint owner;                        // the session's node; port 0: the first server
   bool encrypted = false;
 };
 
-// By which another node of the cluster opens a session without a handshake.
+// A credential that opens a session at another node of the cluster without a handshake.
 struct Pass {
   wire::PassProof proof{};
-  Nanoseconds time_ns = 0;     // of the nodes
+  Nanoseconds time_ns = 0;     // node time
   std::uint32_t features = 0;  // of the node that gave it
-  Nanoseconds until_ns = 0;    // local: a session of which nothing is heard until then is over
-  std::uint16_t slot = 0;      // one that the other node has, under this epoch
+  Nanoseconds until_ns = 0;    // local time at which a session that is still unanswered ends
+  std::uint16_t slot = 0;      // a slot that the other node owns under this epoch
   std::uint32_t epoch = 0;
 };
 
@@ -92,11 +92,11 @@ struct SessionCounters {
   std::uint64_t sent = 0;
   std::uint64_t repeated = 0;  // records sent again
   std::uint64_t received = 0;
-  std::uint64_t rejected = 0;  // malformed, bad MAC, or nobody's
+  std::uint64_t rejected = 0;  // malformed, bad MAC, or matching no request
   std::uint64_t pauses = 0;
   std::uint64_t sessions_lost = 0;
   std::uint64_t clock_steps = 0;
-  std::uint64_t renewals_asked = 0;  // by the node
+  std::uint64_t renewals_asked = 0;  // requests to renew from the node
   std::uint64_t advances = 0;        // locks granted early
   std::uint64_t advances_used = 0;   // of these, taken without asking
 };
@@ -109,14 +109,14 @@ enum class Sending : std::uint8_t {
 
 class SessionCore {
  public:
-  // `memory`: for its completions; null: its own.
+  // `memory`: the allocator of its completions; if null, it has its own.
   SessionCore(const SessionOptions& options, const SecretKey& seed, BlockCache* memory = nullptr);
   SessionCore(const SessionCore&) = delete;
   SessionCore& operator=(const SessionCore&) = delete;
 
   void open(const LocalTime& now);
   void open(const Pass& pass, const LocalTime& now);
-  // Without its slot and epoch. Nothing where the node gives none.
+  // A pass with slot and epoch unset. Nothing if the node issues no passes.
   [[nodiscard]] std::optional<Pass> pass(const LocalTime& now) const;
   // Goes on with a saved session instead of opening one. Its lease is taken as unproven until the
   // node has answered.
@@ -127,7 +127,7 @@ class SessionCore {
 
   OperationId submit(const Operation& operation, const LocalTime& now,
                      Sending sending = Sending::kLater);
-  // The lock that an acquire wants, where it has been granted early: taken at once.
+  // Completes an acquire from an early grant, if there is one.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
   [[nodiscard]] bool expects_early_pushes() const { return early_.expects_pushes(); }
@@ -141,9 +141,9 @@ class SessionCore {
   void receive(std::span<const std::uint8_t> datagram, const LocalTime& now);
   // Local time by which next_datagram() wants to be called again.
   [[nodiscard]] Nanoseconds wake_at() const;
-  // What that was when next_datagram() last had nothing; kNever once it has observed again.
+  // wake_at() as of the last empty next_datagram(); kNever after the next observe().
   [[nodiscard]] Nanoseconds promised_wake_at() const { return promised_wake_ns_; }
-  // To be called on every wake-up, before anything else is believed.
+  // Call on every wake-up, before reading any state.
   void observe(const LocalTime& now);
 
   [[nodiscard]] bool next_completion(Completion& completion) { return outcomes_.next(completion); }
@@ -155,9 +155,8 @@ class SessionCore {
   [[nodiscard]] bool has_completion() const { return outcomes_.has_completion(); }
   [[nodiscard]] bool next_event(Event& event) { return outcomes_.next(event); }
 
-  // In a cluster, where this is the session with one of several owners; see LockMoves.
-  // Takes out the locks of which elsewhere(record, token) is true, since their slots are another's
-  // or have been meanwhile: each keeps the lease it has, as it is now.
+  // For clusters; see LockMoves. Removes the locks whose slot has, or meanwhile had, another owner
+  // according to elsewhere(record, token). Each keeps its current lease end.
   template <typename Elsewhere>
   [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
     for (const EarlyLocks::EarlyLock& unused : early_.take_out(elsewhere)) {
@@ -174,10 +173,10 @@ class SessionCore {
     }
     return out;
   }
-  // Reclaims a lock here. What comes to nothing for now comes out of next_returned().
+  // Reclaims a lock in this session. If that fails for now, next_returned() returns the lock.
   void adopt(const MovingLock& lock, const LocalTime& now) { moves_.adopt(lock, now); }
   [[nodiscard]] bool next_returned(MovingLock& lock) { return moves_.next_returned(lock); }
-  // A lock that was released on its way, and that its owner may still believe to be held.
+  // The next lock that was released during a move, and that its owner may still consider held.
   [[nodiscard]] bool next_forsaken(MovingLock& lock) { return moves_.next_forsaken(lock); }
   [[nodiscard]] bool has_locks_to_pass_on() const { return moves_.has_locks_to_pass_on(); }
   [[nodiscard]] std::size_t adopting() const { return moves_.adopting(); }
@@ -186,12 +185,12 @@ class SessionCore {
     if (opening_.active) opening_.next_send_ns = std::min(opening_.next_send_ns, now.local_ns);
     opening_.tries = 0;
   }
-  // Gives a lock back that nobody waits to be rid of, until it is; not before `delay_ns` from now.
+  // Releases in the background after `delay_ns`; retries until acknowledged.
   void release_unwanted(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
                         const LocalTime& now) {
     outbox_.release(name, token, delay_ns, now);
   }
-  // Takes an operation back without an answer. False where it may have been sent.
+  // Takes an operation back without an answer. False if it may have been sent.
   [[nodiscard]] bool withdraw(OperationId id);
   // Nobody waits for this operation here any more.
   void abandon(OperationId id, const LocalTime& now);
@@ -200,7 +199,7 @@ class SessionCore {
     lease_.know_map(version);
     extend_lease(now);
   }
-  // Since when something that was sent has had no answer and nothing else has been heard; kNever.
+  // Since when the node has been silent with a request unanswered; kNever if it is not.
   [[nodiscard]] Nanoseconds silent_since() const;
   [[nodiscard]] Nanoseconds round_trip_ns() const { return lease_.node_clock().round_trip_ns(); }
 
@@ -215,7 +214,7 @@ class SessionCore {
   [[nodiscard]] bool is_reclaiming() const { return reclaiming_ > 0; }
   [[nodiscard]] std::size_t locks_held() const { return held_.size(); }
   [[nodiscard]] bool is_closed() const { return phase_ == Phase::kIdle; }
-  [[nodiscard]] bool idle() const;  // nothing asked for is unanswered
+  [[nodiscard]] bool idle() const;  // no request is unanswered
   [[nodiscard]] std::uint64_t session_id() const { return session_id_; }
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
   [[nodiscard]] Nanoseconds term_ns() const { return lease_.term_ns(); }
@@ -240,7 +239,7 @@ class SessionCore {
     bool active = false;
     wire::Bytes16 client_nonce{};
     wire::Bytes16 cookie{};
-    std::optional<KeyShare> share;  // where the session is to be encrypted
+    std::optional<KeyShare> share;  // if the session is to be encrypted
     std::optional<Pass> pass;
     Nanoseconds next_send_ns = 0;
     std::uint32_t tries = 0;
@@ -333,11 +332,11 @@ class SessionCore {
   std::uint32_t epoch_ = 0;
   std::uint32_t features_ = 0;  // of the node
   wire::PassProof pass_proof_{};
-  std::uint64_t heard_loss_ = 0;  // the last hold of which a renewal said that it was taken away
+  std::uint64_t heard_loss_ = 0;  // the last hold that a renewal reported as revoked
   Nanoseconds renew_at_ns_ = kNever;
   bool renewing_ = false;
-  bool has_late_waits_ = false;  // in the outbox: over while the node was not heard
-  std::size_t reclaiming_ = 0;   // unanswered
+  bool has_late_waits_ = false;  // waits in the outbox timed out while the node was silent
+  std::size_t reclaiming_ = 0;   // the number of unanswered reclaims
   std::uint32_t hints_ = 0;      // "no such session", since the last authentic answer
   HolderState announced_ = HolderState::kLost;
   bool unproven_ = false;  // resumed, and the node has not answered yet

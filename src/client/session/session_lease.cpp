@@ -25,7 +25,7 @@ void SessionLease::know_map(std::uint32_t version) {
 }
 
 // Either clock's `latest` bounds the true time, so the smaller of the two decides, unless they
-// contradict each other: then only the node's counts, because the grantor goes by it.
+// contradict each other: then only the node's counts, because the grantor uses it.
 void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   Nanoseconds until = node_clock_.local_when_latest_reaches(end_ns_);
   const bool synchronized = now.state == ClockState::kSync || now.state == ClockState::kHoldover;
@@ -36,7 +36,7 @@ void SessionLease::extend_view(const LocalTime& now, bool afresh) {
     if (left > 0) until = std::max(until, saturating_add(now.local_ns, local_left));
   }
   if (afresh) {
-    // Set back, the node's clock would take longer to reach the end: the lease does not.
+    // A backward step of the node's clock must not prolong the lease.
     until = std::min(until, view_->safe_until_ns());
     if (until > now.local_ns) end_ns_ = std::min(end_ns_, node_clock_.at(until).latest);
     held_back_ns_ = std::min(held_back_ns_, end_ns_);

@@ -1,5 +1,5 @@
 // SessionLease: until when a session's locks are sure to be held, and by which clock. Every lock
-// checks its LeaseView; this is who extends it. Owned by one thread.
+// checks its LeaseView; this class extends it. Owned by one thread.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@
 
 namespace driftlock::client {
 
-struct Moment {  // of sending
+struct Moment {  // the time at which a request was sent
   Nanoseconds local_ns = 0;
   Nanoseconds tai_ns = 0;
 };
@@ -38,8 +38,8 @@ class SessionLease {
     return node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns, header.time_ns,
                             header.error_ns, header.residence_ns});
   }
-  // Whether a push tells of a clock that was set ahead since the last exchange: what it says of a
-  // lease's end cannot be judged before the next.
+  // Whether a push shows that the node's clock stepped forward since the last exchange. If so, its
+  // lease end cannot be judged before the next exchange.
   [[nodiscard]] bool is_ahead(const wire::Header& header, const LocalTime& now) const {
     return header.error_ns != wire::kUnknownError && node_clock_.measured() &&
            header.time_ns - Nanoseconds{header.error_ns} > node_clock_.at(now.local_ns).latest;
@@ -63,7 +63,7 @@ class SessionLease {
   // Publishes the lease end. An earlier bound stays valid unless the node's clock was stepped
   // (`afresh`). A step never makes the lease longer.
   void extend_view(const LocalTime& now, bool afresh);
-  // It is in doubt from now on, and ends as it would have.
+  // Puts the lease in jeopardy without changing its end.
   void doubt() { view_->extend(view_->safe_until_ns(), kLongAgo); }
 
  private:

@@ -9,7 +9,8 @@ namespace {
 
 constexpr std::size_t kFirstSlot = 1;  // every session has it
 
-// One that has waited before says for how long, by a clock that the session does not know yet.
+// An acquire that has waited before must state since when by the node's clock, which the session
+// does not know yet.
 bool may_go_with_open(const Operation& operation, const SessionOptions& options) {
   return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !options.encrypt &&
          options.reopen;

@@ -25,8 +25,8 @@ void SessionCore::plan_renewal(const LocalTime& now) {
   outbox_.add_own(wire::Op::kRenew, now);
 }
 
-// The node wonders whether this client lives, or gives it another term. A renewal that is under way
-// is repeated: it may be lost. Asked twice within a round trip, once is enough.
+// The node has asked for a renewal. One in flight is repeated, since it may be lost, but at most
+// once per round trip.
 void SessionCore::renew_at_once(const LocalTime& now) {
   if (phase_ != Phase::kOpen) return;
   ++counters_.renewals_asked;
@@ -37,11 +37,13 @@ void SessionCore::renew_at_once(const LocalTime& now) {
   Flight* flight = flights_.in_slot(0);
   if (flight == nullptr || flight->record.op != wire::Op::kRenew) return;
   const bool sent_lately =
-      now.local_ns < saturating_add(flight->last_sent_ns, options_.retry_min_ns);  // if it ever was
+      now.local_ns <
+      saturating_add(flight->last_sent_ns, options_.retry_min_ns);  // if it was ever sent
   if (!sent_lately) flights_.send_at(*flight, now.local_ns);
 }
 
-// By what the program has itself: a node without separate holds would count the two as one.
+// Whether the program's own hold blocks the acquire. A node without separate holds would count it
+// as re-entry.
 bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
   if (!wanted.own_hold || (features_ & wire::kSeparateHolds) != 0) return false;
   if (held_.keeps_out(wanted) || flights_.must_end_before(wanted)) return true;
@@ -52,7 +54,7 @@ bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
   return false;
 }
 
-// Although a request slot is free.
+// Whether the operation must wait although a request slot is free.
 bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
                             const Operation& operation) const {
   const wire::Op op = operation.op;
@@ -79,8 +81,8 @@ bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
 
 namespace {
 
-// Once a node has taken a moving lock up it keeps it for one term, whether its answer arrives or
-// not. The former lease may be longer: its node's term, or the error of its clock, may have been.
+// After a reclaim the node keeps the lock for one term, even if its answer is lost. The former
+// lease may be longer, because of that node's term or clock error, so it is capped.
 void bound_by_term(const HeldLock* moving, const SessionLease& lease, double drift_bound,
                    const LocalTime& now) {
   if (moving == nullptr || !moving->adopting) return;
@@ -91,7 +93,7 @@ void bound_by_term(const HeldLock* moving, const SessionLease& lease, double dri
 
 }  // namespace
 
-// False if it has to wait. `ready`: its record, where that was made beforehand.
+// False if the operation has to wait. `ready`: its record, if one was prepared.
 bool SessionCore::assign(const Submission& asked, const Operation& operation,
                          const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;
@@ -129,7 +131,7 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
     return true;
   }
   if (!wire::uses_slot(operation.op)) {
-    // An older node would take what follows for requests.
+    // An older node would parse the following records as requests.
     const bool names_clients = (features_ & wire::kNamesClients) != 0;
     if (operation.op == wire::Op::kDescribe) {
       if (!names_clients) return true;
@@ -161,7 +163,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
     if (flight.record.op == wire::Op::kAcquire || flight.record.op == wire::Op::kAcquireGroup) {
       const Nanoseconds hold =
           flight.hold_ns > 0 ? flight.hold_ns : held_.predicted_hold(flight.record);
-      // Where an acquire has it, a group acquire has it, too.
+      // A group acquire has this field at the same offset.
       auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
       if (hold > 0) acquire.predicted_release_ns = now.tai_ns + hold;
       if (flight.waited_ns > 0 && (features_ & wire::kSeparateHolds) != 0) {
@@ -217,7 +219,7 @@ std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t>
   const std::uint64_t nonce = nonces_.next();
   write_header(out, session_id_, nonce, count, epoch_, now);
   if (encrypted_) {
-    if (sealed_ == 0) sealed_ = nonces_.next();  // another process may have had this session
+    if (sealed_ == 0) sealed_ = nonces_.next();  // another process may have used this session
     seal_datagram(session_key_, ++sealed_, out.first(bytes));
   } else {
     sign_datagram(session_key_, out.first(bytes));

@@ -13,13 +13,13 @@ pub struct Config {
     pub key_file: PathBuf,
     /// Chooses an entry of a key file that has several.
     pub client_id: u64,
-    /// Of all this client's locks.
+    /// The namespace of all this client's locks.
     pub namespace: u16,
     /// The lease term wanted; zero takes the node's default.
     pub term: Duration,
     /// How long to wait for an answer; zero means 5 s.
     pub timeout: Duration,
-    /// Locks stay taken so much longer if the lease runs out; a minute at most.
+    /// Extra time for which locks stay taken if the lease expires; a minute at most.
     pub lock_delay: Duration,
     /// Shown to people who ask who holds a lock.
     pub description: String,

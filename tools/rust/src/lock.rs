@@ -29,7 +29,7 @@ pub enum Wait {
     No,
     /// Fail with [`Error::Timeout`] after this time.
     For(Duration),
-    /// The same at this instant. One that has passed is [`Wait::No`].
+    /// Fail with [`Error::Timeout`] at this instant. A past instant acts as [`Wait::No`].
     Until(Instant),
     /// As long as it takes.
     Forever,
