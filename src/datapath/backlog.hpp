@@ -1,14 +1,13 @@
-// Backlog: a port behind which datagrams wait while more of them have come than are served at once,
-// in two lines: what keeps or ends a hold (a renewal, a release) goes before what wants a new one.
-// A crowd that comes at once waits, what does not fit in the port's own queue. But where the lines
-// stay full, waiting only makes everybody late: then more is taken in than is served, each client
-// gets its share of the places, and what finds none is dropped unanswered, for a fraction of what
-// serving it costs. Its client asks again, later each time. So no lock expires because others want
-// theirs, and nobody who is served has waited longer than a full line takes.
+// Backlog: a port wrapper that queues datagrams when more arrive than one burst serves. It has two
+// queues: upkeep (renewals, releases) goes before new work. A short spike waits here, and its
+// excess in the port's own queue. If the queues stay full, the backlog sheds load: it reads more
+// than it serves, gives each client a share of the places, and drops the rest unanswered, which is
+// much cheaper than serving them. Clients retry with backoff. So new requests cannot make a lease
+// expire, and a served request waits for at most one full queue.
 //
-// Invariant: a datagram that the port handed out is handed on by receive(), or given back. Where
-// less has come than was asked for, which is every turn but those of a busy node, it is handed on
-// untouched. Owned by the thread of the port; nothing is allocated after construction.
+// Invariant: a datagram that the port handed out is handed on by receive(), or given back. A burst
+// that is not full, the usual case, passes through untouched. Owned by the thread of the port;
+// nothing is allocated after construction.
 #pragma once
 
 #include <algorithm>
@@ -28,14 +27,14 @@ namespace driftlock {
 
 // writer: the lcore; readers: metrics.
 struct BacklogCounters {
-  Counter shed_upkeep;    // dropped, of what keeps or ends a hold
-  Counter shed_new_work;  // dropped, of the rest
+  Counter shed_upkeep;    // dropped upkeep datagrams
+  Counter shed_new_work;  // other dropped datagrams
 };
 
 // Whether a datagram renews, releases or changes what is held, or ends a wait.
 [[nodiscard]] inline bool is_upkeep(const std::uint8_t* payload) {
   const auto& header = wire::view<wire::Header>(payload);
-  // Of an encrypted one only the first operation can be read.
+  // In an encrypted datagram only the first operation is readable.
   const std::size_t op_count = SessionTable::is_encrypted(header.session_id) ? 1 : header.op_count;
   for (std::size_t op = 0; op < op_count; ++op) {
     if (wire::is_upkeep(static_cast<wire::Op>(*wire::record(payload, op)))) return true;
@@ -43,23 +42,23 @@ struct BacklogCounters {
   return false;
 }
 
-// Datagrams in the order in which they came, with how many each client has among them.
+// A FIFO queue of datagrams, with a count per client.
 class BacklogLine {
  public:
-  static constexpr std::size_t kClients = 1024;  // told apart; those beyond share
+  static constexpr std::size_t kClients = 1024;  // hash buckets; colliding clients share one
 
   explicit BacklogLine(std::size_t places) : places_(places) {}
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t free() const { return places_.size() - size_; }
 
-  // Whether the client has fewer waiting than there are places free: one that floods gets half of
-  // them, and of many that do each its share (A. K. Choudhury and E. L. Hahne, "Dynamic Queue
+  // Whether the client has fewer waiting than there are places free: one flooding client gets half
+  // the places, and several get equal shares (A. K. Choudhury and E. L. Hahne, "Dynamic Queue
   // Length Thresholds for Shared-Memory Packet Switches", IEEE/ACM Transactions on Networking 6(2),
   // 1998, with alpha = 1). client: below kClients.
   [[nodiscard]] bool has_share_for(std::size_t client) const { return waiting_[client] < free(); }
 
-  // Where a place is free.
+  // Requires a free place.
   void add(const Datagram& datagram, std::size_t client) {
     DRIFTLOCK_ASSERT(free() > 0);
     std::size_t place = first_ + size_;
@@ -93,13 +92,12 @@ class BacklogLine {
 };
 
 struct BacklogOptions {
-  // In each of the lines, two bursts at least: the port must have buffers for both lines, and to
-  // spare.
+  // Capacity of each queue; at least two bursts. The port needs more buffers than both queues hold.
   std::size_t places = 1024;
-  // How long a line may stay full before anything is dropped, by the stamps of what comes.
+  // How long a queue may stay full before shedding starts, measured by receive stamps.
   std::uint64_t patience_ticks = 0;
-  // So many full bursts in a row are worth a look whether more wait, which with some drivers is a
-  // system call.
+  // After this many consecutive full bursts, check whether more datagrams wait. With some drivers
+  // that costs a system call.
   int full_bursts = 16;
 };
 
@@ -137,11 +135,11 @@ class Backlog {
   [[nodiscard]] const BacklogCounters& counters() const { return counters_; }
 
  private:
-  // Taken in for each that is served. What comes beyond that is left to the port to drop, for
-  // nothing.
+  // Bursts read per burst served. The port drops any excess at no cost.
   static constexpr int kBurstsPerTurn = 4;
 
-  // `out` is full. Not inlined, as all that is below: an ordinary turn must not fetch it.
+  // Called if `out` is full. This and the functions below are not inlined, to keep the usual path
+  // small.
   [[gnu::noinline]] std::size_t look_for_more(std::span<Datagram> out) {
     full_bursts_ = 0;
     const std::size_t more = port_.receive(incoming_);
@@ -162,20 +160,20 @@ class Backlog {
     return hand_on(out);
   }
 
-  // For another burst, whatever is in it.
+  // Whether both queues have room for another burst.
   [[nodiscard]] bool has_places() const {
     return std::min(upkeep_.free(), new_work_.free()) >= kBurst;
   }
 
   void take_in(std::span<Datagram> datagrams) {
-    // Where the first operation is: beyond what the port has read.
+    // Prefetch the first operation, which lies past what the port has read.
     for (const Datagram& datagram : datagrams) prefetch(wire::record(datagram.payload, 0));
     for (Datagram& datagram : datagrams) {
       const bool sound =
           wire::check_request({datagram.payload, datagram.length}) == wire::Reject::kNone;
       const bool upkeep = sound && is_upkeep(datagram.payload);
       BacklogLine& line = upkeep ? upkeep_ : new_work_;
-      // Whatever is no request shares one client's places.
+      // All datagrams that are not requests share one client's places.
       const std::size_t client = sound ? client_of(datagram) : 0;
       if (!shedding_ || line.has_share_for(client)) {
         line.add(datagram, client);
@@ -187,7 +185,7 @@ class Backlog {
     if (!datagrams.empty()) newest_ticks_ = datagrams.back().stamp.ticks;
   }
 
-  // By address, too: who names another's session does not take that one's places.
+  // Hashes the address too, so that a forged session id cannot use up that session's places.
   static std::size_t client_of(const Datagram& datagram) {
     constexpr std::uint64_t kOdd = 0x9E3779B97F4A7C15;  // 2^64 over the golden ratio
     const std::uint64_t session = wire::view<wire::Header>(datagram.payload).session_id;
@@ -198,8 +196,8 @@ class Backlog {
     return static_cast<std::size_t>(((session * kOdd) ^ peer) * kOdd >> 54);
   }
 
-  // A queue that stays is not a crowd that will have been served (K. Nichols et al., "Controlled
-  // Delay Active Queue Management", RFC 8289).
+  // Distinguishes a standing queue from a passing spike (K. Nichols et al., "Controlled Delay
+  // Active Queue Management", RFC 8289).
   void look_whether_it_lasts() {
     const std::size_t longest = std::max(upkeep_.size(), new_work_.size());
     if (longest < options_.places / (shedding_ ? 4 : 2)) {
@@ -211,8 +209,8 @@ class Backlog {
     shedding_ = newest_ticks_ - full_since_ticks_ >= options_.patience_ticks;
   }
 
-  // A quarter is for new work, if there is any: renewals alone, or what is forged to look so, do
-  // not keep everybody else out.
+  // A quarter of the burst is reserved for new work, so that real or forged renewals cannot starve
+  // it.
   std::size_t hand_on(std::span<Datagram> out) {
     const std::size_t kept = std::min(new_work_.size(), out.size() / 4);
     const std::size_t count = upkeep_.take(out.first(out.size() - kept));
@@ -223,11 +221,11 @@ class Backlog {
   const BacklogOptions options_;
   BacklogLine upkeep_;
   BacklogLine new_work_;
-  int full_bursts_ = 0;  // in a row, while nobody waits
+  int full_bursts_ = 0;  // consecutive, while the queues are empty
   bool full_ = false;
   bool shedding_ = false;
   std::uint64_t full_since_ticks_ = 0;  // while full_
-  std::uint64_t newest_ticks_ = 0;      // stamp of what came last
+  std::uint64_t newest_ticks_ = 0;      // the latest receive stamp
   std::array<Datagram, kBurst> incoming_{};
   BacklogCounters counters_;
 };

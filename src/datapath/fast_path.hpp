@@ -37,20 +37,20 @@ struct FastPathCounters {
   Counter datagrams_received;
   Counter datagrams_answered;
   Counter errors_sent;
-  Counter errors_withheld;  // over their budget
+  Counter errors_withheld;  // error replies suppressed by the rate limit
   Counter pushes_sent;
   Counter polls;
   Counter polls_idle;
   std::array<Counter, 5> stamps;  // datagrams by StampSource
   LatencyHistogram residence;     // from receipt to sending
-  // Of releases: how far the client's clock is from the node's, and how much longer or shorter than
-  // foretold the lock was held.
+  // Recorded at releases: the client's clock offset from the node, and the error of the predicted
+  // hold time.
   LatencyHistogram clock_residual;
   LatencyHistogram held_longer;
   LatencyHistogram held_shorter;
 };
 
-// Work that another thread asks the lcore to do between two bursts, such as an admin's look at the
+// Work that another thread asks the lcore to do between two bursts, such as an admin's scan of the
 // lock table. run() is called every turn until it returns true; it must do little at a time. owner:
 // the asking thread, which waits for its own signal from run() before it destroys the task.
 class EngineTask {
@@ -75,11 +75,11 @@ class FastPath {
   // One turn of the loop; returns how many datagrams arrived. Never blocks.
   std::size_t poll();
 
-  // producer: one other thread; false where too many tasks are waiting.
+  // producer: one other thread; false if too many tasks are waiting.
   [[nodiscard]] bool post(EngineTask* task) { return tasks_.push(task); }
 
-  // The predictor's orders, and what came of them. producer of the first and consumer of the
-  // second: the predictor thread. False where the ring is full, or empty.
+  // The predictor thread produces orders and consumes their outcomes. False if the ring is full, or
+  // empty.
   [[nodiscard]] bool order(const SessionOrder& order) { return orders_.push(order); }
   [[nodiscard]] bool next_outcome(OrderOutcome& outcome) { return outcomes_.pop(outcome); }
 
@@ -97,7 +97,7 @@ class FastPath {
   void prefetch_payload(std::size_t index) const;
   void parse(std::size_t index);
   void authenticate(std::size_t received);
-  // Null where there is none, the reason then being set.
+  // Returns null and sets the reject reason if there is no key.
   [[nodiscard]] const SecretKey* find_key(std::size_t index);
   void decrypt(std::size_t index, const SecretKey& key);
   void hash_keys(std::size_t index);
@@ -114,8 +114,7 @@ class FastPath {
                    std::size_t more_count, const RequestContext& context);
   void reject(std::size_t index);
   [[nodiscard]] bool may_hint();
-  // Fills in what every authenticated datagram of the node says of its clock, and puts it out to be
-  // signed and sent.
+  // Writes the node's clock into the header, and queues the datagram for signing and sending.
   void finish(const Datagram& datagram, const SecretKey& key, bool encrypted,
               const ClockReading& received);
   void push_waiting(const ClockReading& now, std::uint64_t now_ticks);
@@ -135,11 +134,11 @@ class FastPath {
   std::array<Pending, kBurst> pending_{};
   std::array<Datagram, kBurst> outgoing_{};
   std::array<SecretKey, kBurst> outgoing_keys_{};
-  std::array<Protection, kBurst> protections_{};  // kNone: an error, which nobody can sign
+  std::array<Protection, kBurst> protections_{};  // kNone: an unsigned error
   std::size_t outgoing_count_ = 0;
   std::uint64_t sealed_ = 0;  // datagrams that have left encrypted
   TokenBucket hints_;
-  std::uint64_t received_ticks_ = 0;  // whose reading the burst's RequestContext has
+  std::uint64_t received_ticks_ = 0;  // the stamp that the burst's RequestContext was read at
   SpscRing<EngineTask*> tasks_{64};
   EngineTask* current_task_ = nullptr;
   SpscRing<SessionOrder> orders_{4096};

@@ -85,7 +85,7 @@ template <Port P, Clock C, Observer O>
       decrypt(i, *key);
       continue;
     }
-    // Before it is known to be genuine: what it names is on its way while the MACs are computed.
+    // Prefetch the locks before authentication, so that they load while the MACs are computed.
     if (pending_[i].session != kNil) hash_keys(i);
     batch.add(i, *key, burst_[i].payload, burst_[i].length);
   }
@@ -319,14 +319,14 @@ void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key, b
   header.stamp_source = static_cast<std::uint8_t>(datagram.stamp.source);
   header.status = 0;
   header.epoch = engine_.options().epoch;
-  // By the time it is signed, a session may have ended and its record may be another's.
+  // Copy the key: before signing, the session may end and its record may be reused.
   outgoing_keys_[outgoing_count_] = key;
   protections_[outgoing_count_] = encrypted ? Protection::kEncrypted : Protection::kSigned;
   outgoing_[outgoing_count_++] = datagram;
 }
 
-// Whoever floods us with forged senders must not have us fill the send queue with hints to them, in
-// the place of answers. After a restart, honest sessions need theirs.
+// Rate-limits hints, so that a flood from forged senders cannot crowd answers out of the send
+// queue. Real sessions still need hints after a restart.
 template <Port P, Clock C, Observer O>
 bool FastPath<P, C, O>::may_hint() {
   constexpr double kPerSecond = 1000.0;
@@ -345,7 +345,7 @@ void FastPath<P, C, O>::reject(std::size_t index) {
   if constexpr (Tracer<O>) observer_.trace_reject(pending.reject, datagram.peer);
   const bool answered = pending.reject == wire::Reject::kBadVersion ||
                         pending.reject == wire::Reject::kUnknownSession;
-  // Never an answer to what is not a request: two nodes must not keep each other busy.
+  // Answer only requests, so that two nodes cannot answer each other forever.
   if (!answered || wire::view<wire::Header>(datagram.payload).kind != wire::Kind::kRequest ||
       !may_hint()) {
     port_.release(datagram);
@@ -419,8 +419,8 @@ void FastPath<P, C, O>::send_outgoing() {
   outgoing_count_ = 0;
 }
 
-// For all of them at once and as late as can be: they leave together, and reading the counter is
-// dear.
+// Reads the counter once for the burst, as late as possible: the replies leave together, and the
+// read is expensive.
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::state_residence() {
   const std::uint64_t now_ticks = clock_.ticks();
@@ -434,14 +434,13 @@ void FastPath<P, C, O>::state_residence() {
   }
 }
 
-// The engine itself sees to what is allowed: while the clock is LOST it grants no successor
-// anything.
+// The engine checks each order itself: for example, it grants nothing while the clock is LOST.
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::run_orders(const ClockReading& now) {
   constexpr int kOrdersPerTurn = 64;
   SessionOrder order;
   for (int i = 0; i < kOrdersPerTurn && orders_.pop(order); ++i) {
-    // A predictor that does not listen misses outcomes; it hears of the session itself in any case.
+    // If the ring is full, the predictor misses the outcome but still gets the session's events.
     static_cast<void>(outcomes_.push(engine_.obey(order, now)));
   }
 }

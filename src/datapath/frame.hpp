@@ -24,7 +24,7 @@ inline constexpr std::size_t kHeadersBytesMax =
     kEthernetBytes + kVlanBytes + kIpv6Bytes + kUdpBytes;  // of a frame that is sent
 inline constexpr std::size_t kFrameBytesMin = 60;          // without the frame check sequence
 
-// Who the port is. Addresses in host byte order; vlan 0 = untagged (priority tags are accepted).
+// The port's addresses, in host byte order; vlan 0 = untagged (priority tags are accepted).
 struct Interface {
   MacAddress mac{};
   std::uint32_t ipv4 = 0;
@@ -42,7 +42,7 @@ enum class Refusal : std::uint8_t {
   kForeignType,      // neither IP of our family nor ARP for our address
   kBadIpv4,          // version, header length
   kBadIpv4Checksum,  //
-  kFragment,         // a lock request never is one
+  kFragment,         // lock requests are never fragmented
   kForeignAddress,   // to another IP address
   kMartianSource,    // from an address that no host can have, or from ourselves
   kForeignProtocol,  // neither UDP nor an ICMP echo request
@@ -72,9 +72,9 @@ enum class Ipv4Checksum : bool { kVerify, kTrusted };
 // view.
 [[nodiscard]] std::uint16_t destination_port(std::span<const std::uint8_t> frame, const View& view);
 
-// Called for what parse() refused. Where it is an ARP request for our address or an ICMP echo
-// request to us, the frame becomes its answer (of the same length, padding included) and kNone is
-// returned: send it. Else the reason why not.
+// Called for what parse() refused. If it is an ARP request for our address or an ICMP echo request
+// to us, the frame becomes its answer (of the same length, padding included) and kNone is returned:
+// send it. Else the reason why not.
 [[nodiscard]] Refusal answer_neighbour(const Interface& self, std::span<std::uint8_t> frame);
 
 enum class Checksums : bool { kCompute, kLeftToDevice };

@@ -63,7 +63,7 @@ inline std::uint64_t sum_of(const std::uint8_t* at, std::size_t left, std::uint6
     sum.add(wire::load<std::uint64_t>(at + 3 * kWord));
   }
   for (; left >= kWord; left -= kWord, at += kWord) sum.add(wire::load<std::uint64_t>(at));
-  // Without a call, for which every caller would save its registers.
+  // A loop instead of a call, which would make every caller save its registers.
   for (std::size_t i = 0; i < left; ++i) sum.add(std::uint64_t{at[i]} << (8 * i));
   return halves(sum.low) + sum.carries;
 }
@@ -73,7 +73,8 @@ inline std::uint64_t sum_of_ipv4_header(const std::uint8_t* header) {
          wire::load<std::uint32_t>(header + 16);
 }
 
-// A word and itself turned by half, added: the upper half is the sum of both, its carry included.
+// Adding a word to itself rotated by half leaves the sum of both halves, with carry, in the upper
+// half.
 inline std::uint16_t folded(std::uint64_t sum) {
   const auto half = static_cast<std::uint32_t>((sum + std::rotl(sum, 32)) >> 32);
   return static_cast<std::uint16_t>(~((half + std::rotl(half, 16)) >> 16));
@@ -161,7 +162,7 @@ inline Refusal parse_ipv6(const Interface& self, std::span<const std::uint8_t> f
   return is_martian(self, network.source.ipv6) ? Refusal::kMartianSource : Refusal::kNone;
 }
 
-// Of the pseudo header (RFC 8200, 8.1), unfolded.
+// The unfolded sum of the pseudo header (RFC 8200, 8.1).
 inline std::uint64_t ipv6_pseudo_sum(const std::uint8_t* header, std::uint8_t protocol,
                                      std::size_t payload_bytes) {
   const std::uint16_t length = __builtin_bswap16(static_cast<std::uint16_t>(payload_bytes));

@@ -7,8 +7,9 @@ namespace driftlock {
 namespace {
 
 constexpr std::uint64_t kAnnounceForS = 3;  // one a second: some may be lost while a link comes up
-constexpr std::uint64_t kAskGatewayEveryS = 2;  // a router with a new MAC address costs no lease
-constexpr std::uint64_t kProbeEveryS = 60;      // switches forget a listener after 260 s
+// Often enough to follow a router's new MAC address within a lease.
+constexpr std::uint64_t kAskGatewayEveryS = 2;
+constexpr std::uint64_t kProbeEveryS = 60;  // switches forget a listener after 260 s
 
 bool exists(const Endpoint& address) {
   return !address.same_host({});

@@ -31,8 +31,8 @@ class IpHost {
   [[nodiscard]] const frame::Interface& alone() const { return alone_; }
   [[nodiscard]] bool has_gateway() const { return options_.gateway != HostAddresses{}; }
 
-  // By an lcore.
-  // `peer` with the MAC address of the next hop. Until a gateway has answered that stays as it is.
+  // Returns `peer` with the next hop's MAC address, or unchanged until a gateway has answered.
+  // Called by lcores.
   [[nodiscard]] Endpoint routed(Endpoint peer) const;
   // False if the message comes with our own MAC address or IP address, and gets no answer.
   [[nodiscard]] bool hear(const frame::NeighbourMessage& message);
@@ -45,7 +45,7 @@ class IpHost {
 
  private:
   struct Family {
-    Endpoint address;  // none: not ours alone
+    Endpoint address;  // unset if shared with the kernel
     Endpoint gateway;
     std::atomic<std::uint64_t> gateway_mac{0};  // 0: not heard
     std::atomic<std::uint64_t> rival_mac{0};

@@ -30,7 +30,7 @@ Endpoint group_endpoint(const Ipv6Address& group) {
   return {0, 0, {0x33, 0x33, group[12], group[13], group[14], group[15]}, group};
 }
 
-// 0 if the message has the right one in it.
+// 0 if the message already has a correct checksum.
 std::uint16_t icmpv6_checksum(const std::uint8_t* ipv6, const std::uint8_t* icmp,
                               std::size_t bytes) {
   return fold(ones_sum({icmp, bytes}, ipv6_pseudo_sum(ipv6, kProtocolIcmpv6, bytes)));
@@ -141,7 +141,7 @@ ControlFrame arp_request(const Interface& self, std::uint32_t sender, std::uint3
 struct Discovery {
   std::uint8_t type = 0;
   std::uint8_t flags = 0;
-  Ipv6Address from{};  // none: without our MAC address, too
+  Ipv6Address from{};  // if unset, our MAC address is omitted too
   Endpoint to;
   Ipv6Address target{};
 };
@@ -228,7 +228,7 @@ ControlFrame listener_report(const Interface& self) {
   constexpr std::uint8_t kHopByHop = 0;
   constexpr std::array<std::uint8_t, 8> kRouterAlert = {kProtocolIcmpv6, 0, 5, 2, 0, 0, 1, 0};
   const Endpoint group = group_endpoint(solicited_group(self.ipv6));
-  Ipv6Address link_local = self.ipv6;  // a report from any other is ignored
+  Ipv6Address link_local = self.ipv6;  // reports from other source addresses are ignored
   wire::store(link_local.data(), std::array<std::uint8_t, 8>{0xFE, 0x80});
   ControlFrame frame;
   std::uint8_t* ipv6 = put_link(frame.bytes.data(), self, group.mac, kTypeIpv6);
@@ -266,7 +266,7 @@ ControlFrame port_unreachable(const Interface& self, std::span<const std::uint8_
   put_big32(ip + 12, self.ipv4);
   put_big32(ip + 16, view.peer.ipv4);
   wire::store(ip + 10, fold(ones_sum({ip, kIpv4Bytes})));
-  put_big16(icmp, 0x0303);  // the same
+  put_big16(icmp, 0x0303);  // destination unreachable: port
   wire::store(icmp + 2, fold(ones_sum({icmp, bytes})));
   return answer;
 }

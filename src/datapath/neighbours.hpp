@@ -1,6 +1,6 @@
-// What a port that does IP itself hears and says beside its datagrams: ARP (RFC 826, RFC 5227),
-// neighbour discovery (RFC 4861), multicast listeners (RFC 2710), "port unreachable" (RFC 792,
-// RFC 4443). Pure functions of frames; ip_host.hpp decides when.
+// The control protocols of a port that implements IP itself: ARP (RFC 826, RFC 5227), neighbour
+// discovery (RFC 4861), multicast listeners (RFC 2710), "port unreachable" (RFC 792, RFC 4443).
+// Pure functions of frames; ip_host.hpp decides when.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ struct NeighbourMessage {
       claim;  // "this IP address has this MAC address"; no IP address: it probes for a duplicate
   bool solicits_us = false;  // IPv6: it wants an advertisement()
 };
-// Of an ARP message, a neighbour solicitation or a neighbour advertisement.
+// Parses an ARP message, a neighbour solicitation or a neighbour advertisement.
 [[nodiscard]] std::optional<NeighbourMessage> read_neighbour_message(
     const Interface& self, std::span<const std::uint8_t> frame);
 
@@ -28,11 +28,11 @@ struct NeighbourMessage {
 // duplicate.
 [[nodiscard]] ControlFrame solicitation(const Interface& self, const Endpoint& target);
 [[nodiscard]] ControlFrame gratuitous_arp(const Interface& self);
-// Of our IPv6 address. To all nodes where `to` has no address.
+// Advertises our IPv6 address; to all nodes if `to` has no address.
 [[nodiscard]] ControlFrame advertisement(const Interface& self, const Endpoint& to);
 // Switches that snoop forward solicitations only to a port that has reported their group.
 [[nodiscard]] ControlFrame listener_report(const Interface& self);
-// For a frame that parse() refused with kForeignUdpPort.
+// Builds the ICMP answer to a frame that parse() refused with kForeignUdpPort.
 [[nodiscard]] ControlFrame port_unreachable(const Interface& self,
                                             std::span<const std::uint8_t> frame, const View& view);
 

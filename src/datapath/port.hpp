@@ -14,7 +14,7 @@
 namespace driftlock {
 
 // When a datagram arrived, in ticks of the node's counter (hw/os/tick_counter.hpp), and how that
-// was learnt.
+// was learned.
 struct ReceiveStamp {
   std::uint64_t ticks = 0;
   StampSource source = StampSource::kNone;
@@ -26,7 +26,7 @@ struct Datagram {
   std::uint16_t length = 0;
   std::uint16_t capacity = 0;      // bytes writable at payload
   Endpoint peer;                   // received: who sent it; sent: who gets it
-  std::uint8_t traffic_class = 0;  // sent: the IP header's byte of that name; received: not told
+  std::uint8_t traffic_class = 0;  // the IP traffic class to send; not set on receive
   ReceiveStamp stamp;
   void* buffer = nullptr;  // the port's own
 };

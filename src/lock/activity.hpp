@@ -18,18 +18,18 @@ struct Activity {
       0;  // dense, below the node's session limit; reused after a session ends
   std::uint64_t session_id = 0;  // never reused
   std::uint64_t client_id = 0;
-  std::uint64_t key_hash = 0;  // 0 where the operation names no lock
+  std::uint64_t key_hash = 0;  // 0 if the operation names no lock
   wire::Op op = wire::Op::kNone;
   wire::Status status = wire::Status::kOk;
   Nanoseconds received_tai_ns = 0;  // middle of the node's interval at receipt
   Nanoseconds waited_ns = 0;        // in the node, from receipt to being served
   Nanoseconds transit_ns = 0;    // received - the client's clock at sending: path and clock offset
-  Nanoseconds lease_end_ns = 0;  // of the session, where the answer states it
-  Nanoseconds term_ns = 0;       // the same
+  Nanoseconds lease_end_ns = 0;  // of the session, if the answer states it
+  Nanoseconds term_ns = 0;       // likewise, if the answer states it
   Nanoseconds clock_residual_ns = 0;      // release: see wire::Reply
   Nanoseconds behaviour_residual_ns = 0;  // release with a stated prediction: see wire::Reply
   Nanoseconds held_ns = 0;                // release: since the grant
-  std::uint32_t sequence = 0;             // with the request slot it tells a repeat
+  std::uint32_t sequence = 0;             // identifies a repeat, together with the request slot
   std::uint8_t slot = wire::kNoSlot;
 };
 

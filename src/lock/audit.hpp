@@ -1,4 +1,4 @@
-// What the audit log is told of holds that end otherwise than by a release, and of grants.
+// Writes audit events for grants, and for holds that end without a release.
 #pragma once
 
 #include "src/lock/audit_event.hpp"
@@ -40,7 +40,7 @@ inline void audit(AuditRing* ring, AuditEvent::Kind kind, const Ledger& ledger, 
   tell(*ring, event);
 }
 
-// A lock is granted, after a wait. To be called where EngineOptions::audit_grants is set.
+// Audits a grant and its wait. Call it only if EngineOptions::audit_grants is set.
 inline void audit_grant(AuditRing* ring, const Ledger& ledger, std::uint32_t claim,
                         std::uint32_t waited_us, const ClockReading& now) {
   if (ring == nullptr) return;

@@ -15,12 +15,12 @@ namespace driftlock {
 
 struct AuditEvent {
   enum class Kind : std::uint8_t {
-    kTakenOver,  // by a client's wish, under the policy `fence`
-    kRevoked,    // from a holder that prediction found failing, under the same
+    kTakenOver,  // at a client's request, under the policy `fence`
+    kRevoked,    // from a suspect holder, under the policy `fence`
     kExpired,    // its holder's lease ran out
     kForced,     // by an operator
     kWithdrawn,  // its holder's key is withdrawn: it has the lock until its lease is over
-    kGranted,    // where the node is asked to tell of it
+    kGranted,    // only if grants are audited
   };
   Kind kind = Kind::kExpired;
   std::uint8_t key_length = 0;

@@ -1,6 +1,6 @@
-// Deadlock report: who waits for whom, and where that goes round in a circle. Works on a picture of
-// the lock table that a control thread took; nothing here touches the fast path. One lock at a time
-// never deadlocks; a client that holds one and waits for another can.
+// Deadlock report: finds cycles in the wait-for graph. Works on a snapshot of the lock table that a
+// control thread took; nothing here touches the fast path. One lock at a time never deadlocks; a
+// client that holds one and waits for another can.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct WaitEdge {
   std::uint32_t waited_ms = 0;  // so far
 };
 
-// One cycle, as its edges in order, for every knot of sessions that wait for each other (strongly
+// One cycle, as its edges in order, for every set of sessions that wait for each other (strongly
 // connected component; R. Tarjan, SIAM J. Comput. 1(2), 1972). O(edges log edges).
 [[nodiscard]] std::vector<std::vector<WaitEdge>> find_deadlocks(std::span<const WaitEdge> edges);
 

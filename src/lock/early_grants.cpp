@@ -131,7 +131,7 @@ void EarlyGrants::give_back(std::uint32_t claim, const ClockReading& now) {
                   {.called_back_ns = wanted ? now.tai.middle() - grant.wanted_since_ns : 0});
   if (grant.asker != kNil) out_.events.add(LockEvent::Kind::kAsked, key_hash, grant.asker, now);
   forget(claim);
-  // Nobody is told that the lock is free: it would be granted early again and again.
+  // No kFreed event, or the lock would be granted early again and again.
   holds_.give_back_unused(claim, grant.wanted_since_ns);
 }
 
@@ -148,7 +148,7 @@ void EarlyGrants::want_back(std::uint32_t lock, const ClockReading& now) {
   out_.gauges.advances_recalled.add();
 }
 
-// Its end, or time to ask for it again.
+// The early grant has ended, or its recall must be repeated.
 void EarlyGrants::timer_passed(std::uint32_t index, const ClockReading& now) {
   const EarlyGrant& grant = grants_[index];
   if (grant.claim == kNil) return;

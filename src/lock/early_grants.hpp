@@ -1,14 +1,14 @@
-// EarlyGrants: a free lock is given to a session that has not asked for it yet but is expected to,
-// and takes such grants. It is a hold like any other; only that nobody knows yet whether it is
-// used. The session says so when it releases the lock, or keeps it for longer, or asks for it; or
-// it gives it back unused, of itself or when it is wanted back. Whatever it does not say, the end
-// of the grant decides, which comes no later than its lease's. Owned by one lcore.
+// EarlyGrants: gives a free lock to a session that is expected to ask for it next and accepts early
+// grants. It is an ordinary hold, except that the node does not know yet whether it is used. A
+// release, a keep or an acquire from the session shows use. The session may also return it unused,
+// unprompted or on a recall. Otherwise the grant expires, no later than the session's lease. Owned
+// by one lcore.
 //
-// One that answers a release has no end of its own, so that a pause costs its user no more than
-// any holder. It is wanted back after two seconds.
+// An early grant in the answer to a release has no end of its own, so a pause costs its user no
+// more than any holder. It is recalled after two seconds.
 //
-// Nor is it taken away before by the policy `fence`: its session may use it without a word, and
-// would then begin to hold the lock under a token older than another's.
+// The policy `fence` never revokes an early grant: the session may start using it without a
+// request, and would then hold the lock under an older token than another client's.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ class EarlyGrants {
   EarlyGrants(Ledger& ledger, Outputs& out, Authority& authority, Holds& holds,
               std::pmr::memory_resource* memory);
 
-  // Whether the session takes them: said when it opened.
+  // Records whether the session accepts early grants, as stated in its open.
   void note_session(std::uint32_t session, bool takes) {
     taken_by_[session] = takes;
     sticky_.begin_session(session);
@@ -39,11 +39,11 @@ class EarlyGrants {
   }
   [[nodiscard]] bool full() const { return free_ == kNil; }
 
-  // The lock is free, and may be granted. False if nothing worth a push can be promised, or
-  // there is no room.
+  // Grants a free, grantable lock early. False if the term would be too short to be worth a push,
+  // or the table is full.
   bool make(std::uint32_t lock, std::uint32_t session, Nanoseconds term_ns,
             const ClockReading& now);
-  // The session has released the lock, and would take it again. Whether that is expected.
+  // For a release that asks for an early grant: whether the session is expected to ask next.
   [[nodiscard]] bool is_sticky(std::uint64_t key_hash, std::uint32_t session) {
     return sticky_.released(key_hash, session);
   }
@@ -61,20 +61,20 @@ class EarlyGrants {
     return first != kNil && ledger_.locks.claim(first).granted_early() ? first : kNil;
   }
 
-  // It is an ordinary hold from now on. span_ns: from its arrival to its use.
+  // Turns the early grant into an ordinary hold. span_ns: from its arrival to its use.
   void use(std::uint32_t claim, Nanoseconds span_ns, const ClockReading& now);
-  // The same, met by the session's own request while it was under way.
+  // Like use(), if the session's own request crossed the grant in flight.
   void cross(std::uint32_t claim, const ClockReading& now);
-  // Given back unused.
+  // The session has returned the early grant unused.
   void give_back(std::uint32_t claim, const ClockReading& now);
-  // Its session is over, or the lock is taken from it.
+  // Drops an early grant whose session has ended or whose lock is revoked.
   void drop(std::uint32_t claim) {
     forget(claim);
     holds_.give_back_unused(claim, kLongAgo);
   }
-  // It is wanted by others: its session is asked, again and again, to use it or give it back.
+  // Recalls the early grant: asks its session repeatedly to use it or return it.
   void want_back(std::uint32_t lock, const ClockReading& now);
-  // Its claim is about to be removed, or is ordinary from now on.
+  // Call before the claim is removed or becomes an ordinary hold.
   void forget(std::uint32_t claim);
 
   void clock_was_set(Nanoseconds by_ns) {
@@ -82,13 +82,13 @@ class EarlyGrants {
       if (grant.end_ns != kNever) grant.end_ns = after_setting(grant.end_ns, by_ns);
     }
   }
-  // Ends what is over, and asks again for what is wanted back.
+  // Expires early grants and repeats recalls.
   void turn(const ClockReading& now, std::uint32_t budget) {
     timers_.advance(authority_.leases.steady(now.tai.earliest), budget,
                     [&](std::uint32_t index) { timer_passed(index, now); });
   }
-  // Somebody asks for the lock. While it is granted early that is told once its session is known to
-  // use it or not: which of the two came first is not known before.
+  // Logs a request for the lock. During an early grant the event is deferred until its use is
+  // known, because the order of use and request is unknown before.
   void note_asked(std::uint64_t key_hash, std::uint32_t lock, std::uint32_t session,
                   const ClockReading& now);
   // False if the push is out of date.
@@ -99,13 +99,13 @@ class EarlyGrants {
     std::uint32_t claim = kNil;  // kNil: free
     std::uint32_t next_free = kNil;
     std::uint32_t asker = kNil;              // the first session that asked meanwhile
-    Nanoseconds freed_ns = 0;                // since when nobody has it
-    Nanoseconds end_ns = 0;                  // TAI; kNever: its lease's
-    Nanoseconds wanted_since_ns = kLongAgo;  // kLongAgo: nobody wants it back
+    Nanoseconds freed_ns = 0;                // when the lock became free
+    Nanoseconds end_ns = 0;                  // TAI; kNever: it ends with the lease
+    Nanoseconds wanted_since_ns = kLongAgo;  // kLongAgo: not recalled
     std::uint64_t token = 0;
   };
   [[nodiscard]] EarlyGrant& of(const Claim& holder) { return grants_[holder.early_grant]; }
-  // Its number, or kNil.
+  // Returns the grant's index, or kNil.
   [[nodiscard]] std::uint32_t add(std::uint32_t lock, std::uint32_t session, Nanoseconds end_ns,
                                   const ClockReading& now);
   [[nodiscard]] std::uint32_t note(std::uint32_t claim, Nanoseconds freed_ns, Nanoseconds end_ns);

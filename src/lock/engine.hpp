@@ -2,7 +2,7 @@
 // the state concerned, and answers. Owned by one lcore. Packets are parsed and signed around it
 // (fast_path.hpp); time comes in as an argument.
 //
-// What it keeps, whatever arrives:
+// Invariants:
 //  - a lock's permits are never given out twice: a holder's end is its release, or `earliest` past
 //    the lease end of its session;
 //  - a request slot's sequence number acts once; repeats get the same answer;
@@ -12,13 +12,13 @@
 //  - an early grant is a hold like any other: nobody else has the lock until it is given back, or
 //    released, or the node's `earliest` is past its end;
 //  - no lease end is promised past the lease horizon, which the node keeps on disk, so that its
-//  next
-//    incarnation knows when the last of them is over.
+//    next incarnation knows when the last of them is over.
 //
-// The parts, each on those before it: Ledger (who holds, who waits), Roster, ReclaimWindows,
-// Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served next), Suspects,
-// Sessions, Transfers, Rights, LockOperations. Whoever frees a lock notes it in Vacancies;
-// Queues::serve() sees to all of these before the engine answers or does anything else.
+// The parts, each depending on those before it: Ledger (who holds, who waits), Roster,
+// ReclaimWindows, Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served
+// next), Suspects, Sessions, Transfers, Rights, LockOperations. A part that frees a lock notes it
+// in Vacancies; Queues::serve() serves all of these before the engine answers or does anything
+// else.
 #pragma once
 
 #include <cstdint>
@@ -41,22 +41,21 @@ class Engine {
  public:
   Engine(const EngineOptions& options, const Keyring& keyring, std::pmr::memory_resource* memory);
 
-  // Gives back what is due: ended sessions' claims, expired leases, passed deadlines. Bounded work
-  // per call; to be called every turn of the loop. `saturated`: requests wait behind this turn's.
+  // Cleans up: ended sessions' claims, expired leases, passed deadlines. Bounded work per call; to
+  // be called every turn of the loop. `saturated`: requests wait behind this turn's.
   void advance(const ClockReading& now, bool saturated = false);
 
   // Sessions, for the caller to authenticate with.
   [[nodiscard]] const SessionTable& sessions() const { return ledger_.sessions; }
   [[nodiscard]] const Keyring& keyring() const { return ledger_.keyring; }
 
-  // An open whose datagram has been verified with the client's long-term key.
+  // Opens a session. The datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
                                      const wire::OpenRequest& request,
                                      const RequestContext& context);
 
-  // The key's hash where the request names a lock, 0 otherwise. Fetches as it goes: call prefetch()
-  // for a burst, then prefetch_lock() for it, then prefetch_place() of what that returned, then
-  // handle().
+  // The key's hash if the request names a lock, 0 otherwise. Also prefetches: call prefetch() for a
+  // burst, then prefetch_lock() for it, then prefetch_place() of what that returned, then handle().
   [[nodiscard]] std::uint64_t prefetch(std::uint32_t session, const wire::Request& request) const;
   [[nodiscard]] std::uint32_t prefetch_lock(std::uint32_t session, std::uint64_t key_hash) const {
     if (key_hash == 0) return kNil;
@@ -65,33 +64,34 @@ class Engine {
   void prefetch_place(std::uint32_t likely_lock) const {
     if (likely_lock != kNil) ledger_.locks.prefetch_place(likely_lock);
   }
-  // One request of an authenticated datagram of that session. key_hash: prefetch()'s.
-  // Its answer is written to `reply`, all of it.
+  // Serves one request of an authenticated datagram, and writes all of `reply`. key_hash: from
+  // prefetch().
   void handle(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
               const RequestContext& context, wire::Reply& reply);
-  // The same for a request with further records, which are read and then written.
+  // Like handle(), for a request with further records, which are read and then overwritten.
   void handle_group(std::uint32_t session, const wire::Request& request, std::span<wire::More> more,
                     const RequestContext& context, wire::Reply& reply);
 
   // What the predictor wants of a session; see Suspects.
   [[nodiscard]] OrderOutcome obey(const SessionOrder& order, const ClockReading& now);
-  // An operator's word: who has the lock, or has it by that token, loses it at once, whatever was
-  // promised. Only what refuses lower tokens is safe from them then. Returns how many have lost it.
+  // An operator's order: the lock's holders, or the one with `token`, lose it at once, regardless
+  // of their leases. Only a resource that checks tokens stays safe. Returns the number of revoked
+  // holds.
   std::uint32_t force_release(const LockKey& name, std::uint64_t token, const ClockReading& now);
 
   [[nodiscard]] bool has_push() const { return !out_.pushes.empty(); }
   [[nodiscard]] bool next_push(Push& push);  // late answers and notices, oldest first
 
-  // Grants a lock that nobody has and nobody waits for to a session that takes such grants, for
-  // `term_ns` at most. False where that cannot be.
+  // Grants an idle lock early, for at most `term_ns`, to a session that accepts early grants. False
+  // if that is not possible.
   bool grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::uint32_t session,
                         Nanoseconds term_ns, const ClockReading& now);
   // Which releases that ask for it are answered with an early grant. writer: any one thread.
   void set_grants_again(GrantsAgain which) {
     grants_again_.store(which, std::memory_order_relaxed);
   }
-  // Keeps places in the queue for a lock that many are about to want: at most until `term_ns` from
-  // now. False where too much is kept already.
+  // Reserves queue places for up to `term_ns` for a lock that is about to be contended. False if
+  // too many are reserved already.
   bool keep_places(std::uint64_t key_hash, std::uint32_t places, Nanoseconds term_ns,
                    const ClockReading& now) {
     return ledger_.locks.keep_claims(key_hash, places, now.tai.latest + term_ns, now.tai.latest);
@@ -99,7 +99,7 @@ class Engine {
   // What happened to locks, oldest first.
   [[nodiscard]] bool next_event(LockEvent& event) { return out_.events.next(event); }
   [[nodiscard]] const NamespaceTable& namespaces() const { return ledger_.namespaces; }
-  // How long the lock that the slot waits for has been held; 0 where nothing waits there.
+  // How long the lock that the slot waits for has been held; 0 if nothing waits there.
   [[nodiscard]] Nanoseconds held_before(std::uint32_t session, std::uint8_t slot,
                                         const ClockReading& now) const;
   [[nodiscard]] Nanoseconds last_released_hold_ns() const {
@@ -107,9 +107,9 @@ class Engine {
   }
   [[nodiscard]] std::optional<PathReport> take_path_report() { return path_reports_.take(); }
 
-  // After the keyring has taken the place of `before`, a slice of the sessions, from `cursor` on:
-  // those whose key is withdrawn are over, and nobody waits for what they may not lock any more.
-  // Returns the next cursor, sessions().capacity() when through.
+  // Applies a new keyring to a slice of the sessions, from `cursor` on: ends sessions whose key was
+  // withdrawn, and waits that are no longer permitted. Returns the next cursor, or
+  // sessions().capacity() when done.
   std::uint32_t follow_keyring(const Keyring& /*before*/, std::uint32_t cursor,
                                std::uint32_t records, const ClockReading& now) {
     return rights_.follow_keyring(cursor, records, now);
@@ -129,32 +129,33 @@ class Engine {
   void set_lease_horizon(Nanoseconds horizon_tai_ns) {
     authority_.leases.set_horizon(LeaseHorizon(horizon_tai_ns));
   }
-  // Where the options leave the clock in doubt: by how much it was set ahead since the leases of
-  // earlier incarnations were written down; negative: back. writer: the node's state thread.
+  // Resolves EngineOptions::clock_in_doubt: how far the clock was stepped forward (negative: back)
+  // since earlier incarnations recorded their leases. writer: the node's state thread.
   void set_clock_ahead(Nanoseconds by_ns) { authority_.ownership.set_ahead_before(by_ns); }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds lease_end_wanted() const { return authority_.leases.end_wanted(); }
-  // When the leases are over that somebody counts on: see Leases::survey(). writer: the lcore.
+  // The end of the leases that clients rely on; see Leases::survey(). writer: the lcore.
   [[nodiscard]] LeaseHorizon leases_needed() const { return authority_.leases.needed(); }
   [[nodiscard]] std::uint64_t lease_surveys() const { return authority_.leases.surveys(); }
-  // Of all clients that hold something, and of earlier incarnations; once the lcore has ended.
+  // The lease ends of all holders and of earlier incarnations. Call it after the lcore has ended.
   [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) const {
     LeaseHorizon given = authority_.leases.given();
     authority_.ownership.add_leases_before(now, given);
     return given;
   }
 
-  // In a cluster. Nothing is served and no lease extended from then on.
-  // writer: the cluster thread; reader: the lcore.
+  // In a cluster: nothing is served and no lease extended after this time. writer: the cluster
+  // thread; reader: the lcore.
   void set_serve_until(Nanoseconds until_tai_ns) {
     authority_.ownership.set_serve_until(until_tai_ns);
   }
-  // By a task. The duties stay the caller's, and must stay until the next ones. drop_foreign()
-  // follows, all of it: what is served under another epoch than before is empty first, since it has
-  // had other owners, and until then it is answered kMoving.
+  // Called by a task. The caller owns the duties and keeps them alive until the next call. A full
+  // pass of drop_foreign() must follow: a slot whose epoch changed has had other owners, and is
+  // answered kMoving until it is emptied.
   void set_duties(const Duties* duties);
-  // A slice of the locks, from `cursor` on; returns the next cursor, locks_max() when through.
-  // Ends the waits on the slots that are moving, and hands every holder to visit(HandedClaim).
+  // Processes a slice of the locks, from `cursor` on; returns the next cursor, locks_max() when
+  // through. Ends the waits on the slots that are moving, and hands every holder to
+  // visit(HandedClaim).
   template <typename Visit>
   std::uint32_t hand_over(std::uint32_t cursor, std::uint32_t records, const ClockReading& now,
                           Visit&& visit) {
@@ -170,13 +171,13 @@ class Engine {
       }
     });
   }
-  // Takes a claim from the owner before: held by no client's session until its lease is over,
-  // or until its client reclaims or releases it. False where a table is full.
+  // Imports a claim from the former owner. A session without a client holds it until its lease
+  // ends, or its client reclaims or releases it. False if a table is full.
   [[nodiscard]] bool take_in(const HandedClaim& claim) { return transfers_.take_in(claim); }
-  void forget_taken_in(const ClockReading& now);  // the hand-over came to nothing
-  // Frees what lies in slots of others: their new owners have it.
+  void forget_taken_in(const ClockReading& now);  // after a failed hand-over
+  // Frees the locks in slots that now have other owners.
   std::uint32_t drop_foreign(std::uint32_t cursor, std::uint32_t records, const ClockReading& now);
-  // A slice of the sessions: each is asked to renew, and so hears of a new map at once.
+  // Asks a slice of the sessions to renew, so that they learn of a new map at once.
   std::uint32_t ask_sessions(std::uint32_t cursor, std::uint32_t records);
   // Whom to wait for in slots of a failed owner; see ReclaimWindows::open().
   void open_window(std::unique_ptr<ReclaimWindow>& window) {
@@ -200,7 +201,7 @@ class Engine {
                                      const ClockReading& now) const;
   void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                    const ClockReading& now, wire::Reply& reply);
-  // What needs no request slot, since a repeat of it changes nothing.
+  // Handles idempotent requests, which need no request slot.
   void tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
             const RequestContext& context, wire::Reply& reply);
   void query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,

@@ -1,4 +1,4 @@
-// EngineGauges: what an Engine tells of itself in numbers. writer: the lcore; readers: any thread.
+// EngineGauges: an Engine's metrics. writer: the lcore; readers: any thread.
 #pragma once
 
 #include <atomic>
@@ -9,7 +9,7 @@
 
 namespace driftlock {
 
-// What is not said to be a total is how many there are now.
+// Fields are current counts unless marked as totals.
 struct EngineGauges {
   Counter sessions_active;
   Counter locks_in_use;
@@ -18,29 +18,29 @@ struct EngineGauges {
   Counter sessions_expired;         // total: leases that ran out
   Counter sessions_withdrawn;       // total: ended because their client's key was withdrawn
   Counter sessions_of_former_keys;  // when the keys were last read
-  Counter sessions_in_clear;        // likewise
+  Counter sessions_in_clear;        // counted when the keys were last read
   Counter unknown_epoch;  // of an incarnation that a client knows and this node does not; 0: none
   // Total: renewals that show that a client hears this node. See Leases::note_renewal().
   Counter answers_arrived;
   Counter grants_pushed;       // total: grants to waiters
-  Counter reclaims;            // total: locks taken up again after a restart
+  Counter reclaims;            // total: locks reclaimed after a restart
   Counter take_overs;          // total: locks taken from their holders under the policy `fence`
-  Counter revocations;         // of these, from holders that failed by the predictor's word
-  Counter passed_over;         // total: waiters of failing sessions that others went before
-  Counter advances;            // grants in advance not known to be used
-  Counter advances_made;       // total: grants in advance
+  Counter revocations;         // of these, by the predictor's order
+  Counter passed_over;         // total: waiters of suspect sessions that were overtaken
+  Counter advances;            // early grants not known to be used
+  Counter advances_made;       // total: early grants
   Counter advances_used;       // total: of these, used by their session
   Counter advances_crossed;    // total: of these, that met a request under way
   Counter advances_recalled;   // total: that another asked for
   Counter advances_returned;   // total: given back unused
   Counter advances_expired;    // total: run out unused
-  Counter places_kept;         // in queues, for locks about to be fought over
+  Counter places_kept;         // queue places reserved for locks about to be contended
   Counter lock_events_lost;    // total
   Counter tokens_given;        // total, of the 2^40 that one epoch has
-  Counter ready;               // 0 while leases of the life before may run
+  Counter ready;               // 0 while leases of the previous incarnation may run
   Counter ready_after_tai_ns;  // until then; 0: there are none
-  SpanHistogram waited;        // by those who had to wait, until they had the lock
-  SpanHistogram held;          // until the lock was given back
+  SpanHistogram waited;        // time to the grant, of requests that had to wait
+  SpanHistogram held;          // time from grant to release
 };
 
 // The owner that a client last said it cannot reach (endpoint_word()), and how many have said so.

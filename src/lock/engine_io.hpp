@@ -1,4 +1,4 @@
-// What the Engine is told with a request, and what it has to say without one.
+// The context of a request to the Engine, and the Engine's pushes.
 #pragma once
 
 #include <array>
@@ -12,7 +12,7 @@
 
 namespace driftlock {
 
-// What surrounds one request. Instants are TAI.
+// The context of one request. Instants are TAI.
 struct RequestContext {
   ClockReading now;                // when the burst is served
   ClockReading received;           // when the datagram arrived
@@ -23,7 +23,7 @@ struct RequestContext {
 };
 
 // A late answer, a notice that a lock was taken over (kRevoked, with the token that is no longer
-// good), a request to renew, a grant in advance, or its recall.
+// good), a request to renew, an early grant, or its recall.
 struct Push {
   std::uint32_t session = kNil;
   std::uint8_t traffic_class = 0;

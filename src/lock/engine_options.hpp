@@ -1,4 +1,4 @@
-// EngineOptions: what an Engine is told when it is made, and cannot be changed afterwards.
+// EngineOptions: an Engine's settings, fixed at construction.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@
 
 namespace driftlock {
 
-// A fencing token is an epoch above so many bits that count up within it.
+// A fencing token is an epoch followed by a counter of this many bits.
 inline constexpr int kTokenCounterBits = 40;
 
-// By which other nodes, or this one before its key was changed, may have signed tickets.
+// A key that other nodes, or this one before a rotation, may have signed tickets with.
 struct FormerTicketKey {
   SecretKey key;
   std::uint64_t hash_seed = 0;
@@ -27,38 +27,40 @@ struct FormerTicketKey {
 struct EngineOptions {
   SessionTable::Limits sessions;
   LockTable::Limits locks;
-  std::uint32_t described_max = 256;  // sessions of which is kept what they say of themselves
-  std::uint32_t groups_max = 1024;    // group acquires whose answer is remembered
+  std::uint32_t described_max = 256;          // sessions whose description is stored
+  std::uint32_t groups_max = 1024;            // group acquires whose answer is remembered
   std::uint32_t sessions_per_client_max = 0;  // 0: no limit
-  std::uint32_t advances_max = 1024;          // grants in advance not known to be used
-  std::uint32_t lock_events_max = 0;          // kept until they are taken; 0: nobody asks for them
+  std::uint32_t advances_max = 1024;          // early grants not known to be used
+  std::uint32_t lock_events_max = 0;          // capacity of the event ring; 0: no events
   std::vector<NamespaceOptions> namespaces;
   TimeSource time_source = TimeSource::kUnstated;  // told to whoever asks for the time
   std::uint32_t epoch = 1;                         // raised at every start; below 2^23
   SecretKey node_secret;  // random at every start: signs cookies, makes session nonces
-  SecretKey ticket_key;   // the same in every life of the node: signs tickets
-  std::vector<FormerTicketKey> former_ticket_keys;  // good still, or already
+  SecretKey ticket_key;   // the same in every incarnation of the node: signs tickets
+  std::vector<FormerTicketKey> former_ticket_keys;  // old or upcoming keys that are also accepted
   Nanoseconds term_min_ns = 50 * kMillisecond;
   Nanoseconds term_default_ns = 5 * kSecond;
   Nanoseconds term_max_ns = 3600 * kSecond;
-  // Until `earliest` is past it, leases of the life before may run and nothing fresh is granted.
+  // Until `earliest` is past it, leases of the previous incarnation may run and nothing fresh is
+  // granted.
   Nanoseconds ready_after_tai_ns = kLongAgo;
   // The same, for the locks of some slots.
   std::vector<LeaseHorizon::SlotEnd> slots_ready_after;
-  // The clock may have been set since these were written down: nothing fresh is granted until
-  // Engine::set_clock_ahead() has told by how much.
+  // The clock may have been stepped since these ends were recorded. Nothing fresh is granted until
+  // Engine::set_clock_ahead() gives the step.
   bool clock_in_doubt = false;
   // Nothing shows that the state directory is the newest: a client may know of a later epoch.
   bool past_unconfirmed = false;
   std::uint64_t first_token = 1;  // within the epoch
-  // Others go by the horizon that they were told: it never falls, and is one for all slots.
+  // Other nodes rely on the published horizon, so it never falls and is the same for all slots.
   bool horizon_only_rises = false;
-  // One of a cluster: serves the slots that set_duties() names, none at first, under their epochs.
+  // In a cluster, the engine serves the slots that set_duties() names, none at first, under their
+  // epochs.
   bool clustered = false;
-  // It keeps a roster for the other nodes, and goes by theirs. Needs horizon_only_rises.
+  // The engine keeps a roster for the other nodes and uses theirs. Requires horizon_only_rises.
   bool has_standby = false;
-  AuditRing* audit = nullptr;  // null: nobody asks
-  bool audit_grants = false;   // of every lock, and not only of those that are lost
+  AuditRing* audit = nullptr;  // null: no audit log
+  bool audit_grants = false;   // audit every grant, in addition to lost locks
 };
 
 }  // namespace driftlock

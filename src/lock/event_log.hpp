@@ -36,7 +36,7 @@ class EventLog {
            const ClockReading& now, const Spans& spans) {
     if (!ring_.empty()) append(kind, key_hash, session, now, spans);
   }
-  // A hold ends that began at since_us.
+  // Logs the end of a hold.
   void add_released(std::uint64_t key_hash, const Claim& holder, const ClockReading& now,
                     bool after_early) {
     if (ring_.empty()) return;
@@ -45,7 +45,7 @@ class EventLog {
     append(LockEvent::Kind::kReleased, key_hash, holder.session, now,
            {.span_ns = held_ns, .after_early = after_early});
   }
-  // A waiter has been granted the lock, which was wanted back since called_back_ns, if it was.
+  // Logs a grant to a waiter. called_back_ns: when its recall began, if there was one.
   void add_granted(std::uint64_t key_hash, const Claim& waiter, const ClockReading& now,
                    Nanoseconds called_back_ns, bool after_early) {
     if (ring_.empty()) return;
@@ -57,7 +57,7 @@ class EventLog {
     append(LockEvent::Kind::kGranted, key_hash, waiter.session, now,
            {wait_ns, of_that_ns, after_early});
   }
-  // The lock is about to be forgotten: its name goes along.
+  // Logs a lock, with its name, just before it is erased.
   void add_freed(std::uint32_t lock, const ClockReading& now, bool after_early) {
     const LockTable& locks = ledger_.locks;
     if (ring_.empty() || locks.lock(lock).permits_max != kRwPermits ||

@@ -106,7 +106,7 @@ void Groups::complete(const LockGroup& group) {
   slot.status = Status::kOk;
 }
 
-// False, with the slot's status set, where a table is full.
+// False, with the slot's status set, if a table is full.
 bool Groups::join(LockGroup& group, const GroupLock& member,
                   const wire::AcquireGroupRequest& request, const ClockReading& now) {
   RequestSlot& slot = ledger_.sessions.slot(group.session, group.slot);
@@ -118,7 +118,8 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const std::uint32_t predicted = waited ? 0 : predicted_us(request.predicted_release_ns);
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
-  // Also if the group has to wait: the standbys must hear that the session asks for locks.
+  // Check this even if the group has to wait: the standbys must learn that the session asks for
+  // locks.
   const bool covered =
       authority_.leases.covers(ledger_.sessions.at(group.session), member.name, now);
   const bool granted =

@@ -3,8 +3,8 @@
 // A group joins the queues of all its locks in one step. Since every group does so at one instant
 // of the lcore, any two groups stand in the same order in every queue they share: no two can wait
 // for each other, whatever order the keys were named in. (Conservative two-phase locking with
-// atomic enqueueing.) What a group has before it has all is a hold of depth 0, of which nobody has
-// been told. Owned by one lcore.
+// atomic enqueueing.) Until a group is complete, its holds have depth 0 and its client is not told
+// of them. Owned by one lcore.
 #pragma once
 
 #include <array>
@@ -37,19 +37,19 @@ class Groups {
         early_(early),
         waits_(waits) {}
 
-  // The locks that a request's further records name; false where they are malformed or one is named
+  // The locks that a request's further records name; false if they are malformed or one is named
   // twice.
   [[nodiscard]] bool parse(const wire::AcquireGroupRequest& request,
                            std::span<const std::uint8_t> names, GroupLocks& members) const;
-  // Takes all, or waits for what is missing, or has nothing; the slot says which. The caller has
-  // seen to the client's rights, and that this node serves every lock.
+  // Grants all locks, queues for the missing ones, or refuses; the request slot has the result. The
+  // caller has checked the client's rights, and that this node serves every lock.
   void acquire(std::uint32_t session, const wire::AcquireGroupRequest& request,
                std::span<const GroupLock> members, RequestSlot& slot, const ClockReading& now);
   // A member that waited has its lock now.
   void member_granted(std::uint32_t group, std::uint32_t wait, std::uint32_t holder);
   // Gives back what the group has, ends its waits, and answers.
   void end(std::uint32_t group, wire::Status status, bool push);
-  // Whose holder of depth 0 that is.
+  // The group that a holder of depth 0 belongs to.
   [[nodiscard]] std::uint32_t group_of(std::uint32_t holder) const;
 
   // The answer's further records: the grants, or, if it is not `ok`, the tokens that went to

@@ -1,6 +1,6 @@
-// Holds: how a lock comes into a session's hands, and how it leaves them. A hold is a holder's
-// claim with its fencing token; its ticket proves it to the node's next incarnation. Whoever may be
-// served when one ends is noted in Vacancies. Owned by one lcore.
+// Holds: grants and ends holds. A hold is a holder's claim with its fencing token; its ticket
+// proves it to the node's next incarnation. When a hold ends, its lock is noted in Vacancies. Owned
+// by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ class Holds {
         ledger_.add_holder(lock, session, permits, authority_.ownership.new_token(lock));
     if (index == kNil) return kNil;
     Claim& claim = ledger_.locks.claim(index);
-    // A client predicts its hold, and cannot know its wait.
+    // Add the wait, which the client's predicted release time cannot include.
     claim.predicted_release_us = predicted_release_us == 0 ? 0 : predicted_release_us + waited_us;
     claim.since_us = wrapped_us(now.tai.middle());
     if (ledger_.options.audit_grants)
@@ -48,18 +48,17 @@ class Holds {
                                       holder.permits)};
   }
 
-  // Ends a hold that is not an early grant (see EarlyGrants). Whoever waits behind it is served
-  // soon. key_hash: 0 if it is not at hand. after_early: it had been one.
+  // Ends a hold that is not an early grant (see EarlyGrants); its waiters are served soon.
+  // key_hash: 0 if unknown. after_early: the hold began as an early grant.
   void give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash = 0,
                  bool after_early = false);
-  // The same, where nobody knows of the hold: an early grant that was not used, and that was wanted
-  // back since then, or kLongAgo.
+  // Ends an unused early grant. wanted_since_ns: when it was recalled, or kLongAgo.
   void give_back_unused(std::uint32_t claim, Nanoseconds wanted_since_ns);
-  // Ends a hold under a token, once: a lock that is held twice stays held.
+  // Releases the hold with this token once; a re-entered lock stays held.
   void give_back_token(std::uint32_t session, std::uint64_t token, const ClockReading& now);
-  // Its holder loses it at once, and is told. Not an early grant.
+  // Ends the hold at once and notifies its holder. Not for early grants.
   void revoke(std::uint32_t claim);
-  // The same, where somebody wants it so: see Suspects.
+  // Like revoke(), for a take-over; see Suspects.
   void take_from(std::uint32_t claim) {
     revoke(claim);
     out_.gauges.take_overs.add();
@@ -67,8 +66,8 @@ class Holds {
 
   // The hold goes on under a new token. Returns the low half of the old one.
   [[nodiscard]] std::uint32_t reissue(std::uint32_t claim);
-  // The token under which the session now holds what the acquire in this slot was granted. Tokens
-  // rise, so that the low half of a newer one says all.
+  // The current token of the hold that this request slot's acquire was granted. Tokens rise, so the
+  // low half of a newer one identifies it.
   [[nodiscard]] static std::uint64_t held_under(const RequestSlot& slot) {
     constexpr std::uint64_t kHalf = std::uint64_t{1} << 32;
     if (slot.reissued_low == kNil) return slot.granted.token;

@@ -1,5 +1,5 @@
-// LeaseClock: notices that the node's clock was set, ahead or back. Every end that the node has
-// told is moved along then: holders count on their own clocks, and go on. Owned by one lcore.
+// LeaseClock: detects steps of the node's clock in either direction. All lease ends must then be
+// shifted, because holders keep counting on their own clocks. Owned by one lcore.
 #pragma once
 
 #include <algorithm>
@@ -9,25 +9,24 @@
 
 namespace driftlock {
 
-// Whether something is due again, `every_ns` after the last time; a clock that was set back puts
-// nothing off.
+// Whether `every_ns` has passed since `last_ns`. A backward step of the clock causes no delay.
 [[nodiscard]] inline bool is_due(Nanoseconds last_ns, Nanoseconds every_ns,
                                  const ClockReading& now) {
   return now.tai.latest < last_ns || now.tai.latest >= saturating_add(last_ns, every_ns);
 }
 
-// An end told before the clock was set ahead by so much; negative: back.
+// Shifts a lease end by a clock step of `by_ns` (negative: back).
 [[nodiscard]] inline Nanoseconds after_setting(Nanoseconds end_ns, Nanoseconds by_ns) {
   return end_ns == kNever || end_ns == kLongAgo ? end_ns : saturating_add(end_ns, by_ns);
 }
 
 class LeaseClock {
  public:
-  // By how much the clock was set ahead since the last call, as its thread counts it. Negative: it
-  // was set back by as much at least, since what was certainly past lies ahead again.
+  // The forward step since the last call, as the clock thread counts it. A negative result is the
+  // least backward step that explains why a time that was certainly past is ahead again.
   [[nodiscard]] Nanoseconds was_set(const ClockReading& now) {
     if (now.state == ClockState::kLost) return 0;
-    if (!std::exchange(begun_, true)) jumped_ns_ = now.jumped_ahead_ns;  // before any lease
+    if (!std::exchange(begun_, true)) jumped_ns_ = now.jumped_ahead_ns;  // no lease exists yet
     Nanoseconds by_ns = now.jumped_ahead_ns - std::exchange(jumped_ns_, now.jumped_ahead_ns);
     certain_ns_ = after_setting(certain_ns_, by_ns);
     const Nanoseconds back_ns = saturating_add(certain_ns_, -now.tai.latest);
@@ -39,14 +38,14 @@ class LeaseClock {
     set_ns_ += by_ns;
     return by_ns;
   }
-  // A time that passes evenly whatever the clock is set to: for timers.
+  // A time for timers that clock steps do not affect.
   [[nodiscard]] Nanoseconds steady(Nanoseconds tai_ns) const {
     return saturating_add(tai_ns, -set_ns_);
   }
 
-  // The leases of others are told in a time that this node cannot set: for as long as those from
-  // before a jump may run, they are judged without it. Later ones then end late by as much, which
-  // costs waiting and no safety. last_end() tells when the last one is over.
+  // Other nodes' lease ends do not move when this clock jumps. So while leases from before a jump
+  // may run, they are judged by the time without the jump. Later leases then end late by that
+  // amount, which is safe. last_end() returns the end of the last lease.
   template <typename LastEnd>
   void follow_others(Nanoseconds set_by_ns, const ClockReading& now, const LastEnd& last_end) {
     if (now.state == ClockState::kLost) return;
@@ -57,7 +56,7 @@ class LeaseClock {
       behind_ns_ = 0;
     }
   }
-  // What of theirs ended before it is over.
+  // Another node's lease is over if it ended before this time.
   [[nodiscard]] Nanoseconds earliest_for_others(const ClockReading& now) const {
     return saturating_add(now.tai.earliest, -behind_ns_);
   }
@@ -66,7 +65,7 @@ class LeaseClock {
   bool begun_ = false;
   Nanoseconds certain_ns_ = kLongAgo;
   Nanoseconds jumped_ns_ = 0;
-  Nanoseconds set_ns_ = 0;  // all told
+  Nanoseconds set_ns_ = 0;  // the sum of all steps
   Nanoseconds behind_ns_ = 0;
   Nanoseconds until_ns_ = kLongAgo;
 };

@@ -3,12 +3,12 @@
 namespace driftlock {
 namespace {
 
-constexpr Nanoseconds kSurveyNs = 500 * kMicrosecond;  // from one to the next
+constexpr Nanoseconds kSurveyNs = 500 * kMicrosecond;  // interval between surveys
 // The disk is seconds ahead of what is needed: only the first lease of a new length waits for this.
 constexpr Nanoseconds kSaturatedSurveyNs = 50 * kMillisecond;
 constexpr Nanoseconds kYoungNs = 15 * kSecond;
-// The long leases of a session that has more count for all slots: to follow each would take a
-// while.
+// If a session has more claims, its long lease counts for all slots; scanning each claim would be
+// slow.
 constexpr std::uint32_t kLongClaimsMax = 16;
 
 // A reclaim has no queue entry by which a survey could find it: only its answer tells.
@@ -40,7 +40,7 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
   session.lock_delay_ms = static_cast<std::uint16_t>(
       std::min<std::uint32_t>(request.lock_delay_ms, wire::kLockDelayMsMax));
   extend(session, now, session.term_us);
-  // A client that comes back takes up at once what it still holds.
+  // A returning client reclaims its locks at once.
   const Nanoseconds first_end_ns = std::max<Nanoseconds>(
       0, std::min(session.lease_end_ns, saturating_add(now.tai.latest, kYoungNs)));
   session.first_end_s = static_cast<std::uint32_t>(first_end_ns / kSecond + 1);
@@ -131,8 +131,7 @@ LeaseHorizon Leases::given() const {
   for (std::uint32_t index = 0; index < ledger_.sessions.used(); ++index) {
     const Session& session = ledger_.sessions.at(index);
     if (session.state != SessionState::kActive && session.state != SessionState::kDelayed) continue;
-    // One that holds nothing has nothing to lose. Taken in: the map tells when those leases are
-    // over.
+    // Skip sessions that hold nothing, and imported holds, whose lease ends are in the map.
     if (session.claims.empty() || !session.has_client()) continue;
     const Nanoseconds end_ns = saturating_add(session.lease_end_ns, delay_of(session));
     if (session.term_us * kMicrosecond <= options_.term_default_ns) {
@@ -149,7 +148,7 @@ LeaseHorizon Leases::given() const {
 
 void Leases::set_horizon(const LeaseHorizon& horizon) {
   horizon_ns_.store(horizon.of_all(), std::memory_order_relaxed);
-  if (options_.horizon_only_rises) return;  // in a cluster no slot has its own
+  if (options_.horizon_only_rises) return;  // a cluster has no per-slot horizons
   std::array<Nanoseconds, kSlotCount> ends_ns;
   ends_ns.fill(kLongAgo);
   for (const LeaseHorizon::SlotEnd& each : horizon.longer()) ends_ns[each.slot] = each.end_ns;

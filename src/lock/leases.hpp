@@ -1,6 +1,6 @@
-// Leases: until when a session holds what it holds, and for how long the next renewal extends that.
-// Of locks it knows no more than in whose slots a session has claims.
-// Owned by one lcore, but for the lease horizon, which the node's state thread raises.
+// Leases: each session's lease end and term. About locks it knows only the slots in which a session
+// has claims. Owned by one lcore, except for the lease horizon, which the node's state thread
+// raises.
 //
 // Invariant: a lease's end never goes back, and none is promised past the horizon, which a next
 // incarnation of the node, or the next owner of a slot, knows of.
@@ -26,7 +26,7 @@
 
 namespace driftlock {
 
-// A duration off the wire, where it is unsigned.
+// Converts an unsigned duration from the wire.
 inline Nanoseconds duration_of(std::uint64_t wire_ns) {
   return static_cast<Nanoseconds>(std::min(wire_ns, static_cast<std::uint64_t>(kNever)));
 }
@@ -45,8 +45,8 @@ class Leases {
     for (auto& end_ns : slot_horizons_ns_) end_ns.store(kLongAgo, std::memory_order_relaxed);
   }
 
-  // To be called every turn, before anything else: by how much the clock was set ahead since the
-  // last time; negative: back. Whoever keeps an end moves it along. last_end(): of what others have
+  // Call first in every turn. Returns the clock's step since the last call (negative: back), by
+  // which all stored lease ends must be shifted. last_end(): the latest end that other nodes have
   // promised.
   template <typename LastEnd>
   [[nodiscard]] Nanoseconds look_at_clock(const ClockReading& now, const LastEnd& last_end) {
@@ -55,7 +55,7 @@ class Leases {
     if (by_ns != 0) clock_was_set(by_ns);
     return by_ns;
   }
-  // A lease of another owner that ended before it is over.
+  // Another owner's lease is over if it ended before this time.
   [[nodiscard]] Nanoseconds earliest_for_others(const ClockReading& now) const {
     return clock_.earliest_for_others(now);
   }
@@ -74,7 +74,7 @@ class Leases {
     return terms_[index].wanted_us;
   }
   [[nodiscard]] TermKind term_kind(std::uint32_t index) const { return terms_[index].kind; }
-  // Nobody answers a request to renew.
+  // Whether the session has a fixed term and does not answer requests to renew.
   [[nodiscard]] bool is_fixed(std::uint32_t index) const {
     return term_kind(index) == TermKind::kFixed;
   }
@@ -94,7 +94,7 @@ class Leases {
   // Counted from `latest`, so that a client that counts the term from sending is never later.
   void extend(Session& session, const ClockReading& now, std::uint32_t by_us) {
     const Nanoseconds wanted_ns = saturating_add(now.tai.latest, Nanoseconds{by_us} * kMicrosecond);
-    // Its locks stay taken through the delay too, whatever becomes of this node.
+    // The horizon must cover the lock delay too, in case this node fails.
     const Nanoseconds taken_until_ns =
         saturating_add(wanted_ns, session.lock_delay_ms * kMillisecond);
     if (taken_until_ns > end_wanted()) {
@@ -107,16 +107,15 @@ class Leases {
     session.lease_end_ns = std::max(session.lease_end_ns, std::min(wanted_ns, until_ns));
   }
 
-  // The next owner of some slots is told when each holder's lease ends. A client takes a renewal
-  // here for all its locks until it hears of the move, so until end_hand_over() that end is kept
-  // to.
+  // The next owner is told each holder's lease end. Until a client learns of the move, it applies a
+  // renewal here to all its locks. So renewals are capped at that end until end_hand_over().
   void begin_hand_over(const ClockReading& now);
   [[nodiscard]] Nanoseconds end_to_hand_over(std::uint32_t index);
   void end_hand_over() { hand_over_until_ns_ = kNever; }
 
-  // Whether a successor of this node would know of the lease that comes with this lock: only then
-  // may it be granted. If not, it will in a moment. Alone, the horizon on disk must cover all that
-  // the session was ever told, since it may have been lowered while that held nothing; in a cluster
+  // Whether a successor would know of the lease under which this lock is granted. If not, the grant
+  // must wait briefly. On a single node, the horizon on disk must cover every lease end that the
+  // session was told, since it may have been lowered while the session held nothing. In a cluster,
   // the session must be on the roster.
   [[nodiscard]] bool covers(const Session& session, const LockKey& name,
                             const ClockReading& now) const {
@@ -128,32 +127,31 @@ class Leases {
     if (options_.horizon_only_rises) return roster_.admit(SessionTable::index_of(session));
     return is_on_disk(session, now, [&] { return ledger_.slot_of_lock(lock); });
   }
-  // The same for a reclaim. Nobody goes by the roster in a slot whose holders are still coming.
+  // covers() for a reclaim. The roster does not apply to a slot that is still being reclaimed.
   [[nodiscard]] bool covers_reclaim(const Session& session, const LockKey& name,
                                     const ClockReading& now) const {
     return covers(session, name, now) || (roster_.is_kept() && !roster_.vouches_for(slot_of(name)));
   }
-  // The same for a lock that it waits for, and so is on the roster with.
+  // covers() for a waiter, whose lock is already on the roster.
   [[nodiscard]] bool covers_waiter(std::uint32_t index, std::uint32_t lock,
                                    const ClockReading& now) const {
     if (options_.horizon_only_rises) return roster_.is_confirmed(index);
     return covers(ledger_.sessions.at(index), lock, now);
   }
-  // Some sessions each turn: when the leases are over of those that hold something, wait for it, or
-  // have just come and may hold something from before.
-  // `before` adds those of earlier incarnations.
+  // Scans a few sessions per turn for the lease ends of those that hold a lock, wait for one, or
+  // are new and may reclaim. `before` adds the leases of earlier incarnations.
   template <typename Before>
   void survey(const ClockReading& now, bool saturated, const Before& before) {
-    if (options_.horizon_only_rises) return;  // then end_wanted() says all
+    if (options_.horizon_only_rises) return;  // end_wanted() suffices then
     if (now.state == ClockState::kLost || !survey_some(now, saturated)) return;
     before(survey_);
     end_survey();
   }
-  // What the last whole survey found, and how many there were. writer: the lcore.
+  // The result of the last complete survey, and the number of surveys. writer: the lcore.
   [[nodiscard]] LeaseHorizon needed() const { return needed_.load(); }
   [[nodiscard]] std::uint64_t surveys() const { return surveys_.load(std::memory_order_acquire); }
 
-  // Until when all that is held was promised, by this node itself.
+  // The latest lease ends that this node has given to current holders.
   [[nodiscard]] LeaseHorizon given() const;
 
   // writer: the node's state thread, once it is on disk; reader: the lcore.
@@ -170,7 +168,7 @@ class Leases {
     std::uint32_t wanted_us = 0;  // the session has a shorter term until the standbys know of this
     TermKind kind = TermKind::kDefault;
     Asked asked = Asked::kNo;
-    std::uint16_t hand_over = 0;  // the last in which its end was told
+    std::uint16_t hand_over = 0;  // the last hand-over that reported its lease end
   };
 
   [[nodiscard]] std::uint32_t term_us(Nanoseconds asked_ns) const;
@@ -191,12 +189,12 @@ class Leases {
   [[nodiscard]] Nanoseconds slot_horizon(std::uint16_t slot) const {
     return slot_horizons_ns_[slot].load(std::memory_order_relaxed);
   }
-  // Until when all may be held that the session holds.
+  // The horizon that applies to all of the session's locks.
   [[nodiscard]] Nanoseconds horizon_of(const Session& session) const;
   [[nodiscard]] Nanoseconds capped_by_hand_over(const Session& session, Nanoseconds end_ns) const;
   void clock_was_set(Nanoseconds by_ns);
   [[nodiscard]] bool survey_some(const ClockReading& now,
-                                 bool saturated);  // true: that was the last of them
+                                 bool saturated);  // true when the survey is complete
   void survey_session(std::uint32_t index, const ClockReading& now);
   void end_survey();
 
@@ -206,12 +204,13 @@ class Leases {
   LeaseClock clock_;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};
-  std::array<std::atomic<Nanoseconds>, kSlotCount> slot_horizons_ns_;  // where later than that
+  // For slots with a later horizon.
+  std::array<std::atomic<Nanoseconds>, kSlotCount> slot_horizons_ns_;
   std::atomic<Nanoseconds> end_wanted_ns_{kLongAgo};
   Nanoseconds hand_over_until_ns_ = kNever;
   std::uint16_t hand_over_ = 0;
   std::uint32_t survey_cursor_ = 0;
-  Nanoseconds surveyed_ns_ = kLongAgo;  // when the last one began
+  Nanoseconds surveyed_ns_ = kLongAgo;  // start of the last survey
   LeaseHorizon survey_;
   Seqlock<LeaseHorizon> needed_;
   std::atomic<std::uint64_t> surveys_{0};

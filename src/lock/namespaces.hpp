@@ -21,12 +21,13 @@ struct NamespaceOptions {
   std::uint32_t locks_max = 0;                // 0: no limit of its own
   std::uint32_t sessions_max = 0;             // the same; a session counts from its first acquire
   std::uint32_t acquires_per_second_max = 0;  // 0: no limit; a second's worth may come at once
-  // Locks may be granted in advance to who is expected to ask next with at least this chance; 0:
-  // none are.
+  // The least hit probability for an early grant; 0: no early grants.
   double advance_hit_min = 0.0;
-  PredictionMode prediction = PredictionMode::kAct;  // at most; the node's own mode holds as well
-  float suspect_strangeness = 0.0F;  // holders less strange (-ln P) are left alone; 0: the node's
-  bool spares_silent = false;        // `revoke=never`: under `fence` too, no order takes a lock
+  // Upper limit; the node's own mode also applies.
+  PredictionMode prediction = PredictionMode::kAct;
+  // Holders below this score (-ln P) are left alone; 0: the node's threshold.
+  float suspect_strangeness = 0.0F;
+  bool spares_silent = false;  // `revoke=never`: under `fence` too, no order takes a lock
 };
 
 class NamespaceTable {
@@ -80,7 +81,7 @@ class NamespaceTable {
     }
   }
 
-  // Takes one acquire from the namespace's bucket; false where it is empty.
+  // Takes one acquire from the namespace's bucket; false if it is empty.
   [[nodiscard]] bool admit_acquire(std::uint16_t id, Nanoseconds now_ns) {
     Entry& found = entry(id);
     const double rate = found.options.acquires_per_second_max;
@@ -91,7 +92,7 @@ class NamespaceTable {
   struct Entry {
     NamespaceOptions options;
     std::uint32_t locks = 0;
-    std::uint32_t sessions = 0;  // that count, where sessions_max is set
+    std::uint32_t sessions = 0;  // counted only if sessions_max is set
     TokenBucket acquires;
   };
   [[nodiscard]] Entry& entry(std::uint16_t id) { return entries_[index_[id]]; }
@@ -102,7 +103,7 @@ class NamespaceTable {
   std::pmr::vector<Entry> entries_;
   static constexpr std::size_t kWordBits = 64;
   std::size_t words_ = 0;                  // of each session: one bit for each entry; 0: no quotas
-  std::pmr::vector<std::uint64_t> users_;  // who counts where
+  std::pmr::vector<std::uint64_t> users_;  // the namespaces in which each session counts
 };
 
 }  // namespace driftlock

@@ -46,7 +46,7 @@ Mac sign_address(const SecretKey& key, const OpenGate::Open& open, const wire::B
   return compute_mac(key, {reinterpret_cast<const std::uint8_t*>(&message), bytes});
 }
 
-// As an open has it in the place of a cookie.
+// A pass, in the form that an open carries in its cookie field.
 wire::Bytes16 pass_of_age(const SecretKey& key, const OpenGate::Open& open, int age) {
   constexpr int kPassShift = 46;  // a pass is good for 19 to 39 hours
   Mac pass = sign_address(key, open, {}, (open.context.now.tai.middle() >> kPassShift) - age);
@@ -124,7 +124,7 @@ void OpenGate::note_begun(const Open& open, std::uint64_t session_id) {
   Begun& oldest = begun_[count_++ % kRemembered];
   forgotten_ns_ = std::max(forgotten_ns_, oldest.pass_time_ns);
   oldest = {digest_of(open), session_id};
-  // Also if it came by a cookie: a copy that was refused before may come again.
+  // Record it even if a cookie admitted the open: an earlier, refused copy may be replayed.
   if ((open.request.flags & wire::kWithPass) != 0) {
     oldest.pass_time_ns =
         std::min(Nanoseconds{open.request.pass_time_ns}, open.context.now.tai.middle() + kFreshNs);

@@ -1,13 +1,13 @@
-// OpenGate: lets each open begin one session at most, however often somebody sends it again. Owned
-// by one lcore.
+// OpenGate: lets each open begin one session at most, however often it is replayed. Owned by one
+// lcore.
 //
 // A cookie proves the client's address, and says how many sessions had begun when it was made. It
-// is taken only while all opens since then are remembered. To repeat an open with a newer cookie
-// takes the client's key.
+// is accepted only while all opens since then are remembered. To repeat an open with a newer cookie
+// requires the client's key.
 //
 // A pass proves the address to every node of a cluster. An open that shows one names a slot and its
-// epoch, which one engine has in all time, and the time of sending. It is taken only while all
-// opens with that time or a later one are remembered (RFC 8446, sections 8.2 and 8.3).
+// epoch, which together identify one engine forever, and the time of sending. It is accepted only
+// while all opens with that time or a later one are remembered (RFC 8446, sections 8.2 and 8.3).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// PredictionMode: how far the predictor may go, and the names by which people say so.
+// PredictionMode: how far the predictor may act, and the modes' names.
 #pragma once
 
 #include <array>
@@ -8,8 +8,8 @@
 namespace driftlock {
 
 enum class PredictionMode : std::uint8_t {
-  kOff,     // not even a record
-  kShadow,  // would-have-been actions are recorded with what came of them
+  kOff,     // nothing is recorded
+  kShadow,  // dry run: actions and their outcomes are only recorded
   kAct,
 };
 inline constexpr std::array kPredictionModes = {PredictionMode::kOff, PredictionMode::kShadow,
@@ -20,7 +20,7 @@ inline constexpr std::array kPredictionModes = {PredictionMode::kOff, Prediction
   return kNames[static_cast<std::size_t>(mode)];
 }
 
-// False where it is none of them.
+// False if `text` names no mode.
 [[nodiscard]] constexpr bool parse_mode(std::string_view text, PredictionMode& out) {
   for (const PredictionMode mode : kPredictionModes) {
     if (text != to_string(mode)) continue;

@@ -7,8 +7,8 @@ namespace {
 
 using wire::Status;
 
-constexpr std::uint32_t kSweepPerTurn = 1024;          // lock records, after grants were put off
-constexpr Nanoseconds kResumeNs = 500 * kMicrosecond;  // between two checks of what was put off
+constexpr std::uint32_t kSweepPerTurn = 1024;          // lock records, after grants were postponed
+constexpr Nanoseconds kResumeNs = 500 * kMicrosecond;  // between two checks of what was postponed
 constexpr std::uint32_t kBehindMax = 8;                // waiters that may go before a suspect one
 
 }  // namespace
@@ -16,7 +16,7 @@ constexpr std::uint32_t kBehindMax = 8;                // waiters that may go be
 void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = vacancy.lock;
-  if (!locks.in_use(lock)) return;  // noted twice
+  if (!locks.in_use(lock)) return;  // a duplicate entry; the lock is gone
   while (locks.has_waiters(lock)) {
     const std::uint32_t head = locks.first_waiter(lock);
     if (end_hopeless(head) || lets_others_go_first(head)) continue;
@@ -31,8 +31,8 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
   ledger_.forget_if_idle(lock);
 }
 
-// Nobody may wait for the dead, whose own end would come to it later; nor to upgrade a lock that is
-// held no more: released, or taken over.
+// Ends the wait of a session that is over, ahead of its cleanup, and an upgrade of a hold that was
+// released or taken over.
 bool Queues::end_hopeless(std::uint32_t head) {
   const Claim& waiter = ledger_.locks.claim(head);
   if (ledger_.sessions.at(waiter.session).state != SessionState::kActive) {
@@ -48,8 +48,8 @@ bool Queues::end_hopeless(std::uint32_t head) {
   return true;
 }
 
-// A plain waiter whose session is suspect keeps waiting, at the end. False if nobody better is
-// near.
+// Moves a suspect session's plain waiter to the end of the queue. False if no better waiter is near
+// the front.
 bool Queues::lets_others_go_first(std::uint32_t head) {
   if (ledger_.suspects.none()) return false;
   LockTable& locks = ledger_.locks;
@@ -103,8 +103,8 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
     DRIFTLOCK_ASSERT(claim != kNil);  // the waiter's own claim was freed just now
   }
   out_.gauges.grants_pushed.add();
-  // Who has waited for long renews, if it lives. Who asked just now does, and gets a whole term; so
-  // does who never renews.
+  // A long waiter must renew to show that it is alive. A recent one is alive and gets a full term,
+  // as does a session that never renews.
   out_.gauges.waited.record(Nanoseconds{waited_us} * kMicrosecond);
   if (waited_us < kSecond / kMicrosecond || authority_.leases.is_fixed(waiter.session)) {
     Session& session = ledger_.sessions.at(waiter.session);

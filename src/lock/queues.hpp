@@ -1,5 +1,5 @@
-// Queues: who is served next. Waiters are served in the order of their arrival; one whose session
-// the predictor has given up lets others go first. Owned by one lcore.
+// Queues: who is served next. Waiters are served in the order of their arrival; a waiter of a
+// suspect session lets others go first. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -27,11 +27,11 @@ class Queues {
     while (!ledger_.vacancies.empty()) settle(ledger_.vacancies.take(), now);
   }
 
-  // Ends a wait with `status`; a member's end is its group's.
+  // Ends a wait with `status`. Ending a group member's wait ends the whole group.
   void end(std::uint32_t claim, wire::Status status, bool push);
-  // All waits for the lock, and of the groups that have it and wait for others.
+  // Ends all waits for the lock, and those of incomplete groups that hold it.
   void end_all(std::uint32_t lock, wire::Status status);
-  // All waits of a session.
+  // Ends all waits of a session.
   void end_all_of(std::uint32_t session, wire::Status status);
   // Answers a try-lock that waited for an early grant: the lock is in use.
   void end_try(std::uint32_t lock);
@@ -52,7 +52,7 @@ class Queues {
   Outputs& out_;
   Authority& authority_;
   Claims& claims_;
-  std::uint32_t sweep_cursor_;  // below locks_max: grants that were put off are being made up for
+  std::uint32_t sweep_cursor_;  // below locks_max: a scan for postponed grants is under way
   Nanoseconds resumed_ns_ = kLongAgo;
 };
 

@@ -1,6 +1,6 @@
 // Rights: what each client may lock, and what becomes of its sessions when its key or its rights
-// change. Rights are checked when a lock is asked for, or reclaimed: until then what is held stays
-// so. Owned by one lcore.
+// change. Rights are checked when a lock is asked for, or reclaimed; existing holds are not
+// affected. Owned by one lcore.
 #pragma once
 
 #include <cstdint>

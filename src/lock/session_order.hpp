@@ -8,11 +8,11 @@
 namespace driftlock {
 
 enum class OrderKind : std::uint8_t {
-  kTerms,      // who asked for its term renews now, so that most of it is always ahead
+  kTerms,      // a client with a term of its own choice renews now, to keep most of it ahead
   kAskLow,     // ask a holder to renew, at low priority (DSCP LE): its loss is no evidence of death
   kAskNormal,  // the same at normal priority; its successors are asked too, to be ready
-  kFail,       // both unanswered: others go before it; with `revoke=silent` its locks change hands
-  kRestore,    // heard of again: no longer failing
+  kFail,       // both unanswered: it is overtaken; with `revoke=silent` it loses its locks
+  kRestore,    // heard again: no longer suspect
 };
 inline constexpr std::size_t kOrderKinds = 5;
 
@@ -20,24 +20,24 @@ struct SessionOrder {
   std::uint64_t session_id = 0;  // never reused: an order for a session that is gone does nothing
   std::uint32_t session = 0;     // its index
   OrderKind kind = OrderKind::kTerms;
-  bool rehearsal = false;    // shadow: say what would be done, and do not do it
-  float strangeness = 0.0F;  // -ln P(an ordinary client looks so), against namespaces' thresholds
+  bool rehearsal = false;    // mode `shadow`: report the action without taking it
+  float strangeness = 0.0F;  // -ln P(an ordinary client scores as high), for namespaces' thresholds
 };
 
 enum class OrderResult : std::uint8_t {
   kDone,
   kRehearsed,       // would have been done: the mode, or every namespace concerned, is `shadow`
   kNoSession,       // gone
-  kNotHolder,       // holds nothing: nobody suffers by its silence
+  kNotHolder,       // it holds nothing, so its silence blocks no one
   kBelowThreshold,  // of every namespace that it holds locks in
 };
 inline constexpr std::size_t kOrderResults = 5;
 
 enum class TermKind : std::uint8_t {
   kUnknown,
-  kDefault,  // the node's
-  kAsked,    // the client's own wish
-  kFixed,    // and nobody renews it
+  kDefault,  // the node's default term
+  kAsked,    // requested by the client
+  kFixed,    // requested by the client, and never renewed
 };
 
 struct OrderOutcome {

@@ -33,7 +33,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     return reply;
   }
   if (!authority_.ownership.can_promise(context.now)) {
-    reply.status = Status::kNotReady;  // its lease would be over before it begins, and the next one
+    // This lease, and that of any retry, would end before it begins.
+    reply.status = Status::kNotReady;
     return reply;
   }
   if (ledger_.keyring.must_encrypt(client_id) && (request.flags & wire::kEncrypted) == 0) {
@@ -138,7 +139,7 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   }
   if (authority_.leases.note_renewal(index)) out_.gauges.answers_arrived.add();
   if (!authority_.ownership.owns_anything(now)) {
-    slot.status = Status::kWrongOwner;  // what it would promise, the next owner does not know of
+    slot.status = Status::kWrongOwner;  // the next owner would not know of the extension
     return;
   }
   Session& session = ledger_.sessions.at(index);
@@ -155,7 +156,8 @@ void Sessions::turn(const ClockReading& now, std::uint32_t budget) {
   });
 }
 
-// The timer of the session's lease has fired: renewed since, or over, or over and its delay too.
+// The session's lease timer has fired. The lease was renewed meanwhile, has ended, or has ended
+// along with its lock delay.
 void Sessions::lease_passed(std::uint32_t index, const ClockReading& now) {
   Session& session = ledger_.sessions.at(index);
   const Nanoseconds delay_ns = Nanoseconds{session.lock_delay_ms} * kMillisecond;
@@ -242,7 +244,7 @@ KeyAge Sessions::key_age(const Session& session) const {
                                 ledger_.sessions.origin(session).key_fingerprint);
 }
 
-// No request can come in a session that has it.
+// A key that no client knows, so that the session accepts no request.
 SecretKey Sessions::nobodys_key(const Session& session) const {
   return derive_session_key(ledger_.options.node_secret, {}, {}, session.id);
 }

@@ -1,5 +1,5 @@
-// Sessions: how a client's session begins, is renewed, and ends. One that ends gives back what it
-// holds some claims at a time, so that no turn takes long. Owned by one lcore.
+// Sessions: how a client's session begins, is renewed, and ends. An ended session's claims are
+// freed a few per turn, so that no turn takes long. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ class Sessions {
   Sessions(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
            std::pmr::memory_resource* memory);
 
-  // An open whose datagram has been verified with the client's long-term key.
+  // Opens a session. The datagram has been verified with the client's long-term key.
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
                                      const wire::OpenRequest& request,
                                      const RequestContext& context);
@@ -34,20 +34,20 @@ class Sessions {
 
   // Ends what is due.
   void turn(const ClockReading& now, std::uint32_t budget);
-  // Goes on giving back what ended sessions had.
+  // Frees some more claims of ended sessions.
   void give_back_claims(const ClockReading& now);
 
   // A session without a client, for what another node has handed over; kNil if there is no room.
   // It lasts until set_end() says.
   [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id);
-  // `by_ns` is negative for a step back. After that, clients that hear losses go by their own
-  // clocks; the others count on a lease until the node's clock reaches its end again.
+  // `by_ns` is negative for a step back. After one, clients that acknowledge losses use their own
+  // clocks; other clients rely on a lease until the node's clock reaches its end again.
   void clock_was_set(Nanoseconds by_ns);
   void set_end(std::uint32_t session, Nanoseconds end_ns);
-  // Has been told the time: before, nobody could say when a lease is over.
+  // False until the first valid clock reading; lease ends cannot be judged before it.
   [[nodiscard]] bool know_time() const { return timers_.has_begun(); }
 
-  // Of the client's key by which it was opened.
+  // The age of the client key that opened the session.
   [[nodiscard]] KeyAge key_age(const Session& session) const;
 
  private:

@@ -2,9 +2,9 @@
 // early grant. Owned by one lcore; only releases that ask for one come here.
 //
 // A lock is granted early after a run of releases by one session. A grant that comes back unused
-// costs what 16 used ones earn. Where the run has not earned that, the next one must be four times
-// as long; and a session in debt needs long runs at all its locks. So where locks go round, grants
-// stop after a few mistakes. A hash collision evicts the entry.
+// costs what 16 used ones earn. If the run has not earned that, the next one must be four times as
+// long; and a session in debt needs long runs at all its locks. So if locks rotate among clients,
+// grants stop after a few mistakes. A hash collision evicts the entry.
 #pragma once
 
 #include <algorithm>
@@ -31,7 +31,7 @@ class StickyLocks {
     if (run.session != session) run.length = 0;
     run.session = session;
     if (run.length < 2 * kNeededMax) ++run.length;
-    if (run.length == 2 * kNeededMax) run.needed = kNeededMin;  // its mistakes are long ago
+    if (run.length == 2 * kNeededMax) run.needed = kNeededMin;  // forgive old mistakes
     return run.length >=
            (debts_[session] > kDebtBorne ? std::max(run.needed, kNeededInDebt) : run.needed);
   }

@@ -46,8 +46,8 @@ OrderOutcome Suspects::obey(const SessionOrder& order, const ClockReading& now) 
   return outcome;
 }
 
-// Whether the session holds a lock in a namespace whose threshold the suspicion passes, and whether
-// such a one wants more than to be told.
+// Whether the session holds a lock in a namespace whose threshold the score exceeds, and whether
+// that namespace allows more than a dry run.
 OrderResult Suspects::judge_holder(const SessionOrder& order) const {
   const LockTable& locks = ledger_.locks;
   OrderResult result = OrderResult::kNotHolder;
@@ -91,7 +91,7 @@ OrderResult Suspects::ask_renewal(const SessionOrder& order) {
   const OrderResult result = judge_holder(order);
   if (result != OrderResult::kDone) return result;
   if (authority_.leases.is_fixed(order.session))
-    return OrderResult::kNotHolder;  // nobody would answer
+    return OrderResult::kNotHolder;  // the client would not answer
   const bool low = order.kind == OrderKind::kAskLow;
   out_.pushes.ask_renewal(order.session, low ? kLowerEffort : 0);
   if (!low) ask_successors(order.session);
@@ -156,9 +156,9 @@ void Suspects::take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_
   claims_.holds.take_from(claim);
 }
 
-// Not what the session itself has, nor what is promised to a group that has not got all of its
-// locks, nor what was granted early and is not known to be used: its session may take it at any
-// time until its end, and its token would be lower by then than those of others before.
+// A take-over spares the session's own holds, those of incomplete groups, and early grants not
+// known to be used. Such a grant may be taken until its end, and its token would then be lower than
+// earlier holders'.
 bool Suspects::may_take_over(std::uint32_t lock, std::uint32_t by_session,
                              std::uint16_t wanted) const {
   const LockTable& locks = ledger_.locks;
@@ -175,7 +175,7 @@ void Suspects::take_over(std::uint32_t lock, std::uint32_t by_session) {
   for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
-    if (holder.session != by_session && holder.depth != 0) {  // none was granted early
+    if (holder.session != by_session && holder.depth != 0) {  // early grants were ruled out
       take(i, AuditEvent::Kind::kTakenOver, ledger_.sessions.at(by_session).client_id);
     }
     i = next;

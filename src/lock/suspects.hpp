@@ -1,7 +1,7 @@
 // Suspects: what is done about holders that seem to fail, by the predictor's orders, by a client
-// that takes a lock over, or by an operator. No promise is ever broken by an order: a suspect's
-// locks go to others when its lease is over, or by the policy `fence`, where what the lock guards
-// refuses the old token. Owned by one lcore.
+// that takes a lock over, or by an operator. An order never breaks a guarantee: a suspect's locks
+// go to others when its lease is over, or by the policy `fence`, under which the resource refuses
+// the old token. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ class Suspects {
       : ledger_(ledger), out_(out), authority_(authority), claims_(claims) {}
 
   [[nodiscard]] OrderOutcome obey(const SessionOrder& order, const ClockReading& now);
-  // Takes the lock from holders that are suspect, where its namespace's policy allows that. Returns
+  // Takes the lock from holders that are suspect, if its namespace's policy allows that. Returns
   // how many have lost it.
   std::uint32_t take_from(std::uint32_t lock, const ClockReading& now);
 

@@ -8,7 +8,7 @@ namespace driftlock {
 enum class TimeSource : std::uint8_t {
   kUnstated = 0,
   kSystem = 1,     // the kernel's clock, by its own NTP state
-  kChrony = 2,     // the kernel's clock, by chronyd's word
+  kChrony = 2,     // the kernel's clock, as chronyd reports it
   kPhc = 3,        // a PTP hardware clock
   kPtp4l = 4,      // a clock that ptp4l keeps and judges
   kSimulated = 5,  // means nothing outside the node

@@ -3,8 +3,9 @@
 namespace driftlock {
 namespace {
 
-constexpr Nanoseconds kComebackNs = 60 * kSecond;  // after a start
-constexpr std::uint32_t kPassedMax = 1024;         // by one who comes back
+// How long after a start waiters regain their places.
+constexpr Nanoseconds kComebackNs = 60 * kSecond;
+constexpr std::uint32_t kPassedMax = 1024;  // the most waiters that a returning one may overtake
 
 }  // namespace
 
@@ -19,7 +20,7 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   const std::uint32_t timer = timer_of(claim);
   deadlines_[timer] = saturating_add(authority_.leases.steady(now.tai.latest), wanted.wait_ns);
   timers_.schedule(timer, deadlines_[timer]);
-  // A restart has lost the queues: for a while those who stood in one find their places again.
+  // A restart loses the queues. For a while, returning waiters regain their places.
   if (wanted.since_ns < began_ns_ && now.tai.earliest < saturating_add(began_ns_, kComebackNs)) {
     waiter.since_us = wrapped_us(wanted.since_ns);
     put_before_later(claim);

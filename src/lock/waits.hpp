@@ -31,7 +31,7 @@ class Waits {
     std::uint8_t request_slot = 0;
     Nanoseconds wait_ns = 0;
     std::uint32_t predicted_release_us = 0;
-    Nanoseconds since_ns = kNever;  // earlier than now: it has waited at the last incarnation, too
+    Nanoseconds since_ns = kNever;  // in the past if the wait began at the previous incarnation
   };
   // Joins the lock's queue; kNil if the pool of claims is used up.
   [[nodiscard]] std::uint32_t add(std::uint32_t lock, std::uint32_t session, const Wanted& wanted,
@@ -40,10 +40,10 @@ class Waits {
     timers_.cancel(timer_of(claim));
     ledger_.remove_waiter(claim);
   }
-  // Ends a wait that is no group's with `status`, pushed to the waiter unless it asked for the end
-  // itself. Those behind it are not served by this.
+  // Ends a wait outside a group with `status`, which is pushed unless the waiter cancelled it. Does
+  // not serve the waiters behind it.
   void end(std::uint32_t claim, wire::Status status, bool push);
-  // Marks the waits for the lock of one running client: its id plus the life of its sessions.
+  // Marks one running client's waits for the lock. `running_client`: its id plus its incarnation.
   void note_deadlock(const LockKey& name, std::uint64_t running_client);
 
   // Calls passed(claim) for each wait whose deadline is over.
@@ -61,7 +61,7 @@ class Waits {
   }
 
  private:
-  // Waiters are of the pool of claims, whose numbers follow the locks'.
+  // Waiters are pooled claims, whose indices follow those of the locks.
   [[nodiscard]] std::uint32_t timer_of(std::uint32_t claim) const {
     return claim - ledger_.locks.locks_max();
   }
@@ -74,7 +74,7 @@ class Waits {
   EarlyGrants& early_;
   TimerWheel timers_;
   std::pmr::vector<Nanoseconds> deadlines_;  // steady: see LeaseClock
-  Nanoseconds began_ns_ = kNever;            // this incarnation
+  Nanoseconds began_ns_ = kNever;            // start of this incarnation
 };
 
 }  // namespace driftlock

@@ -3,9 +3,9 @@
 // forgotten. Owned by one thread; pure; allocates nothing.
 //
 // A prediction names who asks next for a lock that has become free. Had the lock been granted to
-// that client in advance for a term T, the next request would have made it:
+// that client early for a term T, the next request would have made it:
 //   hit      the client asked within T: it would have found the grant with it, or on its way
-//   foreign  another asked within T: the grant would have had to be called back
+//   foreign  another asked within T: the grant would have had to be recalled
 //   idle     nobody asked within T
 #pragma once
 
@@ -21,7 +21,8 @@ inline constexpr std::size_t kOutcomes = 3;
 
 class Calibration {
  public:
-  static constexpr std::uint32_t kForgetAt = 1024;  // observations; then each counts half
+  // At this many observations, all counts are halved.
+  static constexpr std::uint32_t kForgetAt = 1024;
 
   void add(Outcome outcome) {
     ++counts_[static_cast<std::size_t>(outcome)];
@@ -34,7 +35,7 @@ class Calibration {
   }
   [[nodiscard]] std::uint32_t total() const { return total_; }
 
-  // Chance of a hit, one standard error less: what is hardly known is not relied on.
+  // The hit probability minus one standard error, so that few observations count for little.
   [[nodiscard]] double hit() const {
     const double n = total_ + 2.0;
     const double p = (count(Outcome::kHit) + 1.0) / n;

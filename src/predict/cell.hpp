@@ -1,5 +1,5 @@
 // Cell<T>: a field that one thread writes and others copy. Every access is a relaxed atomic one, a
-// plain move on the machines we serve; a sequence number around a group of cells tells torn copies.
+// plain move on supported machines; a sequence number around a group of cells detects torn copies.
 #pragma once
 
 #include <atomic>

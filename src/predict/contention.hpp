@@ -1,6 +1,6 @@
 // ContentionModel: who asks next for which lock, when, and for how long it will be held; and
-// whether a lock that has become free is worth granting in advance. Owned by one thread (the lcore
-// in a node); all memory is laid out at construction, nothing is allocated after; pure.
+// whether a lock that has become free is worth granting early. Owned by one thread (the lcore in a
+// node); all memory is laid out at construction, nothing is allocated after; pure.
 //
 // Per lock: the last two who asked, who asks mostly (majority vote), means of gap, hold and pace.
 // Four rules each name who asks next:
@@ -12,11 +12,12 @@
 // affinity is recognized at once, and a new lock in one with affinity needs a few requests only.
 //
 // The decision, for a lock without waiters that was just released: the rule with the best measured
-// chance of a hit; speculate if that is at least hit_min (and as much more as the grants made in
-// advance have fallen short of it so far), if
+// chance of a hit; grant early if that is at least hit_min (plus the amount by which early
+// grants have fallen short of it so far), if
 //   hit x saving > foreign x recall + push_cost      (saving and recall: a round trip each)
-// and if the tail of latencies bears the chance of a call-back (TailGuard). Whatever stops paying
-// turns itself off by these, per lock and for all.
+// and if the tail of latencies allows the chance of a recall (TailGuard). These tests turn off
+// early
+// grants that stop paying, per lock and globally.
 #pragma once
 
 #include <array>
@@ -35,8 +36,8 @@ struct ContentionOptions {
   std::uint32_t contexts_max = 1U << 17;  // a power of two
   double hit_min = 0.905;                 // least chance of a hit
   double tail = 0.01;                     // the quantile of latency to leave as it is: 0.01 = p99
-  Nanoseconds round_trip_ns = 100 * kMicrosecond;  // to begin with
-  Nanoseconds push_cost_ns = 2 * kMicrosecond;     // of a grant in advance, to node and client
+  Nanoseconds round_trip_ns = 100 * kMicrosecond;  // initial estimate
+  Nanoseconds push_cost_ns = 2 * kMicrosecond;     // of an early grant, to node and client
   Nanoseconds term_min_ns = kMillisecond;
   Nanoseconds term_max_ns = 10 * kSecond;
 };
@@ -47,32 +48,31 @@ class ContentionModel {
   static constexpr std::size_t kElapsedClasses = 16;
 
   struct Advance {
-    std::uint32_t client = kNobody;  // kNobody: do not grant in advance
+    std::uint32_t client = kNobody;  // kNobody: no early grant
     Nanoseconds term_ns = 0;         // how long it should stay with the client unused
     double hit = 0.0;                // the chance of a hit
   };
   struct Counts {
-    std::uint64_t judged = 0;   // requests for free locks that some rule had a name for
+    std::uint64_t judged = 0;   // requests for free locks for which some rule predicted a client
     std::uint64_t right = 0;    // of these, by the best rule
-    std::uint64_t advised = 0;  // grants in advance advised
+    std::uint64_t advised = 0;  // early grants advised
     std::uint64_t low_hit = 0;  // not advised: chance of a hit too low
     std::uint64_t no_gain = 0;  // not advised: cost above saving
-    std::uint64_t tail = 0;     // not advised: the tail would not bear a call-back
+    std::uint64_t tail = 0;     // not advised: a recall would hurt tail latency
   };
 
   ContentionModel(const ContentionOptions& options, std::pmr::memory_resource* memory);
 
   // Client `client` has asked for the lock: a fresh request, not a repeat.
   void asked(std::uint64_t lock, std::uint32_t client, Nanoseconds now_ns);
-  // A grant in advance was used by its client, `gap_ns` after the release it followed, plus a round
+  // An early grant was used by its client, `gap_ns` after the release it followed, plus a round
   // trip: when its request would have come in.
   void used(std::uint64_t lock, std::uint32_t client, Nanoseconds gap_ns, Nanoseconds now_ns);
-  // A grant in advance was given back unused.
+  // An early grant was given back unused.
   void wasted() { acted_.add(Outcome::kForeign); }
   // The lock was given back; `held_ns` since its grant, as the node saw it.
   void released(std::uint64_t lock, Nanoseconds held_ns);
-  // Nobody has it, and nobody waits: who should have it?
-  // With another least chance of a hit than the options', where it is not 0.
+  // The lock is idle: advises whom to grant it early. A nonzero `hit_min` overrides the option.
   [[nodiscard]] Advance freed(std::uint64_t lock, Nanoseconds now_ns, double hit_min = 0.0);
   // A request was granted; see TailGuard.
   void granted(Nanoseconds wait_ns, Nanoseconds recall_ns) { guard_.granted(wait_ns, recall_ns); }
@@ -83,9 +83,10 @@ class ContentionModel {
   // `elapsed_ns` so far. 0: not known.
   [[nodiscard]] Nanoseconds forecast_wait(std::uint64_t lock, std::uint32_t ahead,
                                           Nanoseconds elapsed_ns) const;
-  // A request waited that had found nobody before it and the lock held for `elapsed_ns`.
+  // Learns from the wait of a request that was first in the queue and found the lock held for
+  // `elapsed_ns`.
   void waited(std::uint64_t lock, Nanoseconds elapsed_ns, Nanoseconds wait_ns);
-  // How many are expected to wait at the same time, by pace and hold: 0 where nothing is known.
+  // How many are expected to wait at the same time, by pace and hold: 0 if nothing is known.
   [[nodiscard]] double forecast_queue(std::uint64_t lock) const;
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
@@ -149,13 +150,14 @@ class ContentionModel {
   std::pmr::vector<Entry> entries_;
   std::pmr::vector<Context> contexts_;
   std::array<std::array<Calibration, std::size_t{2} * (kCounterMax + 1)>, kRules> calibrations_;
-  Calibration acted_;  // what became of the grants made in advance
+  Calibration acted_;  // what became of the early grants
   TailGuard guard_;
   std::array<std::uint32_t, kSpreadBuckets> spread_counts_{};
   std::uint32_t spread_total_ = 0;
-  double spread_octaves_ = 3.0;                 // quantile kTermCovers of the spread
-  double gap_log2_ = 0.0;                       // mean over all locks
-  std::array<float, kElapsedClasses> rests_{};  // of a hold, in mean holds, by elapsed_class
+  double spread_octaves_ = 3.0;  // quantile kTermCovers of the spread
+  double gap_log2_ = 0.0;        // mean over all locks
+  // Remaining hold time, in mean holds, by elapsed_class.
+  std::array<float, kElapsedClasses> rests_{};
   Nanoseconds round_trip_ns_;
   Counts counts_;
 };

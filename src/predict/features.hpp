@@ -1,11 +1,11 @@
-// Features: how much speaks for a lasting change in one client, from its samples. Owned by the
+// Features: the evidence for a lasting change in one client, from its samples. Owned by the
 // predictor thread; pure.
 //
 // Each feature x is compared with the client's own mean m and mean deviation d, and summed:
 //   evidence = max(0, evidence + min((x - m) / d, kStepMax) - kAllowance)
 // (E. S. Page, "Continuous inspection schemes", 1954). One outlier adds little, a change that lasts
 // adds up, and the last zero says when it began. While there is evidence, m and d learn slowly: a
-// failure does not become usual before it is named, but a new habit does in the end.
+// failure does not become usual before it is reported, but a new habit does in the end.
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@
 namespace driftlock {
 
 enum class Feature : std::uint8_t {
-  kSilence,          // now, past a renewal that was due; no sum
+  kSilence,          // current time past a due renewal; not accumulated
   kPauses,           // late renewals, and slow answers to requests to renew
   kHold,             // how long locks are held
   kPace,             // operations in a step
@@ -56,7 +56,7 @@ class ClientTrends {
   std::array<Trend, kFeatures> trends_{};
 };
 
-// Silent for longer than a client that lives would be. Needs no past.
+// Whether the client has been silent for longer than a live one would be. Needs no history.
 [[nodiscard]] bool is_silent(const ClientSample& sample);
 
 }  // namespace driftlock

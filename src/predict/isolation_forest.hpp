@@ -1,6 +1,6 @@
 // Isolation Forest, batch and streaming. A point that random cuts separate from a sample after few
-// cuts is strange: score = 2^(-mean path length / c(n)), c(n) = 2 H(n-1) - 2 (n-1)/n, the mean path
-// of an unsuccessful search in a binary tree of n. Higher is stranger, in (0, 1).
+// cuts is anomalous: score = 2^(-mean path length / c(n)), c(n) = 2 H(n-1) - 2 (n-1)/n, the mean
+// path of an unsuccessful search in a binary tree of n. Higher is more anomalous, in (0, 1).
 // Source: F. T. Liu, K. M. Ting, Z.-H. Zhou, "Isolation Forest", ICDM 2008.
 #pragma once
 
@@ -21,7 +21,7 @@ inline constexpr std::size_t kForestSample = 256;
 // At most 2^15 rows in the sample and 2^16 columns.
 class IsolationTree {
  public:
-  // Walked together: each step of one waits for memory, and the others' steps fill that time.
+  // Trees walked in lockstep, so that their memory latencies overlap.
   static constexpr std::size_t kTogether = 8;
 
   // Grown over the rows named by `sample` (reordered), to a depth of ceil(log2(|sample|)).
@@ -70,14 +70,14 @@ class IsolationForest {
 };
 
 // The streaming form: it remembers the last `window` points and regrows its oldest tree over a
-// sample of them after every window / trees points, so that a tree is never older than one window
-// and what is forgotten is forgotten for good. Memory is bounded by window and trees.
+// sample of them after every window / trees points, so that a tree is never older than one window.
+// Memory is bounded by window and trees.
 class StreamingForest {
  public:
   StreamingForest(std::size_t columns, std::uint64_t seed, std::size_t window = 2048,
                   std::size_t trees = kForestTrees, std::size_t sample = kForestSample);
 
-  // One half until the first kYoungest points have been learnt.
+  // One half until the first kYoungest points have been learned.
   [[nodiscard]] double score(std::span<const double> row) const;
   void learn(std::span<const double> row);
   [[nodiscard]] bool ready() const { return !trees_.empty(); }

@@ -38,7 +38,7 @@ std::optional<double> LearntDetector::judge(const ClientTrends& trends, double r
   return tail_.strangeness(lesson.score);
 }
 
-// Alarms are learnt too: thresholds that never see what passes them creep, and cry ever more often.
+// Alarms are learned too. Otherwise the thresholds would creep down and raise ever more alarms.
 void LearntDetector::learn() {
   for (const Lesson& lesson : lessons_) {
     const std::span<const double> row(lesson.row.data(), columns_.size());

@@ -20,9 +20,9 @@ class LearntDetector {
  public:
   LearntDetector(Detector kind, const FeatureSet& features, std::uint64_t seed);
 
-  // -ln P(an ordinary client looks so). Nothing until enough is learnt to speak of `rate`.
+  // -ln P(an ordinary client scores as high). Nothing until there are enough samples for `rate`.
   [[nodiscard]] std::optional<double> judge(const ClientTrends& trends, double rate);
-  // From a random part of the clients that were judged since the last call.
+  // Learns from a random subset of the clients judged since the last call.
   void learn();
   [[nodiscard]] std::uint64_t learnt() const { return learnt_; }
 

@@ -1,6 +1,7 @@
-// One-Class SVM with a Gaussian kernel, learnt online by random Fourier features.
+// One-Class SVM with a Gaussian kernel, learned online by random Fourier features.
 //   minimize |w|^2 / 2 - rho + 1/(nu n) sum max(0, rho - <w, phi(x)>)
-// score = rho - <w, phi(x)>: higher is stranger, 0 at the boundary that leaves about nu of the data
+// score = rho - <w, phi(x)>: higher is more unusual, 0 at the boundary that leaves about nu of the
+// data
 // outside. Features are standardized first; gamma = 1 / columns.
 // Sources: B. Schoelkopf et al., "Estimating the support of a high-dimensional distribution", 2001;
 // A. Rahimi, B. Recht, "Random features for large-scale kernel machines", 2007.
@@ -22,7 +23,7 @@ class OnlineOneClassSvm {
   OnlineOneClassSvm(std::size_t columns, std::uint64_t seed, double nu, double rate = 1.0 / 2048,
                     std::size_t features = 256);
   [[nodiscard]] double score(std::span<const double> row) const;
-  // Returns what score() said before.
+  // Returns the row's score from before the update.
   double learn(std::span<const double> row);
 
  private:

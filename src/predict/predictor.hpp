@@ -18,11 +18,13 @@
 namespace driftlock {
 
 struct PredictorOptions {
-  Detector detector = Detector::kTrend;  // which decides while another has learnt too little
+  // The default detector decides until another one has learned enough.
+  Detector detector = Detector::kTrend;
   FeatureSet features = FeatureSet().set();
   double alarm_rate = 1e-5;  // false alarms per scoring of an ordinary client
   std::uint64_t seed = 1;
-  Nanoseconds forget_after_ns = 600 * kSecond;  // silent longer: gone, not suspect
+  // After a longer silence a client is gone, not suspect.
+  Nanoseconds forget_after_ns = 600 * kSecond;
   // With this share of at least self_clients suspect at once, the node suspects itself.
   float self_share = 0.5F;
   std::uint32_t self_clients = 8;
@@ -62,7 +64,7 @@ class Predictor {
   const PredictorSummary& judge(std::span<const ClientSample> samples);
 
   [[nodiscard]] const std::vector<ClientSample>& samples() const { return samples_; }
-  // Of the last step, every session present; or those of one table alone.
+  // The last step's scores: of all sessions, or of one table.
   [[nodiscard]] const std::vector<ClientScore>& scores() const { return scores_; }
   [[nodiscard]] std::span<const ClientScore> scores_of(std::size_t table) const {
     const std::size_t first = table == 0 ? 0 : score_ends_[table - 1];

@@ -19,7 +19,7 @@ namespace driftlock {
   return term_ns / 30 * 11;
 }
 
-// A hold that people are told of.
+// Whether a hold has exceeded its prediction enough to be reported.
 [[nodiscard]] constexpr bool is_overlong(Nanoseconds held_ns, Nanoseconds predicted_ns) {
   return held_ns >= 100 * kMillisecond && predicted_ns > 0 && held_ns / 10 >= predicted_ns;
 }
@@ -51,7 +51,7 @@ struct ProfileFields {
   Cell<Nanoseconds> first_tai_ns{0};
   Cell<Nanoseconds> last_tai_ns{0};
   Cell<Nanoseconds> lease_end_ns{0};           // as last answered
-  Cell<Nanoseconds> term_ns{0};                // the same
+  Cell<Nanoseconds> term_ns{0};                // as last answered
   Cell<Nanoseconds> transit_floor_ns{0};       // least of this window of requests and the last one
   Cell<Nanoseconds> transit_floor_next_ns{0};  // least of this window alone
   Cell<std::uint64_t> answered{0};             // request slot and sequence of the last final answer
@@ -59,7 +59,7 @@ struct ProfileFields {
   ProfileTotals totals;
   OverlongHold overlong;  // the last
 
-  void begin(const Activity& activity);  // forgets, for a new session
+  void begin(const Activity& activity);  // resets the profile for a new session
   void update(const Activity& activity);
   void update_path(const PathReport& report);
 
@@ -80,7 +80,7 @@ static_assert(sizeof(ClientProfile) <= 192);
 // log2 of a duration from the bits of its float: within 0.09, monotone, and a few instructions.
 [[nodiscard]] float rough_log2(Nanoseconds duration_ns);
 
-// The few fields that tell whether a session lives, for a look at all of them many times a second.
+// The few fields that show whether a session is alive, for frequent scans of all sessions.
 struct ProfileGlance {
   std::uint64_t session_id = 0;
   std::uint64_t client_id = 0;
@@ -103,8 +103,8 @@ class ProfileTable {
       : size_(sessions_max), profiles_(std::make_unique<ClientProfile[]>(sessions_max)) {}
 
   [[nodiscard]] std::size_t size() const { return size_; }
-  // One past the highest place ever used: who goes through all need not look further. reader: any
-  // thread; may lag behind a session's first operation by a moment.
+  // One past the highest place ever used: a scan can stop there. reader: any thread; may lag behind
+  // a session's first operation by a moment.
   [[nodiscard]] std::size_t reached() const { return reached_.load(std::memory_order_relaxed); }
   // writer: the lcore.
   void reach(std::size_t index) {
@@ -114,11 +114,11 @@ class ProfileTable {
   void set_recording(bool on) { recording_.store(on, std::memory_order_relaxed); }
   [[nodiscard]] bool recording() const { return recording_.load(std::memory_order_relaxed); }
   [[nodiscard]] ClientProfile& at(std::size_t index) { return profiles_[index]; }
-  // False where nobody is there, or where an update stays under way for longer than a few tries.
-  // reader: any thread. `take` gets a copy.
+  // Passes a copy to `take`. False if the index is unused, or an update lasts for more than a few
+  // tries. reader: any thread.
   template <typename Take>
   bool read(std::size_t index, const Take& take) const;
-  // The same for a glance.
+  // Like read(), for the liveness fields alone.
   bool glance(std::size_t index, ProfileGlance& out) const {
     return attempt(index, [&out](const ClientProfile& live) {
       out = {live.session_id, live.client_id, live.last_tai_ns, live.lease_end_ns, live.term_ns};

@@ -1,13 +1,13 @@
 // RenewalPolicy: watches the sessions of one lcore for silence, and says what to do about it, in
-// increasing force: a request to renew at low priority, one at normal priority, failing. Owned by
-// the predictor thread; orders go to the lcore by a ring, whose Engine decides what is allowed.
-// Pure: time is an argument.
+// increasing force: a request to renew at low priority, one at normal priority, then marking the
+// session as suspect (kFail). Owned by the predictor thread; orders go to the lcore by a ring,
+// whose Engine decides what is allowed. Pure: time is an argument.
 //
 // A watch is kCalm until the silence is longer than an ordinary one of this client
 // (AdaptiveLiveness), or the client is suspect. Anything heard makes it calm again. A pause cannot
-// be told from a death, so no term is ever changed, and who asked for its term never fails. Such a
-// client is asked to renew after a seventh of the term, and so survives a pause of four fifths.
-// In shadow the same is decided and nothing is done.
+// be told from a death, so no term is ever changed, and a client that chose its own term never gets
+// kFail. Such a client is asked to renew after a seventh of the term, and so survives a pause of
+// four fifths. Mode `shadow` makes the same decisions as a dry run.
 #pragma once
 
 #include <algorithm>
@@ -27,13 +27,14 @@ namespace driftlock {
 
 struct RenewalOptions {
   PredictionMode mode = PredictionMode::kShadow;
-  double silence_rate = 1e-3;  // an ordinary silence passes for suspicious once in 1/rate
-  Nanoseconds floor_ns = 50 * kMillisecond;      // a silence so much longer than usual is ordinary
-  Nanoseconds patience_ns = 100 * kMillisecond;  // with each request to renew, at least
+  double silence_rate = 1e-3;  // the share of ordinary silences that may be taken for suspect
+  // A silence may exceed the usual one by at least this much.
+  Nanoseconds floor_ns = 50 * kMillisecond;
+  Nanoseconds patience_ns = 100 * kMillisecond;  // least wait for the answer to a request to renew
   double client_per_second = 1.0;                // requests to renew, to one client
   double total_per_second = 1000.0;
-  // With so many of at least self_clients in doubt at once the node is sick; and with so many
-  // clients none fails before somebody else is heard of.
+  // If this share of at least self_clients clients is suspect at once, the node suspects itself.
+  // With that many clients, none gets kFail until another one has been heard.
   float self_share = 0.5F;
   std::uint32_t self_clients = 8;
   Nanoseconds interval_ns = 25 * kMillisecond;  // between two turns
@@ -41,10 +42,10 @@ struct RenewalOptions {
 
 // What came of an action.
 enum class RenewalOutcome : std::uint8_t {
-  kAnswered,    // heard of before the patience was over
+  kAnswered,    // heard within patience_ns
   kUnanswered,  // so the next step was due
-  kRecovered,   // failing, and heard of before its lease ended: the alarm was false
-  kExpired,     // failing, and its lease ran out: the alarm was right
+  kRecovered,   // heard after kFail and before its lease ended: a false alarm
+  kExpired,     // its lease ran out after kFail: a true alarm
   kGone,        // the session was closed meanwhile
   kDeclined,    // the Engine saw no reason: it holds nothing, or its namespaces want less
 };
@@ -66,18 +67,18 @@ struct RenewalRecord {
 };
 
 struct RenewalSummary {
-  // By action; [1]: rehearsed.
+  // By action; [1] counts dry runs.
   std::array<std::array<std::uint64_t, 2>, kOrderKinds> actions{};
   std::array<std::array<std::uint64_t, kRenewalOutcomes>, kOrderKinds> outcomes{};
   std::uint64_t out_of_budget = 0;
-  std::uint64_t self_suspicions = 0;  // times that it began
-  std::uint64_t pauses = 0;           // the node's own, which are nobody else's silence
+  std::uint64_t self_suspicions = 0;  // how often the node began to suspect itself
+  std::uint64_t pauses = 0;           // of the node itself; they do not count as a client's silence
   std::uint64_t revoked = 0;          // locks that changed hands by `revoke=silent`
   bool self_suspect = false;
   std::array<std::uint32_t, 4> stages{};  // sessions now, by stage
   double term_mean_s = 0.0;               // of the sessions watched
 
-  // Of a node's lcores: all together, and suspect where any is.
+  // Adds another lcore's summary. The node is suspect if any lcore is.
   void add(const RenewalSummary& other);
 };
 
@@ -88,8 +89,8 @@ class RenewalPolicy {
   void set_mode(PredictionMode mode);
   [[nodiscard]] PredictionMode mode() const { return options_.mode; }
 
-  // A look at every session, each interval_ns. send(const SessionOrder&) returns false where the
-  // ring is full; the order is then thought to be lost.
+  // Scans every session; call it each interval_ns. send(const SessionOrder&) returns false if the
+  // ring is full, and the order then counts as lost.
   template <typename Send>
   void turn(const ProfileTable& profiles, Nanoseconds now_ns, const Send& send) {
     begin_turn(now_ns);
@@ -105,7 +106,7 @@ class RenewalPolicy {
     orders_.clear();
     term_orders_.clear();
   }
-  // Of the last scoring, all sessions: who is suspect is asked at the next turn.
+  // Takes the last scores of all sessions. Suspects are asked to renew at the next turn.
   void take_scores(std::span<const ClientScore> scores);
   void take_outcome(const OrderOutcome& outcome, Nanoseconds now_ns);
 
@@ -125,14 +126,14 @@ class RenewalPolicy {
     Nanoseconds lease_end_ns = 0;
     Nanoseconds term_ns = 0;
     Nanoseconds renew_ns = kNever;   // when a seventh of the term is used up
-    Nanoseconds decide_ns = kNever;  // when the silence says something next
+    Nanoseconds decide_ns = kNever;  // the next deadline of this silence
     Nanoseconds acted_ns = 0;        // the last action
-    Nanoseconds asked_ns = 0;        // the first of those unanswered
+    Nanoseconds asked_ns = 0;        // time of the first unanswered request
     TokenBucket budget;
     float answer_us = 0.0F;     // mean time to answer a request
     float slowest_us = 0.0F;    // of the answers since take_conduct()
     float strangeness = 0.0F;   // of the last action
-    float score = 0.0F;         // strangeness by the last scoring, where that was suspect
+    float score = 0.0F;         // strangeness by the last scoring, if that was suspect
     std::uint32_t revoked = 0;  // in this silence
     Stage stage = Stage::kCalm;
     TermKind term = TermKind::kUnknown;
@@ -162,9 +163,9 @@ class RenewalPolicy {
   RenewalSummary summary_;
   Nanoseconds turned_ns_ = kLongAgo;
   std::array<std::uint32_t, 4> counted_{};
-  std::uint32_t watched_ = 0;  // sessions, when somebody was last heard of
+  std::uint32_t watched_ = 0;  // the number of sessions when any client was last heard
   Nanoseconds watched_at_ns_ = 0;
-  Nanoseconds anybody_ns_ = 0;  // somebody was heard of
+  Nanoseconds anybody_ns_ = 0;  // when any client was last heard
   double terms_s_ = 0.0;
 };
 

@@ -18,7 +18,7 @@ struct Conduct {
   std::uint8_t never_renews = 0;
 };
 
-// Means are of log2 ns, and 0 where there is nothing to take them of.
+// Means are of log2 ns, and 0 if there were no values.
 struct ClientSample {
   std::uint64_t session_id = 0;
   std::uint64_t client_id = 0;

@@ -13,14 +13,14 @@ struct ClientScore {
   std::uint32_t index = 0;            // of the session, at its lcore
   float score = 0.0F;                 // 0: as usual; 0.9: at the threshold; below 1
   Feature cause = Feature::kSilence;  // with the most evidence
-  float strangeness = 0.0F;           // -ln P(a scoring of an ordinary client finds as much)
+  float strangeness = 0.0F;           // -ln P(an ordinary client scores as high)
   bool suspect = false;
   bool warming = true;  // too few samples to say more than that it is silent
   Trend trend{};        // of the cause; of silence only since_ns
   Conduct conduct{};
 };
 
-// An alarm does not flicker: it lasts down to half of the threshold.
+// Hysteresis: an alarm lasts until the score falls below half the threshold.
 [[nodiscard]] inline bool is_alarming(float strangeness, float threshold, bool was) {
   return strangeness >= (was ? 0.5F : 1.0F) * threshold;
 }

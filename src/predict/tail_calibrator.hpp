@@ -23,11 +23,11 @@ class TailCalibrator {
 
   // -ln P(an ordinary score is as high); rises with the score without end. 0 before the first fit.
   [[nodiscard]] double strangeness(double score) const;
-  // True where enough scores are known to speak of such a rate: kTailReach / rate of them.
+  // Whether enough scores are known to estimate `rate`: kTailReach / rate of them.
   [[nodiscard]] bool reaches(double rate) const {
     return static_cast<double>(known()) * rate >= kTailReach;
   }
-  // True where the score is among the highest share `rate` of ordinary ones.
+  // True if the score is among the highest share `rate` of ordinary ones.
   [[nodiscard]] bool alarm(double score, double rate) const;
 
   [[nodiscard]] std::size_t known() const { return scores_.size(); }
@@ -41,7 +41,7 @@ class TailCalibrator {
  private:
   struct Known {
     double score = 0.0;
-    std::uint64_t number = 0;  // in the order learnt
+    std::uint64_t number = 0;  // in the order learned
   };
 
   void drop_after_drift();

@@ -23,13 +23,13 @@ class AccessRules {
  public:
   struct Range {
     std::uint16_t first = 0;
-    std::uint16_t last = 0;  // the last one that belongs to it
+    std::uint16_t last = 0;  // inclusive
     Access access = Access::kNone;
   };
   static constexpr std::size_t kRangesMax = 64;  // they are searched one by one
 
   AccessRules() = default;  // any lock, everywhere
-  // These, and nothing else. Where ranges overlap the greatest access holds.
+  // Allows only these ranges. Where they overlap, the greatest access applies.
   explicit AccessRules(std::vector<Range> ranges) : restricted_(true), ranges_(std::move(ranges)) {
     DRIFTLOCK_ASSERT(ranges_.size() <= kRangesMax);
   }

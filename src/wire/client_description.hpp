@@ -14,15 +14,15 @@ namespace driftlock {
 
 struct ClientDescription {
   std::string host;
-  std::string process;  // its number there
+  std::string process;  // process id on that host
   std::string program;
-  std::string text;  // of the program's own, or of whoever has started it
+  std::string text;  // free text from the program or its user
 
   [[nodiscard]] bool empty() const {
     return host.empty() && process.empty() && program.empty() && text.empty();
   }
 
-  // No longer than a node takes: the own text comes first, and what does not fit is cut off.
+  // Truncated to the length that a node accepts; `text` comes first.
   [[nodiscard]] std::string lines() const {
     std::string all;
     for (const auto& [name, value] : {std::pair<const char*, const std::string&>{"text", text},

@@ -11,11 +11,11 @@ namespace driftlock {
 using Ipv6Address = std::array<std::uint8_t, 16>;  // in network byte order
 inline constexpr Ipv6Address kNoIpv6{};
 
-// It has an address of one family; the other is zero.
+// An endpoint has an address of one family; the other address is zero.
 struct Endpoint {
   std::uint32_t ipv4 = 0;  // in host byte order
   std::uint16_t udp_port = 0;
-  // The way back, which only the port reads: the sender's MAC address where the port builds frames,
+  // The way back, which only the port reads: the sender's MAC address if the port builds frames,
   // else which of the machine's addresses was asked (hw/net/local_addresses.hpp).
   std::array<std::uint8_t, 6> mac{};
   Ipv6Address ipv6{};
@@ -36,7 +36,7 @@ struct HostAddresses {
   std::uint32_t ipv4 = 0;
   Ipv6Address ipv6{};
 
-  // By IPv4 where it has both.
+  // By IPv4 if it has both.
   [[nodiscard]] Endpoint at(std::uint16_t udp_port) const {
     return {ipv4, udp_port, {}, ipv4 != 0 ? kNoIpv6 : ipv6};
   }
@@ -44,7 +44,7 @@ struct HostAddresses {
   friend bool operator==(const HostAddresses&, const HostAddresses&) = default;
 };
 
-// Of wire::endpoint_word().
+// The inverse of wire::endpoint_word().
 inline Endpoint endpoint_of(std::uint64_t word) {
   return {static_cast<std::uint32_t>(word >> 16), static_cast<std::uint16_t>(word & 0xFFFF), {}};
 }

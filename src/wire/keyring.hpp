@@ -1,6 +1,6 @@
 // Keyring: the long-term keys of the clients that may open a session, and what each may lock. The
 // lcore reads it, and nobody changes it meanwhile: a new one takes its place between two bursts.
-// Every client has a place in it, by which others keep what they know of it; a client that is
+// Every client has a fixed place in it, which indexes other per-client tables; a client that is
 // withdrawn leaves its place empty.
 #pragma once
 
@@ -32,7 +32,7 @@ struct ClientKey {
   SecretKey key;
   AccessRules access{};
   ClientQuotas quotas{};
-  std::vector<SecretKey> former_keys{};  // a node takes these, too
+  std::vector<SecretKey> former_keys{};  // a node also accepts these
   std::string service{};                 // that `key` is bound to; empty: none
   bool encrypt = false;
 };
@@ -50,7 +50,7 @@ class Keyring {
     finish();
   }
 
-  // Null where no such client is known.
+  // Null if no such client is known.
   [[nodiscard]] const SecretKey* find(std::uint64_t client_id) const {
     const auto entry = lower_bound(client_id);
     const bool known = entry != entries_.end() && entry->id == client_id && entry->key;
@@ -84,29 +84,29 @@ class Keyring {
     return entry_of(client_id).access.allow_somewhere(Access::kRead);
   }
 
-  // Whether anybody may do less than everything: while nobody is, allows() need not be asked.
+  // Whether any client has restricted rights. If none has, allows() can be skipped.
   [[nodiscard]] bool restricts() const { return restricts_; }
-  // Of a client that is known, or has been.
+  // The client must be known or withdrawn.
   [[nodiscard]] bool allows(std::uint64_t client_id, std::uint16_t namespace_id,
                             Access wanted) const {
     return entry_of(client_id).access.allow(namespace_id, wanted);
   }
 
-  // Whether anybody has quotas: while nobody has, they need not be asked for.
+  // Whether any client has quotas. If none has, quota checks can be skipped.
   [[nodiscard]] bool limits() const { return limits_; }
-  // Of a client that is known, or has been.
+  // The client must be known or withdrawn.
   [[nodiscard]] const ClientQuotas& quotas(std::uint64_t client_id) const {
     return entry_of(client_id).quotas;
   }
 
-  // Place, below places(), of a client that is known, or has been.
+  // The place, below places(), of a known or withdrawn client.
   [[nodiscard]] std::size_t position(std::uint64_t client_id) const {
     return entry_of(client_id).place;
   }
   [[nodiscard]] std::size_t places() const { return places_; }
 
-  // The keyring to take this one's place: who is in both keeps its place. Nothing where there are
-  // not places enough.
+  // Builds the next keyring; existing clients keep their places. Nothing if there are too few
+  // places.
   [[nodiscard]] std::optional<Keyring> succeeded_by(const std::vector<ClientKey>& keys) const {
     Keyring next = *this;
     for (Entry& entry : next.entries_) entry.key.reset();

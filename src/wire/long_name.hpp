@@ -13,7 +13,7 @@ namespace driftlock {
 
 inline constexpr std::size_t kNameBytesMax = 1024;
 
-// The name itself where it fits a key; else its beginning, "~" and a digest of all of it.
+// The name itself if it fits a key; else its beginning, "~" and a digest of all of it.
 [[nodiscard]] std::string key_of_name(std::string_view name);
 
 }  // namespace driftlock

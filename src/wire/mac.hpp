@@ -1,6 +1,6 @@
 // The datagram's authenticator: HighwayHash-128 under a 256-bit key (J. Alakuijala, B. Cox, J.
 // Wassenberg, "Fast keyed hash/pseudo-random function using SIMD multiply and permute", 2016), and
-// the derivation of a session's key by keyed BLAKE2b-256 (RFC 7693). Both are libraries';
+// the derivation of a session's key by keyed BLAKE2b-256 (RFC 7693). Both come from libraries;
 // docs/decisions.md says why.
 #pragma once
 
@@ -23,10 +23,10 @@ using Mac = wire::Bytes16;
 
 [[nodiscard]] Mac compute_mac(const SecretKey& key, std::span<const std::uint8_t> message);
 
-// Takes the same time wherever the two differ.
+// Compares in constant time.
 [[nodiscard]] bool equal_mac(const Mac& a, const Mac& b);
 
-// Over the whole datagram but its last 16 bytes, which hold the MAC.
+// The MAC covers the whole datagram except its last 16 bytes, which store it.
 void sign_datagram(const SecretKey& key, std::span<std::uint8_t> datagram);
 [[nodiscard]] bool verify_datagram(const SecretKey& key, std::span<const std::uint8_t> datagram);
 
@@ -39,7 +39,7 @@ void sign_datagram(const SecretKey& key, std::span<std::uint8_t> datagram);
 // A key for another purpose: BLAKE2b-256(key, label | detail).
 [[nodiscard]] SecretKey derive_key(const SecretKey& key, std::string_view label,
                                    std::span<const std::uint8_t> detail = {});
-// Tells keys apart, and nothing else about them.
+// Identifies a key without revealing it.
 [[nodiscard]] std::uint64_t fingerprint(const SecretKey& key);
 
 }  // namespace driftlock

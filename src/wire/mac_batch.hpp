@@ -1,6 +1,6 @@
 // MACs side by side. HighwayHash waits for its own multiplications most of the time; independent
 // messages in one instruction stream fill those waits: four with AVX2, eight with AVX-512, which
-// also takes two in one register. Same results as compute_mac(), which does the work where the
+// also takes two in one register. Same results as compute_mac(), which does the work if the
 // processor has neither.
 #pragma once
 
@@ -15,8 +15,8 @@ namespace driftlock {
 inline constexpr std::size_t kMacLanes = 8;
 inline constexpr std::size_t kMacLanesHalf = kMacLanes / 2;
 
-// Every datagram that has a MAC leaves so many bytes past HighwayHash's whole packets: messages of
-// other lengths are computed one by one.
+// Every signed datagram is whole HighwayHash packets plus kMacRestBytes. Messages of other lengths
+// are hashed one by one.
 inline constexpr std::size_t kMacPacketBytes = 32;
 inline constexpr std::size_t kMacRestBytes = 16;
 static_assert((wire::datagram_bytes(1) - wire::kMacBytes) % kMacPacketBytes == kMacRestBytes &&
@@ -56,7 +56,8 @@ class MacBatch {
       done_(indices_[0], compute_mac(*jobs_[0].key, {jobs_[0].message, length_}));
     } else {
       const std::size_t lanes = count_ <= kMacLanesHalf ? kMacLanesHalf : kMacLanes;
-      for (std::size_t i = count_; i < lanes; ++i) jobs_[i] = jobs_[0];  // computed for nothing
+      // Padding lanes; their results are unused.
+      for (std::size_t i = count_; i < lanes; ++i) jobs_[i] = jobs_[0];
       std::array<Mac, kMacLanes> macs;
       compute_macs(jobs_, lanes, length_, macs);
       for (std::size_t i = 0; i < count_; ++i) done_(indices_[i], macs[i]);
@@ -66,7 +67,7 @@ class MacBatch {
 
  private:
   Done done_;
-  // Below count_.
+  // Only the first count_ are valid.
   std::array<MacJob, kMacLanes> jobs_;
   std::array<std::size_t, kMacLanes> indices_;
   std::size_t count_ = 0;

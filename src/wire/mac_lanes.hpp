@@ -1,7 +1,7 @@
 // HighwayHash-128 as docs/protocol.md writes it down, of several messages side by side: four states
 // abreast, each in registers that hold Words::kMessages messages. Only for the translation units
-// that are built for such registers; their Words are their own, so that nothing instantiated here
-// comes to be used where the processor has none.
+// that are built for such registers; each has a private Words type, so that no instantiation is
+// linked into code for other processors.
 #pragma once
 
 #include <immintrin.h>
@@ -14,8 +14,8 @@
 
 namespace driftlock {
 
-// Words: a register and what is done with it. of(each) puts each(i), 256 bits, in the place of
-// message i.
+// Words: a register and what is done with it. of(each) puts each(i), 256 bits, in place of message
+// i.
 template <typename Words>
 class HashLanes {
  public:
@@ -33,7 +33,7 @@ class HashLanes {
     update(Words::of([&](std::size_t i) { return load(jobs[i].message + offset); }));
   }
 
-  // kMacRestBytes of them: as a packet whose last four bytes repeat theirs.
+  // Adds the last kMacRestBytes, padded to a packet that ends with a copy of their last four bytes.
   void add_rest(const MacJob* jobs, std::size_t offset) {
     constexpr std::uint64_t kRest = kMacRestBytes << 32 | kMacRestBytes;
     v0_ = Words::add(v0_, all(kRest, kRest, kRest, kRest));
@@ -83,7 +83,7 @@ class HashLanes {
   Register mul1_;
 };
 
-// Of 4 * Words::kMessages messages. Named states, not an array: the compiler keeps them in
+// Hashes 4 * Words::kMessages messages. Named states, not an array: the compiler keeps them in
 // registers.
 template <typename Words>
 void compute_macs_in(const MacJob* jobs, std::size_t length, Mac* macs) {

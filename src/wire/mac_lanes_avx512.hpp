@@ -8,7 +8,7 @@
 
 namespace driftlock {
 
-// Of kMacLanes messages, whose length leaves kMacRestBytes past whole packets.
+// Hashes kMacLanes messages, whose length leaves kMacRestBytes past whole packets.
 void compute_macs_avx512(const MacJob* jobs, std::size_t length, Mac* macs);
 
 }  // namespace driftlock

@@ -1,5 +1,5 @@
-// The map of slots as runs with one owner and epoch: mostly one datagram in the place of six. After
-// a failure every client fetches it at once. docs/protocol.md, "Slots".
+// The slot map, run-length encoded by owner and epoch: usually one datagram instead of six. After a
+// failure every client fetches it at once. docs/protocol.md, "Slots".
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ inline constexpr std::uint8_t kInRuns = 2;
 
 // Returns how many bytes of `out` it has taken; 0 if they do not suffice.
 [[nodiscard]] std::size_t pack_map(std::span<const std::uint8_t> map, std::span<std::uint8_t> out);
-// Leaves a map alone that is not in runs. False if it is malformed.
+// Expands a map that is in runs, and leaves any other unchanged. False if it is malformed.
 [[nodiscard]] bool unpack_map(std::vector<std::uint8_t>& map);
 
 }  // namespace driftlock::wire

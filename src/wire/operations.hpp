@@ -1,6 +1,6 @@
-// The table of operations: all that engine, fast path, backlog and clients have to know of one
-// beyond what it does. A new operation is a number and a row here, its record in requests.hpp, and
-// its place in Engine::serve(), or in Engine::tell() where it changes nothing.
+// The table of operations: the properties that the engine, fast path, backlog and clients look up.
+// A new operation is a number and a row here, its record in requests.hpp, and its place in
+// Engine::serve(), or in Engine::tell() if it changes nothing.
 #pragma once
 
 #include <algorithm>
@@ -16,46 +16,46 @@ enum class Op : std::uint8_t {
   kRenew = 2,  // extend the lease of the session and so of all its locks
   kAcquire = 3,
   kRelease = 4,
-  kQuery = 5,          // the state of one lock; needs no slot
-  kTime = 6,           // the node's clock; needs no slot
+  kQuery = 5,          // the state of one lock; needs no request slot
+  kTime = 6,           // the node's clock; needs no request slot
   kClose = 7,          // end the session: every lock is released, every wait ends
   kCancel = 8,         // give up the acquire sent in another slot, whether it has arrived or not
   kConvert = 9,        // change the mode of a reader-writer lock that is held
   kAcquireGroup = 10,  // several locks, all or nothing; takes several records (GroupKey)
-  kReclaim = 11,       // after a restart: take up again, by its ticket, a lock that is still held
+  kReclaim = 11,       // after a restart: reclaim a held lock by its ticket
   kMore = 12,          // further bytes of the record before
-  kAskRenewal = 13,    // pushed by the node: renew now, so that it knows you live
+  kAskRenewal = 13,    // pushed by the node: renew now, to show that the client is alive
   // Push: a lock granted early, named by a further record. Request: it is in use; keep it.
   kAdvance = 14,
-  // Push: a lock granted early is wanted back. Request: it is given back unused.
+  // Push: a lock granted early is recalled. Request: it is given back unused.
   kRecall = 15,
-  kProbeReport = 16,      // what a client host's probe has seen of one session (ProbeReport)
-  kSlotMap = 17,          // in a cluster: a part of the map of slots; needs no slot
-  kHeld = 18,             // the locks that the client's key holds (HeldRecord); needs no slot
-  kDescribe = 19,         // who the client is, or a lock's full name, for people; needs no slot
-  kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no slot
+  kProbeReport = 16,  // what a client host's probe has seen of one session (ProbeReport)
+  kSlotMap = 17,      // in a cluster: a part of the map of slots; needs no request slot
+  kHeld = 18,         // the locks that the client's key holds (HeldRecord); needs no request slot
+  kDescribe = 19,     // who the client is, or a lock's full name, for people; needs no request slot
+  kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no request slot
 };
 inline constexpr std::size_t kOpCount = 21;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
-  kUnstated,  // no row may leave it so
+  kUnstated,  // invalid in a row
   kNone,      // it concerns only what the client has already
   kWatch,
   kByMember,  // kByMode, for each lock of a group
   kByMode,    // to read for a shared lock, else to write
-  kToRaise,   // to write, unless some of the lock is given up, which is never refused
+  kToRaise,   // write access, except for a downgrade, which is never refused
 };
 
 struct OperationRow {
   Op op = Op::kNone;
   const char* name = "";    // in metrics and messages
   bool uses_slot = false;   // sent in a request slot, numbered there, and acted on once
-  bool names_lock = false;  // by namespace and key: served by who owns the lock's slot
+  bool names_lock = false;  // by namespace and key; served by the owner of the lock's slot
   bool names_hold = false;  // by its token, as HoldFields has it
   bool may_wait = false;    // may be answered kQueued, and occupies its request slot until granted
   bool is_upkeep = false;   // keeps or ends what is held: goes before new work on a busy node
-  bool takes_more = false;  // records of op kMore follow, so many as its first own byte says
+  bool takes_more = false;  // kMore records follow; its first own byte has their number
   Right right = Right::kUnstated;
 };
 
@@ -80,7 +80,7 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .names_hold = true,
      .is_upkeep = true,
      .right = Right::kNone},
-    // With records that follow it tells who they are, too.
+    // If further records follow, the answer also lists holders and waiters.
     {.op = Op::kQuery,
      .name = "query",
      .names_lock = true,
@@ -150,7 +150,7 @@ static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::r
 
 namespace operations_internal {
 
-// One bit for each operation of which `member` is true: the lcore asks for every record.
+// A bit mask of the operations for which `member` is true; the lcore tests it for every record.
 constexpr std::uint32_t mask(bool OperationRow::*member) {
   static_assert(kOpCount <= 32);
   std::uint32_t bits = 0;
@@ -169,7 +169,7 @@ constexpr bool is(Op op) {
 
 }  // namespace operations_internal
 
-// False for a number that is no operation's.
+// False for an unknown operation.
 constexpr bool uses_slot(Op op) {
   return operations_internal::is<&OperationRow::uses_slot>(op);
 }

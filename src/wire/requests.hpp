@@ -21,7 +21,7 @@ struct [[gnu::packed, gnu::may_alias]] RequestHead {
   Mode mode = Mode::kExclusive;  // acquire, convert, reclaim
   std::uint32_t sequence = 0;    // the slot's last sequence number + 1; a repeat keeps its own
   std::uint16_t namespace_id = 0;
-  std::uint8_t key_length = 0;  // 1 to 64 where the operation names a lock
+  std::uint8_t key_length = 0;  // 1 to 64 if the operation names a lock
 };
 struct [[gnu::packed, gnu::may_alias]] RequestKey {
   std::array<std::uint8_t, kKeyBytesMax> key{};  // bytes past key_length are 0
@@ -57,7 +57,8 @@ struct [[gnu::packed, gnu::may_alias]] AcquireFields {
   std::uint16_t permits = 0;      // semaphore: how many are wanted
   std::uint16_t permits_max = 0;  // semaphore: its size N
   std::uint64_t wait_ns = 0;      // 0 = try
-  // By the client's clock, as it expects; 0 = not stated. With kWaitedBefore: since when it waits.
+  // The expected release time by the client's clock; 0 = not stated. With kWaitedBefore: when the
+  // wait began.
   std::int64_t predicted_release_ns = 0;
 };
 struct [[gnu::packed, gnu::may_alias]] AcquireGroupFields {
@@ -92,7 +93,7 @@ struct [[gnu::packed, gnu::may_alias]] RenewFields {
   std::uint64_t heard_loss = 0;  // the token that the last renewal answered; see kHearsLosses
 };
 struct [[gnu::packed, gnu::may_alias]] CancelFields {
-  std::uint8_t other_slot = 0;  // of what is given up
+  std::uint8_t other_slot = 0;  // request slot of the operation to cancel
   std::uint32_t reserved = 0;
   std::uint64_t other_sequence = 0;
   std::uint64_t reserved_end = 0;
@@ -124,7 +125,7 @@ using PageRequest = RequestFor<Op::kNone, PageFields>;  // slot map, held, query
 static_assert(sizeof(Request) == kRecordBytes && std::is_trivially_copyable_v<Request>);
 static_assert(sizeof(AcquireRequest) == kRecordBytes && alignof(AcquireRequest) == 1);
 
-// The same record as that of another operation.
+// Reinterprets a record as that of another operation.
 template <typename To, typename From>
 [[nodiscard]] To& as(From& record) {
   static_assert(sizeof(To) == kRecordBytes && sizeof(From) == kRecordBytes);
@@ -150,10 +151,10 @@ struct [[gnu::packed, gnu::may_alias]] HeldRecord {
   std::uint64_t token = 0;
   std::uint64_t session_id = 0;
   std::int64_t lease_end_ns = 0;
-  std::uint16_t permits = 0;      // of the lock's permits_max; a reader-writer lock has 65535, of
-  std::uint16_t permits_max = 0;  // which shared takes one
+  std::uint16_t permits = 0;      // out of permits_max; a shared hold takes one
+  std::uint16_t permits_max = 0;  // 65535 for a reader-writer lock
   std::uint16_t namespace_id = 0;
-  std::uint8_t key_length = 0;  // 0: no lock, nor in the records that follow
+  std::uint8_t key_length = 0;  // 0: the list ends here
   std::array<std::uint8_t, kKeyBytesMax> key{};
 };
 static_assert(sizeof(HeldRecord) == sizeof(More::body));
@@ -164,7 +165,7 @@ enum class ClaimantKind : std::uint8_t {
   kHolds = 1,
   kWaits = 2,
   kKeptForGroup = 3,  // it waits for the other locks of a group, and nobody else gets this one
-  kGrantedEarly = 4,  // and not known to be used
+  kGrantedEarly = 4,  // an early grant that is not known to be used
 };
 struct [[gnu::packed]] ClaimantRecord {
   ClaimantKind kind = ClaimantKind::kNone;
@@ -172,12 +173,12 @@ struct [[gnu::packed]] ClaimantRecord {
   std::uint16_t permits = 0;
   std::uint64_t client_id = 0;
   std::uint64_t session_id = 0;
-  std::uint64_t token = 0;        // holder
-  std::int64_t lease_end_ns = 0;  // holder
-  std::uint32_t since_ms = 0;     // it has held, or waited
+  std::uint64_t token = 0;        // holders only
+  std::int64_t lease_end_ns = 0;  // holders only
+  std::uint32_t since_ms = 0;     // how long it has held or waited
   std::uint32_t ipv4 = 0;         // where its session's last request came from
   std::uint16_t udp_port = 0;
-  Bytes16 ipv6{};  // where `ipv4` is 0
+  Bytes16 ipv6{};  // if `ipv4` is 0
 };
 static_assert(sizeof(ClaimantRecord) == 62 && std::is_trivially_copyable_v<ClaimantRecord>);
 inline constexpr std::size_t kDescriptionBytesMax = 240;
@@ -193,11 +194,11 @@ inline constexpr std::uint8_t kHeldNoMore = 4;
 // Acquire and group: a separate hold, which excludes the session's other holds as it excludes other
 // clients. The node must offer kSeparateHolds.
 inline constexpr std::uint8_t kOwnHold = 8;
-// Acquire and group: it has waited before, at the node's last incarnation. `predicted_release_ns`
-// says since when, by the node's clock: it comes before those who came later.
+// Acquire and group: the wait began at the node's previous incarnation, at `predicted_release_ns`
+// by the node's clock. It is queued ahead of later arrivals.
 inline constexpr std::uint8_t kWaitedBefore = 16;
 // Group: the first 64 bytes of its names are in this record's key, so that the largest group fits
-// kOpsSentMax records. Where the node offers kPacksGroups.
+// kOpsSentMax records. The node must offer kPacksGroups.
 inline constexpr std::uint8_t kNamesInKey = 32;
 // Release: the client takes an early grant of this lock, in the answer's token and ticket.
 inline constexpr std::uint8_t kGrantAgain = 64;

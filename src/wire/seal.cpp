@@ -20,7 +20,7 @@ const std::uint8_t* bytes_of(const SecretKey& key) {
   return reinterpret_cast<const std::uint8_t*>(key.words.data());
 }
 
-// The kind tells the two directions apart; the time, numbers that have wrapped.
+// The kind distinguishes the two directions, and the time distinguishes wrapped numbers.
 Nonce nonce_of(std::span<const std::uint8_t> datagram) {
   Nonce nonce{datagram[offsetof(wire::Header, kind)]};
   std::memcpy(&nonce[1], &datagram[kNumberAt], kNumberBytes);

@@ -1,5 +1,5 @@
-// Encrypted datagrams: ChaCha20-Poly1305 (RFC 8439) in place of the MAC, under a key that an X25519
-// exchange (RFC 7748) has gone into. All of it is libsodium's. docs/protocol.md, "Encryption".
+// Encrypted datagrams: ChaCha20-Poly1305 (RFC 8439) in place of the MAC, under a key derived from
+// an X25519 exchange (RFC 7748). Both come from libsodium. docs/protocol.md, "Encryption".
 #pragma once
 
 #include <array>
@@ -14,10 +14,10 @@ namespace driftlock {
 // The header and the head of the first record stay readable, for the backlog and the probe.
 inline constexpr std::size_t kClearBytes = sizeof(wire::Header) + 8;
 
-// `number` is another for each datagram of this sender under this key. Its low 40 bits take the
+// `number` must differ for each datagram of this sender under this key. Its low 40 bits take the
 // place of the header's status and epoch.
 void seal_datagram(const SecretKey& key, std::uint64_t number, std::span<std::uint8_t> datagram);
-// In place. Where it is not genuine, all behind kClearBytes is undefined.
+// Decrypts in place. If authentication fails, the bytes after kClearBytes are undefined.
 [[nodiscard]] bool unseal_datagram(const SecretKey& key, std::span<std::uint8_t> datagram);
 
 using PublicKey = std::array<std::uint8_t, 32>;
@@ -27,8 +27,8 @@ class KeyShare {
  public:
   explicit KeyShare(const SecretKey& secret);
   [[nodiscard]] const PublicKey& public_key() const { return public_; }
-  // The key of an encrypted session, from the one that it would have had otherwise. Nothing if
-  // the other side's key is one that yields no secret.
+  // Derives an encrypted session's key from its plain `session_key`. Nothing if the peer's public
+  // key yields no shared secret.
   [[nodiscard]] std::optional<SecretKey> agree(const SecretKey& session_key,
                                                const PublicKey& other) const;
 

@@ -1,6 +1,6 @@
-// Slots: what ownership in a cluster is counted in. A lock's slot is a public hash of its name, the
-// same for every client and node: low 10 bits of XXH3-64, seed 0, over namespace id (little-endian)
-// and key. (The table's own hash is secret and another one.)
+// Slots: the unit of ownership in a cluster. A lock's slot is a public hash of its name, the same
+// for every client and node: low 10 bits of XXH3-64, seed 0, over namespace id (little-endian) and
+// key. (The lock table uses a different, secret hash.)
 #pragma once
 
 #include <algorithm>

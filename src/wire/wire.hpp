@@ -5,7 +5,7 @@
 //
 // A reply carries as many records as its request, so that it is never longer. Every record is
 // answered in its place. All instants are TAI nanoseconds, all durations nanoseconds, unless a name
-// says else.
+// says otherwise.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ inline constexpr std::size_t kRecordBytes = 96;
 inline constexpr std::size_t kKeyBytesMax = 64;
 inline constexpr std::size_t kOpsMax =
     14;  // 48 + 14 * 96 + 16 = 1408 bytes: fits an Ethernet frame
-// What a sender keeps to: 1216 bytes pass a link of MTU 1280, over IPv6 too.
+// The limit for senders: 1216 bytes fit an MTU of 1280, over IPv6 too.
 inline constexpr std::size_t kOpsSentMax = 12;
 inline constexpr std::size_t kSlotsMax = 64;
 inline constexpr std::uint8_t kNoSlot = 0xFF;
@@ -74,7 +74,7 @@ enum class Status : std::uint8_t {
   kDeadlock = 21,    // convert: another holder waits for the same upgrade already
   kQuota = 22,       // the namespace's or the client's share is used up
   kWrongOwner = 23,  // in a cluster: another node serves this lock's slot, or nobody does just now
-  kMoving = 24,      // in a cluster: the slot is being handed over; at once again, there or here
+  kMoving = 24,      // in a cluster: the slot is being handed over; retry at once
 };
 inline constexpr std::size_t kStatusCount = 25;
 
@@ -97,7 +97,7 @@ struct [[gnu::packed, gnu::may_alias]] Header {
 };
 static_assert(sizeof(Header) == 48 && std::is_trivially_copyable_v<Header>);
 
-// Open: locks may be granted to this session in advance.
+// Open: the session accepts early grants.
 inline constexpr std::uint8_t kTakesAdvances = 1;
 
 // The answer to one operation, 96 bytes.
@@ -120,7 +120,8 @@ struct [[gnu::packed, gnu::may_alias]] Reply {
   std::uint64_t sigma_ns = 0;              // time: statistical, one standard deviation
   std::int64_t clock_residual_ns = 0;      // release: client's clock against the node's
   std::int64_t behaviour_residual_ns = 0;  // release: held longer (+) or shorter than predicted
-  std::uint64_t ticket = 0;  // acquire, reclaim: what proves the grant to the node's next life
+  // Acquire, reclaim: what proves the grant to the node's next incarnation.
+  std::uint64_t ticket = 0;
   std::uint32_t wait_forecast_us = 0;  // queued: how long the wait is expected to take; 0 = unknown
   std::uint32_t map_version = 0;       // in a cluster: of the node's map of slots
 };
@@ -134,13 +135,14 @@ struct [[gnu::packed]] OpenRequest {
   std::uint8_t flags = 0;  // kTakesAdvances, kFixedTerm, kHearsLosses
   std::uint8_t slots = 1;  // wanted, 1 to kSlotsMax
   std::uint8_t reserved0 = 0;
-  // If the session ends by its lease, its locks stay taken so much longer; kLockDelayMsMax at most.
+  // Extra time for which the locks stay taken if the lease expires; at most kLockDelayMsMax.
   std::uint32_t lock_delay_ms = 0;
   Bytes16 client_nonce{};  // random; the same in every repeat of this open
   Bytes16 cookie{};
   std::int64_t term_ns = 0;  // lease term wanted; 0 = the node's default
   std::array<std::uint8_t, 32> reserved{};
-  // kWithPass: for the owner of this slot under this epoch alone, at about this time of its clock.
+  // kWithPass: the open is valid only at the owner of this slot and epoch, near this time on its
+  // clock.
   std::uint16_t pass_slot = 0;
   std::uint16_t reserved1 = 0;
   std::uint32_t pass_epoch = 0;
@@ -149,10 +151,10 @@ struct [[gnu::packed]] OpenRequest {
 static_assert(sizeof(OpenRequest) == kRecordBytes);
 
 // Open: the term is as asked, no shorter and no longer, and nobody will answer kAskRenewal: for a
-// lock that is held beyond its program's life.
+// lock that outlives its program.
 inline constexpr std::uint8_t kFixedTerm = 2;
-// Open: a renewal's answer tells in its token a hold that was taken from the session, again and
-// again until the next renewal says that it was heard: the notice of it may have been lost.
+// Open: each renewal's answer reports the token of a revoked hold until a renewal acknowledges it,
+// because the push may have been lost.
 inline constexpr std::uint8_t kHearsLosses = 4;
 // Open: the session is to be encrypted; the record has a public key (seal.hpp).
 inline constexpr std::uint8_t kEncrypted = 8;
@@ -177,11 +179,11 @@ struct [[gnu::packed]] OpenReply {
   PassProof pass{};
 };
 inline constexpr std::uint32_t kSeparateHolds = 1;
-// Takes descriptions, and tells them to who asks about a lock.
+// The node stores descriptions and includes them in answers to queries.
 inline constexpr std::uint32_t kNamesClients = 2;
 inline constexpr std::uint32_t kPacksGroups = 4;   // takes kNamesInKey
 inline constexpr std::uint32_t kEncrypts = 8;      // this session; the record has a public key
-inline constexpr std::uint32_t kGivesPasses = 16;  // and takes them; the record has one
+inline constexpr std::uint32_t kGivesPasses = 16;  // issues and accepts passes; the record has one
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.
@@ -245,14 +247,14 @@ void store(std::uint8_t* to, const T& value) {
   static_assert(std::is_trivially_copyable_v<T>);
   std::memcpy(to, &value, sizeof(T));
 }
-// A header or record to be written where it lies, field by field: building it elsewhere and copying
-// it in would have the processor wait for its own narrow stores. (These types may alias.)
+// A header or record to write in place, field by field. Copying in a temporary would stall store
+// forwarding. (These types may alias.)
 template <typename T>
 [[nodiscard]] T& overlay(std::uint8_t* bytes) {
   static_assert(std::is_same_v<T, Header> || std::is_same_v<T, Reply>);
   return *reinterpret_cast<T*>(bytes);
 }
-// One to be read where it lies, of which few fields are wanted.
+// A header or record to read in place, if only a few fields are needed.
 template <typename T>
 [[nodiscard]] const T& view(const std::uint8_t* bytes) {
   static_assert(alignof(T) == 1 && std::is_trivially_copyable_v<T>);

@@ -16,9 +16,9 @@ std::optional<LeaseHorizon> HorizonPlan::look(const LeaseHorizon& needed, std::u
   return falls_ ? lower(due, least, surveys) : std::nullopt;
 }
 
-// A long lease that is over, or of a session that holds nothing any more, must keep nobody waiting
-// after a crash. The engines are told first; whatever they had promised before that is in their
-// next surveys, and then the disk may say less.
+// Lowers the horizon, so that a long lease that has ended or holds nothing causes no wait after a
+// crash. The engines get the lower horizon first. The disk follows once their next surveys have
+// covered all earlier promises.
 std::optional<LeaseHorizon> HorizonPlan::lower(const LeaseHorizon& due, const LeaseHorizon& least,
                                                std::uint64_t surveys) {
   if (!lowered_by_) {
@@ -30,7 +30,7 @@ std::optional<LeaseHorizon> HorizonPlan::lower(const LeaseHorizon& due, const Le
   if (surveys < *lowered_by_) return std::nullopt;
   lowered_by_.reset();
   if (promised_.covers(least)) return promised_;
-  promised_ = disk_;  // somebody needs it after all
+  promised_ = disk_;  // a session still needs it
   return std::nullopt;
 }
 

@@ -1,9 +1,9 @@
-// HorizonPlan: which lease horizon belongs on the disk, and which the engines may promise up to
-// meanwhile. It is laid down ahead of what is needed, and lowered again when a long lease is over
-// or its holder has nothing any more. Owned by the thread that writes; it does not write itself.
+// HorizonPlan: decides which lease horizon to write to disk, and which one the engines may use
+// meanwhile. The horizon is written ahead of need, and lowered when a long lease ends or its
+// session holds nothing. Owned by the writing thread; it does no I/O itself.
 //
-// Invariant: what engines may promise is never later than what is on the disk, and the disk says
-// less only after every engine has looked through its sessions since it was told to promise less.
+// Invariant: the engines' horizon is never later than the one on disk. The one on disk is lowered
+// only after every engine has scanned its sessions under the lower horizon.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,14 @@ namespace driftlock {
 
 class HorizonPlan {
  public:
-  // One that has less than `least_ns` left of what is needed is laid down `ahead_ns` past that, and
-  // one that is `worth_ns` later than that is lowered.
+  // A horizon less than `least_ns` past the needed one is raised to `ahead_ns` past it. A horizon
+  // `worth_ns` later than that target is lowered.
   struct Steps {
     Nanoseconds ahead_ns = 0;
     Nanoseconds least_ns = 0;
     Nanoseconds worth_ns = 0;
   };
-  // falls: not in a cluster, where others go by what they were told.
+  // `falls`: the horizon may be lowered. False in a cluster, whose other nodes rely on it.
   HorizonPlan(const Steps& steps, const LeaseHorizon& on_disk, bool falls)
       : steps_(steps), falls_(falls), disk_(on_disk), promised_(on_disk), inherited_(on_disk) {}
 
@@ -44,8 +44,9 @@ class HorizonPlan {
   bool falls_;
   LeaseHorizon disk_;
   LeaseHorizon promised_;
-  LeaseHorizon inherited_;                   // from earlier incarnations; never past disk_
-  std::optional<std::uint64_t> lowered_by_;  // the survey that tells what was promised before
+  LeaseHorizon inherited_;  // from earlier incarnations; never past disk_
+  // The first survey that covers all leases from before the lowering.
+  std::optional<std::uint64_t> lowered_by_;
 };
 
 }  // namespace driftlock

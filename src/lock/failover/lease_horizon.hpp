@@ -12,7 +12,7 @@ namespace driftlock {
 
 class LeaseHorizon {
  public:
-  // Where more slots have longer leases, the latest of them counts for all.
+  // If more slots have longer leases, the latest of them counts for all.
   static constexpr std::size_t kSlotsMax = 64;
   struct SlotEnd {
     Nanoseconds end_ns = 0;
@@ -25,7 +25,7 @@ class LeaseHorizon {
 
   [[nodiscard]] Nanoseconds of(std::uint16_t slot) const;
   [[nodiscard]] Nanoseconds of_all() const { return all_ns_; }
-  [[nodiscard]] Nanoseconds last() const;  // of any slot
+  [[nodiscard]] Nanoseconds last() const;  // the latest end in any slot
   [[nodiscard]] std::span<const SlotEnd> longer() const { return {slots_.data(), count_}; }
 
   void raise_all(Nanoseconds end_ns);

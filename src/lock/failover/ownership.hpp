@@ -1,6 +1,6 @@
-// What an engine of a cluster is told of its slots: which to serve, under which epoch, who has the
-// others. Made by the cluster thread, handed to the lcore by a task between two bursts, and left
-// alone until the next one has taken its place.
+// The duties of an engine in a cluster: which slots to serve, under which epoch, and who owns the
+// others. Built by the cluster thread, handed to the lcore by a task between two bursts, and
+// immutable until replaced.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ struct SlotDuty {
   std::uint32_t epoch = 0;
   // Leases of the owners before end here at the latest; reclaims are taken until then.
   Nanoseconds leases_until_tai_ns = kLongAgo;
-  std::uint64_t owner = 0;  // wire::endpoint_word() of who serves it; 0 = nobody known
+  std::uint64_t owner = 0;  // wire::endpoint_word() of the owner; 0 = unknown
 };
 
 struct Duties {
@@ -52,14 +52,14 @@ struct HandedClaim {
   [[nodiscard]] LockKey name() const { return {namespace_id, {key.data(), key_length}}; }
 };
 
-// Of holders taken in: the conversion that gave a hold a newer token may not have been heard of
-// when its lock moved. The latest are remembered; any other such client loses its lock.
+// Maps former tokens of imported holds to current ones: a client may have missed the answer to a
+// conversion when its lock moved. Only the latest are kept; any other such client loses its lock.
 class FormerTokens {
  public:
   void note(std::uint64_t former, std::uint64_t token) {
     if (former != 0) names_[next_++ % names_.size()] = {former, token};
   }
-  // The token that has taken its place, or itself.
+  // The token that replaced `token`, or `token` itself.
   [[nodiscard]] std::uint64_t newest(std::uint64_t token) const {
     const auto found = std::find_if(names_.begin(), names_.end(),
                                     [token](const Name& name) { return name.former == token; });

@@ -1,7 +1,7 @@
 // ReclaimWindow: whom the new owner of some slots waits for, by the roster of their former owner. A
 // session is awaited until its client says that it has reclaimed all, or until its lease must be
 // over; a lock that no awaited session may hold is granted at once. NFSv4.1 ends its grace period
-// so (RFC 8881, section 8.4.2.1).
+// the same way (RFC 8881, section 8.4.2.1).
 //
 // Made by the cluster thread; owned by one lcore from then on, where it allocates nothing.
 #pragma once
@@ -18,7 +18,7 @@
 
 namespace driftlock {
 
-// A client's word that under this map it has reclaimed all that it holds in the slots of an owner.
+// A client's statement that, under this map, it has reclaimed all its locks in one owner's slots.
 struct ReclaimsComplete {
   std::uint64_t client_id = 0;
   std::uint64_t client_life = 0;
@@ -66,16 +66,17 @@ class ReclaimWindows {
   ReclaimWindows(const EngineOptions& options, std::pmr::memory_resource* memory)
       : words_(options.has_standby ? options.sessions.sessions_max : 0, memory) {}
 
-  // Swaps it for the oldest one, or for none: that is the caller's to destroy.
+  // Installs `window`, and leaves in it the evicted oldest window, if any, for the caller to
+  // destroy.
   void open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t sessions_used);
   void take(std::uint32_t session, const ReclaimsComplete& word);
-  // Null if nobody is known to be awaited or not: then all earlier leases are.
+  // The slot's window. Null if there is none; then all earlier leases must run out.
   [[nodiscard]] const ReclaimWindow* of(std::uint16_t slot, std::uint32_t epoch) const;
 
  private:
   std::array<std::unique_ptr<ReclaimWindow>, 8> windows_;
   std::size_t opened_ = 0;
-  std::pmr::vector<ReclaimsComplete> words_;  // by session: they may come before their window
+  std::pmr::vector<ReclaimsComplete> words_;  // by session; they may arrive before their window
 };
 
 }  // namespace driftlock

@@ -64,7 +64,7 @@ std::uint32_t Roster::allow_term(std::uint32_t session, std::uint32_t term_us) {
   if (term_us > line.next_term_us) {
     line.next_term_us = term_us;
     if (line.stage == Stage::kQuiet && ledger_.sessions.at(session).claims.empty()) {
-      line.term_us = term_us;  // it is told with its next lock
+      line.term_us = term_us;  // reported with the session's next lock
     } else {
       make_due(session);
     }

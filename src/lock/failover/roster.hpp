@@ -1,15 +1,15 @@
 // Roster: the sessions that may hold something here, as the other nodes of a cluster are told of
 // them. If this node fails, the next owner of a slot waits for these sessions and for nobody else.
-// Owned by one lcore, but for the two methods that say otherwise.
+// Owned by one lcore, except for the two methods that say otherwise.
 //
 // A session that asks for locks is listed as *busy*: it may hold any lock, so its grants cost
 // nothing. One that has asked for none for a while is *quiet*, and listed with the locks that it
-// holds or waits for: if its client dies with the node, only these wait. Its next grant is put off
-// until the other nodes know that it is busy again. Each time that happens it stays busy twice as
-// long, up to a minute.
+// holds or waits for: if its client dies with the node, only these wait. Its next grant is
+// postponed until the other nodes know that it is busy again. Each time that happens it stays busy
+// twice as long, up to a minute.
 //
-// Invariant: in a slot that is listed, nothing is granted or extended beyond what the confirmed
-// news say; a slot is taken off the list before any lock in it is.
+// Invariant: in a listed slot, nothing is granted or extended beyond what the standbys have
+// confirmed. A slot is unlisted before any of its locks is.
 #pragma once
 
 #include <atomic>
@@ -41,11 +41,11 @@ class Roster {
     line.calm_scans = 0;
     return line.stage == Stage::kBusy || wake(session);
   }
-  // Whether the other nodes know of all that it holds or waits for.
+  // Whether the other nodes know of all that the session holds or waits for.
   [[nodiscard]] bool is_confirmed(std::uint32_t session) const {
     return !is_kept() || lines_[session].stage != Stage::kWaking || is_told(lines_[session]);
   }
-  // The term that it may be given now. A longer one than ever before is told first.
+  // The term that the session may get now. A new longest term is reported to the standbys first.
   [[nodiscard]] std::uint32_t allow_term(std::uint32_t session, std::uint32_t term_us);
   // Whether the slot is listed, or may be with the next news.
   [[nodiscard]] bool vouches_for(std::uint16_t slot) const { return candidates_.slots[slot]; }
@@ -77,14 +77,14 @@ class Roster {
   static constexpr Nanoseconds kScanNs = 100 * kMillisecond;
   enum class Stage : std::uint8_t { kQuiet, kWaking, kBusy };
   struct Line {
-    std::uint64_t news = 0;    // the number of the last that told of it
-    std::uint64_t digest = 0;  // of what a quiet one was listed with
+    std::uint64_t news = 0;    // number of the last news about this session
+    std::uint64_t digest = 0;  // of the locks that a quiet session was listed with
     std::uint32_t term_us = 0;
     std::uint32_t next_term_us = 0;  // listed, and perhaps not confirmed
     std::uint16_t calm_scans = 0;    // since it last asked for a lock
     std::uint8_t wakes = 0;
     Stage stage = Stage::kQuiet;
-    bool due = false;     // to be told of
+    bool due = false;     // must be reported
     bool listed = false;  // by the last news
   };
 

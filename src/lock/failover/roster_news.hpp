@@ -1,5 +1,5 @@
-// What an lcore tells of its roster (roster.hpp), in the order in which it holds: plain values that
-// cross a ring to the cluster thread, and go on to the other nodes.
+// An lcore's roster changes (roster.hpp), in order: plain values that cross a ring to the cluster
+// thread, and go on to the other nodes.
 #pragma once
 
 #include <array>
@@ -16,17 +16,17 @@ namespace driftlock {
 // As many as fit a datagram. A session with more is listed as one that may hold any lock.
 inline constexpr std::size_t kListedLocksMax = 224;
 
-// Whose a session is, and for how long its locks stay taken.
+// A session's client, and how long its locks stay taken.
 struct ListedLease {
   std::uint64_t client_id = 0;
-  std::uint64_t client_life = 0;    // 0: no client speaks in it
+  std::uint64_t client_life = 0;    // 0: the session has no client
   Nanoseconds until_ns = kLongAgo;  // TAI, as it was when listed
-  Nanoseconds term_ns = 0;          // after any later renewal at most; 0: it is renewed no more
-  bool any_lock = false;            // else those that are named, and none where none is
+  Nanoseconds term_ns = 0;          // longest term of any later renewal; 0: no more renewals
+  bool any_lock = false;            // if false, only the named locks
 };
 
 struct SessionNews {
-  std::uint32_t session = 0;  // its place in the table: what was listed there before is over
+  std::uint32_t session = 0;  // index in the session table; replaces any earlier entry there
   ListedLease lease;
   std::uint32_t lock_count = 0;
   std::array<LockPrint, kListedLocksMax> locks{};
@@ -35,13 +35,13 @@ struct SessionNews {
 // The slots in which every lease that may run is that of a listed session.
 struct ListedSlots {
   std::bitset<kSlotCount> slots;
-  std::uint32_t highest_epoch = 0;  // it says nothing of a slot under a higher one
+  std::uint32_t highest_epoch = 0;  // the list does not apply to a slot with a higher epoch
   friend bool operator==(const ListedSlots&, const ListedSlots&) = default;
 };
 
 using RosterNews = std::variant<SessionNews, ListedSlots>;
 
-// The same session where memory may be allocated.
+// A listed session, in a form for threads that may allocate.
 struct RosterEntry {
   ListedLease lease;
   std::vector<LockPrint> locks;

@@ -84,8 +84,9 @@ Nanoseconds SlotOwnership::last_handed_over_end() const {
 }
 
 void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& needed) const {
-  // Their ends are unknown, and must not be written as "never". Until the clock is judged the disk
-  // keeps them; after stop_granting() the next incarnation waits as for an unknown past.
+  // The earlier leases' ends are unknown, and must not be written as "never". Until the clock is
+  // judged the disk keeps them; after stop_granting() the next incarnation waits as for an unknown
+  // past.
   if (stopped_ || set_ahead_before_ns_.load(std::memory_order_relaxed) == kNever) return;
   const Nanoseconds earliest_ns = now.tai.earliest;
   if (ready_after() >= earliest_ns) needed.raise_all(ready_after());
@@ -98,9 +99,9 @@ void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& nee
 void SlotOwnership::write_map(const wire::PageRequest& request, std::span<wire::More> more,
                               wire::Reply& reply) {
   if (duties_ == nullptr) {
-    // One of a cluster has not been told yet.
+    // A cluster node has no duties yet.
     if (options_.clustered) reply.status = Status::kNotReady;
-    if (!options_.clustered) reply.holders = 1;  // serves all
+    if (!options_.clustered) reply.holders = 1;  // a single node serves all slots
     return;
   }
   std::span<const std::uint8_t> bytes = duties_->map_bytes;

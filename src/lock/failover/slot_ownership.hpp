@@ -1,6 +1,6 @@
 // SlotOwnership: which locks this node may serve, whether it may grant them now, and under which
-// tokens. Alone it has every slot for good; in a cluster it is told its duties (ownership.hpp).
-// Owned by one lcore, but for the end of service, which the cluster thread sets.
+// tokens. A single node always has every slot; in a cluster it is told its duties (ownership.hpp).
+// Owned by one lcore, except for the end of service, which the cluster thread sets.
 //
 // Invariant: tokens rise: a new one is higher than every one before it, in any slot that this node
 // has served under the same epoch, and epochs rise with every incarnation and every owner.
@@ -47,7 +47,7 @@ class SlotOwnership {
     if (options_.clustered) return clustered_duty_of_lock(lock);
     return longer_.empty() ? alone_ : lone_duty_of_slot(ledger_.slot_of_lock(lock));
   }
-  // Another has had the slot since its locks were put into the table: they are to be dropped.
+  // Whether the slot has had another owner since its locks entered the table. They must be dropped.
   [[nodiscard]] static bool is_stale(const SlotDuty& duty) { return &duty == &kReturned; }
 
   // In a cluster nothing is served and no lease extended from then on. writer: the cluster thread;
@@ -58,7 +58,7 @@ class SlotOwnership {
   [[nodiscard]] bool owns_anything(const ClockReading& now) const {
     return !options_.clustered || now.tai.latest < serve_until_ns_.load(std::memory_order_relaxed);
   }
-  // Whether a lease of some length can be promised: not before the cluster thread has set how far.
+  // Whether any lease can be promised. False until the cluster thread has set the horizon.
   [[nodiscard]] bool can_promise(const ClockReading& now) const {
     return !options_.clustered ||
            (owns_anything(now) &&
@@ -69,7 +69,7 @@ class SlotOwnership {
   [[nodiscard]] Nanoseconds leases_until(const SlotDuty& duty) const {
     return as_set(duty.leases_until_tai_ns);
   }
-  // Those of earlier incarnations: of any slot.
+  // The latest lease end of earlier incarnations, over all slots.
   [[nodiscard]] Nanoseconds ready_after() const { return as_set(options_.ready_after_tai_ns); }
   void add_leases_before(const ClockReading& now, LeaseHorizon& needed) const;
   // `by_ns` is negative for a step back. In a cluster the lease ends are other nodes', and do not
@@ -78,8 +78,8 @@ class SlotOwnership {
     DRIFTLOCK_MARK("clock-set-back", by_ns < 0);
     if (!options_.horizon_only_rises) set_ns_ += by_ns;
   }
-  // Jumps ahead count from the clock's start, here and for set_ahead_before(): whichever thread
-  // reads the clock first, one between the two readings counts once.
+  // Forward jumps are counted from the clock's start, here and in set_ahead_before(). So a jump
+  // between the two threads' readings counts once, whichever reads first.
   void count_first_jumps(const ClockReading& now) {
     if (has_read_clock_ || now.state == ClockState::kLost) return;
     DRIFTLOCK_MARK("jump-before-the-first-turn",
@@ -87,11 +87,11 @@ class SlotOwnership {
     has_read_clock_ = true;
     if (options_.clock_in_doubt) clock_was_set(now.jumped_ahead_ns);
   }
-  // By how much it was set before this incarnation began. writer: any thread, once.
+  // How far the clock was stepped before this incarnation began. writer: any thread, once.
   void set_ahead_before(Nanoseconds by_ns) {
     set_ahead_before_ns_.store(by_ns, std::memory_order_relaxed);
   }
-  // For good: the leases before are not those that this node was told of.
+  // Stops granting permanently, because the node's record of earlier leases is wrong.
   void stop_granting() {
     stopped_ = true;
     set_ahead_before(kNever);
@@ -104,7 +104,7 @@ class SlotOwnership {
     if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;
     return wire::Status::kOk;
   }
-  // The same for one lock, which may be known to have no earlier holder that is still to come.
+  // Like may_grant() for a slot, but allows a lock that is known to have no earlier holder.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now, const LockKey& name) const {
     const wire::Status status = may_grant(now, duty_of(name));
     if (status != wire::Status::kNotReady) return status;
@@ -115,17 +115,17 @@ class SlotOwnership {
     if (status != wire::Status::kNotReady) return status;
     return is_awaited(now, ledger_.print_of_lock(lock)) ? status : wire::Status::kOk;
   }
-  // Whether somebody may hold it by an earlier lease of which the table knows nothing.
+  // Whether a client may hold the lock under an earlier lease that the table does not show.
   [[nodiscard]] bool may_be_reclaimed(const ClockReading& now, LockPrint lock) const;
-  // Whether that is so of no lock in the slot.
+  // Whether no lock in the slot may still be reclaimed.
   [[nodiscard]] bool is_settled(const ClockReading& now, std::uint16_t slot) const;
-  // In some slot.
+  // The checks that do not depend on a slot.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now) const {
     if (!options_.clustered) return may_grant(now, alone_);
     if (now.state == ClockState::kLost) return wire::Status::kClockLost;
     return owns_anything(now) ? wire::Status::kOk : wire::Status::kWrongOwner;
   }
-  // Whether this node serves the lock; if not, the slot has the answer.
+  // Whether this node serves the lock. If not, the refusal is written to the request slot.
   [[nodiscard]] bool serves(const LockKey& name, const ClockReading& now, RequestSlot& slot) const {
     return !options_.clustered || serves_in_cluster(name, now, slot);
   }
@@ -133,14 +133,14 @@ class SlotOwnership {
   // The next fencing token for a lock. Its low half is never kNil: see Holds::held_under().
   [[nodiscard]] std::uint64_t new_token(std::uint32_t lock) {
     if (static_cast<std::uint32_t>(next_token_) == kNil) ++next_token_;
-    // The node ends, and begins an epoch, long before (Node::has_tokens()).
+    // The node restarts with a new epoch long before tokens run out (Node::has_tokens()).
     DRIFTLOCK_ASSERT(next_token_ >> kTokenCounterBits == 0);
     return (std::uint64_t{duty_of_lock(lock).epoch} << kTokenCounterBits) + next_token_++;
   }
   [[nodiscard]] std::uint64_t tokens_given() const { return next_token_; }
 
-  // The duties stay the caller's. What is served under another epoch than before is answered
-  // kMoving until drop_foreign() has gone through all locks: forget_returned().
+  // The caller owns the duties. A slot whose epoch changed is answered kMoving until drop_foreign()
+  // has passed all locks; see forget_returned().
   void set_duties(const Duties* duties);
   void forget_returned() { returned_.reset(); }
   [[nodiscard]] const Duties* duties() const { return duties_; }
@@ -156,10 +156,10 @@ class SlotOwnership {
   [[nodiscard]] const Unreachable& unreachable() const { return unreachable_; }
 
  private:
-  static constexpr SlotDuty kForeign{};  // where no duties have been told yet
+  static constexpr SlotDuty kForeign{};  // used until duties are set
   static constexpr SlotDuty kReturned{DutyState::kMoving, false, 0, kLongAgo, 0};
 
-  // An end that was written down under the clock of then; kNever: that is in doubt.
+  // Corrects a recorded lease end for clock steps since then; kNever while the step is unknown.
   [[nodiscard]] Nanoseconds as_set(Nanoseconds end_ns) const {
     const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);
     return ahead_ns == kNever && end_ns != kLongAgo ? kNever
@@ -168,7 +168,7 @@ class SlotOwnership {
   [[nodiscard]] bool has_unknown_holders(const ClockReading& now, const SlotDuty& duty) const {
     return !duty.handed_over && leases_.earliest_for_others(now) <= leases_until(duty);
   }
-  // Of a slot that has them.
+  // For a lock in a slot whose earlier leases may still run.
   [[nodiscard]] bool is_awaited(const ClockReading& now, LockPrint lock) const;
   [[nodiscard]] const ReclaimWindow* window_of(std::uint16_t slot) const;
   [[nodiscard]] const SlotDuty& clustered_duty_of(const LockKey& name) const;
@@ -183,17 +183,17 @@ class SlotOwnership {
   const Leases& leases_;
   const ReclaimWindows& windows_;
   std::atomic<Nanoseconds> set_ahead_before_ns_;
-  const SlotDuty alone_;  // the duty of every slot where there is no cluster
+  const SlotDuty alone_;  // the duty of every slot if there is no cluster
   struct LongLease {
     std::uint16_t slot = 0;
     SlotDuty duty;
   };
   std::vector<LongLease>
-      longer_;  // but for these, where the previous incarnation gave longer leases
+      longer_;  // exceptions: slots in which the previous incarnation gave longer leases
   const Duties* duties_ = nullptr;
   std::bitset<kSlotCount> returned_;  // had other owners meanwhile: to be emptied
-  std::uint64_t next_token_;          // below the epoch
-  Nanoseconds set_ns_ = 0;            // ahead, in this incarnation
+  std::uint64_t next_token_;          // the counter bits, without the epoch
+  Nanoseconds set_ns_ = 0;            // forward clock steps in this incarnation
   bool has_read_clock_ = false;
   bool stopped_ = false;
   std::atomic<Nanoseconds> serve_until_ns_{kLongAgo};

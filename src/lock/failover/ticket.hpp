@@ -1,8 +1,8 @@
-// Tickets: what proves a grant to the node's next life, or to the next owner of its slot. Bound to
+// Tickets: prove a grant to the node's next incarnation, or to the next owner of its slot. Bound to
 // what was granted, to whom, and under which token. SipHash-2-4 (J.-P. Aumasson, D. J. Bernstein,
-// INDOCRYPT 2012): 64 bits, since a ticket can only be tried by asking this node, signed (NIST SP
-// 800-38B, appendix A), and short to wait for, which HighwayHash is not on a message of its own.
-// Written out for its four words: a library's call costs a quarter more.
+// INDOCRYPT 2012): 64 bits suffice, since each guess takes a signed request to this node (NIST SP
+// 800-38B, appendix A). On a single message it has lower latency than HighwayHash. Unrolled for
+// four words, because a library call costs a quarter more.
 #pragma once
 
 #include <bit>
@@ -52,7 +52,7 @@ class SipState {
   std::uint64_t d_;
 };
 
-// Under the first half of the key.
+// Uses the first half of the key.
 inline std::uint64_t make_ticket(const SecretKey& key, std::uint64_t client_id,
                                  std::uint64_t key_hash, std::uint64_t token,
                                  std::uint16_t permits) {

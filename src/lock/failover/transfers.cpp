@@ -7,7 +7,8 @@ namespace driftlock {
 
 using wire::Status;
 
-// By which its client may know it still: of a conversion that was the last thing asked in its slot.
+// The token from before a conversion, which the client may still use if the conversion was the last
+// request in its request slot.
 std::uint64_t Transfers::former_token(const Claim& holder) const {
   constexpr std::uint64_t kHalf = std::uint64_t{1} << 32;
   for (std::uint8_t i = 0; i < ledger_.sessions.at(holder.session).slot_count; ++i) {

@@ -1,6 +1,6 @@
-// Transfers: holds that come from the former owner of their slot, or go to the next one. What has
-// come is held by a session without a client, one for each client and lease end, until that client
-// reclaims it or its lease is over. Owned by one lcore.
+// Transfers: holds that come from the former owner of their slot, or go to the next one. An
+// imported hold is kept by a session without a client, one for each client and lease end, until
+// that client reclaims it or its lease is over. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -26,22 +26,22 @@ class Transfers {
     stand_ins_.reserve(ledger.keyring.places() + kEndsApartMax);
   }
 
-  // A holder as the next owner is told of it. False for one of a group that is not complete: nobody
-  // was told of it.
+  // Describes a holder for the next owner. False for a member of an incomplete group, whose client
+  // knows of no grant.
   [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim);
   // False if a table is full, or the time has not been known yet.
   [[nodiscard]] bool take_in(const HandedClaim& claim);
   // Starts the leases of the holds that arrived for slots that are served now.
   void follow_duties();
-  // The hand-over came to nothing.
+  // Drops the holds imported by a failed hand-over.
   void forget();
-  // Frees what lies in a slot of another: its new owner has it.
+  // Frees the lock if its slot now has another owner.
   void drop_foreign(std::uint32_t lock, const ClockReading& now);
 
-  // A hold that was taken in for the client, by the current token or the one before; kNil if none.
+  // A hold that was imported for the client, by the current token or the one before; kNil if none.
   [[nodiscard]] std::uint32_t find(std::uint32_t lock, std::uint64_t token,
                                    std::uint64_t client_id) const;
-  // A conversion may have given the hold this token's successor, unheard.
+  // The hold's current token; its client may have missed a conversion's answer.
   [[nodiscard]] std::uint64_t newest(std::uint64_t token) const {
     return former_tokens_.newest(token);
   }

@@ -1,4 +1,4 @@
-// LockOperations: a lock is asked for.
+// LockOperations: acquire.
 #include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
@@ -6,7 +6,7 @@ namespace {
 
 using wire::Status;
 
-// Longer than an early grant lasts; whatever ends that ends this.
+// Backstop, longer than any early grant: a try-lock wakes when the early grant ends.
 constexpr Nanoseconds kTryWaitNs = 60 * kSecond;
 
 }  // namespace
@@ -88,7 +88,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     const LockRecord& state = ledger_.locks.lock(lock);
     const bool blocked = state.permits_used + permits.wanted > state.permits_max;
     if (blocked && !ledger_.suspects.none() && suspects_.take_from(lock, now) != 0) {
-      queues_.serve(now);  // who waited goes first, and may have ended and left nobody
+      queues_.serve(now);  // earlier waiters go first; their waits may end and leave the lock idle
       lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
       if (lock == kNil) return;
     }
@@ -100,7 +100,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   ledger_.forget_if_idle(lock, key_hash);
 }
 
-// The session holds it already, or was granted it early.
+// Acquires a lock that the session already holds, or was granted early.
 void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                                 const ClockReading& now) {
   Claim& holder = ledger_.locks.claim(held);
@@ -110,7 +110,7 @@ void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestS
     holder.predicted_release_us = predicted_us(asked.request.predicted_release_ns);
     if (asked.wanted != kRwPermits) {
       ledger_.locks.change_permits(held, asked.wanted);
-      ledger_.vacancies.add(lock);  // who tried may have room beside it
+      ledger_.vacancies.add(lock);  // a waiting try-lock may fit beside this hold
       queues_.serve(now);
     }
     queues_.end_try(lock);
@@ -122,7 +122,8 @@ void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestS
 
 std::uint32_t LockOperations::taken_before(std::uint32_t lock, const Asked& asked) const {
   if ((asked.request.flags & wire::kOwnHold) == 0) return ledger_.holder_of(lock, asked.session);
-  const std::uint32_t early = claims_.early.on(lock);  // nobody of the session has that yet
+  // No caller in the session uses the early grant yet.
+  const std::uint32_t early = claims_.early.on(lock);
   return early != kNil && ledger_.locks.claim(early).session == asked.session ? early : kNil;
 }
 

@@ -19,7 +19,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
     if (slot.status == Status::kWrongOwner) {
       reply.token = slot.elsewhere.endpoint;
       reply.ticket = slot.elsewhere.epoch_or_token;
-      // Of a group that is divided the rest is held on: its client is to cancel it.
+      // If part of a group has moved, the rest stays held until its client cancels the group.
       if (slot.op == Op::kAcquireGroup && slot.group != kNil) reply.holders = 1;
       return;
     }
@@ -93,7 +93,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
 
 bool Answers::write_late_answer(const PushRef& ref, Push& push) const {
   const RequestSlot& slot = ledger_.sessions.slot(ref.session, ref.slot);
-  // Asked again and answered meanwhile, or another session's by now.
+  // Skip it if a repeat has been answered meanwhile, or the record belongs to another session now.
   if (slot.sequence != ref.sequence || slot.state != SlotState::kAnswered) return false;
   push.reply = wire::Reply{};
   write(ref.session, ref.slot, slot, push.reply);

@@ -17,10 +17,10 @@ class Answers {
   Answers(const Ledger& ledger, const Authority& authority, const Claims& claims)
       : ledger_(ledger), authority_(authority), claims_(claims) {}
 
-  // Into a reply that is empty.
+  // `reply` must be empty.
   void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
              wire::Reply& reply) const;
-  // False if it is out of date.
+  // False if the push is out of date.
   [[nodiscard]] bool write(const PushRef& ref, Push& push) const;
 
  private:

@@ -1,5 +1,4 @@
-// LockOperations: a request is taken back, whether it waits, was granted meanwhile, or has not
-// come.
+// LockOperations: cancel, of a request that waits, was granted meanwhile, or has not arrived.
 #include <algorithm>
 
 #include "src/base/mark.hpp"
@@ -49,7 +48,8 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
       return;
     }
     give_back_granted(session, other, now);
-    slot.granted.token = other.granted.token;  // no lower one may be taken early after this
+    // The client must ignore early grants below this token.
+    slot.granted.token = other.granted.token;
     const bool is_divided =
         other.op == wire::Op::kAcquireGroup && ledger_.groups.at(other.group).is_divided();
     slot.granted.ticket = is_divided ? 1 : 0;
@@ -61,7 +61,7 @@ void LockOperations::cancel(std::uint32_t session, const wire::CancelRequest& re
   }
 }
 
-// An acquire, or a group of which some may have gone to another owner since.
+// Whether an acquire or a group was granted. Part of a group may have moved to another owner since.
 bool LockOperations::was_granted(const RequestSlot& slot) {
   if (slot.state != SlotState::kAnswered || slot.op == wire::Op::kConvert) return false;
   const bool divided = slot.op == wire::Op::kAcquireGroup && slot.status == Status::kWrongOwner &&

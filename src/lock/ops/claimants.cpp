@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kBody = sizeof(wire::More::body);
 constexpr std::uint32_t kClaimsScanned = 64;
 
-// Writes on over the ends of records.
+// Writes a byte stream across the bodies of several records.
 class Bodies {
  public:
   explicit Bodies(std::span<wire::More> more) : more_(more) {}

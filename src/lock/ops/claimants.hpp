@@ -1,5 +1,5 @@
-// Who holds a lock and who waits for it, as a client with the right to read is told: entries one
-// after another in the bodies of the records that follow its query.
+// Encodes a lock's holders and waiters into the records that follow a query, for a client with read
+// access.
 #pragma once
 
 #include <cstdint>
@@ -11,18 +11,18 @@
 
 namespace driftlock {
 
-// What the claim is to its session, apart from how long it has been so.
+// The claim's kind on the wire.
 [[nodiscard]] inline wire::ClaimantKind kind_of(const Claim& claim) {
   if (!claim.holds()) return wire::ClaimantKind::kWaits;
   if (claim.granted_early()) return wire::ClaimantKind::kGrantedEarly;
   return claim.depth == 0 ? wire::ClaimantKind::kKeptForGroup : wire::ClaimantKind::kHolds;
 }
 
-// Holders first, then who waits, in order of arrival: as many as there is room for.
+// Writes holders, then waiters in order of arrival, as many as fit.
 void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_ns,
                      std::span<wire::More> more);
 
-// What a client says of itself, or of a lock's full name.
+// Stores a client's description, or a lock's full name.
 void take_description(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
                       std::span<const wire::More> more, wire::Reply& reply);
 

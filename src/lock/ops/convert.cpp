@@ -22,14 +22,16 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
     slot.status = Status::kModeConflict;
     return;
   }
-  // Giving some of it up needs no leave, and is never refused: its holder may have acted on it.
+  // A downgrade needs no right and is never refused, because its holder may already have acted on
+  // it.
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   const bool lowers = permits.wanted <= ledger_.locks.claim(claim).permits && !was_early;
   if (!lowers) {
     slot.status = authority_.ownership.may_grant(now, lock);
   } else if (ledger_.namespaces.fence(request.namespace_id) &&
              authority_.ownership.may_be_reclaimed(now, ledger_.print_of_lock(lock))) {
-    slot.status = Status::kMoving;  // who took it over at the former owner may yet show its ticket
+    // A client that took it over at the former owner may still reclaim.
+    slot.status = Status::kMoving;
   }
   if (slot.status != Status::kOk) return;
   if (was_early) claims_.early.use(claim, 0, now);
@@ -39,7 +41,7 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
   if (now.state != ClockState::kLost) extend_lease(session, now);
   ledger_.vacancies.add(lock);
   if (!was_early) return;
-  queues_.serve(now);  // who tried has room beside a reader, or hears that there is none
+  queues_.serve(now);  // a waiting try-lock either fits beside the reader or is refused
   queues_.end_try(lock);
 }
 

@@ -1,10 +1,11 @@
-// Engine: a release is answered with an early grant, where its session is expected to ask next.
+// Engine: a release is answered with an early grant, if its session is expected to ask next.
 #include "src/lock/engine.hpp"
 
 namespace driftlock {
 
-// A grant that nobody uses must not use up a quota, nor one that is used escape it. An owner of
-// an earlier version would not know that a hold is an early grant, and would let it be taken over.
+// No early grants under quotas: an unused one must not count, and a used one must. Nor under
+// `fence` in a cluster: an owner of an earlier version would not recognize an early grant, and
+// would let it be taken over.
 bool Engine::may_grant_again(std::uint32_t session, const LockKey& name,
                              const ClockReading& now) const {
   const NamespaceOptions& space = ledger_.namespaces.options(name.namespace_id);
@@ -19,8 +20,8 @@ bool Engine::may_grant_again(std::uint32_t session, const LockKey& name,
              wire::Status::kOk;
 }
 
-// The request slot does not remember it: a repeat is answered without, and the grant is then found
-// by the session's next acquire, or called back.
+// The request slot does not cache the grant, so a repeat is answered without it. The session's next
+// acquire then finds the grant, or it is recalled.
 void Engine::grant_again(std::uint32_t session, const wire::Request& request,
                          std::uint64_t key_hash, const ClockReading& now, wire::Reply& reply) {
   const GrantsAgain which = grants_again_.load(std::memory_order_relaxed);

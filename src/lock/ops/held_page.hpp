@@ -10,14 +10,14 @@
 
 namespace driftlock {
 
-// Goes on where `from` says, and writes where the next page begins into the reply's token; 0: this
-// was the last. A lock that is held all the while is told exactly once. Bounded work: a page may be
-// empty, and of a lock's holders only so many are checked.
+// Writes the page that begins at `from`, and the next page's start (0: none) into the reply's
+// token. A lock that is held throughout is listed exactly once. Work is bounded: a page may be
+// empty, and checks a limited number of each lock's holders.
 inline void write_held_page(const Ledger& ledger, std::uint64_t client_id, std::uint64_t from,
                             std::span<wire::More> more, wire::Reply& reply) {
   constexpr std::uint32_t kLocksScanned = 2048;
   constexpr std::uint32_t kHoldersScanned = 1024;
-  constexpr int kHolderShift = 32;  // above the lock's number: the holder with which to go on
+  constexpr int kHolderShift = 32;  // the cursor's bits above the lock's index name the next holder
   const LockTable& locks = ledger.locks;
   auto lock = static_cast<std::uint32_t>(std::min<std::uint64_t>(from & kNil, locks.locks_max()));
   auto first = static_cast<std::uint32_t>(from >> kHolderShift);

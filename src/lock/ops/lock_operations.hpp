@@ -1,6 +1,6 @@
 // LockOperations: what one request does to the locks of its session. Each operation answers in the
-// request's slot; whoever may be served by it is noted in Vacancies, which the engine sees to
-// before the answer leaves. Owned by one lcore.
+// request's slot; freed locks are noted in Vacancies, which the engine serves before the answer
+// leaves. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,7 @@ class LockOperations {
   // An early grant is in use: an ordinary hold from now on.
   void keep(std::uint32_t session, const wire::KeepRequest& request, std::uint64_t key_hash,
             RequestSlot& slot, const ClockReading& now);
-  // It is not, and will not be.
+  // The session returns an early grant unused.
   void give_back_unused(std::uint32_t session, const wire::GiveBackRequest& request,
                         std::uint64_t key_hash, RequestSlot& slot, const ClockReading& now);
   void query(const wire::Request& request, std::uint64_t key_hash, wire::Reply& reply) const;
@@ -59,7 +59,7 @@ class LockOperations {
     std::uint64_t key_hash;
     std::uint16_t wanted;
     wire::Status granting;  // whether anything fresh may be granted in its slot
-    bool covered;           // or only once the horizon is on disk
+    bool covered;           // false: the grant must wait for the horizon to reach the disk
   };
   // acquire.cpp
   [[nodiscard]] wire::Status admit(const Asked& asked, const ClockReading& now);
@@ -87,7 +87,7 @@ class LockOperations {
                             std::uint64_t key_hash, std::uint16_t permits) const;
   [[nodiscard]] bool is_held(std::uint64_t key_hash, const LockKey& name,
                              std::uint64_t token) const;
-  // held_as: the token that the hold has by now, where it was handed over.
+  // held_as: the token that the hold has by now, if it was handed over.
   [[nodiscard]] wire::Status may_reclaim(const wire::ReclaimRequest& request,
                                          std::uint64_t key_hash, std::uint64_t held_as,
                                          const ClockReading& now) const;

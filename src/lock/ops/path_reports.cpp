@@ -4,8 +4,8 @@
 
 namespace driftlock {
 
-// A report moves the score of the session that it is about, so that not everybody may make one:
-// only who has that session's own key, or its address, which the cookie has proven.
+// A report affects the score of the session that it describes. So the reporter must have that
+// session's client key, or its address, which the cookie has proven.
 wire::Status PathReports::accept(std::uint32_t session_index, const wire::ProbeReport& report,
                                  const RequestContext& context) {
   const bool in_range = report.clock == wire::kReportClockMonotonic && report.span_ns > 0 &&

@@ -1,5 +1,5 @@
-// PathReports: what the probes of client hosts tell of sessions, checked, for the observer to
-// fetch. Owned by one lcore.
+// PathReports: validates reports from the probes of client hosts, and keeps them for the observer.
+// Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ class PathReports {
 
   [[nodiscard]] wire::Status accept(std::uint32_t session, const wire::ProbeReport& report,
                                     const RequestContext& context);
-  // The last one, once.
+  // Returns the last report and clears it.
   [[nodiscard]] std::optional<PathReport> take() { return std::exchange(last_, std::nullopt); }
 
  private:

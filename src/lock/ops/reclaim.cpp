@@ -66,14 +66,14 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
 // Makes room for a reclaim under this token.
 void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uint16_t wanted) {
   const LockTable& locks = ledger_.locks;
-  // The same token again is the same client, with a newer session or taking it up twice: that takes
-  // nothing from others.
+  // A hold with the same token is this client's, from an older session or a repeated reclaim.
+  // Replacing it affects no other client.
   const std::uint32_t own = holder_under(locks, lock, token);
   if (own != kNil && locks.claim(own).granted_early()) claims_.early.forget(own);
   if (own != kNil) ledger_.remove_holder(own);
-  // A ticket outlives its lock: a client may show one of a lock that it released, and that another,
-  // with a higher token, holds. Only where a later holder means that the earlier one is gone: a
-  // semaphore has room for both.
+  // A ticket outlives its hold, so a client may show one for a lock that it released and that
+  // another client holds under a higher token. The higher token wins, except in a semaphore, which
+  // has room for both.
   if (locks.lock(lock).permits_max != kRwPermits) return;
   for (std::uint32_t i = locks.first_holder(lock); i != kNil;) {
     const std::uint32_t next = locks.next_holder(i);
@@ -113,7 +113,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   slot.status = proven == 0 ? Status::kDenied : may_reclaim(request, key_hash, held_as, now);
   if (slot.status != Status::kOk) return;
   if (!authority_.leases.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
-    slot.status = Status::kMoving;  // once more in a moment, when it is on disk or on the roster
+    // The client retries; the lease must first be on disk or on the roster.
+    slot.status = Status::kMoving;
     // Surveys check a session for such answers until then.
     std::uint32_t& until_s = ledger_.sessions.at(session_index).first_end_s;
     until_s = std::max(until_s, static_cast<std::uint32_t>(now.tai.latest / kSecond + 2));
@@ -123,8 +124,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint32_t lock =
       ledger_.find_or_create(key_hash, name, permits.size, slot.status, LockRight::kPromised);
   if (lock == kNil) return;
-  // Until it hears the answer the client goes by the lease that the hold has now. So that is not
-  // exchanged for an earlier one that a horizon has cut short.
+  // Until the answer arrives, the client relies on the hold's current lease. So it must not be
+  // replaced by one that a horizon has cut shorter.
   if (const std::uint32_t own = holder_under(ledger_.locks, lock, held_as); own != kNil) {
     const Nanoseconds former_ns =
         ledger_.sessions.at(ledger_.locks.claim(own).session).lease_end_ns;
@@ -145,7 +146,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
     ledger_.forget_if_idle(lock);
     return;
   }
-  // It counts there, if it fits.
+  // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
   out_.gauges.reclaims.add();

@@ -96,7 +96,7 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
   for (std::uint32_t i = locks.first_holder(lock); i != kNil && reply.holders < kHoldersCounted;
        i = locks.next_holder(i)) {
     const Claim& holder = locks.claim(i);
-    if (holder.granted_early()) continue;  // nobody that is known to use it
+    if (holder.granted_early()) continue;  // not known to be in use
     ++reply.holders;
     // Fields of packed records are copied: no reference may be bound to them.
     reply.lease_end_ns = std::max(std::int64_t{reply.lease_end_ns},

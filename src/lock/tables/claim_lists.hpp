@@ -25,7 +25,7 @@ struct ClaimList {
 
 class ClaimLists {
  public:
-  // Blocks are full but for each session's last.
+  // Only each session's last block can be partly filled.
   ClaimLists(std::uint32_t claims_max, std::uint32_t sessions_max,
              std::pmr::memory_resource* memory)
       : blocks_(claims_max / kPerBlock + std::min(claims_max, sessions_max) + 1, memory) {
@@ -49,7 +49,7 @@ class ClaimLists {
     return list.top;
   }
 
-  // Returns the claim that now has the place, kNil where the last was taken off.
+  // Returns the claim that was moved into `place`; kNil if the last claim was removed.
   [[nodiscard]] std::uint32_t remove(ClaimList& list, std::uint32_t place) {
     DRIFTLOCK_ASSERT(!list.empty());
     const std::uint32_t last_place = list.top;

@@ -1,8 +1,7 @@
 // ClaimReserve: places in the pool of claims that are kept for the waiters of locks about to be
-// fought over, so that a crowd at other locks cannot use up the pool just when theirs arrives. A
-// lock's places are kept until a time; at most a quarter of the pool is kept in all. A
-// direct-mapped table: of two locks that fall on one entry, the first keeps it. Owned by its lock
-// table's thread; allocates nothing.
+// contended, so that waiters of other locks cannot exhaust the pool first. Reservations expire; at
+// most a quarter of the pool is kept in all. A direct-mapped table: of two locks that fall on one
+// entry, the first keeps it. Owned by its lock table's thread; allocates nothing.
 #pragma once
 
 #include <array>
@@ -19,10 +18,10 @@ class ClaimReserve {
 
   explicit ClaimReserve(std::uint32_t claims_max) : kept_max_(claims_max / 4) {}
 
-  // Keeps `places` for the lock until `until_ns`, in place of what was kept for it before. False
-  // where there is no room for that.
+  // Keeps `places` for the lock until `until_ns`, in place of what was kept for it before. False if
+  // there is no room for that.
   bool keep(std::uint64_t hash, std::uint32_t places, Nanoseconds until_ns, Nanoseconds now_ns);
-  // Looks at one entry, so that a call each turn gives up all that are over.
+  // Checks one entry per call; call it every turn to drop expired reservations.
   void expire(Nanoseconds now_ns);
 
   // Whether a waiter of the lock may take one of `free` claims.

@@ -1,5 +1,5 @@
-// ClientUse: what each client has of an lcore, against what its quotas allow. By the clients'
-// places in the keyring. Owned by that lcore.
+// ClientUse: each client's use of an lcore, checked against its quotas. Indexed by the client's
+// position in the keyring. Owned by that lcore.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,8 @@ class ClientUse {
     ++of(session).sessions;
   }
   void session_ended(std::uint32_t session) { --of(session).sessions; }
-  // The session holds what was taken in for the client: it is none that the client opened, and must
-  // not keep it from opening one to fetch that.
+  // For a session that keeps a client's imported holds. It does not count against the session
+  // quota, because the client must be able to open a session to reclaim them.
   void session_stands_in(std::uint32_t session, std::uint64_t client_id) {
     client_of_[session] = static_cast<std::uint32_t>(keyring_.position(client_id));
   }
@@ -32,21 +32,20 @@ class ClientUse {
   void claimed(std::uint32_t session) { ++of(session).claims; }
   void unclaimed(std::uint32_t session) { --of(session).claims; }
 
-  // Whether the client may open one more. `otherwise`: the limit of who has none of its own; 0:
-  // none.
+  // Whether the client may open another session. `otherwise`: the default limit; 0: none.
   [[nodiscard]] bool may_open(std::uint64_t client_id, std::uint32_t otherwise) const {
     const std::uint32_t own = keyring_.quotas(client_id).sessions_max;
     const std::uint32_t most = own != 0 ? own : otherwise;
     return most == 0 || clients_[keyring_.position(client_id)].sessions < most;
   }
-  // Whether the client, whose session it is, may have so many locks more.
+  // Whether the session's client has enough lock quota left for the request.
   [[nodiscard]] bool may_claim(std::uint32_t session, std::uint64_t client_id,
                                std::size_t locks) const {
     if (!keyring_.limits()) return true;
     const std::uint32_t most = keyring_.quotas(client_id).locks_max;
     return most == 0 || clients_[client_of_[session]].claims + locks <= most;
   }
-  // Takes one acquire from its bucket; false where that is empty.
+  // Takes one acquire from its bucket; false if that is empty.
   [[nodiscard]] bool may_ask(std::uint32_t session, std::uint64_t client_id, Nanoseconds now_ns) {
     if (!keyring_.limits()) return true;
     const double rate = keyring_.quotas(client_id).acquires_per_second_max;

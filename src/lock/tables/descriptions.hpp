@@ -39,7 +39,7 @@ class Descriptions {
 
   // False if `key` is not the key of `full`, so that a client cannot rename another lock.
   bool name(std::string_view key, std::string_view full);
-  // The key itself where its full name is not known.
+  // The key itself if its full name is not known.
   [[nodiscard]] std::string_view name_of(std::string_view key) const;
 
  private:

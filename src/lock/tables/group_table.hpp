@@ -65,7 +65,7 @@ class GroupTable {
 
   [[nodiscard]] LockGroup& at(std::uint32_t index) { return groups_[index]; }
   [[nodiscard]] const LockGroup& at(std::uint32_t index) const { return groups_[index]; }
-  // A hold goes on under a new token: a group's answer may be cancelled yet.
+  // Records a hold's new token, because the group's grant may still be cancelled.
   void note_reissued(std::uint32_t index, std::uint64_t before, std::uint64_t now) {
     LockGroup& group = groups_[index];
     for (std::size_t member = 0; member < group.count; ++member) {

@@ -1,7 +1,7 @@
 // KeyIndex: from a key's 64-bit hash to the numbers of the locks that may have it. A bucket is one
-// cache line of ten entries with a 16-bit tag each, so that a look-up costs one memory access
-// whatever the chain behind it in a simpler table would be; a full bucket goes on in an overflow
-// bucket. Owned by one lcore; nothing is allocated after construction.
+// cache line of ten entries with a 16-bit tag each, so that a look-up costs one memory access; a
+// full bucket continues in an overflow bucket. Owned by one lcore; nothing is allocated after
+// construction.
 #pragma once
 
 #include <algorithm>
@@ -48,7 +48,7 @@ class KeyIndex {
     return kNil;
   }
 
-  // False where the bucket and all overflow buckets are full.
+  // False if the bucket and all overflow buckets are full.
   [[nodiscard]] bool insert(std::uint64_t hash, std::uint32_t entry) {
     std::uint32_t at = home(hash);
     while (!buckets_[at].put(entry, tag(hash))) {
@@ -84,8 +84,9 @@ class KeyIndex {
 
  private:
   static constexpr std::size_t kEntries = 10;
-  static constexpr std::uint32_t kPerBucketAimed = 6;  // at most, when the table is full
-  static constexpr std::uint16_t kVacant = 0;          // no entry's tag
+  // The mean load of a bucket in a full table, at most.
+  static constexpr std::uint32_t kPerBucketAimed = 6;
+  static constexpr std::uint16_t kVacant = 0;  // no entry's tag
 
   static std::size_t place_of(std::uint32_t mask) {
     return static_cast<std::size_t>(std::countr_zero(mask));

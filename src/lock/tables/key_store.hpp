@@ -34,7 +34,7 @@ class KeyStore {
     for (std::uint32_t i = 0; i < long_keys_max; ++i) tails_[i].next_free = i + 1;
   }
 
-  // False where the key is long and the pool for long keys is used up.
+  // False if the key is long and the pool for long keys is used up.
   [[nodiscard]] bool put(KeyRecord& record, const LockKey& name) {
     if (name.key.size() <= KeyRecord::kInlineBytes) {
       std::memcpy(record.head.data(), name.key.data(), name.key.size());
@@ -95,7 +95,7 @@ class KeyStore {
     Tail() : next_free(0) {}
   };
 
-  // Two or three words that overlap, where a call of memcmp would cost more than it compares.
+  // Compares two or three overlapping words, which is cheaper than calling memcmp.
   static bool equal_short(const std::uint8_t* a, const std::uint8_t* b, std::size_t length) {
     const auto differ = [&](std::size_t at) {
       return wire::load<std::uint64_t>(a + at) ^ wire::load<std::uint64_t>(b + at);

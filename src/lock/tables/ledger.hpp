@@ -51,7 +51,7 @@ class Ledger {
   Vacancies vacancies;
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
-  // kNil, with `why_not` set, where the lock is of another size or there is no room.
+  // kNil, with `why_not` set, if the lock is of another size or there is no room.
   [[nodiscard]] std::uint32_t find_or_create(std::uint64_t key_hash, const LockKey& name,
                                              std::uint16_t size, wire::Status& why_not,
                                              LockRight right = LockRight::kAsked) {
@@ -61,7 +61,7 @@ class Ledger {
     why_not = wire::Status::kModeConflict;
     return kNil;
   }
-  // key_hash: 0 if it is not at hand.
+  // key_hash: 0 if it is not available.
   void forget_if_idle(std::uint32_t lock, std::uint64_t key_hash = 0) {
     if (!locks.idle(lock)) return;
     namespaces.erased(locks.namespace_of(lock));
@@ -87,7 +87,7 @@ class Ledger {
     clients.claimed(session);
     return claim;
   }
-  // The lock itself stays, if nobody is left: see forget_if_idle().
+  // The lock stays in the table even if it becomes idle; see forget_if_idle().
   void remove_holder(std::uint32_t claim) {
     --holders_;
     remove(claim);
@@ -97,7 +97,7 @@ class Ledger {
     remove(claim);
   }
 
-  // The session's hold of the lock, kNil if none; with a token, that very one.
+  // The session's hold of the lock, or kNil. With a token, only the hold that has it.
   [[nodiscard]] std::uint32_t holder_of(std::uint32_t lock, std::uint32_t session) const {
     return locks.holder_of(lock, session, sessions.at(session).claims);
   }

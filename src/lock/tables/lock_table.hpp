@@ -3,14 +3,13 @@
 // and when, is the Engine's.
 //
 // Every mode is a count of permits. A reader-writer lock has kRwPermits of them: shared takes one,
-// exclusive takes all. A semaphore of size N has N. A request fits where used + wanted <= all of
-// them and nobody waits before it.
+// exclusive takes all. A semaphore of size N has N. A request fits if used + wanted <= all of them
+// and nobody waits before it.
 //
 // A claim is a session's stake in a lock: it holds it or waits for it. The first holder's claim is
-// part of the lock's own record, as is its name: one cache line is all there is of a lock that
-// nobody else wants. Other claims come from a shared pool, and with the first of them the lock gets
-// a Crowd, which has their lists. Claims are numbered in one space: below locks_max they are the
-// embedded ones.
+// part of the lock's own record, as is its name: an uncontended lock takes one cache line. Other
+// claims come from a shared pool, and with the first of them the lock gets a Crowd, which has their
+// lists. Claims are numbered in one space: below locks_max they are the embedded ones.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +30,7 @@ enum class WaitKind : std::uint8_t {
   kPlain,    // the lock
   kUpgrade,  // the rest of a lock that its session holds shared
   kGroup,    // the lock, as one of several
-  kTry,      // the lock, if who was granted it early does not use it
+  kTry,      // the lock, if its early grant turns out unused
 };
 
 struct [[gnu::packed, gnu::aligned(4)]] Claim {
@@ -40,7 +39,7 @@ struct [[gnu::packed, gnu::aligned(4)]] Claim {
   std::uint32_t place = kNil;    // in its session's list
   union [[gnu::packed]] {
     std::uint32_t predicted_release_us = 0;  // client's clock, modulo 2^32 us; 0 = not stated
-    std::uint32_t early_grant;               // its number, where is_early
+    std::uint32_t early_grant;               // its number, if is_early
   };
   std::uint32_t since_us = 0;  // node's clock at grant or arrival, modulo 2^32 us
   std::uint16_t permits = 0;
@@ -63,8 +62,7 @@ struct [[gnu::packed, gnu::aligned(4)]] Claim {
     return is_early != 0 && holds();
   }
 
-  // Field by field: `*this = Claim{}` is built elsewhere and copied in, and the copy waits for the
-  // narrow stores it was built by.
+  // Clears field by field: `*this = Claim{}` copies a temporary, which stalls store forwarding.
   void clear() {
     token = 0;
     session = kNil;
@@ -76,7 +74,7 @@ struct [[gnu::packed, gnu::aligned(4)]] Claim {
     depth = 0;
   }
 
-  static constexpr std::uint64_t kWaiterBit = std::uint64_t{1} << 63;  // set in no token
+  static constexpr std::uint64_t kWaiterBit = std::uint64_t{1} << 63;  // never set in a token
   // Numbers start in the middle, since an upgrade goes before the first.
   static constexpr std::uint64_t kFirstWaiter = kWaiterBit + (std::uint64_t{1} << 32);
 };
@@ -90,7 +88,7 @@ struct [[gnu::packed, gnu::aligned(4)]] PooledClaim : Claim {
 static_assert(sizeof(PooledClaim) == 40);
 
 struct alignas(64) LockRecord {
-  Claim first;                 // a holder; vacant where only others hold the lock
+  Claim first;                 // a holder; vacant if only others hold the lock
   std::uint32_t crowd = kNil;  // kNil: nobody but the first; of a free record: the next free one
   std::uint16_t permits_used = 0;
   std::uint16_t permits_max = 0;  // kRwPermits: a reader-writer lock; else the semaphore's size
@@ -98,13 +96,13 @@ struct alignas(64) LockRecord {
 };
 static_assert(sizeof(LockRecord) == 64);
 
-// The others at a lock.
+// A lock's waiters and its holders beyond the first.
 struct Crowd {
   std::uint32_t others_head = kNil;  // holders past the first
   std::uint32_t waiters_head = kNil;
   std::uint32_t waiters_tail = kNil;
   std::uint32_t next_free = kNil;
-  std::uint32_t claims = 0;  // all of them
+  std::uint32_t claims = 0;  // the number of claims in this crowd
 };
 
 class LockTable {
@@ -113,8 +111,8 @@ class LockTable {
     std::uint32_t locks_max = 1U << 16;
     std::uint32_t claims_max = 1U << 16;     // waiters, and holders of shared locks past the first
     std::uint32_t long_keys_max = 1U << 14;  // locks whose key is longer than 24 bytes
-    // Secret, so that nobody can aim keys at one bucket; the same in every life of the node, since
-    // tickets are bound to the hash.
+    // Secret, so that nobody can aim keys at one bucket; the same in every incarnation of the node,
+    // since tickets are bound to the hash.
     std::uint64_t hash_seed = 0;
   };
 
@@ -123,11 +121,11 @@ class LockTable {
   [[nodiscard]] std::uint64_t hash(const LockKey& name) const {
     return hash_under(hash_seed_, name);
   }
-  // As a table with that seed has it.
+  // The hash that a table with this seed would compute.
   [[nodiscard]] static std::uint64_t hash_under(std::uint64_t hash_seed, const LockKey& name);
   [[nodiscard]] std::uint64_t hash_of(std::uint32_t lock) const;
   // Three stages of fetching what an operation will touch: the index and the head of the session's
-  // list, then the lock (returned: the likely one, kNil where there is none yet), then its place in
+  // list, then the lock (returned: the likely one, kNil if there is none yet), then its place in
   // its holder's list.
   void prefetch_index(std::uint64_t hash, const ClaimList& of_session) const {
     index_.prefetch(hash);
@@ -138,16 +136,16 @@ class LockTable {
     if (!locks_[lock].first.vacant()) lists_.prefetch(locks_[lock].first.place);
   }
 
-  // kNil where there is no such lock.
+  // kNil if there is no such lock.
   [[nodiscard]] std::uint32_t find(std::uint64_t hash, const LockKey& name) const;
-  // kNil where the table, or the pool for long keys, is full. The name must not be in the table.
+  // kNil if the table, or the pool for long keys, is full. The name must not be in the table.
   [[nodiscard]] std::uint32_t create(std::uint64_t hash, const LockKey& name,
                                      std::uint16_t permits_max);
-  // Nobody holds it or waits for it.
+  // Whether the lock has no holder and no waiter.
   [[nodiscard]] bool idle(std::uint32_t lock) const {
     return locks_[lock].permits_used == 0 && locks_[lock].crowd == kNil && in_use(lock);
   }
-  // False once it has been forgotten.
+  // False once the lock has been erased.
   [[nodiscard]] bool in_use(std::uint32_t lock) const { return locks_[lock].name.length != 0; }
   // Forgets an idle lock.
   void erase(std::uint32_t lock, std::uint64_t hash);
@@ -167,15 +165,15 @@ class LockTable {
   }
 
   // New claims, linked to the lock and last in the session's list. The caller fills in the rest.
-  // kNil where the pool of claims is used up. A token is never 0.
+  // kNil if the pool of claims is used up. A token is never 0.
   [[nodiscard]] std::uint32_t add_holder(std::uint32_t lock, std::uint32_t session,
                                          ClaimList& of_session, std::uint16_t permits,
                                          std::uint64_t token);
   [[nodiscard]] std::uint32_t add_waiter(std::uint32_t lock, std::uint32_t session,
                                          ClaimList& of_session, std::uint16_t permits,
                                          WaitKind kind);
-  // Keeps places in the pool for waiters of the lock of that hash, there or not, until `until_ns`;
-  // see ClaimReserve.
+  // Reserves pool places for a lock's waiters until `until_ns`. The lock need not exist yet; see
+  // ClaimReserve.
   bool keep_claims(std::uint64_t hash, std::uint32_t places, Nanoseconds until_ns,
                    Nanoseconds now_ns) {
     return reserve_.keep(hash, places, until_ns, now_ns);
@@ -186,7 +184,7 @@ class LockTable {
   [[nodiscard]] const ClaimReserve& reserve() const { return reserve_; }
   // A waiter goes to the end of its lock's queue.
   void move_to_end(std::uint32_t waiter);
-  // Or right before another waiter. Costs as much as there are waiters before that one.
+  // Moves a waiter directly before `other`. Linear in the number of waiters ahead of `other`.
   void move_before(std::uint32_t waiter, std::uint32_t other);
   // Unlinks and frees; a holder's permits go back to the lock. Does not erase the lock.
   void remove_claim(std::uint32_t claim, ClaimList& of_session);
@@ -215,8 +213,8 @@ class LockTable {
     return pooled(claim).lock_next;
   }
   [[nodiscard]] std::uint32_t first_holder(std::uint32_t lock) const;
-  // Those waiting before `claim`, and all that wait: at most, since the numbers of waits given up
-  // in the middle of the queue still count.
+  // Upper bounds on the waiters ahead of `claim`, and on all waiters: waits cancelled in the middle
+  // of the queue still count.
   [[nodiscard]] std::uint32_t waiters_before(std::uint32_t claim) const;
   [[nodiscard]] std::uint32_t waiters(std::uint32_t lock) const;
   [[nodiscard]] std::uint32_t next_holder(std::uint32_t claim) const {

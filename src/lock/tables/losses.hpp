@@ -1,5 +1,5 @@
-// Losses: holds that were taken from sessions which have not said yet that they know. The notice of
-// it may be lost; a renewal's answer tells them until they are heard. Owned by one lcore.
+// Losses: revoked holds that their sessions have not acknowledged. The push may be lost, so answers
+// to renewals repeat the notice until it is acknowledged. Owned by one lcore.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ class Losses {
     for (std::uint32_t i = losses_max; i-- > 0;) release(i);
   }
 
-  // `hears`: the session says what it has heard.
+  // `hears`: the session acknowledges losses.
   void begin(std::uint32_t session, bool hears) { first_[session] = hears ? kNil : kDeaf; }
   [[nodiscard]] bool are_heard(std::uint32_t session) const { return first_[session] != kDeaf; }
   void end(std::uint32_t session) {
@@ -31,7 +31,7 @@ class Losses {
     losses_[index] = {token, first_[session]};
     first_[session] = index;
   }
-  // The one to tell next, 0 = none. heard: the token that was told last.
+  // The next token to report, 0 = none. heard: the token that the client acknowledges.
   [[nodiscard]] std::uint64_t next(std::uint32_t session, std::uint64_t heard) {
     if (first_[session] >= losses_.size()) return 0;
     if (losses_[first_[session]].token == heard) drop_first(session);
@@ -55,7 +55,8 @@ class Losses {
     release(index);
   }
 
-  std::pmr::vector<std::uint32_t> first_;  // by session; kNil: nothing to tell; kDeaf: to nobody
+  // By session; kNil: no loss; kDeaf: the session takes no reports.
+  std::pmr::vector<std::uint32_t> first_;
   std::pmr::vector<Loss> losses_;
   std::uint32_t free_ = kNil;
 };

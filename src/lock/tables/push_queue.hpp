@@ -1,7 +1,6 @@
-// PushQueue: what the node is to tell clients without being asked just now, oldest first. Answers
-// are not kept here but looked up when they are sent: what was asked again meanwhile has been
-// answered. A full queue loses the newest, which a client learns by repeating its request. Owned by
-// one lcore.
+// PushQueue: pending pushes to clients, oldest first. An answer is looked up only when it is sent,
+// because a repeated request may have fetched it already. A full queue drops the newest push; the
+// client recovers by repeating its request. Owned by one lcore.
 #pragma once
 
 #include <bit>
@@ -20,7 +19,7 @@ struct PushRef {
     kRevoked,      // the hold with `token` is no longer good
     kAskRenewal,   // renew now
     kEarlyGrant,   // the early grant number `sequence`, while its token is `token`
-    kEarlyWanted,  // the same, wanted back
+    kEarlyWanted,  // a recall of that early grant
   };
   What what = What::kAnswer;
   std::uint8_t slot = wire::kNoSlot;

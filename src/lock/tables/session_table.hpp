@@ -1,10 +1,10 @@
 // SessionTable: every client's session and its request slots. Owned by one lcore; sized at
 // construction.
 //
-// A session is one client's life: its lease holds all its locks. A slot remembers the last request
-// that came in it and the answer, so that a repeat never acts twice (NFSv4.1, RFC 8881
-// section 2.10.6). When a session ends, its record lingers for a while with its key, so that late
-// requests get a signed "no session"; a lingering record is reused when a free one is wanted.
+// A session has one lease for all its locks. A request slot remembers the last request that came in
+// it and the answer, so that a repeat never acts twice (NFSv4.1, RFC 8881 section 2.10.6). When a
+// session ends, its record lingers for a while with its key, so that late requests get a signed "no
+// session"; a lingering record is reused when a free one is wanted.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@ enum class SlotState : std::uint8_t {
   kCancelledAhead,  // cancelled before it arrived: whatever comes with this number is kCancelled
 };
 
-// What a slot remembers of its last request, by the operation and its outcome.
-// Granted; cancel: the token that was granted and is given back. An acquire that finds the node not
-// ready: for `ticket`, until when leases of before may run, TAI.
+// What a request slot remembers, by operation and outcome. This form is for a grant, or for a
+// cancel with the token that it gave back. If an acquire finds the node not ready, `ticket` is the
+// end of earlier leases, TAI.
 struct GrantAnswer {
   std::uint64_t token = 0;
   std::uint64_t ticket = 0;
@@ -41,14 +41,14 @@ struct ReleaseAnswer {
 };
 struct ElsewhereAnswer {   // kWrongOwner
   std::uint64_t endpoint;  // wire::endpoint_word() of the owner; 0 = not known
-  // Of the lock's slot. With endpoint 0, of an acquire that had been granted: the token by which
-  // the new owner holds the lock for this client; else 0.
+  // The epoch of the lock's slot. If `endpoint` is 0: the token under which the new owner keeps
+  // this acquire's grant, or 0 if it was not granted.
   std::uint64_t epoch_or_token;
 };
 
 struct RequestSlot {
   std::uint32_t sequence = 0;
-  std::uint32_t digest = 0;  // of the request, so that a false repeat is told from a true one
+  std::uint32_t digest = 0;  // of the request, to detect a repeat with different content
   union {
     GrantAnswer granted{};
     ReleaseAnswer released;
@@ -92,19 +92,19 @@ struct ClockFloor {
     }
     current_ns = std::min(current_ns, received_tai_ns - client_ns);
   }
-  // Node's clock minus the client's, least network delay included; kNever where nothing was
-  // recorded.
+  // Node's clock minus the client's, least network delay included; kNever if nothing was recorded.
   [[nodiscard]] Nanoseconds offset_ns() const { return std::min(current_ns, previous_ns); }
 };
 
 struct alignas(64) Session {
   SecretKey key;
-  std::uint64_t id = 0;  // of the record's last life too, once it is over
+  std::uint64_t id = 0;  // kept after the session has ended
   Nanoseconds lease_end_ns = 0;
   ClaimList claims;
   union {
     std::uint32_t next = kNil;  // of a record that is free, ends or lingers: the next such one
-    std::uint32_t first_end_s;  // of an active one: its lease's end as told with nothing in hand
+    // Active session: the lease end that it was told while it held nothing.
+    std::uint32_t first_end_s;
   };
   SessionState state = SessionState::kFree;
   std::uint8_t slot_count = 0;
@@ -115,7 +115,7 @@ struct alignas(64) Session {
   [[no_unique_address]] ClockFloor clock_floor;
 
   [[nodiscard]] Nanoseconds term_ns() const { return Nanoseconds{term_us} * kMicrosecond; }
-  // Without slots nobody can speak in it: it holds what another node has handed over.
+  // A session without request slots has no client; it keeps holds from a hand-over.
   [[nodiscard]] bool has_client() const { return slot_count != 0; }
 };
 static_assert(sizeof(Session) == 128);
@@ -129,7 +129,7 @@ class SessionTable {
 
   SessionTable(const Limits& limits, std::uint32_t epoch, std::pmr::memory_resource* memory);
 
-  // kNil where no record has this id, ended ones that still linger included.
+  // kNil if no record has this id, ended ones that still linger included.
   [[nodiscard]] std::uint32_t find(std::uint64_t id) const {
     const std::uint32_t index = index_of(id);
     return index < sessions_.size() && sessions_[index].id == id &&
@@ -150,9 +150,9 @@ class SessionTable {
       driftlock::prefetch(&slots_[session * slots_per_session_ + slot]);
   }
 
-  // A record with a fresh id, active and otherwise blank; kNil where none is free.
+  // A record with a fresh id, active and otherwise blank; kNil if none is free.
   [[nodiscard]] std::uint32_t allocate(bool encrypted = false);
-  // Ended and without claims: keeps answering until its record is wanted.
+  // An ended session without claims keeps answering until its record is reused.
   void linger(std::uint32_t session);
 
   [[nodiscard]] static std::uint32_t index_of(const Session& session) {
@@ -166,7 +166,8 @@ class SessionTable {
   [[nodiscard]] const RequestSlot& slot(std::uint32_t session, std::uint8_t slot) const {
     return slots_[session * slots_per_session_ + slot];
   }
-  // Of its open. Apart from the record, whose two cache lines every request reads.
+  // Data from the session's open. Kept out of the record, whose two cache lines every request
+  // reads.
   struct Origin {
     std::uint64_t client_life = 0;  // the same in all sessions of one running client
     std::uint64_t key_fingerprint = 0;
@@ -181,7 +182,7 @@ class SessionTable {
   [[nodiscard]] std::uint32_t capacity() const {
     return static_cast<std::uint32_t>(sessions_.size());
   }
-  // No record from there on has ever been in use.
+  // Records from this index on have never been used.
   [[nodiscard]] std::uint32_t used() const { return used_; }
   [[nodiscard]] std::uint32_t active() const { return active_; }
   void ended() { --active_; }
@@ -192,7 +193,7 @@ class SessionTable {
   [[nodiscard]] static bool is_encrypted(std::uint64_t id) { return (id & kEncryptedBit) != 0; }
 
  private:
-  // An id names one life of a record: the node's epoch (16 bits), whether it is encrypted (1), the
+  // An id names one use of a record: the node's epoch (16 bits), whether it is encrypted (1), the
   // record's generation (23), its index (24).
   static constexpr std::uint32_t index_of(std::uint64_t id) {
     return static_cast<std::uint32_t>(id & (kSessionsMax - 1));

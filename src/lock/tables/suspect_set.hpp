@@ -1,4 +1,4 @@
-// SuspectSet: the sessions that the predictor takes to be failing. Owned by one lcore.
+// SuspectSet: the sessions that the predictor suspects. Owned by one lcore.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // (about 1 ms). Owned by one lcore. A timer fires at or after its instant, never before. Source: G.
 // Varghese, T. Lauck, "Hashed and hierarchical timing wheels", SOSP 1987, scheme 7.
 //
-// The wheel only turns forward. Where time is set back, it is shifted against time instead, so that
+// The wheel only turns forward. If time is set back, it is shifted against time instead, so that
 // what is scheduled from then on fires when it is due.
 #pragma once
 
@@ -25,11 +25,11 @@ class TimerWheel {
     heads_.fill(kNone);
   }
 
-  // Has been advanced by a clock that knew the time.
+  // Whether the wheel has been advanced with a valid time.
   [[nodiscard]] bool has_begun() const { return current_ != 0; }
 
   // Sets or moves timer `id` to fire once the wheel has passed `when_ns`. The wheel must have been
-  // advanced before, so that it knows about when it is.
+  // advanced before, so that it knows the time.
   void schedule(std::uint32_t id, Nanoseconds when_ns) {
     DRIFTLOCK_ASSERT(has_begun());
     cancel(id);
@@ -68,7 +68,7 @@ class TimerWheel {
       cascade();
       const std::uint32_t bucket = static_cast<std::uint32_t>(current_ & kSlotMask);
       while (heads_[bucket] != kNone) {
-        if (budget == 0) {  // comes back to this bucket: the tick is not over
+        if (budget == 0) {  // the next call resumes at this bucket
           --current_;
           return;
         }
@@ -91,14 +91,14 @@ class TimerWheel {
   static constexpr int kLevels = 4;
   static constexpr int kSlotBits = 8;
   static constexpr std::uint64_t kSlotMask = (1U << kSlotBits) - 1;
-  // A clock's bound goes back by less whenever it grows.
+  // Smaller backward moves are normal: `earliest` recedes whenever the bound widens.
   static constexpr std::uint64_t kSetBack = 64;
 
   static constexpr std::uint16_t kNoBucket = 0xFFFF;
   static constexpr std::uint64_t kDueMask = (std::uint64_t{1} << 48) - 1;  // a tick has 44 bits
 
   struct Timer {                       // there is one for each session and claim
-    std::uint64_t due : 48 = 0;        // tick of the time, not of the wheel
+    std::uint64_t due : 48 = 0;        // in ticks of the clock, without the wheel's shift
     std::uint16_t bucket = kNoBucket;  // kNoBucket: not scheduled
     std::uint32_t next = kNone;
     std::uint32_t previous = kNone;
@@ -120,7 +120,8 @@ class TimerWheel {
     int level = 0;
     while (level < kLevels - 1 && distance >> (kSlotBits * (level + 1)) != 0) ++level;
     constexpr std::uint64_t kReach = std::uint64_t{1} << (kSlotBits * kLevels);
-    if (distance >= kReach) tick = current_ + kReach - 1;  // put off: cascading looks at it again
+    // Out of reach: a later cascade reschedules it.
+    if (distance >= kReach) tick = current_ + kReach - 1;
     const auto slot = static_cast<std::uint32_t>((tick >> (kSlotBits * level)) & kSlotMask);
     timer.bucket =
         static_cast<std::uint16_t>(static_cast<std::uint32_t>(level << kSlotBits) + slot);
@@ -141,7 +142,7 @@ class TimerWheel {
     timer.bucket = kNoBucket;
   }
 
-  // At the turn of a level, the next bucket of the level above is dealt out below.
+  // When a level wraps, the next bucket of the level above is redistributed below.
   void cascade() {
     for (int level = 1; level < kLevels; ++level) {
       if ((current_ & ((std::uint64_t{1} << (kSlotBits * level)) - 1)) != 0) return;

@@ -1,7 +1,7 @@
 // Vacancies: the locks whose waiters may be served now, because permits were given back or a wait
-// before theirs ended. Whoever frees something notes the lock here and goes on; Queues serves them
-// all before the engine does anything else, so that serving one lock, which may end a group and
-// free others, never calls itself. Owned by one lcore.
+// before theirs ended. Code that frees a lock only notes it here; Queues serves them all before the
+// engine does anything else, so that serving one lock, which may end a group and free others, never
+// recurses. Owned by one lcore.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +19,8 @@ namespace driftlock {
 struct Vacancy {
   std::uint32_t lock = 0;
   bool released = false;                  // by a holder that used it, or may have
-  bool after_early = false;               // that one had been granted it early
-  Nanoseconds called_back_ns = kLongAgo;  // an early grant given back: since when it was wanted
+  bool after_early = false;               // that holder had an early grant
+  Nanoseconds called_back_ns = kLongAgo;  // for a returned early grant: when it was recalled
 };
 
 class Vacancies {
@@ -45,9 +45,8 @@ class Vacancies {
     return next;
   }
 
-  // Something could have been granted and was not, since nothing may be granted just now, or not
-  // this: it is checked again soon. There is room for a lock with each waiter; beyond that, all
-  // locks are checked.
+  // Postpones a lock whose grant is not allowed yet; it is checked again soon. The list has one
+  // place per waiter. If it overflows, all locks are checked.
   void put_off(std::uint32_t lock) {
     if (is_later_[lock]) return;
     if (later_count_ == later_.size()) return put_off();
