@@ -6,7 +6,8 @@
 namespace driftlock::cluster {
 namespace {
 
-// More after a longer silence: of two nodes that missed each other, the later one ends up higher.
+// The gap grows with the silence, so that of two nodes that missed each other the later one ends up
+// higher.
 std::uint32_t epochs_in(Nanoseconds since_ns, Nanoseconds grace_ns, const ClockReading& now) {
   constexpr std::uint32_t kLeast = kEpochsLeftOut / 4;
   constexpr std::uint32_t kSteps = 16;
@@ -34,7 +35,7 @@ std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& 
     term_ns = std::max(term_ns, record.horizon_tai_ns - record.lease_end_tai_ns);
   }
   if (missing.empty() && !absence.misses_unrecorded) return std::nullopt;
-  // Not the highest epoch of all: nodes that come back one by one would add up their gaps.
+  // Not the cluster's highest epoch: nodes that return one by one would add up their gaps.
   std::uint32_t epoch = 0;
   for (const SlotEntry& slot : map.slots) {
     const NodeId owner = slot.owner.node;

@@ -1,8 +1,8 @@
 // What a node must allow for when it comes back to the coordinator and misses a peer.
 //
-// The coordinator may have been put back to the state that this node knew. In the state that was
-// lost, that peer may have had this node's slots, under higher epochs. Nothing tells this from a
-// peer that has died, so the node goes by the worse of the two.
+// The coordinator may have been restored to the state that this node knew. In the lost state, that
+// peer may have owned this node's slots under higher epochs. The node cannot distinguish this from
+// a dead peer, so it assumes the worse case.
 #pragma once
 
 #include <algorithm>
@@ -18,12 +18,12 @@ namespace driftlock::cluster {
 inline constexpr std::uint32_t kEpochsLeftOut = 1024;
 
 struct Absence {
-  Nanoseconds since_ns = kLongAgo;  // the coordinator's last word to this node
+  Nanoseconds since_ns = kLongAgo;  // the coordinator's last answer to this node
   std::uint32_t epoch = 0;          // the highest that the node knew then
   bool misses_unrecorded = false;   // a silent node without a record may have joined meanwhile
 };
 
-// The epochs and leases that nodes may have given which cannot be asked.
+// The epochs and leases that unreachable nodes may have issued.
 struct Unheard {
   std::uint32_t epoch = 0;
   Nanoseconds leases_until_ns = kLongAgo;
@@ -34,15 +34,15 @@ struct Unheard {
   }
 };
 
-// Nothing after an absence shorter than `grace`, for which a coordinator is away when it is put
-// back; and nothing if other nodes have all slots of this node and of the missing ones.
-// `term_ns`: of the leases that this node gives.
+// Returns nothing if the absence was shorter than `grace`, the least downtime of a restore, or if
+// other nodes own all slots of this node and of the missing ones. `term_ns`: this node's lease
+// term.
 [[nodiscard]] std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& self,
                                                     Nanoseconds term_ns, const Peers& peers,
                                                     const SlotMap& map, const ClockReading& now);
 
-// The next map, with that node's slots above what was given unheard, and above `highest_epoch`.
-// Nothing if they are above the former already.
+// The next map, in which the slots of `node` have epochs above both the Unheard epoch and
+// `highest_epoch`. Nothing if they already exceed the Unheard epoch.
 [[nodiscard]] std::optional<SlotMap> renumbered(const SlotMap& map, NodeId node,
                                                 const Unheard& unheard,
                                                 std::uint32_t highest_epoch);

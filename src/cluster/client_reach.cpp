@@ -6,8 +6,8 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr int kQuestionsIn = 2;   // one may be lost
-constexpr int kQuestionsOut = 4;  // a proof takes two
+constexpr int kQuestionsIn = 2;   // one question may be lost
+constexpr int kQuestionsOut = 4;  // a proof takes two renewals
 constexpr Nanoseconds kQuestionOutNs = 250 * kMillisecond;
 constexpr Nanoseconds kTurnNs = 20 * kMillisecond;  // between two turns, as a rule
 constexpr Nanoseconds kWaryNs = kSecond;
@@ -52,7 +52,7 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   const Facts before = std::exchange(last_, facts);
   const bool heard = facts.received != before.received;
   const bool was_heard = facts.answers_arrived != before.answers_arrived;
-  // A process that does not run hears nobody.
+  // Time in which this process was paused does not count as client silence.
   const Nanoseconds away_ns = saturating_add(now_ns, -saturating_add(before.now_ns, kTurnNs + 1));
   if (heard) heard_ns_ = now_ns;
   if (facts.reported) reported_ns_ = now_ns;

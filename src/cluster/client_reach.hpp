@@ -27,7 +27,7 @@ class ClientReach {
     std::uint64_t received = 0;  // datagrams
     std::uint64_t pushed = 0;
     std::uint64_t answers_arrived = 0;  // see EngineGauges
-    bool reported = false;              // since the last turn
+    bool reported = false;  // a client reported this node unreachable since the last turn
   };
 
   explicit ClientReach(Nanoseconds silence_ns) : silence_ns_(silence_ns) {}
@@ -41,9 +41,9 @@ class ClientReach {
     int questions = 0;  // 0: none is under way
     Nanoseconds due_ns = kNever;
     Nanoseconds began_ns = kLongAgo;
-    std::uint64_t pushed = 0;  // when it began
+    std::uint64_t pushed = 0;  // the push count when the check began
   };
-  // Begins or continues it. kYield if all questions have gone unanswered.
+  // Begins or continues a check. kYield if all questions have gone unanswered.
   [[nodiscard]] Step carry_on(Check& check, bool begins, int questions, Nanoseconds every_ns,
                               const Facts& facts) const;
   [[nodiscard]] Step wait_for_trial(Nanoseconds before_ns, Nanoseconds now_ns);
@@ -56,7 +56,7 @@ class ClientReach {
   Check way_in_;
   Check way_out_;
   Nanoseconds pause_ns_ = 0;  // before the last trial; 0: a client has heard this node since
-  Nanoseconds left_ns_ = 0;   // of that pause
+  Nanoseconds left_ns_ = 0;   // the rest of pause_ns_
   bool yielded_ = false;
 };
 

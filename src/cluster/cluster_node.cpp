@@ -194,8 +194,8 @@ void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {
   engines_.set_serve_until(until_tai_ns);
 }
 
-// After the duties: slots that move stand still, and holders that were taken in for slots that are
-// served now are not forgotten.
+// Runs after the duties are set, so that moving slots are frozen, and imported holders of newly
+// served slots are kept.
 void ClusterNode::hand_over() {
   if (gives_holders_) {
     const MoveOrder& order = *member_.moving();
@@ -218,8 +218,8 @@ void ClusterNode::hand_over() {
   if (const auto end = sender_.take_end(now_)) member_.transferred(end->first, end->second);
 }
 
-// Before a renewal leaves for the coordinator: a standby's copy is good only for a record that it
-// was told of.
+// Runs before a renewal is sent, because a standby's copy is valid only for a record that it was
+// told of.
 void ClusterNode::stand_by() {
   for (const RosterUpdate& update : roster_.step(now_)) send(update.to, write(update, now_));
   for (Standby::Window& each : standby_.step(host_.now())) {

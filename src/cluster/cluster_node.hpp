@@ -3,7 +3,7 @@
 // has decided. The daemon's cluster thread and the simulator both run this class.
 //
 // It alone sets the engines' duties, their serve_until and their lease horizon. Invariant: the
-// engines learn what they have lost before anything is served for longer.
+// engines learn of lost slots before serve_until is extended.
 #pragma once
 
 #include <cstdint>
@@ -47,8 +47,9 @@ struct ClusterNodeOptions {
   MemberOptions member;
   std::vector<SecretKey> keys;  // between nodes; not empty
   bool encrypts = false;
-  Nanoseconds silence_ns = 100 * kMillisecond;  // of its clients, before it yields
-  Nanoseconds drain_ns = 5 * kSecond;           // at an orderly end, at most
+  // Client silence after which the node yields its slots.
+  Nanoseconds silence_ns = 100 * kMillisecond;
+  Nanoseconds drain_ns = 5 * kSecond;  // time limit for an orderly shutdown
   Slicing slicing{};
 };
 
@@ -59,7 +60,7 @@ class ClusterNode {
   ClusterNode(const ClusterNodeOptions& options, const Incarnation& self,
               std::vector<EngineAccess> lcores, ClusterHost& host);
 
-  // Between two turns.
+  // Inputs, delivered between two turns.
   void answered(const CoordinatorAnswer& answer);
   // Decrypts in place.
   Arrival received(std::span<std::uint8_t> datagram, const Endpoint& from);
@@ -72,7 +73,7 @@ class ClusterNode {
 
   // Does the next stage of a turn; false after the last. Any time may pass between two stages.
   [[nodiscard]] bool step();
-  // Until the next turn.
+  // The time until the next turn is due.
   [[nodiscard]] Nanoseconds wait_ns() const;
   [[nodiscard]] bool has_stopped() const { return has_stopped_; }
 

@@ -3,9 +3,9 @@
 // simulator's own with its faults, one process's memory in tests. Nothing here blocks: a request is
 // begun, its answer comes out of next() later, or an answer that none came.
 //
-// What an implementation promises: a request whose answer is `reached` was applied at one instant
-// between its beginning and its answer, in one order with all others (linearizable); one that is
-// not may have been applied, or may still be.
+// An implementation guarantees that a request whose answer is `reached` was applied atomically
+// between its start and its answer (linearizable). Any other request may have been applied, or may
+// still be.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +45,7 @@ struct CoordinatorAnswer {
   bool succeeded = false;  // all was as expected
   std::int64_t revision = 0;
   std::vector<KeyValue> read;
-  std::vector<std::string> read_names;  // what was asked to be read, as it was asked
+  std::vector<std::string> read_names;  // the names that the request asked to read
   std::string trouble;
 };
 

@@ -44,8 +44,8 @@ class WindowTask final : public EngineTask {
   std::unique_ptr<ReclaimWindow>& window_;
 };
 
-// Tells the clients that there is a new map, from session `cursor` on. In part: the notices to very
-// many leave slower than the ownership lease runs out.
+// Notifies clients of a new map, from session `cursor` on. Runs in slices, because notifying very
+// many clients takes longer than the ownership lease lasts.
 class AskTask final : public EngineTask {
  public:
   AskTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
@@ -59,8 +59,8 @@ class AskTask final : public EngineTask {
   Slicing left_;
 };
 
-// Frees what lies in the slots of others, from `cursor` on; in part, so that the cluster thread is
-// not kept from renewing its lease.
+// Frees the locks in other owners' slots, from `cursor` on. Runs in slices, so that the cluster
+// thread can renew its lease.
 class SweepTask final : public EngineTask {
  public:
   SweepTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
@@ -74,14 +74,14 @@ class SweepTask final : public EngineTask {
   Slicing left_;
 };
 
-// The lcore has seen whatever was stored before it was asked.
+// When this task is done, the lcore has seen every store made before it was posted.
 class BarrierTask final : public EngineTask {
  public:
   [[nodiscard]] bool run(Engine& /*engine*/, const ClockReading& /*now*/) override { return true; }
 };
 
-// Names every holder in the slots that are moving. The room for them is taken beforehand: an lcore
-// allocates nothing.
+// Lists the holders in the moving slots. The list is preallocated, because an lcore never
+// allocates.
 class HolderTask final : public EngineTask {
  public:
   HolderTask(std::size_t holders_max, const Slicing& slicing) : records_(slicing.records) {
@@ -100,11 +100,11 @@ class HolderTask final : public EngineTask {
  private:
   std::uint32_t records_;
   std::vector<HandedClaim> holders_;
-  std::uint32_t cursor_ = 0;  // locks
+  std::uint32_t cursor_ = 0;  // index of the next lock
   bool whole_ = true;
 };
 
-// What was taken in came to nothing.
+// Drops the holders imported by a failed hand-over.
 class ForgetTask final : public EngineTask {
  public:
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
@@ -113,7 +113,7 @@ class ForgetTask final : public EngineTask {
   }
 };
 
-// Takes holders in that another node gives.
+// Imports the holders that another node hands over.
 class TakeInTask final : public EngineTask {
  public:
   explicit TakeInTask(const std::vector<HandedClaim>& holders) : holders_(holders) {}

@@ -34,7 +34,7 @@ class Engines {
   void set_lease_horizon(Nanoseconds horizon_tai_ns) const;
   void run_on_all(EngineTask& task) const;
 
-  // Also begins to free what lies in slots of others, and to tell the clients of the map.
+  // Also starts freeing the locks in other owners' slots, and notifying clients of the map.
   void set_duties(const Member& member);
   // Begins to ask every session to renew.
   void ask_clients();

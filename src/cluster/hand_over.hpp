@@ -1,5 +1,5 @@
-// HandOver of a node's holders to the next owner of their slots, so that nobody has to wait for the
-// leases of before to end. Pure state machines, driven by the cluster thread, or by the simulator.
+// HandOver of a node's holders to the next owner of their slots, so that nobody has to wait for
+// earlier leases to end. Pure state machines, driven by the cluster thread, or by the simulator.
 //
 // HolderSender asks first whether the other node is ready. Then the giving node's lcore stops
 // serving the slots (DutyState::kMoving) and names every holder in them; they are sent a window at
@@ -7,9 +7,9 @@
 // where nobody can use them yet, and says so. Only then the map is swapped, with
 // SlotEntry::handed_over.
 //
-// Invariant: a slot counts as handed over only where the node that owns it now holds, from this
-// very life of it, all that was sent (Member::know_holders). Whatever goes wrong, its holders are
-// reclaimed by ticket and nothing fresh is granted before their leases are over.
+// Invariant: a slot counts as handed over only if its new owner's current incarnation has received
+// everything (Member::know_holders). After any failure, its holders are reclaimed by ticket and
+// nothing fresh is granted before their leases are over.
 #pragma once
 
 #include <map>
@@ -25,16 +25,16 @@ namespace driftlock::cluster {
 class HolderSender {
  public:
   void begin(const MoveOrder& order, const Member& member, const ClockReading& now);
-  // The node that took over last does not serve yet: one more hand-over would leave more slots
-  // unserved than one may.
+  // True until the last receiver serves its slots. Another hand-over would leave too many slots
+  // unserved.
   [[nodiscard]] bool is_settling(const Member& member, const ClockReading& now) const;
-  // The number of a hand-over whose slots are to stand still now, once: the other node is ready, or
-  // says nothing.
+  // Returns, once, the number of a hand-over whose slots must freeze now: the receiver is ready or
+  // silent.
   [[nodiscard]] std::optional<std::uint64_t> take_ready(const ClockReading& now);
   void give(std::vector<HandedClaim> holders, const ClockReading& now);
   [[nodiscard]] bool next(TableMessage& message, const ClockReading& now);
   void received(const TableMessage& message, const ClockReading& now);
-  // How it ended, once; kByReclaim where the other node did not take everything in time.
+  // Returns the outcome, once; kByReclaim if the receiver did not take everything in time.
   [[nodiscard]] std::optional<std::pair<std::uint64_t, HandOver>> take_end(const ClockReading& now);
   [[nodiscard]] Nanoseconds wake_at() const {
     return phase_ == Phase::kIdle || phase_ == Phase::kCollecting ? kNever : again_ns_;
@@ -48,26 +48,26 @@ class HolderSender {
 
   Phase phase_ = Phase::kIdle;
   bool refused_ = false;
-  std::uint64_t confirmed_ = 0;  // datagrams
+  std::uint64_t confirmed_ = 0;  // the number of acknowledged datagrams
   std::uint64_t sent_ = 0;
-  std::uint64_t seen_version_ = 0;  // of the map, by the other node
+  std::uint64_t seen_version_ = 0;  // the map version that the receiver has seen
   Nanoseconds progress_ns_ = 0;     // TAI
   Nanoseconds again_ns_ = kNever;
 };
 
 class HolderReceiver {
  public:
-  // From any node. What it says is to be done by the engine, in this order, before answer().
+  // Takes a message from any node. Before answer(), the engine must do the steps below in order.
   void received(const TableMessage& message, const Member& member, const ClockReading& now);
-  // To be called every turn: what was taken in for a hand-over that came to nothing is forgotten.
+  // Call every turn. Drops the holders imported by a failed hand-over.
   void look(const Member& member, const ClockReading& now);
   [[nodiscard]] bool has_work() const { return forget_ || !take_.empty() || answer_due_; }
-  // Whatever was taken in before and is in no slot served yet.
+  // Whether the engine must drop imported holders whose slots it does not serve yet.
   [[nodiscard]] bool must_forget() const { return forget_; }
   [[nodiscard]] const std::vector<HandedClaim>& to_take() const { return take_; }
-  [[nodiscard]] std::uint16_t to_shard() const { return head_.to_shard; }  // that is to take them
-  // `taken`: all of to_take() is held. Tells the member once everything is. Nothing where nobody
-  // has asked.
+  [[nodiscard]] std::uint16_t to_shard() const { return head_.to_shard; }  // the receiving lcore
+  // `taken`: the engine holds all of to_take(). Notifies the member when the transfer is complete.
+  // Returns nothing if no answer is due.
   [[nodiscard]] std::optional<TableMessage> answer(bool taken, Member& member);
 
  private:
@@ -79,8 +79,7 @@ class HolderReceiver {
            message.hand_over == head_.hand_over;
   }
 
-  // Of each sender: the map that it knew, its incarnation and the number, when its last hand-over
-  // began.
+  // Per sender: the map version, incarnation and number of its last hand-over.
   std::map<NodeId, std::tuple<std::uint64_t, std::uint32_t, std::uint64_t>> last_begun_;
   bool known_ = false;
   TableMessage head_;
@@ -88,11 +87,11 @@ class HolderReceiver {
   bool refused_ = false;
   bool answer_due_ = false;
   bool forget_ = false;
-  bool holds_ = false;  // something was taken in
+  bool holds_ = false;  // something was imported
   bool told_ = false;   // the member knows that everything is here
   std::vector<HandedClaim> take_;
   Nanoseconds heard_ns_ = 0;          // TAI
-  std::uint64_t looked_version_ = 0;  // of the map
+  std::uint64_t looked_version_ = 0;  // the map version at the last check
 };
 
 }  // namespace driftlock::cluster

@@ -38,7 +38,8 @@ Nanoseconds Joining::joins_after(const SlotMap* map, const KnownPast& past) cons
   const NodeRecord& before = *found_.record;
   // The first release tells no identity; its record is taken for this state directory's.
   if (!found_.identity.known()) return before.lease_end_tai_ns;
-  // In this state directory the predecessor has ended. Elsewhere promises may still carry it.
+  // A predecessor in this state directory has ended. One elsewhere may still serve on its peers'
+  // promises.
   const bool has_ended = found_.identity.home == self_.identity.home;
   return has_ended ? kLongAgo : saturating_add(before.lease_end_tai_ns, before.grace_ns);
 }
@@ -75,7 +76,7 @@ std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map, const 
   for (SlotEntry& slot : map.slots) {
     slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, past.leases_until_ns);
     if (!has_map || slot.owner.node == self.id) {
-      // Dealt out anew: this incarnation may have another number of lcores.
+      // Redistribute the slots: this incarnation may have a different number of lcores.
       slot.owner = {self.id, static_cast<std::uint16_t>(dealt++ * self.shards / owned)};
       slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, leases_until_ns);
     } else if (slot.epoch > past.epoch_at_restore) {

@@ -30,7 +30,7 @@ class Joining {
   [[nodiscard]] Nanoseconds read_at() const { return found_.read_at_ns; }
   // The node may join once `earliest` is past this. `map`: null if the coordinator has none.
   [[nodiscard]] Nanoseconds joins_after(const SlotMap* map, const KnownPast& past) const;
-  // Above that of the record under this id.
+  // An incarnation number above the one on record for this id.
   [[nodiscard]] std::uint32_t incarnation() const;
   // The epochs and leases that earlier incarnations may have given.
   [[nodiscard]] Unheard inherited(bool has_map, const ClockReading& now) const;
@@ -42,7 +42,7 @@ class Joining {
     std::uint32_t renewals = 0;  // of that record
     Nanoseconds read_at_ns = kNever;
   };
-  // Not if the record is from this incarnation's own join, whose answer was lost.
+  // False if the record is from this incarnation's own join, whose answer was lost.
   [[nodiscard]] bool has_predecessor() const {
     return found_.record && found_.identity != self_.identity;
   }

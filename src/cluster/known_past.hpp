@@ -15,10 +15,11 @@ struct KnownPast {
 
   // Set when the coordinator is found restored.
   std::uint32_t epoch_at_restore = 0;
-  Nanoseconds leases_until_ns = kLongAgo;  // of clients, in any slot
-  // The ownership leases of before are over, and no map has passed `map_version` since.
+  Nanoseconds leases_until_ns = kLongAgo;  // the latest end of any client's lease, in any slot
+  // The ownership leases from before the restore have ended, and no map has passed `map_version`
+  // since.
   bool restore_is_waited_out = false;
-  bool skips_epochs = false;  // before it joins
+  bool skips_epochs = false;  // the node must skip epochs before it joins
 
   // True if a coordinator with this map may have been restored unseen.
   [[nodiscard]] bool is_ahead_of(std::uint64_t version) const {

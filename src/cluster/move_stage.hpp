@@ -12,9 +12,9 @@ namespace driftlock::cluster {
 
 enum class MoveStage : std::uint8_t {
   kNone,       // nothing moves
-  kChosen,     // which slots, and to whom
+  kChosen,     // the slots and their receiver are chosen
   kOffered,    // it is being prepared; the slots are served
-  kStopped,    // they stand still, and their holders go to the next owner
+  kStopped,    // the slots are frozen, and their holders go to the next owner
   kGiven,      // the holders are there, or left to reclaim: the map is to be swapped
   kAsked,      // a swap was asked for, and may be applied
   kCalledOff,  // the next owner has gone: a newer map is asked for in which nothing moves
@@ -26,7 +26,7 @@ enum class MoveEvent : std::uint8_t {
   kGive,
   kAsk,
   kGiveUp,
-  kNewerMap,  // in which the slots are where they were
+  kNewerMap,  // a newer map leaves the slots with this node
 };
 
 struct MoveStep {

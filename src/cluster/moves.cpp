@@ -60,7 +60,7 @@ void Moves::advance(MoveEvent event, const ClockReading& now) {
   notes_.add("a hand-over to node " + std::to_string(order_.to.node) + " did not get through",
              true);
   std::erase_if(wanted_, [&](const SlotMove& each) { return each.to == order_.to; });
-  members_since_ns_ = now.tai.middle();  // not again at once
+  members_since_ns_ = now.tai.middle();  // do not retry at once
 }
 
 void Moves::give(HandOver how, const ClockReading& now) {

@@ -1,4 +1,4 @@
-// Moves: which of this node's slots go to which living node next, and how far that hand-over has
+// Moves: which of this node's slots go to which living node next, and how far thavailable-over has
 // come (move_stage.hpp). One at a time. Owned by the Member, which swaps the map.
 #pragma once
 
@@ -44,11 +44,11 @@ class Moves {
                             bool may_balance, const ClockReading& now);
   void advance(MoveEvent event, const ClockReading& now);
   void give(HandOver how, const ClockReading& now);
-  // Makes the slots of the order those of their next owner.
+  // Assigns the order's slots to their next owner in `map`.
   void write_to(SlotMap& map, NewEpochs& epochs, Nanoseconds leases_until_ns) const;
   // Returns how many slots the newer map has handed over.
   [[nodiscard]] std::size_t follow(const SlotMap& map, const ClockReading& now);
-  // Only if nothing is served before a newer map is known.
+  // Call only if the node serves nothing until it knows a newer map.
   void abandon();
 
  private:
@@ -57,7 +57,7 @@ class Moves {
   MoveStage stage_ = MoveStage::kNone;
   MoveOrder order_;
   bool with_locks_ = false;
-  std::vector<SlotMove> wanted_;  // by an operator
+  std::vector<SlotMove> wanted_;  // moves requested by an operator
   std::vector<OwnerEndpoint> members_;
   Nanoseconds members_since_ns_ = kLongAgo;
   PlacementMemory placement_;

@@ -21,7 +21,7 @@ class Notes {
   }
   void joined() { why_out_.clear(); }
 
-  // Of requests to the coordinator. Only a change is logged.
+  // Reports a failed request to the coordinator. Only a change is logged.
   void unanswered(const std::string& why) {
     if (is_answered()) add("the coordinator does not answer: " + why, true);
     why_unanswered_ = why.empty() ? "no answer" : why;

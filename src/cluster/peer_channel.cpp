@@ -10,9 +10,10 @@ namespace {
 
 constexpr std::uint8_t kSigned = 1;  // in the header's stamp_source
 constexpr std::uint8_t kEncrypted = 2;
-constexpr Nanoseconds kOldNs = 60 * kSecond;  // where no number tells, the sender's clock does
+// Age limit by the sender's clock, if no sequence number applies.
+constexpr Nanoseconds kOldNs = 60 * kSecond;
 
-// Every kind of message begins so.
+// The common prefix of all messages.
 struct [[gnu::packed]] Route {
   std::uint16_t op = 0;
   NodeId from = 0;
@@ -23,7 +24,7 @@ Route route_of(std::span<const std::uint8_t> datagram) {
   return wire::load<Route>(wire::record(datagram.data(), 0));
 }
 
-// One for each series of numbers.
+// Each series of sequence numbers has its own key.
 SecretKey sealing_key(const SecretKey& key, std::span<const std::uint8_t> datagram) {
   std::array<std::uint8_t, sizeof(std::uint64_t) + sizeof(NodeId)> series{};
   wire::store(series.data(), wire::load<wire::Header>(datagram.data()).session_id);

@@ -1,9 +1,9 @@
-// PeerChannel: makes each datagram between two nodes good once. It is bound to both incarnations,
-// has a rising number, and is signed or encrypted. Owned by the cluster thread, or the simulator.
-// docs/protocol.md, "Between nodes".
+// PeerChannel: protects datagrams between nodes against forgery and replay. Each is bound to both
+// incarnations, has a rising number, and is signed or encrypted. Owned by the cluster thread, or
+// the simulator. docs/protocol.md, "Between nodes".
 //
-// Nodes of the first release read none of the fields concerned, and fill in none: what such a node
-// sends is taken while its record says that it is one.
+// Nodes of the first release neither read nor write these fields. Their datagrams are accepted as
+// long as their record shows that release.
 #pragma once
 
 #include <bitset>
@@ -36,10 +36,10 @@ enum class Arrival : std::uint8_t {
 
 class PeerChannel {
  public:
-  // Sends under the first key, and takes all. Encrypted datagrams are taken in any case.
+  // Sends under the first key and accepts any of `keys`. Encrypted datagrams are always accepted.
   PeerChannel(const Member& member, std::vector<SecretKey> keys, bool encrypts);
 
-  // Of what write() has made of a message.
+  // Numbers the output of write(), and signs or encrypts it.
   [[nodiscard]] std::vector<std::uint8_t> protect(std::vector<std::uint8_t> datagram);
   // Decrypts in place.
   [[nodiscard]] Arrival admit(std::span<std::uint8_t> datagram, const ClockReading& now);

@@ -4,8 +4,8 @@
 
 namespace driftlock::cluster {
 
-// No lease is judged by it, so the likely time will do: a node whose bound is wide, because its
-// clock is off, would see nobody to give its slots to.
+// Uses the estimated time, since no lease depends on the result. By its bound, a node with a bad
+// clock would see no live peer to give its slots to.
 bool seems_alive(const PeerState& peer, const ClockReading& now) {
   return peer.mod_revision != 0 &&
          now.estimate_ns < std::max(peer.record.lease_end_tai_ns, peer.promised_end_ns);
@@ -42,7 +42,7 @@ bool misses_a_peer(const Peers& peers, const ClockReading& now) {
   });
 }
 
-// The record of a node that is gone keeps nobody out: all may have been given a new key at once.
+// Records of dead nodes are ignored: all nodes may have been given a new key at once.
 std::optional<NodeId> peer_with_another_key(const Peers& peers, const NodeRecord& self,
                                             const ClockReading& now) {
   const auto other = std::ranges::find_if(peers, [&](const auto& each) {

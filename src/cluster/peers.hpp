@@ -14,13 +14,13 @@ namespace driftlock::cluster {
 struct PeerState {
   NodeRecord record;
   std::int64_t mod_revision = 0;
-  bool lapsed = true;                      // as of my last renewal: left out of "all the others"
-  Nanoseconds promised_end_ns = kLongAgo;  // by me to it
+  bool lapsed = true;  // as of this node's last renewal; its promise is not required
+  Nanoseconds promised_end_ns = kLongAgo;  // promised by this node to the peer
   Nanoseconds promised_horizon_ns = kLongAgo;
-  Nanoseconds got_end_ns = kLongAgo;  // by it to me
+  Nanoseconds got_end_ns = kLongAgo;  // promised by the peer to this node
   Nanoseconds got_horizon_ns = kLongAgo;
-  bool heard = false;                  // since my start, or my first renewal after a lapse
-  Nanoseconds heard_at_ns = kLongAgo;  // `latest`
+  bool heard = false;  // since this node's start, or its first renewal after a lapse
+  Nanoseconds heard_at_ns = kLongAgo;  // the clock's `latest` when the peer was last heard
   bool seen_to_renew = false;
 };
 using Peers = std::map<NodeId, PeerState>;

@@ -18,7 +18,7 @@ bool has_gone_back(const PendingRequest& asked, const CoordinatorAnswer& answer)
     const auto found = std::find_if(answer.read.begin(), answer.read.end(),
                                     [&](const KeyValue& pair) { return pair.key == known.key; });
     if (found != answer.read.end()) return found->mod_revision < known.mod_revision;
-    // Records are removed, the map never is.
+    // A missing map proves a restore. A missing record may just have been removed.
     return &known == &asked.known.front() && known.mod_revision != 0 &&
            std::find(answer.read_names.begin(), answer.read_names.end(), known.key) !=
                answer.read_names.end();
@@ -36,7 +36,7 @@ std::optional<PendingRequest> PendingRequests::answered(const CoordinatorAnswer&
   PendingRequest request = std::move(found->second);
   waiting_.erase(found);
   if (!answer.reached && request.purpose != Purpose::kRead) {
-    // The same asked for again, as long as nothing is heard, is kept once.
+    // Identical unanswered requests are stored once.
     const Lost lost{request.purpose, request.gone, request.expected};
     if (std::find(lost_.begin(), lost_.end(), lost) == lost_.end()) lost_.push_back(lost);
   }

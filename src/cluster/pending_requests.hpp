@@ -1,9 +1,9 @@
 // PendingRequests: what a member has asked of the coordinator and may still be applied there. Owned
 // by the member.
 //
-// A request whose answer was lost stays open until a revision is known that is not the one it was
-// bound to: revisions of a key only rise, so from then on it cannot be applied. That another
-// request was refused says nothing of it, since that one may have been bound to more.
+// A request whose answer was lost stays pending until a key that it is conditional on has a
+// different revision. Revisions only rise, so it can then no longer be applied. The refusal of
+// another request proves nothing, because that one may have had more conditions.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +25,10 @@ enum class Purpose : std::uint8_t {
   kRenew,
   kTakeOver,
   kMove,
-  kKeep,  // a newer map, no slot moved: what was asked for before can then not be applied
+  kKeep,  // a newer map that moves no slot, to invalidate earlier requests
   kYield,
   kLeave,
-  kRemove,  // another node's record
+  kRemove,  // delete another node's record
 };
 
 struct PendingRequest {
@@ -45,19 +45,19 @@ struct PendingRequest {
   // restore.
   std::int64_t revision = 0;
   std::vector<CoordinatorRequest::Expected> known;
-  std::uint64_t map_version = 0;  // that somebody knew by then
-  bool outdated = false;          // that was newer than the map it is bound to
+  std::uint64_t map_version = 0;  // the newest version that any node was known to have then
+  bool outdated = false;  // `map_version` was newer than the map that the request is bound to
   std::vector<CoordinatorRequest::Expected> expected;
 };
 
-// The coordinator knows less than it had told when that was asked: it was emptied, or put back to
-// an earlier state.
+// Whether the answer has older revisions than were known when `asked` was sent: the coordinator was
+// emptied or restored.
 [[nodiscard]] bool has_gone_back(const PendingRequest& asked, const CoordinatorAnswer& answer);
 
 class PendingRequests {
  public:
   PendingRequest& begin(std::uint64_t id) { return waiting_[id]; }
-  // It is on its way now, bound to what it names.
+  // Records a request as sent, with the revisions that it is conditional on.
   void sent(const CoordinatorRequest& request);
   // Returns the answered request, once. Nothing if the member no longer waits for it.
   [[nodiscard]] std::optional<PendingRequest> answered(const CoordinatorAnswer& answer);
@@ -72,9 +72,9 @@ class PendingRequests {
   [[nodiscard]] bool waits_for_a_map() const;
   // The age of the oldest request without an answer; 0 if there is none.
   [[nodiscard]] Nanoseconds longest_wait(const ClockReading& now) const;
-  // Answered or not, the map may become another by one of them.
+  // Whether a pending request, answered or not, may still change the map.
   [[nodiscard]] bool may_change_map() const;
-  // ... by which somebody takes over from that node.
+  // Whether a pending request may take slots over from `node`.
   [[nodiscard]] bool may_take_from(NodeId node) const;
   [[nodiscard]] std::size_t lost() const { return lost_.size(); }
 

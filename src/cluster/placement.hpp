@@ -1,5 +1,5 @@
-// Placement: which endpoint should own which slot. Pure functions of the map and of who is there:
-// any node computes the same.
+// Placement: which endpoint should own which slot. Pure functions of the map and of the living
+// endpoints: any node computes the same.
 #pragma once
 
 #include <span>
@@ -15,22 +15,22 @@ struct SlotMove {
   OwnerEndpoint to;
 };
 
-// The fewest moves after which every endpoint owns as many slots as every other, but for one, and
-// nobody else owns any. `endpoints` in any order, without repeats; empty: no moves.
+// The fewest moves that give all slots to `endpoints`, with counts that differ by at most one.
+// `endpoints` may be in any order, without duplicates; if it is empty, nothing moves.
 [[nodiscard]] std::vector<SlotMove> balance(const SlotMap& map,
                                             std::span<const OwnerEndpoint> endpoints);
 
-// What is lost with `gone` goes to the survivors, each getting what it is short of; nothing else
-// moves, since every slot that fails over costs its clients a reclaim.
+// Spreads the slots of `gone` over the survivors to even out their counts. No other slot moves,
+// because each failover costs its clients a reclaim.
 [[nodiscard]] std::vector<SlotMove> fail_over(const SlotMap& map, NodeId gone,
                                               std::span<const OwnerEndpoint> survivors);
 
-// The last answers: a member asks at every turn, and they change with the map.
+// Caches the last results: a member asks at every turn, but they change only with the map.
 class PlacementMemory {
  public:
   [[nodiscard]] const std::vector<SlotMove>& balancing(const SlotMap& map,
                                                        const std::vector<OwnerEndpoint>& between);
-  // Each node that owns a slot once, rising.
+  // The nodes that own a slot, sorted and without duplicates.
   [[nodiscard]] const std::vector<NodeId>& owners(const SlotMap& map);
 
  private:

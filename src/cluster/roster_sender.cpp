@@ -9,7 +9,7 @@ constexpr std::size_t kUpdatesAtOnce = 16;
 constexpr Nanoseconds kRepeatNs = 10 * kMillisecond;  // doubles, up to 640 ms
 constexpr std::uint32_t kDoublingsMax = 6;
 
-// A clock that was set back puts nothing off.
+// A backward step of the clock causes no delay.
 bool has_passed(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
   return now_ns < since_ns || now_ns >= saturating_add(since_ns, span_ns);
 }
@@ -27,7 +27,7 @@ void RosterSender::received(const RosterReceipt& receipt) {
   if (found == receivers_.end() || receipt.received > version_) return;
   Receiver& receiver = found->second;
   RosterReceipt& has = receiver.has;
-  // One that answers and gets no further counts as silent.
+  // A standby that answers without progress counts as silent.
   const bool gets_on = !std::exchange(receiver.has_answered, true) ||
                        receipt.received > has.received || receipt.kept > has.kept ||
                        receipt.record_end_ns > has.record_end_ns;
@@ -60,7 +60,7 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
   return updates;
 }
 
-// A node that has lost all its slots leaves its roster as it was: their next owners go by that.
+// A node that has lost all its slots freezes its roster, because their next owners rely on it.
 void RosterSender::take_news() {
   if (std::exchange(map_changes_, member_.map_changes()) != member_.map_changes()) {
     owns_slots_ = member_.map().count_of(member_.self().id) != 0;
@@ -139,10 +139,10 @@ void RosterSender::serve(Receiver& receiver, Nanoseconds now_ns,
   const auto repeat_ns = [&] { return kRepeatNs << std::min(receiver.repeats, kDoublingsMax); };
   const bool repeats = has_passed(receiver.sent_ns, repeat_ns(), now_ns);
   const std::uint64_t sent = repeats ? has.received : std::max(receiver.sent, has.received);
-  // Of a long backlog the next part follows the receipt for the one before.
+  // In a long backlog, each part waits for the receipt of the previous one.
   const bool is_held_up = !repeats && receiver.is_in_backlog && has.received < receiver.sent;
   if (repeats || (has_news && !is_held_up)) {
-    // Only who has nearly all is worth waiting for.
+    // Wait only for a standby that has nearly caught up.
     const Nanoseconds end_ns = answers ? record_end_ns : kLongAgo;
     receiver.sent = sent;
     std::size_t count = 0;

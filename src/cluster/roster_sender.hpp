@@ -2,11 +2,10 @@
 // up to date, and tells the lcores what they may rely on. Owned by the cluster thread, or by the
 // simulator.
 //
-// An update says that the copy is good for as long as this node's record at the coordinator has no
-// later lease end than the one named. From then on nothing is confirmed that this standby has not
-// acknowledged. A standby that does not answer is told of no later end, and so is waited for no
-// more once the next renewal is written, which is brought forward for that. Whoever takes over
-// reads that record: no clock is needed.
+// An update names a lease end. The copy is valid while this node's record at the coordinator has no
+// later one, and during that time a change is confirmed only after the standby acknowledges it. A
+// silent standby is sent no later end, so the wait for it stops with the next renewal, which is
+// written early for that purpose. The successor reads that record, so no clock is needed.
 #pragma once
 
 #include <cstdint>
@@ -26,22 +25,22 @@ class RosterSender {
   RosterSender(Member& member, const std::vector<Roster*>& rosters);
 
   void received(const RosterReceipt& receipt);
-  // Takes the lcores' news, confirms what may be, and returns what is to be sent now.
+  // Collects the lcores' changes, confirms the acknowledged ones, and returns the updates to send.
   [[nodiscard]] std::vector<RosterUpdate> step(const ClockReading& now);
   // TAI (`middle`) at which step() is wanted at the latest.
   [[nodiscard]] Nanoseconds wake_at() const { return wake_at_ns_; }
 
-  // For people: the nodes whose copies are good.
+  // For display: the number of nodes with a valid copy.
   [[nodiscard]] std::size_t standbys() const;
-  // Those whose silence after a failure of this node would keep all its locks waiting.
+  // The number of sessions whose silence would block all of this node's locks after a failover.
   [[nodiscard]] std::size_t busy_sessions() const { return busy_sessions_; }
 
  private:
   struct Source {
     Roster* roster = nullptr;
     ListedSlots slots;
-    std::uint64_t taken = 0;  // number of its last news
-    // Those that are not confirmed yet: version, number.
+    std::uint64_t taken = 0;  // number of the last change collected
+    // Unconfirmed changes: version, number.
     std::deque<std::pair<std::uint64_t, std::uint64_t>> unconfirmed;
   };
   struct Versioned {
@@ -55,7 +54,7 @@ class RosterSender {
     bool has_answered = false;
     Nanoseconds told_end_ns = kLongAgo;
     std::uint64_t sent = 0;      // through this version
-    bool is_in_backlog = false;  // which was not the newest
+    bool is_in_backlog = false;  // `sent` was not the newest version
     Nanoseconds sent_ns = kLongAgo;
     Nanoseconds unanswered_since_ns = kNever;
     std::uint32_t repeats = 0;

@@ -47,8 +47,8 @@ std::vector<Standby::Window> Standby::step(const ClockReading& now) {
   return windows;
 }
 
-// Only from one map to the very next: else a slot may have had an owner in between. And a node that
-// has lapsed may have missed that the coordinator was put back, and counts its versions anew.
+// Rosters apply only between consecutive maps; otherwise a slot may have had another owner in
+// between. Nor do they apply after a lapse, in which a restore may have reset the map's versions.
 void Standby::follow_map(const ClockReading& now) {
   const std::uint64_t interruptions = member_.counters().absences + member_.counters().put_backs;
   if (std::exchange(interruptions_, interruptions) != interruptions || member_.lapsed()) {
@@ -73,8 +73,8 @@ void Standby::follow_map(const ClockReading& now) {
   map_ = map;
 }
 
-// Whole: its node has granted nothing without this one's receipt. An old copy is not trusted, since
-// the record may have been put back to match it.
+// A copy is whole if its node has granted nothing without this node's receipt. An old copy is not
+// trusted, since a restore may have made the record match it.
 const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) const {
   const auto peer = member_.peers().find(node);
   const auto copy = copies_.find(node);
@@ -89,8 +89,8 @@ const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) c
 
 void Standby::open(NodeId node, const Gain& gain, const Copy& copy, const ClockReading& now,
                    std::vector<Window>& windows) const {
-  // A former owner that lives may go on renewing until it hears of the map: only the horizon, which
-  // the engine keeps to as well, bounds that.
+  // A live former owner may keep renewing until it learns of the map. Only the horizon, which the
+  // engine also respects, bounds those leases.
   const bool has_stopped = now.tai.earliest > member_.stops_at(node, now);
   const Nanoseconds renewed_ns = has_stopped ? now.tai.latest : kNever;
   std::vector<RosterEntry> sessions;

@@ -1,7 +1,7 @@
-// Standby: this node's copies of the others' rosters. When slots come to it without their holders,
-// it makes the windows by which its lcores know whom to wait for. Where a copy is not known to be
-// whole there is no window, and all earlier leases are waited for. Owned by the cluster thread, or
-// by the simulator.
+// Standby: this node's copies of the other nodes' rosters. If slots arrive without their holders,
+// it builds the reclaim windows that tell the lcores which sessions to wait for. Without a provably
+// complete copy there is no window, and all earlier leases must run out. Owned by the cluster
+// thread, or by the simulator.
 #pragma once
 
 #include <cstdint>
@@ -21,14 +21,14 @@ class Standby {
   struct Window {
     NodeId former_owner = 0;
     std::uint16_t lcore = 0;
-    std::size_t sessions = 0;  // that are awaited
+    std::size_t sessions = 0;  // awaited sessions
     std::unique_ptr<ReclaimWindow> window;
   };
 
   explicit Standby(Member& member) : member_(member) {}
 
   [[nodiscard]] std::optional<RosterReceipt> received(RosterUpdate update);
-  // After whatever the member was told. `now` is read after that.
+  // Call after each input to the member, with `now` read after that input.
   [[nodiscard]] std::vector<Window> step(const ClockReading& now);
 
  private:
@@ -38,9 +38,9 @@ class Standby {
     Nanoseconds record_end_ns = kLongAgo;
     ListedSlots slots;
     std::map<RosterPlace, RosterEntry> entries;
-    // A part of the changes is the roster of no instant: they wait here for the last update.
+    // Changes are buffered until the last update, because a partial set is not a consistent roster.
     std::uint64_t received = 0;
-    std::uint64_t newest = 0;  // an update leaves out what has changed again by then
+    std::uint64_t newest = 0;  // an update omits entries that changed again up to this version
     std::map<RosterPlace, RosterEntry> staged;
   };
   struct GainedSlot {
@@ -50,7 +50,7 @@ class Standby {
   };
   struct Gain {
     std::uint32_t map_version = 0;
-    Nanoseconds until_ns = kLongAgo;  // a copy may still become good for it
+    Nanoseconds until_ns = kLongAgo;  // deadline for a valid copy to arrive
     std::vector<GainedSlot> slots;
   };
 

@@ -1,21 +1,20 @@
-// Adjustment: what a node does when its clock and its peers' disagree, as a small machine. Owned by
+// Adjustment: what a node does when its clock and its peers' disagree, as a state machine. Owned by
 // the gossip thread; the clock thread and the cluster thread are told its outcome. Nothing here
-// sets a clock. Invariants: margins are wide from the first suspicious look on; ownership is only
-// given up where enough of the cluster agrees that this node is the one that is wrong; every change
-// of stage is told once.
+// sets a clock. Invariants: margins are wide from the first suspect check on; ownership is only
+// given up if enough of the cluster agrees that this node is the one that is wrong; every change of
+// stage is told once.
 //
-//   normal -> suspect        at the first suspicious look: peers are alerted, margins widened
+//   normal -> suspect        at the first suspect check: peers are alerted, margins widened
 //   suspect -> withdrawn     after confirm_ns of proven suspicion: takes no ownership any more.
-//                            Clients alone, or one other node alone, prove nothing; and where
+//                            Clients alone, or one other node alone, prove nothing; and if
 //                            enough peers agree with this node, clients are not even asked
-//   withdrawn -> handing over  at the next look: gives away what it owns
+//   withdrawn -> handing over  at the next check: gives away what it owns
 //   handing over -> outside  when it owns nothing any more
 //   any -> returning         after calm_ns without suspicion (from suspect: normal at once)
 //   returning -> normal      after return_ns more
 //
-// Silence clears nobody: while no other clock is heard, suspicion lasts, but for silence_ns at
-// most. A node that nobody talks to then trusts its own source again, as one does that starts
-// alone.
+// If no other clock is heard, suspicion lasts for up to silence_ns. The node then trusts its own
+// source again, like a node that starts alone.
 #pragma once
 
 #include <cstdint>
@@ -39,19 +38,20 @@ struct AdjustmentOptions {
   Nanoseconds clients_guard_max_ns = 50 * kMillisecond;
 };
 
-// What one look at the others shows.
+// The result of one comparison with the other clocks.
 struct SkewEvidence {
-  bool alone = false;         // no other clock is heard that it could be compared with
-  bool enough = false;        // more others agree with each other than may be wrong
-  bool outside = false;       // own hard bound misses what enough share, or that of the only other
-  bool improbable = false;    // own estimate lies further off than it claims to at most
-  Nanoseconds offset_ns = 0;  // own estimate less the fused one
-  double offset_sigma_ns = 0.0;  // of that
+  bool alone = false;   // no other clock is heard that it could be compared with
+  bool enough = false;  // the agreeing peers outnumber the tolerated faults
+  // Own hard bound misses the peers' common interval, or the only peer's bound.
+  bool outside = false;
+  bool improbable = false;       // own estimate is further off than its stated error
+  Nanoseconds offset_ns = 0;     // own estimate minus the fused one
+  double offset_sigma_ns = 0.0;  // standard deviation of offset_ns
   std::size_t accusers = 0;      // peers whose alerts name this node
   std::size_t faulty_max = 0;
-  std::size_t clients = 0;           // that state their own time
-  Nanoseconds client_offset_ns = 0;  // this clock less theirs, median
-  Nanoseconds client_error_ns = 0;   // what their bounds and the way allow
+  std::size_t clients = 0;           // the number of clients that state their own time
+  Nanoseconds client_offset_ns = 0;  // this clock minus theirs, median
+  Nanoseconds client_error_ns = 0;   // allowed by their bounds and the path delay
 };
 
 struct AdjustmentChange {
@@ -75,7 +75,7 @@ class Adjustment {
   [[nodiscard]] bool hands_over() const {
     return stage_ == gossip::Stage::kHandingOver || stage_ == gossip::Stage::kOutside;
   }
-  // To be kept on top of every bound by which a lease or an ownership lease is judged.
+  // The margin to add to every bound by which a lease or an ownership lease is judged.
   [[nodiscard]] Nanoseconds guard_ns() const { return guard_ns_; }
   [[nodiscard]] bool take_change(AdjustmentChange& change);
   [[nodiscard]] std::uint64_t entered(gossip::Stage stage) const {
@@ -92,7 +92,7 @@ class Adjustment {
   Nanoseconds since_ns_ = 0;   // the first suspicion of this episode
   Nanoseconds stage_ns_ = 0;   // when this stage began
   Nanoseconds found_ns_ = 0;   // the latest suspicion
-  Nanoseconds latest_ns_ = 0;  // ... or silence, as long as that counts
+  Nanoseconds latest_ns_ = 0;  // the latest suspicion, or silence that prolongs it
   Nanoseconds guard_ns_ = 0;
   std::uint64_t entered_[6] = {};
   std::vector<AdjustmentChange> changes_;

@@ -1,7 +1,7 @@
-// ClockEnsemble: the clocks of the cluster as one node sees them. It gossips, fuses what is said,
-// judges its own clock and its peers', alerts whoever is off, and says by how much the own bound is
-// to be widened and whether this node may own anything. Pure: datagrams, time and what clients show
-// are arguments. Owned by the gossip thread, or by the simulator.
+// ClockEnsemble: the clocks of the cluster as one node sees them. It gossips, fuses the clocks'
+// statements, judges its own clock and its peers', alerts nodes whose clock is off, and decides how
+// far to widen this node's bound and whether it may own slots. Pure: datagrams, time and client
+// observations are arguments. Owned by the gossip thread, or by the simulator.
 #pragma once
 
 #include <vector>
@@ -26,13 +26,14 @@ struct LocalScale {
 struct ClockEnsembleOptions {
   GossipOptions gossip;
   AdjustmentOptions adjustment;
-  Nanoseconds client_error_ns = 5 * kMillisecond;  // what the way of their requests allows
+  // The error that the path of their requests allows.
+  Nanoseconds client_error_ns = 5 * kMillisecond;
 };
 
 // What synchronized clients' requests show of this clock.
 struct ClientClocks {
-  std::size_t clients = 0;    // that state their own time
-  Nanoseconds offset_ns = 0;  // this clock less theirs, median
+  std::size_t clients = 0;    // the number that state their own time
+  Nanoseconds offset_ns = 0;  // this clock minus theirs, median
 };
 
 // A peer's clock is off, or agrees again.
@@ -40,8 +41,8 @@ struct PeerFinding {
   NodeId id = kNobody;
   bool off = false;
   gossip::Reason reason = gossip::Reason::kNone;
-  Nanoseconds offset_ns = 0;  // its estimate less the fused one
-  bool admitted = false;      // it says so itself
+  Nanoseconds offset_ns = 0;  // its estimate minus the fused one
+  bool admitted = false;      // the peer itself reports it
 };
 
 class ClockEnsemble {
@@ -59,7 +60,7 @@ class ClockEnsemble {
 
   // This node's time and clock; `own`: its own bound, not widened by margin().
   [[nodiscard]] LocalNow now(const ClockSnapshot& own, std::uint64_t ticks) const;
-  // Gossips where it is time to.
+  // Starts a gossip round if one is due.
   void step(const LocalNow& now, const Gossip::Send& send) { gossip_.step(now, send); }
   [[nodiscard]] Nanoseconds due_local_ns() const { return gossip_.due_local_ns(); }
   // `received_local_ns`: the receive stamp.
@@ -72,12 +73,12 @@ class ClockEnsemble {
                    const Gossip::Send& send);
   void set_peers(const PeerList& peers) { gossip_.set_peers(peers); }
 
-  // What follows from it for this node: for its bound, and for what it owns.
+  // The consequences for this node's bound and for its ownership.
   [[nodiscard]] const ClockMargin& margin() const { return margin_; }
   [[nodiscard]] bool may_take_ownership() const { return adjustment_.may_take_ownership(); }
   [[nodiscard]] bool hands_over() const { return adjustment_.hands_over(); }
 
-  // For people: each once, in order.
+  // Returns each change once, in order, for the log.
   [[nodiscard]] bool next_change(AdjustmentChange& change);
   [[nodiscard]] bool next_finding(PeerFinding& finding);
   [[nodiscard]] const Gossip& gossip() const { return gossip_; }

@@ -4,12 +4,12 @@
 // datagram arrives before it was sent.
 //
 // Mathematics. A ping leaves at t1 (ours) and arrives at t2 (theirs), its answer leaves at t3
-// (theirs) and arrives at t4 (ours). The answer took between nothing and the round trip
-// d = (t4 - t1) - (t3 - t2), so at t4 their time was in [t3, t3 + d]. That interval ages by the
-// range of the relative rate and is intersected with each new one (clock/hard_bound): an exchange
-// delayed in a queue adds nothing, so that the least delayed ones decide, each while it is young.
-// The estimate is the middle of the exchange of least delay and age, its error that of a uniform
-// asymmetry: half the round trip over the root of three.
+// (theirs) and arrives at t4 (ours). The answer took between zero and the round trip d = (t4 - t1)
+// - (t3 - t2), so at t4 their time was in [t3, t3 + d]. That interval ages by the range of the
+// relative rate and is intersected with each new one (clock/hard_bound): an exchange delayed in a
+// queue adds nothing, so that the least delayed ones decide, until they age. The estimate is the
+// middle of the exchange of least delay and age, its error that of a uniform asymmetry: half the
+// round trip over the root of three.
 #pragma once
 
 #include <array>
@@ -39,8 +39,8 @@ class ClockLink {
   explicit ClockLink(const LinkLimits& limits) : limits_(limits), bound_(hard(limits)) {}
 
   enum class Outcome : std::uint8_t { kTaken, kImpossible, kContradicted };
-  // kImpossible: the stamps are not in order; nothing is learnt. kContradicted: the exchange does
-  // not fit what was certain, and replaces it: a stamp was false.
+  // kImpossible: the stamps are not in order; nothing is learned. kContradicted: the exchange
+  // contradicts the hard interval and replaces it; some stamp was wrong.
   Outcome add(const LinkExchange& exchange);
 
   [[nodiscard]] bool known() const { return bound_.known(); }
@@ -53,7 +53,7 @@ class ClockLink {
     double sigma_ns = 0.0;
   };
   [[nodiscard]] Estimate estimate(Nanoseconds local_ns) const;
-  // Round trip of the exchange that the estimate goes by.
+  // Round trip of the exchange that the estimate uses.
   [[nodiscard]] Nanoseconds best_delay_ns() const;
   [[nodiscard]] std::uint64_t exchanges() const { return exchanges_; }
 

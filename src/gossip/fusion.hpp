@@ -1,5 +1,5 @@
-// Fusion: what many clocks say together. Pure functions on statements brought to one instant; used
-// by the gossip thread and by driftlock-eval.
+// Fusion: combines the bounds and estimates of many clocks. Pure functions on statements brought to
+// one instant; used by the gossip thread and by driftlock-eval.
 //
 // Bounds. K. Marzullo, "Maintaining the time in a distributed system" (1984): of m intervals of
 // which at most f are false, the truth lies in m - f of them, so between the first and the last
@@ -12,7 +12,7 @@
 // whose P is never less than the true variance, whatever the correlation. Less uncertain clocks
 // weigh more. A lying clock may pass the intersection and claim a tiny P_i, so
 //   - no P_i counts as smaller than the (f+1)-th smallest, which an honest clock has or exceeds;
-//   - intervals of k sigma are intersected as the bounds were, and who does not meet is left out;
+//   - intervals of k sigma are intersected as the bounds were, and outsiders are left out;
 //   - x is known only as far as any f clocks can move it: [x_low, x_high] are the means without the
 //     f clocks that pull up, or down, the most. The mean of the honest alone lies in between.
 // The statistical bound is [x_low - k sqrt(P), x_high + k sqrt(P)].
@@ -32,7 +32,7 @@ struct FusionSource {
   NodeId id = kNobody;
   Interval hard;  // unlimited: it states none, and does not vote
   Nanoseconds estimate_ns = 0;
-  double sigma_ns = 0.0;  // that of its estimate and of the way here
+  double sigma_ns = 0.0;  // of its estimate and the path, combined
   bool direct = false;
 };
 
@@ -41,12 +41,12 @@ inline constexpr double kFusionSigmas = 4.5;  // the statistical bound's k, as t
 enum class SourceVerdict : std::uint8_t {
   kUsed = 0,
   kSilent = 1,      // states no bound
-  kFalse = 2,       // its hard bound misses what all share: certainly wrong
-  kImprobable = 3,  // its estimate is further off than it claims to be at most
+  kFalse = 2,       // its hard bound misses the common interval: certainly wrong
+  kImprobable = 3,  // its estimate is further off than its stated error
 };
 
 struct Fused {
-  bool valid = false;  // the sources agree as much as they must; else `hard` holds all of them
+  bool valid = false;  // enough sources agree; otherwise `hard` covers all of them
   Interval hard;
   std::size_t voters = 0;
   std::size_t faulty_allowed = 0;
@@ -60,7 +60,7 @@ struct Fused {
 // At most `faulty_max` of the sources lie.
 [[nodiscard]] Fused fuse(std::span<const FusionSource> sources, std::size_t faulty_max);
 
-// The first and the last point that `needed` of the intervals share; false where there is none.
+// The first and the last point that `needed` of the intervals share; false if there is none.
 [[nodiscard]] bool intersect(std::span<const Interval> intervals, std::size_t needed,
                              Interval& out);
 

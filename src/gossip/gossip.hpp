@@ -1,13 +1,13 @@
 // Gossip: asks a random few peers at each round for their clock and for what they have heard of
-// others, measures the way to them by four timestamps, and finds out who no longer answers. Pure:
+// others, measures the path to them by four timestamps, and finds out who no longer answers. Pure:
 // datagrams and time are arguments. Owned by the gossip thread. Invariants: memory and the size of
-// a datagram are bounded whatever arrives; a statement that is passed on is its origin's; an answer
-// is believed once, to a question that is open.
+// a datagram are bounded whatever arrives; statements are relayed unchanged; an answer is accepted
+// once, and only to an open request.
 //
 // A round: `fanout` peers are taken from a random walk that meets each peer once in a cycle. Each
-// is pinged; its ack brings its own statement made at the very sending, and others' with their
+// is pinged; its ack brings its own statement made at the time of sending, and others' with their
 // ages. Further pings to the same peer follow at once (exchanges), for a round trip with warm
-// caches. Who does not answer is probed through others, then suspected (membership).
+// caches. A peer that does not answer is probed through others, then suspected (membership).
 #pragma once
 
 #include <cstdint>
@@ -27,9 +27,9 @@ namespace driftlock {
 
 struct GossipOptions {
   NodeId self = kNobody;
-  std::uint32_t epoch = 0;  // of this life
+  std::uint32_t epoch = 0;  // of this incarnation
   SecretKey key;
-  std::vector<SecretKey> other_keys;  // what they sign is taken, too, while the key is changed
+  std::vector<SecretKey> other_keys;  // also accepted, during a key rotation
   Nanoseconds interval_ns = 250 * kMillisecond;
   std::size_t fanout = 3;
   std::size_t exchanges = 3;  // with each peer of a round
@@ -37,15 +37,16 @@ struct GossipOptions {
   Nanoseconds ack_timeout_ns = 100 * kMillisecond;
   std::size_t statements_max = 128;
   std::size_t links_max = 128;
-  Nanoseconds forget_ns = 10 * kSecond;  // what was said, and an epoch in which nobody speaks
-  MembershipOptions membership;          // self and epoch are filled in
+  // Lifetime of statements, and of an epoch that is no longer heard.
+  Nanoseconds forget_ns = 10 * kSecond;
+  MembershipOptions membership;  // self and epoch are filled in
   LinkLimits link;
   std::uint64_t seed = 1;
 };
 
 // This node's time and clock at one instant.
 struct LocalNow {
-  Nanoseconds local_ns = 0;  // since anything in this life; never steps
+  Nanoseconds local_ns = 0;  // from an arbitrary origin in this incarnation; never steps
   LocalRate rate;
   ClockReading clock;
   double rate_ppb = 0.0;  // estimate of the rate, less 1
@@ -73,15 +74,15 @@ struct GossipCounters {
   std::uint64_t timeouts = 0;
   std::uint64_t strangers = 0;   // from a node that is not on the list, or for another
   std::uint64_t stale = 0;       // repeated, reordered, or to no open question
-  std::uint64_t bad_stamps = 0;  // four timestamps that cannot be, or contradict the link
-  std::uint64_t closures = 0;    // loops of three looked at
+  std::uint64_t bad_stamps = 0;  // timestamps that are impossible or contradict the link
+  std::uint64_t closures = 0;    // three-node loops checked
   std::uint64_t open_loops = 0;  // of these, that did not close within their bounds
   std::uint64_t alerts_sent = 0;
   std::uint64_t alerts = 0;
   std::uint64_t refused[gossip::kRefusalCount] = {};
 };
 
-// One peer's view of a clock's being wrong.
+// A peer's alert that some clock is wrong.
 struct HeardAlert {
   NodeId from = kNobody;
   std::uint32_t from_epoch = 0;
@@ -111,13 +112,13 @@ class Gossip {
   Gossip(const GossipOptions& options, const PeerList& peers);
 
   void set_peers(const PeerList& peers);
-  // Begins a round where one is due, gives up on what was not answered.
+  // Begins a round if one is due, gives up on what was not answered.
   void step(const LocalNow& now, const Send& send);
   [[nodiscard]] Nanoseconds due_local_ns() const;
-  // `received_local_ns`: the receive stamp. True where it was an ack that told something new.
+  // `received_local_ns`: the receive stamp. True if it was an ack that told something new.
   bool receive(std::span<const std::uint8_t> datagram, Nanoseconds received_local_ns,
                const LocalNow& now, const Send& send);
-  // Tells as many peers as may be told at once, the subject among them.
+  // Alerts the maximum number of peers, including the subject.
   void alert(const gossip::AlertBody& body, const LocalNow& now, const Send& send);
 
   // All clocks known, this node's first, as they are now. Others that are dead are left out.
@@ -142,8 +143,8 @@ class Gossip {
   struct LinkEntry {
     NodeId id = kNobody;
     std::uint32_t epoch = 0;
-    std::uint32_t round = 0;  // the latest question of its life that was answered
-    bool met = false;         // has asked this node anything in this life
+    std::uint32_t round = 0;  // the latest answered round of its incarnation
+    bool met = false;         // has asked this node anything in this incarnation
     Nanoseconds used_ns = 0;
     ClockLink link;
   };
@@ -181,7 +182,7 @@ class Gossip {
   void check_closures(const gossip::Message& message, const LinkEntry& entry);
   [[nodiscard]] LinkEntry& entry_of(NodeId id, std::uint32_t epoch, Nanoseconds local_ns);
   [[nodiscard]] const LinkEntry* find_entry(NodeId id) const;
-  // That node has spoken lately, in an epoch before this one.
+  // Whether that node was recently heard with an epoch below `epoch`.
   [[nodiscard]] bool speaks_before(NodeId id, std::uint32_t epoch, Nanoseconds local_ns) const;
   [[nodiscard]] Question* find_question(std::uint64_t nonce);
 

@@ -52,14 +52,14 @@ enum class Reason : std::uint8_t {
   kNone = 0,
   kIntervals = 1,  // its hard bound does not meet its peers'
   kEstimate = 2,   // its estimate is further from theirs than both uncertainties allow
-  kAlerts = 3,     // more peers say so than may be wrong
+  kAlerts = 3,     // more peers accuse it than the tolerated number of faults
   kClients = 4,    // synchronized clients say so
   kClosure = 5,    // offsets around a loop of three do not add up
 };
 
 // Fields of the datagram that follow the common header (wire::Header: kind 4; session_id the
 // sender's node id, nonce the question's, time_ns the sender's estimate, op_count the statements,
-// epoch the sender's life, which names its local timescale).
+// epoch the sender's incarnation, which names its local timescale).
 struct [[gnu::packed]] GossipHead {
   std::uint8_t version = kGossipVersion;
   Type type = Type::kPing;
@@ -67,24 +67,24 @@ struct [[gnu::packed]] GossipHead {
   std::uint8_t wants = 0;
   std::uint8_t links = 0;
   std::uint8_t statements_wanted =
-      0;  // ping: how many the answer may carry, the answerer's own first
+      0;  // ping: the most that the answer may carry, the answerer's own first
   std::uint16_t reserved1 = 0;
   std::uint64_t target = kNobody;  // ping, ack: who it is meant for; probe: who is to be asked
-  std::uint32_t round = 0;         // rises with every datagram of this sender's life
+  std::uint32_t round = 0;         // rises with every datagram of this sender's incarnation
   std::uint32_t reserved2 = 0;
   std::int64_t t1_ns = 0;  // sender's local time at sending (ping); as in the ping (ack)
   std::int64_t t2_ns = 0;  // ack: the answering node's local time at receipt
-  std::int64_t t3_ns = 0;  // ack: and at sending
+  std::int64_t t3_ns = 0;  // ack: the answering node's local time at sending
 };
 static_assert(sizeof(GossipHead) == 48);
 
-// What a node says of its own clock, passed on in its own words. When it was made TAI was in
-// [estimate - early, estimate + late] for certain; that was age_ns ago when this datagram was sent,
-// to within age_error_ns.
+// What a node says of its own clock, relayed unchanged. When it was made TAI was in [estimate -
+// early, estimate + late] for certain; that was age_ns ago when this datagram was sent, to within
+// age_error_ns.
 struct [[gnu::packed]] Statement {
   std::uint64_t origin = kNobody;
-  std::uint32_t epoch = 0;     // of the origin's life
-  std::uint32_t sequence = 0;  // rises within it
+  std::uint32_t epoch = 0;     // of the origin's incarnation
+  std::uint32_t sequence = 0;  // rises within the epoch
   std::int64_t estimate_ns = 0;
   std::uint32_t early_ns = wire::kUnknownError;
   std::uint32_t late_ns = wire::kUnknownError;
@@ -104,7 +104,7 @@ static_assert(sizeof(Statement) == 72);
 struct [[gnu::packed]] MemberRecord {
   std::uint64_t id = kNobody;
   std::uint32_t epoch = 0;
-  std::uint16_t incarnation = 0;  // raised by the node itself, to contradict a suspicion
+  std::uint16_t incarnation = 0;  // SWIM's counter: the node raises it to refute a suspicion
   MemberState state = MemberState::kAlive;
   std::uint8_t reserved = 0;
 };
@@ -133,11 +133,11 @@ struct [[gnu::packed]] AlertBody {
   Stage stage = Stage::kSuspect;
   Reason reason = Reason::kNone;
   std::uint8_t reserved0 = 0;
-  std::uint32_t sequence = 0;  // rises within the sender's life
+  std::uint32_t sequence = 0;  // rises within the sender's incarnation
   std::uint64_t subject = 0;   // whose clock it is about; the sender itself or another
   std::uint32_t subject_epoch = 0;
   std::uint32_t error_ns = wire::kUnknownError;  // of offset_ns
-  std::int64_t offset_ns = 0;  // the subject's clock less what the sender has from all
+  std::int64_t offset_ns = 0;  // the subject's clock minus the sender's fused estimate
   std::array<std::uint8_t, 16> reserved1{};
 };
 static_assert(sizeof(AlertBody) == 48);
@@ -184,7 +184,7 @@ struct Alert {
 
 enum class Rejection : std::uint8_t {
   kNone = 0,
-  kLength,   // not as long as it says, or than it may be
+  kLength,   // differs from the stated length, or is out of range
   kHeader,   // no magic, another version or kind
   kLayout,   // counts beyond the limits, or that do not fit the length
   kContent,  // a field out of its range
@@ -205,7 +205,7 @@ using Buffer = std::array<std::uint8_t, kBytesMax>;
                                Message& out);
 [[nodiscard]] Rejection decode(std::span<const std::uint8_t> datagram, const SecretKey& key,
                                Alert& out);
-// Kind of a datagram that may be gossip; 0xFF where it is too short to have one.
+// Kind of a datagram that may be gossip; 0xFF if it is too short to have one.
 [[nodiscard]] std::uint8_t kind_of(std::span<const std::uint8_t> datagram);
 
 }  // namespace driftlock::gossip

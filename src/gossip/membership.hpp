@@ -1,7 +1,7 @@
 // Membership: who is alive, suspected or dead, as rumour has it (A. Das, I. Gupta, A. Motivala,
 // "SWIM", 2002). Everyone on the peer list is alive unless told otherwise, so that only exceptions
-// take memory. Owned by the gossip thread. Invariant: of two rumours about one node the later life,
-// then the higher incarnation, then the worse state wins; only the node itself raises its
+// take memory. Owned by the gossip thread. Invariant: of two rumours about one node the later
+// epoch, then the higher incarnation, then the worse state wins; only the node itself raises its
 // incarnation.
 #pragma once
 
@@ -16,10 +16,11 @@ namespace driftlock {
 struct MembershipOptions {
   NodeId self = kNobody;
   std::uint32_t epoch = 0;
-  Nanoseconds suspicion_ns = 3 * kSecond;  // suspected so long without a contradiction: dead
+  Nanoseconds suspicion_ns = 3 * kSecond;  // an unrefuted suspicion becomes death after this time
   std::uint32_t tellings = 8;              // how often each rumour is passed on
   std::size_t exceptions_max = 256;
-  Nanoseconds forget_ns = 10 * kSecond;  // a death, where the node speaks in an earlier epoch
+  // After this, a death is forgotten if the node speaks in an earlier epoch.
+  Nanoseconds forget_ns = 10 * kSecond;
 };
 
 class Membership {
@@ -27,16 +28,16 @@ class Membership {
   explicit Membership(const MembershipOptions& options) : options_(options) {}
 
   [[nodiscard]] gossip::MemberState state(NodeId id) const;
-  // A rumour. About this node itself it is contradicted where it is bad.
+  // Takes a rumour. A suspicion or death of this node itself is refuted.
   void learn(const gossip::MemberRecord& rumour, Nanoseconds local_ns);
-  // It did not answer, nor did others get an answer from it.
+  // The node answered neither direct nor indirect probes.
   void suspect(NodeId id, std::uint32_t epoch, Nanoseconds local_ns);
-  // An authentic datagram of this life came from it.
+  // An authentic datagram arrived from that node in that epoch.
   void heard(NodeId id, std::uint32_t epoch, Nanoseconds local_ns);
   void step(Nanoseconds local_ns);
 
-  // Rumours to pass on, the least told first; what is bad about `receiver` in any case, so that it
-  // can contradict.
+  // Picks rumours to pass on, the least spread first. A bad rumour about `receiver` is always
+  // included, so that it can refute it.
   void tell(NodeId receiver, gossip::Few<gossip::MemberRecord, gossip::kMembersMax>& out);
 
   [[nodiscard]] std::uint16_t incarnation() const { return incarnation_; }

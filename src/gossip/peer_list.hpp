@@ -18,7 +18,7 @@ struct Peer {
   NodeId id = kNobody;
   std::uint32_t ipv4 = 0;  // host byte order
   std::uint16_t udp_port = 0;
-  Ipv6Address ipv6{};  // where `ipv4` is 0
+  Ipv6Address ipv6{};  // if `ipv4` is 0
   [[nodiscard]] Endpoint endpoint() const { return {ipv4, udp_port, {}, ipv6}; }
   friend bool operator==(const Peer&, const Peer&) = default;
 };
@@ -37,7 +37,7 @@ class PeerList {
   [[nodiscard]] std::size_t size() const { return peers_.size(); }
   [[nodiscard]] const Peer& at(std::size_t index) const { return peers_[index]; }
   [[nodiscard]] const std::vector<Peer>& all() const { return peers_; }
-  // Null where nobody has that id.
+  // Null if nobody has that id.
   [[nodiscard]] const Peer* find(NodeId id) const {
     const auto at =
         std::lower_bound(peers_.begin(), peers_.end(), id,

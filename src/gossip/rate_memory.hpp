@@ -1,8 +1,7 @@
-// RateMemory: how fast TAI can run against the local oscillator, by what the clock said of it
-// before anything was suspected. Owned by the gossip thread. Invariant: a source that runs away and
-// takes the learnt rate with it does not move what is kept for kSpanNs, and while it is suspected
-// not at all; so what others said of the time is aged by a rate that the accused clock has no say
-// in.
+// RateMemory: the range of TAI's rate against the local oscillator, as learned before any
+// suspicion. Owned by the gossip thread. Invariant: a runaway source cannot displace the stored
+// range for kSpanNs, or at all while it is suspect. So the peers' statements are aged by a rate
+// that is independent of the suspect clock.
 #pragma once
 
 #include <algorithm>

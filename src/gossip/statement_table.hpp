@@ -1,7 +1,7 @@
-// StatementTable: the latest word of each node about its own clock, and how old it is. Owned by the
-// gossip thread. Invariant: a statement's age is an interval that contains the true one, as long as
-// the nodes that passed it on count time within their oscillators' limits; no value in it was made
-// by anyone but its origin.
+// StatementTable: the latest statement of each node about its own clock, and how old it is. Owned
+// by the gossip thread. Invariant: a statement's age is an interval that contains the true one, as
+// long as the nodes that passed it on count time within their oscillators' limits; no value in it
+// was made by anyone but its origin.
 #pragma once
 
 #include <cstdint>
@@ -27,13 +27,13 @@ struct Age {
 struct HeldStatement {
   gossip::Statement said;
   Nanoseconds local_ns = 0;  // when it came
-  Age age;                   // when it came, for certain
+  Age age;                   // hard bound on its age at arrival
   double age_estimate_ns = 0.0;
   double age_sigma_ns = 0.0;
   bool direct = false;  // from its origin itself
 
   [[nodiscard]] Age age_at(Nanoseconds now_local_ns, const LocalRate& rate) const;
-  // Where TAI is now, by this statement. Unlimited where it states no bound.
+  // The current bound on TAI according to this statement; unlimited if it states none.
   [[nodiscard]] Interval tai_at(Nanoseconds now_local_ns, const LocalRate& rate) const;
   // The same as an estimate; `rate_ppb` is that of TAI against local time, less 1.
   [[nodiscard]] Nanoseconds estimate_at(Nanoseconds now_local_ns, double rate_ppb) const;
@@ -46,19 +46,19 @@ class StatementTable {
   StatementTable(std::size_t capacity, Nanoseconds forget_ns)
       : capacity_(capacity), forget_ns_(forget_ns) {}
 
-  // Kept where it is newer than what is held of that origin; then true.
+  // Stores the statement and returns true if it is the newest from its origin.
   bool put(const HeldStatement& statement);
-  // Drops what is older than it may be; so that the dead do not vote for ever.
+  // Drops expired statements, so that dead nodes stop voting.
   void forget_old(Nanoseconds local_ns);
   void forget(NodeId origin);
 
-  // First what the asker holds an older one of, then any, the choice being blind to what they say:
-  // a node that claims a small uncertainty is passed on no more often than another.
+  // Picks first the statements that the asker has older versions of, then random ones. The content
+  // plays no part, so claiming a small uncertainty does not spread a statement further.
   void pick(Random& chance, NodeId receiver,
             const gossip::Few<gossip::Want, gossip::kWantsMax>& wants, Nanoseconds local_ns,
             const LocalRate& rate, std::size_t statements_max,
             gossip::Few<gossip::Statement, gossip::kStatementsMax>& out) const;
-  // Those held the longest.
+  // Lists the oldest statements, to request newer ones.
   void oldest(gossip::Few<gossip::Want, gossip::kWantsMax>& out) const;
 
   [[nodiscard]] const std::vector<HeldStatement>& all() const { return held_; }

@@ -1,4 +1,5 @@
-// The unit gives a node every capability that some port needs. It keeps those that its own does.
+// The systemd unit grants every capability that any port needs. The node keeps only those of its
+// port.
 #pragma once
 
 #include <linux/capability.h>
@@ -12,7 +13,7 @@
 
 namespace driftlock {
 
-// Of this thread, and of those that it starts from now on. To be called once the port is open.
+// Applies to this thread and to threads that it starts later. Call it once the port is open.
 inline void drop_unused_capabilities(const Options& options) {
   const bool dpdk = options.port.kind == "dpdk";
   const bool bpf =

@@ -1,4 +1,4 @@
-// Node: from its options and its past to what its engines are told.
+// Node: derives the engines' options from the configuration and the recorded state.
 #include <algorithm>
 
 #include "src/node/config/namespace_rules.hpp"
@@ -22,7 +22,7 @@ EngineOptions Node::engine_options() const {
   engine.described_max = kDescribedMax;
   engine.sessions_per_client_max = u32(limits.sessions_per_client_max);
   Result<std::vector<NamespaceOptions>> spaces = parse_namespace_rules(options_.namespaces.rules);
-  DRIFTLOCK_ASSERT(spaces.ok());  // the table saw to it
+  DRIFTLOCK_ASSERT(spaces.ok());  // validated by the option table
   engine.namespaces = std::move(spaces).value();
   if (options_.predict.mode != "off" && options_.predict.contention) learn_contention(engine);
   engine.time_source = time_source_of(options_.clock);

@@ -28,8 +28,8 @@ class PortSteering;
 
 class Node {
  public:
-  // Serves when it returns. An Error tells which option is to blame; nothing is left behind then.
-  // `edited`: what differs in the options' file by now, for people who reload it.
+  // The node is serving when this returns. An Error names the option at fault, and leaves nothing
+  // behind. `edited`: lists the options that have since changed in the file, to report on a reload.
   using Edited = std::function<std::vector<std::string>()>;
   [[nodiscard]] static Result<std::unique_ptr<Node>> start(const Options& options,
                                                            Edited edited = nullptr);
@@ -37,23 +37,23 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Reads the clients' keys again. Where they are wrong the node goes on with those it has, and
-  // says so. Any control thread.
+  // Reloads the clients' keys. If they are invalid, the node keeps the old ones and reports it. Any
+  // control thread.
   [[nodiscard]] Status reload_keys();
 
   // For scripts: "address=... metrics=... admin=...".
   [[nodiscard]] std::string ready_line() const;
   // Whether the loop of every lcore has turned since this was asked last, for a watchdog.
   [[nodiscard]] bool has_turned();
-  // Once a second. An Error: the port has changed, and serves again only after a new start.
+  // Call once a second. An Error means that the port has changed and the node must restart.
   [[nodiscard]] Status watch_port();
-  // The same, where a client has shown that the state directory is out of date.
+  // An Error if a client has shown that the state directory is out of date; the node must restart.
   [[nodiscard]] Status check_past();
   void record_peers();  // once a second
   [[nodiscard]] bool waits_for_unknown_past() const;
   // False when an lcore's epoch has few fencing tokens left: the next start begins another.
   [[nodiscard]] bool has_tokens() const;
-  // Why this node serves nothing any more, and never will; empty: it does.
+  // Why this node has stopped serving permanently; empty if it still serves.
   [[nodiscard]] std::string why_ended() const;
 
  private:
@@ -80,7 +80,7 @@ class Node {
   const Nanoseconds started_unix_ns_;
   std::unique_ptr<Life> life_;
   FormerPeers former_peers_{options_};
-  RehearsalSource* rehearsal_ = nullptr;  // the clock thread's
+  RehearsalSource* rehearsal_ = nullptr;  // owned by the clock thread
   std::unique_ptr<ClockThread> clock_;
   TableMemory memory_;
   std::unique_ptr<AuditLog> audit_;

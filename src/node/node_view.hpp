@@ -28,11 +28,11 @@ struct NodeView {
   AuditLog& audit;
   PortWatch& port;
   std::function<Status()> reload_keys;
-  std::function<std::vector<std::string>()> edited_options;  // that wait for the next start
+  std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
   std::string why_past_unknown;               // empty: the state directory was believed
   RehearsalSource* rehearsal = nullptr;       // null: the clock is a real one
-  const GossipThread* gossip = nullptr;       // null: the node keeps to itself
+  const GossipThread* gossip = nullptr;       // null: no gossip
   ClusterThread* cluster = nullptr;           // null: the node is alone
 
   [[nodiscard]] bool learns_locks() const { return lcores.front()->speculator != nullptr; }

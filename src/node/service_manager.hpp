@@ -17,7 +17,7 @@ class ServiceManager {
 
   // "READY=1", "WATCHDOG=1", "STOPPING=1", "STATUS=..."; several by line.
   void tell(const std::string& message) const;
-  // How often a sign of life is due; 0: never.
+  // The interval of watchdog notifications; 0: none.
   [[nodiscard]] Nanoseconds watchdog_ns() const { return watchdog_ns_; }
 
  private:

@@ -1,10 +1,9 @@
 // Identity: tells one incarnation of a node from every other, whatever was copied, restored or
-// lost. Two random numbers: `home` lies in the state directory and is drawn anew where that is
-// found in another place, `start` is drawn at every start. A plain value. Written to the
-// coordinator when a node joins; whatever a member writes there is on condition that its own still
-// stands.
+// lost. Two random numbers: `home` lies in the state directory and is drawn anew if that is found
+// in another place, `start` is drawn at every start. A plain value. Written to the coordinator when
+// a node joins; every later write is conditional on it being unchanged.
 //
-// Invariant: where two identities have one home, the incarnation of the older one has ended: no two
+// Invariant: if two identities have one home, the incarnation of the older one has ended: no two
 // processes live in one state directory at a time.
 #pragma once
 
@@ -17,7 +16,7 @@
 namespace driftlock::cluster {
 
 struct Identity {
-  std::uint64_t home = 0;  // both 0: of a version that had none
+  std::uint64_t home = 0;  // both 0: written by a version without identities
   std::uint64_t start = 0;
   [[nodiscard]] bool known() const { return home != 0 || start != 0; }
   friend bool operator==(const Identity&, const Identity&) = default;

@@ -33,27 +33,25 @@ struct NodeRecord {
   std::uint32_t incarnation = 0;            // rises at every start
   Nanoseconds lease_end_tai_ns = kLongAgo;  // it serves only while its `latest` is before this
   Nanoseconds horizon_tai_ns = kLongAgo;    // no client has been promised a lease past this
-  Nanoseconds grace_ns = 0;  // how long past its last word here promises of its peers may carry it
-  // The coordinator's revision of its last renewal whose answer it had when it wrote this.
+  Nanoseconds grace_ns = 0;  // how long peers' promises may extend service past its last renewal
+  // The coordinator's revision of the node's last confirmed renewal before this record.
   std::int64_t confirmed_revision = 0;
   Ipv6Address ipv6{};         // beside `ipv4`, or in its place
-  Ipv6Address peer_ipv6{};    // where `peer_ipv4` is 0
-  Ipv6Address gossip_ipv6{};  // where `gossip_ipv4` is 0
-  // For so long after its lease's end it may take slots over, and so must be asked for promises.
+  Ipv6Address peer_ipv6{};    // if `peer_ipv4` is 0
+  Ipv6Address gossip_ipv6{};  // if `gossip_ipv4` is 0
+  // How long after its lease's end the node may take slots over, and so must be asked for promises.
   Nanoseconds standing_ns = 0;
-  std::uint64_t start =
-      0;  // random, of this incarnation; 0: of a release that numbers no datagrams
+  std::uint64_t start = 0;  // random per incarnation; 0: its release does not number datagrams
   std::vector<std::uint32_t> keys{};  // fingerprints of its cluster keys; it signs with the first
 
   [[nodiscard]] Nanoseconds stands_until() const {
     return saturating_add(lease_end_tai_ns, standing_ns);
   }
-  // Whether each takes what the other signs, as far as both tell.
+  // Whether each node accepts the other's signing key, as far as the records show.
   [[nodiscard]] bool shares_keys_with(const NodeRecord& other) const;
   [[nodiscard]] Endpoint client_endpoint() const { return HostAddresses{ipv4, ipv6}.at(udp_port); }
   [[nodiscard]] Endpoint peer_endpoint() const { return {peer_ipv4, peer_port, {}, peer_ipv6}; }
-  // The lcore that serves what a map gives to `shard`: who made the map may have known this node
-  // with more of them.
+  // The lcore that serves `shard`. The map may date from when this node had more lcores.
   [[nodiscard]] std::uint16_t lcore_of(std::uint16_t shard) const {
     return static_cast<std::uint16_t>(shard % shards);
   }

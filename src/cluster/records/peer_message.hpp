@@ -1,8 +1,8 @@
 // What nodes say to each other about ownership, in datagrams of kind 6 signed with the cluster's
 // key.
 //
-// A node asks each other one to promise not to take over from it before an instant. Where all of
-// them have promised, it serves on although the coordinator does not answer (member.hpp). Repeats,
+// A node asks each other one to promise not to take over from it before an instant. If all of them
+// have promised, it serves on although the coordinator does not answer (member.hpp). Repeats,
 // losses and late copies do no harm: a promise only ever names a later instant than the one before.
 #pragma once
 
@@ -19,21 +19,21 @@ namespace driftlock::cluster {
 
 enum class PeerOp : std::uint8_t {
   kAsk = 1,      // promise not to take over from me before lease_end
-  kPromise = 2,  // promised, what was asked under this sequence
-  kYield = 3,    // clients cannot reach you, they say: if you hear nobody, give your slots away
+  kPromise = 2,  // grants the request with this sequence number
+  kYield = 3,    // clients report you unreachable; yield your slots if you hear none
   // 4 to 7 are table_message.hpp's.
   kEnquire = 8,  // I am about to join, and you may not know me: what map and epochs do you know?
-  kNews = 9,     // the answer to that
+  kNews = 9,     // the answer to kEnquire
 };
 
 struct PeerMessage {
   PeerOp op = PeerOp::kAsk;
   NodeId from = 0;
   NodeId to = 0;
-  std::uint32_t incarnation = 0;  // of who asks
+  std::uint32_t incarnation = 0;  // of the requesting node
   std::uint64_t sequence = 0;
   std::uint64_t map_version = 0;  // the newest that the sender knows
-  // Under which the sender knows tokens; 0: it is of a version that tells none.
+  // The highest epoch in which the sender knows of tokens; 0 if its version does not send it.
   std::uint32_t highest_epoch = 0;
   Nanoseconds lease_end_tai_ns = kLongAgo;
   Nanoseconds horizon_tai_ns = kLongAgo;
@@ -41,12 +41,13 @@ struct PeerMessage {
 
 inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);
 
-// Of a datagram of kind 6 with so many records: the sender's clock goes into it.
+// The header of a datagram of kind 6, with the sender's clock reading.
 [[nodiscard]] wire::Header peer_header(NodeId from, std::uint32_t incarnation,
                                        std::uint64_t sequence, std::size_t records,
                                        const ClockReading& now);
 [[nodiscard]] bool is_between_nodes(std::span<const std::uint8_t> datagram);
-// Without its MAC, which is PeerChannel's business. Nothing is read of another kind of message.
+// Serializes without the MAC, which PeerChannel adds. Reading another kind of message yields
+// nothing.
 [[nodiscard]] std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& now);
 [[nodiscard]] std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datagram,
                                                            NodeId self);
@@ -55,7 +56,7 @@ inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);
 [[nodiscard]] std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
                                                                  const ClockReading& now,
                                                                  const SecretKey& cluster_key);
-// Nothing where it is malformed, signed by another key, or for another node.
+// Nothing if it is malformed, signed by another key, or for another node.
 [[nodiscard]] std::optional<PeerMessage> decode_peer_message(std::span<const std::uint8_t> datagram,
                                                              NodeId self,
                                                              const SecretKey& cluster_key);

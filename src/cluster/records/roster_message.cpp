@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint8_t kUpdateOp = 11;
 constexpr std::uint8_t kReceiptOp = 12;
-constexpr std::uint16_t kAnyLock = 0xFFFF;  // in the place of a count
+constexpr std::uint16_t kAnyLock = 0xFFFF;  // in place of a count
 constexpr std::size_t kWordBits = 64;
 constexpr std::size_t kHeadBytes = 44 + kSlotCount / 8;
 constexpr std::size_t kEntryBytes = 42;

@@ -45,7 +45,8 @@ struct RosterReceipt {
 [[nodiscard]] std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& now);
 [[nodiscard]] std::vector<std::uint8_t> write(const RosterReceipt& receipt,
                                               const ClockReading& now);
-// Of any datagram between nodes. Nothing if it is of another kind, or for another node.
+// These take any datagram between nodes, and return nothing if it is of another kind or for another
+// node.
 [[nodiscard]] std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> datagram,
                                                              NodeId self);
 [[nodiscard]] std::optional<RosterReceipt> read_roster_receipt(

@@ -1,10 +1,10 @@
 // SlotMap: who owns which slot, under which epoch. A plain value; the one in force is what the
 // coordinator holds, changed by compare-and-swap and by nothing else.
 //
-// Invariants, kept by whoever makes a new map (member.hpp): version rises by one with every map; a
-// slot's epoch rises with every change of its owner and every new life of it, and no two owners
-// have ever had the same, whatever the slot (NewEpochs): they stand in tokens, and a client knows
-// its locks by these; no owner before has promised a lease past leases_until.
+// Invariants, kept by the writer of a new map (member.hpp): `version` rises by one with every map.
+// A slot's epoch rises with every new owner or incarnation. No two owners ever share an epoch, even
+// for different slots (NewEpochs), because clients identify locks by token. No former owner has
+// promised a lease past leases_until.
 #pragma once
 
 #include <array>
@@ -33,13 +33,14 @@ struct OwnerEndpoint {
   }
 };
 
-inline constexpr std::uint32_t kEpochEnd = 1U << 23;  // tokens have room for those below
+// Exclusive limit of the epochs that fit a token.
+inline constexpr std::uint32_t kEpochEnd = 1U << 23;
 
 struct SlotEntry {
   OwnerEndpoint owner;
   std::uint32_t epoch = 0;  // in the high bits of its tokens; below 2^23
-  // Leases promised by the owners before end here at the latest: until `earliest` is past it, who
-  // holds such a lease may reclaim.
+  // The latest end of any lease from a former owner. Holders may reclaim until `earliest` is past
+  // it.
   Nanoseconds leases_until_tai_ns = kLongAgo;
   bool handed_over = false;  // the owner before gave its table: its holders are known
 
@@ -61,7 +62,7 @@ struct SlotMap {
   friend bool operator==(const SlotMap&, const SlotMap&) = default;
 };
 
-// The epochs that one change of the map gives: above all there are, another for each new owner.
+// Allocates the epochs for one change of the map: one per new owner, above all existing ones.
 class NewEpochs {
  public:
   explicit NewEpochs(const SlotMap& before, std::uint32_t above = 0);

@@ -13,7 +13,7 @@ struct StoreKeys {
   [[nodiscard]] std::string map() const { return prefix + "map"; }
   [[nodiscard]] std::string nodes() const { return prefix + "nodes/"; }  // all records
   [[nodiscard]] std::string node(NodeId id) const { return nodes() + std::to_string(id); }
-  // Apart from the record, which earlier versions read.
+  // A separate key, because earlier versions read the record.
   [[nodiscard]] std::string identity(NodeId id) const {
     return prefix + "identities/" + std::to_string(id);
   }

@@ -17,12 +17,12 @@ namespace driftlock::cluster {
 enum class TableOp : std::uint8_t {
   kBegin = 4,    // the first datagram: which slots
   kHolders = 5,  // some holders
-  kTaken = 6,    // `sequence` is the next that is wanted; where it is the last, all are held
-  kRefused = 7,  // not all of them can be held here
+  kTaken = 6,    // `sequence` is the next one wanted; at the end, all holders are stored
+  kRefused = 7,  // the receiver cannot store all holders
 };
 
-// Two nodes that hand over to each other may use the same incarnation and number. The direction of
-// a message says whose hand-over it belongs to.
+// Two nodes thavailable over to each other may use the same incarnation and number. The direction
+// of a message says whose hand-over it belongs to.
 [[nodiscard]] constexpr bool is_from_giver(TableOp op) {
   return op == TableOp::kBegin || op == TableOp::kHolders;
 }
@@ -31,19 +31,19 @@ struct TableMessage {
   TableOp op = TableOp::kBegin;
   NodeId from = 0;
   NodeId to = 0;
-  std::uint16_t to_shard = 0;     // of its lcores, who is to have the holders
-  std::uint32_t incarnation = 0;  // of who hands over
-  std::uint64_t hand_over = 0;    // its number, rising in that life
+  std::uint16_t to_shard = 0;     // the receiving lcore
+  std::uint32_t incarnation = 0;  // of the giver
+  std::uint64_t hand_over = 0;    // its number, rising within that incarnation
   std::uint64_t sequence = 0;     // of the datagram, from 0
-  std::uint64_t datagrams = 0;    // holders: in all; begin: 0
-  std::uint64_t map_version = 0;  // that who hands over knows
-  SlotSet slots;                  // begin
+  std::uint64_t datagrams = 0;    // kHolders: the total number; kBegin: 0
+  std::uint64_t map_version = 0;  // as known to the giver
+  SlotSet slots;                  // kBegin only
   std::vector<HandedClaim> holders;
 };
 
 inline constexpr std::size_t kHoldersPerDatagram = wire::kOpsSentMax - 1;
 
-// Without its MAC, which is PeerChannel's business. What is read has passed is_between_nodes().
+// Serializes without the MAC, which PeerChannel adds. Reading requires is_between_nodes().
 [[nodiscard]] std::vector<std::uint8_t> write(const TableMessage& message, const ClockReading& now);
 [[nodiscard]] std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> datagram,
                                                              NodeId self);
@@ -51,7 +51,7 @@ inline constexpr std::size_t kHoldersPerDatagram = wire::kOpsSentMax - 1;
 // Signed and not numbered, as the first release sends it.
 [[nodiscard]] std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
                                                const SecretKey& cluster_key);
-// Nothing where it is malformed, signed by another key, or for another node.
+// Nothing if it is malformed, signed by another key, or for another node.
 [[nodiscard]] std::optional<TableMessage> decode_table_message(
     std::span<const std::uint8_t> datagram, NodeId self, const SecretKey& cluster_key);
 

@@ -34,7 +34,7 @@ inline constexpr std::size_t kListedWaitsMax = 220;  // of one node
 // The latest lists of other nodes.
 class PeerWaits {
  public:
-  // Of any datagram between nodes; one of another kind changes nothing.
+  // Takes any datagram between nodes, and ignores other kinds.
   void take(std::span<const std::uint8_t> datagram, Nanoseconds now_ns);
   [[nodiscard]] WaitList all(Nanoseconds now_ns) const;
 
@@ -48,7 +48,7 @@ class PeerWaits {
 
 // The longest wait for each lock, the locks with the most waiters first.
 [[nodiscard]] WaitList busiest(WaitList waits);
-// Cycles of waits that have lasted for longer than lists are old.
+// Wait cycles that have lasted longer than the age of the lists.
 [[nodiscard]] std::vector<WaitList> lasting_deadlocks(const WaitList& waits);
 
 }  // namespace driftlock::cluster

@@ -1,6 +1,6 @@
-// Admin: answers people's questions on a UNIX socket, one JSON object a line either way: status,
-// holders, clock; and, where the clock is simulated, faults to rehearse. A thread of its own; what
-// it wants to know of the lock table it asks of the lcore. A slow or silent peer holds up nobody.
+// Admin: answers queries on a UNIX socket, one JSON object a line either way: status, holders,
+// clock; and, if the clock is simulated, injected faults. It has its own thread, and asks the lcore
+// to read the lock table. A slow or silent peer holds up nobody.
 #pragma once
 
 #include <chrono>
@@ -18,7 +18,7 @@ enum class AdminRole : std::uint8_t { kWatcher, kOperator };
 
 class Admin {
  public:
-  // Makes the socket (mode 0660), in whose place nothing but a dead socket may be.
+  // Creates the socket (mode 0660). Only a stale socket at that path is replaced.
   [[nodiscard]] static Result<std::unique_ptr<Admin>> open(const Options::Admin& options,
                                                            AdminRole role, const NodeView& view,
                                                            const std::string& metrics_url);
@@ -33,7 +33,7 @@ class Admin {
  private:
   struct Peer {
     int descriptor = -1;
-    std::string name;    // whose it is, for the audit log
+    std::string name;    // the peer's user, for the audit log
     std::string unread;  // the beginning of a question
     std::string unsent;  // the rest of an answer
     std::chrono::steady_clock::time_point active;
@@ -43,7 +43,7 @@ class Admin {
         std::string metrics_url);
   void run();
   void accept_peers();
-  // False: the peer is to be let go.
+  // False if the connection must be closed.
   [[nodiscard]] bool read_from(Peer& peer);
   [[nodiscard]] bool write_to(Peer& peer);
   void let_go(Peer& peer);
@@ -58,9 +58,8 @@ class Admin {
   std::thread thread_;
 };
 
-// The answer to one line, with the newline. Asks the lcore where it must. `asker`: who is to be
-// named in the audit log where the line changes something.
-// admin_answers.cpp
+// The answer to one line, with the newline. Asks the lcore if it must. `asker`: who is to be named
+// in the audit log if the line changes something. admin_answers.cpp
 [[nodiscard]] std::string answer_admin(const std::string& line, const NodeView& view,
                                        const std::string& metrics_url, const std::string& asker,
                                        AdminRole role = AdminRole::kOperator);

@@ -1,5 +1,5 @@
-// What the admin socket has the node do, rather than tell. Asked by the admin thread; every order
-// that is carried out goes to the audit log (admin_answers.cpp).
+// The admin socket's commands that change something. Called by the admin thread; every order that
+// is carried out goes to the audit log (admin_answers.cpp).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -12,7 +12,7 @@ namespace {
 
 using nlohmann::json;
 
-// Until the bound is so wide that the clock is LOST, if no sample came any more.
+// The time until the clock would be LOST without further samples.
 Nanoseconds holdover_left_ns(const ClockSnapshot& snapshot, const ClockReading& now) {
   const auto room_ns = static_cast<double>(snapshot.lost_ns - now.tai.half_width());
   return std::llround(std::clamp(room_ns / growth_ppb(snapshot) * 1e9, 0.0, 1e18));
@@ -91,7 +91,7 @@ json clock_answer(const ClockThread& clock) {
   answer["earliest_ns"] = now.tai.earliest;
   answer["latest_ns"] = now.tai.latest;
   answer["half_width_ns"] = now.tai.half_width();
-  // Until nobody can hold an expired lock any more, both ends of the bound must have passed it.
+  // An expired lock is free only after both ends of the bound have passed its lease end.
   answer["takeover_delay_ns"] = 2 * now.tai.half_width();
   answer["estimate_ns"] = now.estimate_ns;
   answer["sigma_ns"] = now.sigma_ns;

@@ -12,7 +12,7 @@ class MetricWriter;
 [[nodiscard]] nlohmann::json clock_answer(const ClockThread& clock);
 // {"command": "clock_recording"}: the turns that are in memory, in base64.
 [[nodiscard]] nlohmann::json clock_recording_answer(const ClockThread& clock);
-// Whom the clock follows, and how long it lasts without.
+// The clock's reference, and how long holdover would last.
 void write_clock_reference(MetricWriter& out, const ClockThread& clock);
 
 }  // namespace driftlock

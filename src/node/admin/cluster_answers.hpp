@@ -11,7 +11,7 @@ namespace driftlock {
 // "first", "last" (slots) and "node".
 [[nodiscard]] nlohmann::json cluster_answer(const NodeView& view, const nlohmann::json& question);
 
-// Those that this node does not see in its own table.
+// Adds the deadlocks that this node cannot see in its own table.
 void add_deadlocks_of_cluster(const NodeView& view, nlohmann::json& deadlocks);
 // Why the locks that a `holders` question names may have holders that this node does not list.
 // Empty if it lists all.

@@ -7,7 +7,7 @@
 
 namespace driftlock {
 
-// Empty where it is ready; else why not. What is held is kept all the same.
+// The reason why the node is not ready; empty if it is. Held locks are unaffected either way.
 [[nodiscard]] std::string why_not_ready(const NodeView& view);
 // How long leases of the previous incarnation may keep everybody else waiting; in a cluster each
 // slot has an end of its own.

@@ -226,11 +226,11 @@ using OptionValue = std::variant<std::int64_t, bool, std::string>;
 [[nodiscard]] Status set_option(Options& options, const OptionRow& row, const OptionValue& value);
 // "section.key=value", as --set has it.
 [[nodiscard]] Status set_option(Options& options, std::string_view assignment);
-// What no single row can tell: options that must fit one another. Empty where they do.
+// Checks constraints between options. Returns one message per violation.
 [[nodiscard]] std::vector<std::string> check_together(const Options& options);
 // The probe is wanted on the interface that the port drives by AF_XDP: one XDP program does both.
 [[nodiscard]] bool probes_own_port(const Options& options);
-// What a map of slots says of this node.
+// The address that the slot map publishes for this node.
 [[nodiscard]] const std::string& told_address(const Options& options);
 
 // Reads a TOML file over `options`. Every mistake in it is found and named, not just the first.
@@ -244,15 +244,15 @@ using OptionValue = std::variant<std::int64_t, bool, std::string>;
 [[nodiscard]] std::string options_help();
 [[nodiscard]] std::string options_markdown();
 
-// A namespace whose locks may be granted in advance, and the least chance of a hit.
+// A namespace whose locks may be granted early, and the least chance of a hit.
 struct AdvanceNamespace {
   std::uint16_t id = 0;
   double hit_min = 0.0;
 };
-// "0, 7=0.95" taken apart; false where it is something else.
+// Parses a list such as "0, 7=0.95"; false if it is malformed.
 [[nodiscard]] bool parse_advance_namespaces(const std::string& text,
                                             std::vector<AdvanceNamespace>& out);
-// "127.0.0.1:9478" or "[::1]:9478" taken apart; false where it is something else.
+// The parts of "127.0.0.1:9478" or "[::1]:9478".
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;

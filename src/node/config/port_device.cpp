@@ -59,7 +59,8 @@ std::vector<std::string> PortDevice::pci_addresses() const {
   if (is_pci()) return {name_};
   std::vector<std::string> members;
   for (const std::string& each : arguments_) {
-    const bool member = each.starts_with("slave=") || each.starts_with("member=");  // since 23.11
+    // Since DPDK 23.11.
+    const bool member = each.starts_with("slave=") || each.starts_with("member=");
     if (member) members.push_back(with_domain(each.substr(each.find('=') + 1)));
   }
   return members;
@@ -75,7 +76,7 @@ std::uint32_t PortDevice::first_queue() const {
 
 std::uint32_t PortDevice::queue_count() const {
   if (const int count = std::atoi(argument("queue_count").c_str()); count > 0) return count;
-  // Who names a queue or a program has decided how datagrams get there.
+  // An operator who names a queue or an XDP program has arranged the steering.
   const bool decided = !argument("start_queue").empty() || !argument("xdp_prog").empty();
   return decided ? static_cast<std::uint32_t>(options_.lcores)
                  : receive_queues_of(interface()).count;

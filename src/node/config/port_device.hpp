@@ -11,14 +11,14 @@ namespace driftlock {
 
 class PortDevice {
  public:
-  // With a kernel socket it names nothing.
+  // With a kernel socket there is no device, and the name is empty.
   explicit PortDevice(const Options::Port& options);
 
   // "net_af_xdp0", or a PCI address with its domain.
   [[nodiscard]] const std::string& name() const { return name_; }
-  // Empty where it is not given.
+  // Empty if it is not given.
   [[nodiscard]] std::string argument(const std::string& key) const;
-  // ",key=value,..." of all others.
+  // All arguments except `keys`, as ",key=value,...".
   [[nodiscard]] std::string arguments_but(const std::vector<std::string>& keys) const;
 
   [[nodiscard]] bool is_af_xdp() const { return name_.starts_with("net_af_xdp"); }
@@ -26,7 +26,7 @@ class PortDevice {
   [[nodiscard]] bool is_pci() const { return name_.find(':') != std::string::npos; }
   // The kernel's interface that AF_XDP or af_packet drives; else empty.
   [[nodiscard]] std::string interface() const;
-  // Itself, or the members of a bond of DPDK's.
+  // The device's own address, or those of the members of a DPDK bond.
   [[nodiscard]] std::vector<std::string> pci_addresses() const;
   // The kernel drives it beside DPDK (mlx4, mlx5).
   [[nodiscard]] bool is_bifurcated() const;
@@ -44,7 +44,7 @@ class PortDevice {
   std::vector<std::string> arguments_;
 };
 
-// Of a PCI device, by sysfs. Empty: it has none.
+// Properties of a PCI device from sysfs; empty if absent.
 [[nodiscard]] std::string pci_path(const std::string& address);
 [[nodiscard]] std::string pci_driver(const std::string& address);
 [[nodiscard]] std::string pci_iommu_group(const std::string& address);

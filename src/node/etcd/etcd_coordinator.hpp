@@ -1,12 +1,12 @@
-// EtcdCoordinator: the Coordinator over etcd v3, by its JSON gateway, or by gRPC where that is off
-// or cannot serve this client: transactions, a watch on all keys of the cluster, TLS, user and
-// password, several endpoints, compaction. Owned by the cluster thread, whose waiting it does.
+// EtcdCoordinator: the Coordinator over etcd v3, by its JSON gateway, or by gRPC if that is off or
+// cannot serve this client: transactions, a watch on all keys of the cluster, TLS, user and
+// password, several endpoints, compaction. Owned by the cluster thread, which sleeps in wait().
 // Nothing blocks but wait().
 //
 // A request goes to one endpoint. If that refuses the connection, the next is asked at once. If it
 // is silent, a copy goes to the next endpoint after each `timeout`, and the first answer counts: a
-// slow etcd is heard, and a hanging member is left. Every write is conditional, so at most one copy
-// is applied.
+// slow etcd still works, and a hanging member is bypassed. Every write is conditional, so at most
+// one copy is applied.
 #pragma once
 
 #include <chrono>
@@ -30,7 +30,7 @@ struct EtcdOptions {
   std::string user;                    // empty: no authentication
   std::string password;
   std::string ca_file;    // empty: the system's
-  std::string cert_file;  // this client's, where etcd asks for one
+  std::string cert_file;  // this client's, if etcd asks for one
   std::string key_file;
   Nanoseconds timeout_ns = 500 * kMillisecond;   // until the next copy of a request
   Nanoseconds patience_ns = 500 * kMillisecond;  // until the request is given up
@@ -47,13 +47,13 @@ class EtcdCoordinator final : public cluster::Coordinator {
 
   void begin(const cluster::CoordinatorRequest& request) override;
   [[nodiscard]] bool next(cluster::CoordinatorAnswer& answer) override;
-  // Until something has come, on these descriptors or from etcd, or the timeout.
+  // Blocks until one of the descriptors or etcd has data, or the timeout passes.
   void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
   [[nodiscard]] const std::string& endpoint() const { return options_.endpoints[endpoint_]; }
   [[nodiscard]] bool speaks_grpc() const { return grpc_; }
   [[nodiscard]] const EtcdSpace& space() const { return space_; }
   [[nodiscard]] bool has_measured() const { return measured_; }
-  // What will stop the cluster if nobody sees to it; empty: nothing.
+  // A problem that will stop the cluster unless an operator acts; empty if none.
   [[nodiscard]] std::string warning() const;
   // Asks for a compaction that removes nothing. warning() tells the outcome once
   // has_tried_compaction().
@@ -64,7 +64,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   using Steady = std::chrono::steady_clock;
   static constexpr std::int64_t kNoRevision = -1;  // etcd counts it as compacted already
   struct Method;
-  // `trouble` is empty where etcd has done what was asked.
+  // `trouble` is empty if etcd has done what was asked.
   using Then = std::function<void(const HttpResponse& response, const std::string& trouble)>;
 
   struct Transaction {
@@ -81,7 +81,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
                                    std::size_t ahead = 0) const;
   void send(HttpCall call, const Then& then, std::size_t ahead = 0);
   void change_route();
-  // Another endpoint, interface or token, where that may help.
+  // After a failure, switches the endpoint, interface or token if that may help.
   void react(const HttpResponse& response, const std::string& trouble);
   void transact(std::uint64_t id, std::size_t ahead = 0);
   void call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
@@ -100,7 +100,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   std::size_t endpoint_ = 0;
   bool grpc_ = false;
   bool answering_ = false;   // the last transaction was answered
-  std::uint64_t route_ = 0;  // rises with every reaction
+  std::uint64_t route_ = 0;  // rises whenever react() changes the route
 
   std::string token_;
   bool needs_token_;
@@ -111,7 +111,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   Steady::time_point watch_at_;
   Steady::time_point measure_at_;
   EtcdSpace space_;
-  bool measured_ = false;  // or tried to
+  bool measured_ = false;  // also set by a failed attempt
   std::int64_t revision_ = 0;
   std::optional<std::int64_t> compacted_;  // the revision that was last asked for
   bool has_tried_compaction_ = false;

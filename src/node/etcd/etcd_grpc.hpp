@@ -19,7 +19,7 @@ namespace driftlock::etcd_grpc {
 [[nodiscard]] std::optional<std::string> take_frame(std::string& stream);
 [[nodiscard]] cluster::CoordinatorAnswer answer(const cluster::CoordinatorRequest& request,
                                                 const std::string& frame);
-// False where the watch is over.
+// False if the watch is over.
 [[nodiscard]] bool watched(const std::string& frame, cluster::CoordinatorAnswer& answer);
 [[nodiscard]] std::string token(const std::string& frame);
 

@@ -17,12 +17,12 @@ namespace driftlock {
 // etcd's own explanation, for people.
 [[nodiscard]] std::string etcd_refusal(long http_status, const std::string& body);
 [[nodiscard]] std::optional<std::string> etcd_take_line(std::string& stream);
-// What etcd said to `request`; reached is false, with trouble, where it is no answer to it.
+// What etcd said to `request`; reached is false, with trouble, if it is no answer to it.
 [[nodiscard]] cluster::CoordinatorAnswer etcd_answer(const cluster::CoordinatorRequest& request,
                                                      long http_status, const std::string& body);
-// One line of a watch: keys that have changed. False where the watch is over.
+// One line of a watch: keys that have changed. False if the watch is over.
 [[nodiscard]] bool etcd_watched(const std::string& line, cluster::CoordinatorAnswer& answer);
-// Empty where it was refused.
+// Empty if it was refused.
 [[nodiscard]] std::string etcd_token(const std::string& body);
 
 [[nodiscard]] std::string to_base64(const std::string& bytes);

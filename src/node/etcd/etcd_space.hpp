@@ -1,7 +1,8 @@
 // How full etcd is, and how much of its history is kept. Pure.
 //
 // etcd keeps every revision until somebody compacts it, and refuses all writes at its quota.
-// Compaction is for all of its users, so much is left: an operator's own retention comes first.
+// Compaction affects all of etcd's users, so the node keeps a long history and lets the operator's
+// own retention act first.
 #pragma once
 
 #include <algorithm>
@@ -39,7 +40,8 @@ struct EtcdSpace {
   [[nodiscard]] std::int64_t revisions_kept() const {
     return std::max<std::int64_t>(quota_bytes / 4096, 16);
   }
-  // Up to where to compact now, if at all. In whole steps, so that all nodes ask for the same.
+  // The revision to compact to, if any. Rounded to whole steps, so that all nodes ask for the same
+  // one.
   [[nodiscard]] std::optional<std::int64_t> compaction(std::int64_t revision,
                                                        std::int64_t last) const {
     // Each compaction makes etcd commit, and the pages that a commit frees count for a while.

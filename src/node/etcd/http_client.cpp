@@ -93,7 +93,7 @@ class HttpClient::Transfer {
     return body.size() <= kBodyBytesMax && (!self.is_stream() || self.call_.on_data(body)) ? count
                                                                                            : 0;
   }
-  // Trailers, too.
+  // Also receives trailers.
   static std::size_t take_header(const char* bytes, std::size_t /*one*/, std::size_t count,
                                  void* user) {
     HttpResponse& response = static_cast<Transfer*>(user)->response_;

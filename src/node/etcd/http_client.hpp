@@ -1,5 +1,5 @@
-// HttpClient: HTTP and gRPC calls under way, by libcurl. Owned by one thread, whose waiting it
-// does; callbacks run in wait().
+// HttpClient: HTTP and gRPC calls under way, by libcurl. Owned by one thread, which sleeps in
+// wait(); callbacks run in wait().
 #pragma once
 
 #include <functional>
@@ -15,7 +15,7 @@ namespace driftlock {
 
 struct TlsFiles {
   std::string authorities;  // empty: the system's
-  std::string certificate;  // this client's, where the server asks for one
+  std::string certificate;  // this client's, if the server asks for one
   std::string key;
 };
 
@@ -34,7 +34,7 @@ struct HttpCall {
   std::vector<std::string> headers{};
   bool grpc = false;
   Nanoseconds timeout_ns = 0;  // 0: none
-  // Of a stream: takes what it can from what has come. False ends the call.
+  // For streams: consumes what it can of the received bytes. False ends the call.
   std::function<bool(std::string&)> on_data{};
   std::function<void(const HttpResponse&)> on_end{};
 };
@@ -49,7 +49,7 @@ class HttpClient {
   void start(HttpCall call);
   void end_streams();  // without on_end()
   [[nodiscard]] std::size_t under_way() const { return transfers_.size(); }
-  // Until something has come, on these descriptors or for a call, or the timeout.
+  // Blocks until one of the descriptors or a call has data, or the timeout passes.
   void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
 
  private:

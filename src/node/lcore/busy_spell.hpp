@@ -1,5 +1,5 @@
-// BusySpell: whether an lcore on a kernel socket polls on after it has answered, because the next
-// request has lately come before it would have woken again. Owned by that lcore.
+// BusySpell: whether an lcore on a kernel socket keeps polling after an answer. It does if recent
+// requests came sooner than a wake-up takes. Owned by that lcore.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@ class BusySpell {
  public:
   static constexpr Nanoseconds kLengthNs = 100 * kMicrosecond;
 
-  // After a poll that found nothing. `sent`: the port's count of datagrams, so that a flood which
-  // gets no answers begins none.
+  // Call after an empty poll. `sent`: the port's count of sent datagrams, so that an unanswered
+  // flood does not start polling.
   [[nodiscard]] bool begins_or_lasts(std::uint64_t sent, Nanoseconds now_ns) {
     if (std::exchange(sent_, sent) == sent) return polling_;
     if (polling_) budget_.note_success(now_ns);
@@ -22,7 +22,7 @@ class BusySpell {
     since_ns_ = now_ns;
     return polling_;
   }
-  // After others have been offered the processor.
+  // Call after yielding the processor.
   void resume(Nanoseconds now_ns) {
     if (now_ns - since_ns_ < kLengthNs) return;
     budget_.note_waste(now_ns - since_ns_, now_ns);

@@ -23,7 +23,8 @@ IpHostOptions host_options(const Options::Port& options) {
                      static_cast<unsigned>(options.ipv6_prefix_length)};
   const PortDevice device(options);
   if (device.interface().empty() && !device.is_bifurcated()) return host;
-  if (!device.argument("xdp_prog").empty()) return host;  // that may take all from the kernel
+  // That program may take all traffic from the kernel.
+  if (!device.argument("xdp_prog").empty()) return host;
   for (const Endpoint& own : host_addresses(options.address).each_at(0)) {
     (own.is_ipv6() ? host.shares_ipv6 : host.shares_ipv4) = kernel_has_address(own);
   }

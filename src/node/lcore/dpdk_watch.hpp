@@ -6,12 +6,12 @@
 
 namespace driftlock {
 
-// With the addresses that the kernel has now.
+// The IpHost's options, from the port's and the kernel's current addresses.
 [[nodiscard]] IpHostOptions host_options(const Options::Port& options);
 
 class DpdkWatch final : public PortWatch {
  public:
-  // `first`: the port of lcore 0. `shared`: null where DPDK drives the device itself.
+  // `first`: the port of lcore 0. `shared`: null if DPDK drives the device itself.
   DpdkWatch(const Options::Port& options, DpdkPort& first, std::unique_ptr<SharedInterface> shared);
 
   [[nodiscard]] Status turn() override;

@@ -1,5 +1,5 @@
-// KeyringChange: the clients' keys are read again while the node serves. The keyring is the lcore's
-// then: it takes the new one itself, goes through its sessions, some a turn, and frees nothing.
+// KeyringChange: a task that installs reloaded client keys while the node serves. The lcore swaps
+// the keyring, checks a few sessions per turn, and frees no memory.
 #pragma once
 
 #include <utility>

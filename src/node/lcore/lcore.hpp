@@ -1,7 +1,6 @@
 // Lcore: all that one lcore of the node has to itself: its clients' keys, engine, tables, counters
-// and the thread that drives them. No lcore writes what another reads on its way. Made by the main
-// thread; from the shard's start to its stop the lcore's own, but for what its members say that
-// others may read.
+// and the thread that drives them. No lcore writes what another reads on its fast path. Made by the
+// main thread; owned by the lcore while the shard runs, except for members documented as shared.
 #pragma once
 
 #include <algorithm>
@@ -22,10 +21,10 @@ struct Lcore {
   explicit Lcore(const Keyring& keys) : keyring(keys) {}
 
   Keyring keyring;
-  std::unique_ptr<Speculator> speculator;  // null: nothing is learnt of locks
+  std::unique_ptr<Speculator> speculator;  // null: contention is not predicted
   std::unique_ptr<Engine> engine;
   std::unique_ptr<Duties> duties;          // null: it serves every lock
-  std::unique_ptr<ProfileTable> profiles;  // null: nobody is profiled
+  std::unique_ptr<ProfileTable> profiles;  // null: profiling is off
   FastPathCounters counters;
   std::unique_ptr<Shard> shard;
 };
@@ -47,7 +46,7 @@ template <typename Read>
 [[nodiscard]] inline std::uint64_t sum_of(const Lcores& lcores, Counter FastPathCounters::*count) {
   return sum_of(lcores, [count](const Lcore& each) { return (each.counters.*count).read(); });
 }
-// Where locks are learnt from.
+// Sums a figure of the lcores that predict contention.
 [[nodiscard]] inline std::uint64_t sum_of(const Lcores& lcores,
                                           Counter Speculator::Figures::*figure) {
   return sum_of(
@@ -61,20 +60,20 @@ template <typename Read>
   return wanted;
 }
 
-// When the leases are over that somebody counts on.
+// The end of the leases that clients rely on.
 [[nodiscard]] inline LeaseHorizon leases_needed(const Lcores& lcores) {
   LeaseHorizon needed;
   for (const auto& lcore : lcores) needed.raise(lcore->engine->leases_needed());
   return needed;
 }
-// Whole surveys of that, by the lcore that has made the fewest.
+// The least number of complete lease surveys of any lcore.
 [[nodiscard]] inline std::uint64_t lease_surveys(const Lcores& lcores) {
   std::uint64_t surveys = ~std::uint64_t{0};
   for (const auto& lcore : lcores) surveys = std::min(surveys, lcore->engine->lease_surveys());
   return surveys;
 }
 
-// Nothing fresh is granted before all are.
+// Whether all lcores are ready to grant.
 [[nodiscard]] inline bool is_ready(const Lcores& lcores) {
   return std::all_of(lcores.begin(), lcores.end(),
                      [](const auto& lcore) { return lcore->engine->gauges().ready.read() != 0; });

@@ -15,18 +15,18 @@
 
 namespace driftlock {
 
-// Which locks are meant; what is not set means all.
+// Selects locks; an unset field matches all.
 struct LockFilter {
   std::string key{};                         // one lock, by its whole name
   std::string prefix{};                      // of the name
   std::optional<std::uint64_t> client_id{};  // holds it, or waits for it
   std::optional<std::uint16_t> namespace_id{};
-  std::size_t skip = 0;  // so many that are meant are left out first
+  std::size_t skip = 0;  // matches to skip
 };
 
 class LockLook final : public EngineTask {
  public:
-  // A text of the look: see text().
+  // A string stored in the snapshot; see text().
   struct Text {
     std::uint32_t at = 0;
     std::uint32_t length = 0;
@@ -58,7 +58,7 @@ class LockLook final : public EngineTask {
     std::uint32_t waiters = 0;
     std::size_t key_length = 0;
     std::array<std::uint8_t, wire::kKeyBytesMax> key{};
-    Text full_name;                // where it is longer than the key, and known
+    Text full_name;                // if it is longer than the key, and known
     std::size_t holder_first = 0;  // in holders()
     std::size_t holder_count = 0;
     std::size_t waiter_first = 0;  // in waiters(), in order of arrival
@@ -83,15 +83,15 @@ class LockLook final : public EngineTask {
   [[nodiscard]] std::string name_of(const Entry& entry) const {
     return entry.full_name.length != 0 ? text(entry.full_name) : entry.key_text();
   }
-  // Who waits for whom: each waiter for the one before it, the first for the holders. The slices
-  // are of different instants, so an edge may be of a moment ago; a deadlock stays. `lock` is the
-  // index in entries(). A client has a session with each lcore: where several were asked, those
-  // of one client go by the same one's id.
+  // The wait-for graph: each waiter waits for the one before it, and the first for the holders.
+  // Slices are taken at different times, so an edge may be stale, but a deadlock persists. `lock`
+  // is the index in entries(). A client's sessions at several lcores appear under one session id.
   [[nodiscard]] std::vector<WaitEdge> wait_edges() const;
   // The same, with clients named as every node of a cluster names them.
   [[nodiscard]] std::vector<WaitEdge> wait_edges_of_clients() const;
   [[nodiscard]] bool truncated() const { return truncated_; }
-  [[nodiscard]] const ClockReading& taken_at() const { return taken_at_; }  // the last slice
+  // Time of the last slice.
+  [[nodiscard]] const ClockReading& taken_at() const { return taken_at_; }
 
  private:
   static constexpr std::size_t kClaimsPerLock = 4;
@@ -104,7 +104,7 @@ class LockLook final : public EngineTask {
   void copy_holders(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us);
   void copy_waiters(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us);
 
-  // Of sessions, in edges.
+  // The ids by which edges name sessions.
   class Names;
   template <typename Name>
   [[nodiscard]] std::vector<WaitEdge> edges_by(const Name& name_of_claimant) const;
@@ -113,14 +113,14 @@ class LockLook final : public EngineTask {
   const LockFilter filter_;
   const std::string filter_key_;  // as the table has it
   std::size_t skipped_ = 0;
-  std::uint32_t lcores_ = 0;  // that have been looked at
+  std::uint32_t lcores_ = 0;  // scanned so far
   std::uint32_t cursor_ = 0;
   bool truncated_ = false;
   ClockReading taken_at_;
   std::vector<Entry> entries_;  // capacity is set at construction and never exceeded
   std::vector<Holder> holders_;
   std::vector<Waiter> waiters_;
-  std::string texts_;  // the same; what there is no room for is left out
+  std::string texts_;  // fixed capacity too; texts that do not fit are omitted
 };
 
 }  // namespace driftlock

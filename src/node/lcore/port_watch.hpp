@@ -1,5 +1,5 @@
-// PortWatch: follows what is around the lcores' port: its link, its device, its neighbours. turn()
-// belongs to the main thread; the rest is read by any. It ends before the shards.
+// PortWatch: monitors the lcores' port: its link, its device, its neighbours. turn() belongs to the
+// main thread; the rest is read by any. It is destroyed before the shards.
 #pragma once
 
 #include <atomic>
@@ -18,7 +18,7 @@ class PortWatch {
  public:
   virtual ~PortWatch() = default;
 
-  // Once a second. An Error: the port will not serve again until it is opened anew.
+  // Call once a second. After an Error the port must be reopened.
   [[nodiscard]] virtual Status turn() = 0;
   // Datagrams that the kernel dropped on their way to the port, and no shard counts.
   [[nodiscard]] virtual std::uint64_t kernel_drops() { return 0; }

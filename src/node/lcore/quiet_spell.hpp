@@ -16,7 +16,7 @@ class QuietSpell {
       : length_ticks_(static_cast<std::uint64_t>(static_cast<double>(length_us * kMicrosecond) /
                                                  nominal_ns_per_tick())) {}
 
-  // After a poll that found nothing. `received`: the port's count of datagrams.
+  // Call after an empty poll. `received`: the port's count of datagrams.
   [[nodiscard]] bool has_lasted(std::uint64_t received) {
     const std::uint64_t now = read_ticks();
     if (std::exchange(received_, received) != received) since_ticks_ = now;

@@ -9,9 +9,10 @@ namespace driftlock {
 namespace {
 
 constexpr std::uint32_t kSessionsPerTurn = 32;
-constexpr std::uint32_t kClaimsScanned = 64;           // of one session
-constexpr Nanoseconds kWayNs = 100 * kMillisecond;     // a datagram's delay looks like a late clock
-constexpr Nanoseconds kEndedToldForNs = 60 * kSecond;  // an overlong hold
+constexpr std::uint32_t kClaimsScanned = 64;        // of one session
+constexpr Nanoseconds kWayNs = 100 * kMillisecond;  // a datagram's delay looks like a late clock
+// How long an overlong hold is reported after its end.
+constexpr Nanoseconds kEndedToldForNs = 60 * kSecond;
 
 template <typename Visit>
 void visit_holds(const LockTable& locks, const Session& session, const Visit& visit) {
@@ -47,7 +48,7 @@ struct Overlong {
   Nanoseconds ended_ns = 0;
 };
 
-// A prediction is by the client's clock, which is `behind_ns`.
+// Predictions use the client's clock, which lags by `behind_ns`.
 Overlong overlong_now(const LockTable& locks, const Session& session, Nanoseconds behind_ns,
                       Nanoseconds now_ns) {
   Overlong longest;

@@ -1,5 +1,5 @@
-// SessionSurvey: a task that walks through an lcore's sessions and notes those that people are to
-// be told of, with what they hold. Like all tasks it allocates nothing while it runs.
+// SessionSurvey: a task that walks through an lcore's sessions and notes those worth reporting,
+// with what they hold. Like all tasks it allocates nothing while it runs.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 
 namespace driftlock {
 
-// The beginning of a text.
+// A text truncated to a fixed capacity.
 class ShortText {
  public:
   void assign(std::string_view text) {

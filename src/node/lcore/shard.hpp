@@ -41,9 +41,9 @@ struct PortFigures {
 struct ShardParts {
   Engine& engine;
   const Seqlock<ClockSnapshot>& clock;
-  ProfileTable* profiles;  // null: nobody is profiled
+  ProfileTable* profiles;  // null: profiling is off
   FastPathCounters& counters;
-  Speculator* speculator;  // null: nothing is learnt of locks
+  Speculator* speculator;  // null: contention is not predicted
 };
 
 class Shard {
@@ -54,13 +54,13 @@ class Shard {
   // Returns when the thread has ended; the engine is the caller's then.
   virtual void stop() = 0;
   // Has the lcore work on the task between bursts, and returns when it is done. caller: any control
-  // thread, while the shard runs; one waits for the other.
+  // thread, while the shard runs; calls are serialized.
   virtual void ask(EngineTask& task) = 0;
-  // The predictor's orders to the lcore, and what came of them; false where the ring is full, or
+  // The predictor's orders to the lcore, and what came of them; false if the ring is full, or
   // empty. caller: the predictor thread.
   [[nodiscard]] virtual bool order(const SessionOrder& order) = 0;
   [[nodiscard]] virtual bool next_outcome(OrderOutcome& outcome) = 0;
-  // Now and then, by a control thread.
+  // Called periodically by a control thread.
   virtual void calibrate() = 0;
 
   [[nodiscard]] virtual PortFigures figures() const = 0;

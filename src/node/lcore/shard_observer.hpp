@@ -1,5 +1,5 @@
 // ShardObserver: what a node's lcore notes of its clients and locks. Its own file, so that the
-// benchmarks measure the very same.
+// benchmarks measure the same code.
 #pragma once
 
 #include <optional>
@@ -10,8 +10,7 @@
 
 namespace driftlock {
 
-// The fast path's observer: one branch where nobody is profiled, one where nothing is learnt of
-// locks.
+// The fast path's observer. Profiling and contention prediction each cost one branch when off.
 class ShardObserver {
  public:
   ShardObserver(ProfileTable* table, Speculator* speculator) : speculator_(speculator) {

@@ -60,7 +60,7 @@ class ShardThread {
     stopping_.store(true, std::memory_order_relaxed);
     if (thread_.joinable()) thread_.join();
   }
-  // The lcore makes no system call for us, such as waking us up would be: we look.
+  // The caller polls for completion, because waking it would cost the lcore a system call.
   void ask(EngineTask& task) {
     const std::scoped_lock one_at_a_time(ask_mutex_);
     Errand errand(task);
@@ -76,8 +76,8 @@ class ShardThread {
   [[nodiscard]] bool serves_anyone() const { return engine_.gauges().sessions_active.read() != 0; }
 
  private:
-  // A full line is a millisecond's work over DPDK, some over a kernel socket. The patience is what
-  // a crowd takes to be served that fills the kernel's buffer at once; clients have asked again by
+  // A full queue is about a millisecond of work over DPDK, and several over a kernel socket. The
+  // patience is the time to serve a spike that fills the kernel's buffer; clients have retried by
   // then.
   static BacklogOptions backlog_options(std::size_t buffers) {
     constexpr std::size_t kPlacesMax = 1024;

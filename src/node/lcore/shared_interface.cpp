@@ -12,7 +12,7 @@
 namespace driftlock {
 namespace {
 
-// DPDK's AF_XDP driver gives a device several queues only where they are combined channels, and has
+// DPDK's AF_XDP driver gives a device several queues only if they are combined channels, and has
 // room for the statistics of 16. DPDK has room for 32 devices.
 constexpr std::uint32_t kQueuesOfDeviceMax = 16;
 constexpr std::uint32_t kDevicesMax = 32;

@@ -18,13 +18,13 @@ class SharedInterface {
   using Ports = std::vector<std::unique_ptr<DpdkPort>>;
 
   [[nodiscard]] static Result<std::unique_ptr<SharedInterface>> plan(const Options::Port& options);
-  // What DPDK is to be started with.
+  // The virtual devices to start DPDK with.
   [[nodiscard]] const std::vector<std::string>& vdevs() const { return vdevs_; }
   [[nodiscard]] Result<Ports> open(DpdkPortOptions options);
 
   [[nodiscard]] const std::string& name() const { return target_.interface; }
   [[nodiscard]] const SteeringTarget* steering() const { return stub_ ? &target_ : nullptr; }
-  // An Error where it is no longer as the port was opened for.
+  // An Error if the interface has changed since the port was opened.
   [[nodiscard]] Status check_unchanged() const;
   [[nodiscard]] std::uint64_t kernel_drops();
 

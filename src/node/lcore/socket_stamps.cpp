@@ -9,7 +9,7 @@
 namespace driftlock {
 namespace {
 
-// -1 where it stamps nothing.
+// -1 if it stamps nothing.
 int stamp_clock_of(const std::string& interface) {
   const std::optional<TimestampAbilities> abilities = timestamping_of(interface);
   return abilities && abilities->hardware_receive ? abilities->phc : -1;

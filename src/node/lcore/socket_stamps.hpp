@@ -12,11 +12,11 @@ namespace driftlock {
 
 class SocketStamps {
  public:
-  // `interface` empty: the one with a link that can stamp, if there is just one. Null where there
-  // are no such stamps; the log says why, if the NIC could give them.
+  // `interface` empty: the one with a link that can stamp, if there is just one. Null if there are
+  // no such stamps; the log says why, if the NIC could give them.
   [[nodiscard]] static std::shared_ptr<SocketStamps> open(std::string interface);
 
-  // Now and then: a ptp4l that starts asks for stamps of PTP alone.
+  // Call periodically: a starting ptp4l restricts stamping to PTP packets.
   void keep_on();
   [[nodiscard]] bool are_on() const { return on_; }
   [[nodiscard]] const std::string& interface() const { return interface_; }

@@ -1,7 +1,7 @@
-// AuditLog: what was done to locks, clients and the node against or without their will, one line an
-// event: `audit event=lease_expired client=7 ...`. Each lcore's events come by a ring, which a
-// thread of its own empties; control threads note theirs themselves. Of each kind of event so many
-// a second are written; of the others, how many there were.
+// AuditLog: records forced changes to locks, clients and the node, one line per event: `audit
+// event=lease_expired client=7 ...`. Each lcore's events come by a ring, which a thread of its own
+// empties; control threads note theirs themselves. Each kind of event is rate-limited, and the
+// suppressed ones are counted.
 #pragma once
 
 #include <condition_variable>
@@ -40,20 +40,20 @@ class AuditLog {
   // caller: any control thread. `now_ns`: of a clock that never steps.
   void note(std::string_view event, std::initializer_list<LogField> fields, Nanoseconds now_ns);
   void note(std::string_view event, std::initializer_list<LogField> fields);
-  // The audit thread's work: the lcores' events, and what was left out a while ago.
+  // The audit thread's work: writes the lcores' events and the counts of suppressed ones.
   void turn(Nanoseconds now_ns);
 
  private:
   struct Kind {
     TokenBucket budget;
-    std::uint64_t left_out = 0;  // not told yet
-    Nanoseconds since_ns = 0;    // the first of them
+    std::uint64_t left_out = 0;  // suppressed and not reported yet
+    Nanoseconds since_ns = 0;    // time of the first suppressed event
     void leave_out(std::uint64_t count, Nanoseconds now_ns);
   };
 
   struct Source {
     AuditRing ring{4096};
-    std::uint64_t lost = 0;  // of the ring's, written so far
+    std::uint64_t lost = 0;  // ring overflows reported so far
   };
 
   void note(const AuditEvent& event, Nanoseconds now_ns);

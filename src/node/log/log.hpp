@@ -20,9 +20,9 @@ struct LogField {
   std::string value;
 };
 
-// Once, by the main thread, before there are others.
+// Call once from the main thread, before other threads start.
 void start_log(const Options::Log& options);
-// From now on; false where there is no such level (option log.level). Any control thread.
+// Sets the level (option log.level); false if it is unknown. Any control thread.
 [[nodiscard]] bool set_log_level(const std::string& level);
 
 void log_line(LogLevel level, std::string_view message, std::span<const LogField> fields);

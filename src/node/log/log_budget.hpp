@@ -1,5 +1,5 @@
-// LogBudget: what one kind of message may fill of the log. A thousand clients that fail together
-// must not hide what else happens. Any thread.
+// LogBudget: a rate limit for each kind of log message. A thousand clients that fail together must
+// not hide what else happens. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,8 @@ namespace driftlock {
 
 class LogBudget {
  public:
-  // How many of this message were left out since the last that was not; nothing where this one is
-  // to be left out, too.
+  // Nothing if this message must be suppressed; otherwise the number suppressed since the last one
+  // written.
   [[nodiscard]] std::optional<std::uint64_t> take(std::string_view message);
   [[nodiscard]] std::optional<std::uint64_t> take(std::string_view message, Nanoseconds now_ns);
 
@@ -27,7 +27,7 @@ class LogBudget {
     std::uint64_t left_out = 0;
   };
   std::mutex mutex_;
-  std::map<std::string, Kind, std::less<>> kinds_;  // few: messages are written in the source
+  std::map<std::string, Kind, std::less<>> kinds_;  // few, because messages are literals
 };
 
 }  // namespace driftlock

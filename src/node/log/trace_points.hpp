@@ -1,6 +1,6 @@
 // Trace points (USDT) for bpftrace, perf and SystemTap: each is a nop until somebody attaches.
-// docs/operations.md lists them with their arguments. The lcore passes them, but `expire`, which
-// the audit thread does.
+// docs/operations.md lists them with their arguments. They fire on the lcore, except `expire`,
+// which fires on the audit thread.
 #pragma once
 
 #include <sys/sdt.h>
@@ -13,8 +13,7 @@
 
 namespace driftlock::trace {
 
-// The name is empty where a grant is pushed to who waited, or is one of a group: the token tells
-// then.
+// The name is empty for a pushed grant and for a group; the token identifies the lock then.
 inline void answered(const Session& session, std::span<const std::uint8_t> name,
                      const wire::Reply& reply) {
   const std::uint8_t* const key = name.data();

@@ -19,14 +19,15 @@ Status check_apart(const Options& options, const ClientKey& client,
     const SecretKey bound = bind_key(key, client.service);
     return client.key == bound || std::ranges::count(client.former_keys, bound) != 0;
   };
-  // Behind the first it is on its way out.
+  // Only the first key is checked; later ones are being retired.
   if (shared.empty() || !is_theirs(shared.front())) return done();
   return Error{
       "cluster.key_file: " + options.cluster.key_file + " has the key of client " + client.name +
       ", who could then speak as a node: make the cluster one of its own (docs/security.md)"};
 }
 
-// Programs whose key file does not name the service yet go on, as with a former key.
+// The unbound key stays valid as a former key, for programs whose key file does not name the
+// service yet.
 Status bind_to_service(const std::string& service, ClientKey& client) {
   if (service.empty() || client.service == service) return done();
   if (!client.service.empty()) {
@@ -58,7 +59,7 @@ Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path) {
   if (!shared.ok()) return Error{"cluster.key_file: " + shared.error().message};
   std::vector<ClusterKeys> all;
   for (const SecretKey& key : *shared) {
-    // One purpose, one key.
+    // Derive a separate key for each purpose.
     ClusterKeys& keys = all.emplace_back();
     keys.between_nodes = derive_session_key(key, {}, {}, 1);
     keys.ticket_key = derive_session_key(key, {}, {}, 2);

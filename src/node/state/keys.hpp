@@ -19,14 +19,14 @@ struct ClusterKeys {
   SecretKey ticket_key;
   std::uint64_t hash_seed = 0;
 };
-// The first is used; what the others have signed is taken, too (load_shared_keys()).
+// The first key signs; the others are also accepted (load_shared_keys()).
 [[nodiscard]] Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path);
 
-// With auth.service and auth.encrypt applied. Refused where a client has the key of the nodes.
+// With auth.service and auth.encrypt applied. Refused if a client has the key of the nodes.
 [[nodiscard]] Result<std::vector<ClientKey>> load_clients(const Options& options);
 
 // Tickets are signed with the cluster's key, or else the node's own. Those from before it joined a
-// cluster, or left one, are taken too: for the latter the state directory keeps the cluster's.
+// cluster, or left one, are accepted too: for the latter the state directory keeps the cluster's.
 void choose_ticket_keys(const Life& life, const std::vector<ClusterKeys>& cluster,
                         EngineOptions& engine);
 

@@ -1,7 +1,7 @@
 // Life: what a node must remember from one start to the next: its epoch, which rises at every start
 // and stands in the high bits of every fencing token; the lease horizon, past which no lease has
-// been promised; its own secrets; and its home, by which the next incarnation is known for one of
-// this very directory. Owned by the main thread, but for record_horizon(). Invariant: an epoch or a
+// been promised; its own secrets; and its home, which shows that the next incarnation uses the same
+// directory. Owned by the main thread, except for record_horizon(). Invariant: an epoch or a
 // horizon is on the disk before anything is promised under it, and no two processes live in one
 // directory at a time.
 #pragma once
@@ -21,15 +21,15 @@ namespace driftlock {
 
 class Life {
  public:
-  // The same in every life of the node, so that a holder's ticket is good in the next one.
+  // The same in every incarnation of the node, so that a holder's ticket is good in the next one.
   struct Secrets {
     SecretKey ticket_key;
     std::uint64_t hash_seed = 0;
   };
 
-  // `standby`: a directory in memory, for record_standby().
-  // Makes the directory and the secrets where they are not there, and records the new epoch, or
-  // epochs: each lcore has one of its own, epoch() and up.
+  // `standby`: a directory in memory, for record_standby(). Makes the directory and the secrets if
+  // they are not there, and records the new epoch, or epochs: each lcore has one of its own,
+  // epoch() and up.
   [[nodiscard]] static Result<std::unique_ptr<Life>> begin(const std::string& directory,
                                                            std::uint32_t lcores = 1,
                                                            const std::string& standby = "",
@@ -40,31 +40,31 @@ class Life {
 
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
   [[nodiscard]] const Secrets& secrets() const { return secrets_; }
-  // Leases of the lives before run until then at the latest; kLongAgo: there are none.
+  // The latest lease ends of earlier incarnations; kLongAgo if there are none.
   [[nodiscard]] const LeaseHorizon& leases_before() const { return horizon_before_; }
 
-  // Why the directory was not believed; empty: it was. Alone, epoch() and leases_before() allow for
-  // it.
+  // Why the directory was not trusted; empty if it was. On a single node, epoch() and
+  // leases_before() allow for that.
   [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
   [[nodiscard]] const TokenFloor& floor() const { return floor_; }
-  // It was believed, though nothing outside it says that it is the newest.
+  // The directory was trusted, though nothing outside it confirms that it is the newest.
   [[nodiscard]] bool past_unconfirmed() const { return unconfirmed_; }
-  // A client knows that epoch: the next start is not to believe the directory. As see_epoch().
+  // A client knows this later epoch, so the next start must not trust the directory. See
+  // see_epoch().
   void doubt_past(std::uint64_t epoch);
 
-  // By how much the clock was set ahead since that was written; negative: back. Since the machine
-  // was started it is judged by a clock that never steps. longest_ns: no lease was longer.
+  // How far the clock was stepped forward (negative: back) since the horizon was written. Within
+  // one boot it is measured by a clock that never steps. longest_ns: the longest possible lease.
   [[nodiscard]] Nanoseconds clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const;
 
   // Random; the same in every incarnation that has this directory, in this place, since the machine
   // was started. A copy of the directory has another.
   [[nodiscard]] std::uint64_t home() const { return home_; }
-  // The newest map of the cluster's that an incarnation before has seen; 0: none.
+  // The newest map version that an earlier incarnation has seen; 0: none.
   [[nodiscard]] std::uint64_t map_version_before() const { return map_version_before_; }
 
-  // Tokens were given under that epoch, here or elsewhere in the cluster: the next life's are above
-  // it, in the cluster or alone. A cluster's map had that version. On the disk with the next
-  // record. caller: the cluster thread.
+  // Notes an epoch and a map version used anywhere in the cluster. The next incarnation's epochs
+  // are higher, even outside the cluster. Written with the next record. caller: the cluster thread.
   void see_epoch(std::uint32_t epoch, std::uint64_t map_version) {
     if (epoch > seen_epoch_.load(std::memory_order_relaxed))
       seen_epoch_.store(epoch, std::memory_order_relaxed);
@@ -76,13 +76,14 @@ class Life {
            map_version_.load(std::memory_order_relaxed) > recorded_map_version_;
   }
 
-  // `written`: what time it certainly is. `ended`: nothing is promised any more. Returns when it is
-  // on the disk. caller: the horizon thread, or main when that has ended.
+  // `written`: a lower bound on the current time. `ended`: nothing is promised any more. Returns
+  // when it is on the disk. caller: the horizon thread, or main when that has ended.
   [[nodiscard]] Status record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai_ns,
                                       bool ended = false);
-  // While the disk fails: in memory, where the next incarnation finds it unless the machine has
-  // been restarted, or the directory has moved. For that case no lease may be promised further than
-  // kStandbyNs from now, and an incarnation that may_have_stood_by() promises nothing for so long.
+  // Records the fallback horizon in memory while the disk fails. The next incarnation finds it
+  // unless the machine rebooted or the directory moved. To cover that case, no lease may end more
+  // than kStandbyNs from now, and an incarnation for which may_have_stood_by() is true grants no
+  // lease for that long.
   [[nodiscard]] Status record_standby(Nanoseconds horizon_tai_ns);
   static constexpr Nanoseconds kStandbyNs = 8 * kSecond;
   [[nodiscard]] bool may_have_stood_by() const { return may_have_stood_by_; }
@@ -90,8 +91,8 @@ class Life {
 
  private:
   struct Written {
-    Nanoseconds tai_ns = kLongAgo;  // it certainly was; kLongAgo: not told
-    Nanoseconds up_ns = 0;          // the machine was up for so long
+    Nanoseconds tai_ns = kLongAgo;  // lower bound on the time of writing; kLongAgo: unknown
+    Nanoseconds up_ns = 0;          // the machine's uptime
     bool this_boot = false;
   };
   Life(std::string directory, int lock);
@@ -117,9 +118,9 @@ class Life {
   std::string place_;
   std::uint64_t home_ = 0;
   std::string standby_;             // empty: there is none
-  std::string standby_left_;        // what the incarnation before has recorded there
-  bool stands_by_ = false;          // something is recorded there
-  bool may_have_stood_by_ = false;  // the incarnation before, out of this one's sight
+  std::string standby_left_;        // the previous incarnation's fallback horizon
+  bool stands_by_ = false;          // a fallback horizon is recorded
+  bool may_have_stood_by_ = false;  // the previous incarnation may have left one that is now lost
   PastOptions past_;
   std::uint64_t serial_ = 0;      // of the last record
   Nanoseconds locked_at_ns_ = 0;  // when the lock file was made

@@ -18,7 +18,7 @@ TokenFloor token_floor(Nanoseconds unix_ns) {
           since_ns % (std::uint64_t{1} << kTokenCounterBits) / 2 + 1};
 }
 
-// In place and without fsync: it counts only while the machine runs.
+// Written in place without fsync, because the trace counts only until a reboot.
 void write_trace(const std::string& path, const PastTrace& trace) {
   constexpr std::size_t kBytes = 128;
   std::string text = std::to_string(trace.epoch) + " " + std::to_string(trace.serial) + " " +

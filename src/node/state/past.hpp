@@ -1,5 +1,5 @@
-// What a node goes by where its state directory is empty, or may be an old copy: the time of day,
-// for tokens, and a trace outside that directory, where one has survived.
+// What a node uses if its state directory is empty or may be an old copy: the time of day for
+// tokens, and a trace outside that directory, if one survived.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,9 @@ struct PastOptions {
   std::string trace_file{};  // empty: there is none
 };
 
-// Tokens by the time of day: an epoch in 18 minutes, and a token in two nanoseconds. A node that
-// counts on from there falls behind them unless it starts more often, so that the next one to lose
-// its state begins above all that it gave.
+// A token floor from the time of day: one epoch per 18 minutes, one token per two nanoseconds. A
+// node that counts on from the floor falls behind it unless it restarts more often than that. So
+// after a loss of state, the new floor is above all earlier tokens.
 struct TokenFloor {
   std::uint32_t epoch = 0;
   std::uint64_t first_token = 1;
@@ -34,7 +34,7 @@ struct PastTrace {
   std::string boot;
 };
 void write_trace(const std::string& path, const PastTrace& trace);
-// Nothing where it is not this user's, or from before the machine's start.
+// Nothing if the file belongs to another user or predates this boot.
 [[nodiscard]] std::optional<PastTrace> read_trace(const std::string& path, const std::string& boot);
 
 }  // namespace driftlock

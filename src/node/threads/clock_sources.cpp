@@ -96,7 +96,7 @@ Opened open_phc(const Options::Clock& options) {
   kept.ptp4l = ptp4l_options(options);
   kept.needs_ptp4l = !options.ptp4l_socket.empty();
   kept.unstated_error_ns = options.unstated_error_ns;
-  // The witness: a kernel clock that nothing keeps tells nothing, even where it would be trusted.
+  // The witness: a kernel clock that nothing keeps tells nothing, even if it would be trusted.
   KeptClockOptions kernel = kept_options(options);
   kernel.system.trust_unsynchronized = false;
   kernel.needs_ptp4l = false;

@@ -39,7 +39,7 @@ struct ClockReport {
 
 class ClockThread {
  public:
-  // `each_turn` is run after every sample: for devices that want a look in now and then.
+  // `each_turn` runs after every sample, for devices that need periodic service.
   ClockThread(const Options::Clock& options, std::unique_ptr<ClockSource> source,
               std::function<void()> each_turn);
   ~ClockThread();

@@ -1,4 +1,4 @@
-// ClusterThread: from the node's options to what it says of itself in the cluster.
+// ClusterThread: builds the node's cluster record from its options.
 #include <sys/eventfd.h>
 
 #include "src/node/log/log.hpp"
@@ -20,11 +20,11 @@ cluster::MemberOptions member_options(const Options& options) {
   return member;
 }
 
-// Where the other nodes are heard: by IPv4 where the port has both families.
+// The address for traffic between nodes; IPv4 if the port has both families.
 SocketAddress peer_address(const Options& options) {
   const std::string& own = options.cluster.peer_address;
   SocketAddress address = parse_addresses(own.empty() ? options.port.address : own).front();
-  // Everywhere: in the family of the address that is told.
+  // A wildcard listens in the family of the advertised address.
   if (address.is_any()) {
     const bool ipv6 = host_addresses(told_address(options)).ipv4 == 0;
     address = *SocketAddress::parse(ipv6 ? "::" : "0.0.0.0");
@@ -32,7 +32,7 @@ SocketAddress peer_address(const Options& options) {
   return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
 }
 
-// What they are told of a socket: one that listens everywhere is found where clients find the node.
+// The address advertised to peers. For a wildcard socket it is the address that clients use.
 Endpoint told_of(const SocketAddress& socket, const HostAddresses& node) {
   if (!socket.is_any()) return socket.endpoint();
   return (socket.is_ipv6() ? HostAddresses{0, node.ipv6} : node).at(0);

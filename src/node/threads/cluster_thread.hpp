@@ -28,7 +28,7 @@ struct ClusterReport {
     cluster::NodeRecord record;
     std::uint32_t slots = 0;
     bool alive = false;
-    bool answers = true;  // this node's datagrams
+    bool answers = true;  // the peer answers this node's datagrams
   };
   cluster::NodeId self = 0;
   bool serving = false;
@@ -38,7 +38,7 @@ struct ClusterReport {
   std::string etcd;
   EtcdSpace etcd_space;
   std::string etcd_warning;
-  Nanoseconds put_back_at_ns = kLongAgo;    // when etcd was last found to have forgotten
+  Nanoseconds put_back_at_ns = kLongAgo;    // when a restore of etcd was last detected
   std::array<std::uint64_t, 4> arrivals{};  // datagrams from other nodes, by cluster::Arrival
   std::string trouble;
   bool has_ended = false;    // for good: another machine has this node's id
@@ -51,7 +51,7 @@ struct ClusterReport {
   cluster::Member::Counters counters;
   std::size_t standbys = 0;  // nodes with a good copy of this one's roster
   std::size_t busy_sessions = 0;
-  std::uint64_t windows = 0;  // times that an lcore has gone by another's
+  std::uint64_t windows = 0;  // reclaim windows opened from another node's roster
 };
 
 class ClusterThread final : private cluster::ClusterHost {
@@ -88,13 +88,13 @@ class ClusterThread final : private cluster::ClusterHost {
     disk_horizon_ns_.store(horizon_tai_ns, std::memory_order_relaxed);
   }
   [[nodiscard]] ClusterReport report() const;
-  // Empty, or why this node has ended its service for good.
+  // Why this node has stopped serving permanently; empty if it still serves.
   [[nodiscard]] std::string why_ended() const;
   void drain(bool draining);
   void remove(cluster::NodeId node);
   void share_waits(const cluster::WaitList& own);
   [[nodiscard]] cluster::WaitList waits() const;  // of all nodes
-  // False where there is no such node.
+  // False if there is no such node.
   [[nodiscard]] bool move(std::uint16_t first_slot, std::uint16_t last_slot, cluster::NodeId to);
 
  private:

@@ -12,11 +12,11 @@ namespace driftlock {
 
 class FindingLog {
  public:
-  // All findings of now.
+  // Takes all current findings.
   void follow(std::span<const ClientFinding> findings);
 
  private:
-  // A clock is its client's, whatever sessions come and go; the rest is a session's.
+  // A clock finding is keyed by client, across sessions; other findings by session.
   using Key = std::pair<ClientFinding::Kind, std::uint64_t>;
   std::map<Key, ClientFinding> told_;
 };

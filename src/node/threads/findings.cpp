@@ -90,7 +90,7 @@ ClientFinding suspect_finding(const SessionFacts& facts, const ClientScore& scor
                               PredictionMode mode) {
   ClientFinding finding = about(facts, ClientFinding::Kind::kSuspect, to_string(score.cause));
   finding.for_ns = std::max<Nanoseconds>(facts.now_ns - score.trend.since_ns, 0);
-  // Its score is that of the last step.
+  // The score dates from the last step, and the client may have been heard since.
   if (score.cause == Feature::kSilence && facts.heard_ns > score.trend.since_ns) {
     finding.what = "was silent, and is heard again";
     return finding;

@@ -1,6 +1,5 @@
-// Findings: what people are told about single clients, in the same words wherever they look: who it
-// is, what is unlike it, since when, which locks and waiters that concerns, what the node has done.
-// Any control thread.
+// Findings: reports about single clients, worded the same in every output: the client, what is
+// unusual, since when, the affected locks and waiters, and the node's actions. Any control thread.
 #pragma once
 
 #include <span>
@@ -23,19 +22,19 @@ struct ClientFinding {
   std::string program;             // what it says of itself; may be empty
   std::string cause;               // one word: a feature, "clock" or "overlong_hold"
   std::string what;                // "silent for 2.1 s"
-  Nanoseconds for_ns = 0;          // since when, before now; 0: not known
-  Nanoseconds clock_off_ns = 0;    // its clock less the node's
+  Nanoseconds for_ns = 0;          // how long it has lasted; 0: unknown
+  Nanoseconds clock_off_ns = 0;    // its clock minus the node's
   std::vector<std::string> locks;  // the first few that it holds, those with waiters first
   std::uint32_t holds = 0;
   std::uint32_t waiters = 0;
-  std::string done;  // by the node
+  std::string done;  // the node's actions
 
   // "backup-3 silent for 2.1 s, holds w0, 1 waits; asked to renew twice, no answer"
   [[nodiscard]] std::string sentence() const;
 };
 
-// Of the suspects among `scores`, and of all sessions whose clock is off or whose hold lasts ten
-// times as long as predicted. Suspects come first. Texts are printable.
+// Findings for the suspects among `scores`, and for all sessions whose clock is off or whose hold
+// lasts ten times as long as predicted. Suspects come first. Texts are printable.
 [[nodiscard]] std::vector<ClientFinding> find_findings(const Lcores& lcores,
                                                        std::span<const ClientScore> scores,
                                                        PredictionMode mode);

@@ -28,11 +28,11 @@ struct GossipReport {
     ClockState state = ClockState::kLost;
     SourceVerdict verdict = SourceVerdict::kSilent;
     std::uint64_t grandmaster = 0;
-    Nanoseconds offset_ns = 0;      // its estimate less the fused one
+    Nanoseconds offset_ns = 0;      // its estimate minus the fused one
     Nanoseconds half_width_ns = 0;  // of its bound as it is known here
     double sigma_ns = 0.0;
     Nanoseconds age_ns = 0;
-    Nanoseconds round_trip_ns = -1;  // least of late; -1: not asked yet
+    Nanoseconds round_trip_ns = -1;  // recent minimum; -1: not measured yet
     bool self = false;
   };
   bool valid = false;
@@ -44,7 +44,7 @@ struct GossipReport {
   gossip::Stage stage = gossip::Stage::kNormal;
   gossip::Reason reason = gossip::Reason::kNone;
   Nanoseconds guard_ns = 0;
-  Nanoseconds offset_ns = 0;  // own estimate less the others'
+  Nanoseconds offset_ns = 0;  // own estimate minus the others'
   double offset_sigma_ns = 0.0;
   Nanoseconds worst_closure_ns = 0;
   std::size_t clients = 0;
@@ -61,10 +61,10 @@ class GossipThread {
   using Profiles = std::vector<const ProfileTable*>;
   struct Parts {
     const Options::Gossip& options;
-    std::uint32_t epoch = 0;            // of this life
+    std::uint32_t epoch = 0;            // of this incarnation
     const Seqlock<ClockSnapshot>& own;  // the clock thread's own bound, unwidened
     Profiles profiles;                  // the lcores'; none: nothing is known of clients
-    // Of a cluster that has a coordinator: this node's id there, and the nodes' keys, the first to
+    // In a cluster that has a coordinator: this node's id there, and the nodes' keys, the first to
     // sign with. Its members come by set_peers().
     NodeId cluster_id = kNobody;
     std::vector<SecretKey> cluster_keys;
@@ -81,7 +81,7 @@ class GossipThread {
   [[nodiscard]] GossipReport report() const;
   [[nodiscard]] std::uint16_t udp_port() const { return socket_->udp_port(); }
 
-  // For whoever holds ownership leases. Any thread.
+  // The gossip's verdicts, for the cluster thread. Any thread.
   [[nodiscard]] bool take_over_allowed() const { return may_take_.load(); }
   [[nodiscard]] bool hand_over_wanted() const { return hands_over_.load(); }
   void tell_owned(bool owns) { owns_.store(owns); }
@@ -120,7 +120,7 @@ class GossipThread {
   std::jthread thread_;
 };
 
-// "ID@ADDRESS:PORT" with commas between; an Error names the part that is not.
+// Parses a comma-separated list of "ID@ADDRESS:PORT". An Error names the malformed entry.
 [[nodiscard]] Result<PeerList> parse_peers(const std::string& text);
 
 }  // namespace driftlock

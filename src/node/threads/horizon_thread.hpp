@@ -1,7 +1,7 @@
 // HorizonThread: keeps the lease horizon on the disk ahead of what clients ask for, so that after a
-// crash the next life knows until when leases of this one may run; and the epochs that it has seen.
-// start() and stop() by the main thread. Invariant: an engine learns of a horizon once it is on the
-// disk, never before; where the disk fails, it is kept in memory, and reaches less far.
+// crash the next incarnation knows until when leases of this one may run; and the epochs that it
+// has seen. start() and stop() by the main thread. Invariant: an engine learns of a horizon once it
+// is on the disk, never before; if the disk fails, it is kept in memory, and reaches less far.
 #pragma once
 
 #include <chrono>
@@ -20,8 +20,8 @@ namespace driftlock {
 
 class HorizonThread {
  public:
-  // `publish` is told of a horizon once it is on the disk, and of a lower one before. `falls`: not
-  // in a cluster, where others go by what they were told.
+  // `publish` gets a higher horizon after it is on disk, and a lower one before. `falls`: the
+  // horizon may be lowered; false in a cluster, whose other nodes rely on it.
   HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
                 std::function<void(const LeaseHorizon&)> publish, bool falls);
   ~HorizonThread();
@@ -29,7 +29,7 @@ class HorizonThread {
   HorizonThread& operator=(const HorizonThread&) = delete;
 
   void start();  // the first horizon is on the disk before it returns
-  // Why nothing can be recorded on the disk, for people; empty where it can. Any thread.
+  // Why nothing can be recorded on the disk, for people; empty if it can. Any thread.
   [[nodiscard]] std::string trouble() const;
   void stop();
 

@@ -1,7 +1,7 @@
-// PredictorThread: looks at every session many times a second (liveness, renewal policy) and scores
-// them at a slower pace, with the probe. Owns the probe, the predictor and a policy
-// for each lcore; its orders go by the shards' rings. start(), stop() by the main thread; report(),
-// set_mode() by any control thread.
+// PredictorThread: scans every session many times a second (liveness, renewal policy) and scores
+// them at a slower pace, with the probe. Owns the probe, the predictor and a policy for each lcore;
+// its orders go by the shards' rings. start(), stop() by the main thread; report(), set_mode() by
+// any control thread.
 #pragma once
 
 #include <atomic>
@@ -41,9 +41,9 @@ class PredictorThread {
   struct Settings {
     Nanoseconds interval_ns = kSecond;  // between two scorings
     PredictorOptions predictor;
-    RenewalOptions renewal;  // its interval_ns: between two looks
+    RenewalOptions renewal;  // its interval_ns is the time between scans
   };
-  // Where the lcores have no profiles: no scores and no orders. `probe` null: no probe. `now` tells
+  // If the lcores have no profiles: no scores and no orders. `probe` null: no probe. `now` tells
   // the node's clock.
   PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> probe, const Settings& settings,
                   std::function<ClockReading()> now);
@@ -51,12 +51,12 @@ class PredictorThread {
   PredictorThread(const PredictorThread&) = delete;
   PredictorThread& operator=(const PredictorThread&) = delete;
 
-  // Before start().
+  // Records the predictor's samples to `path`. Call it before start().
   [[nodiscard]] Status record_to(const std::string& path);
   void start();
   void stop();
   [[nodiscard]] PredictorReport report() const;
-  // The kill switch: in force from the next look on. False where nobody is profiled.
+  // The kill switch; takes effect at the next scan. False if profiling is off.
   [[nodiscard]] bool set_mode(PredictionMode mode);
 
  private:

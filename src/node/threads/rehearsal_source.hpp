@@ -1,4 +1,4 @@
-// RehearsalSource: a simulated clock source on the node's real ticks, for rehearsing what the node
+// RehearsalSource: a simulated clock source on the node's real ticks, for testing what the node
 // does when its clock fails: faults are set while it runs, through the admin socket. Without a
 // fault its time is the system's, so that the nodes of one machine agree; it means nothing to other
 // machines. sample(): clock thread; set_faults(): one other.

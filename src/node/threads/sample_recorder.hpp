@@ -16,7 +16,7 @@ class SampleRecorder {
  public:
   // Replaces the file.
   [[nodiscard]] static Result<std::unique_ptr<SampleRecorder>> open(const std::string& path);
-  // At 1 GiB, or where the file cannot be written, the recording ends and the log says so.
+  // At 1 GiB, or if the file cannot be written, the recording ends and the log says so.
   void write(std::span<const ClientSample> samples);
 
  private:

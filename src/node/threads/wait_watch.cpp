@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kLocksRead = 2000;
 constexpr std::size_t kBusiestListed = 20;
 
-// Some turns of a task: in between, the cluster thread can ask the lcore, too.
+// Runs a task for a few turns at a time, so that the cluster thread can use the lcore in between.
 class SomeTurns final : public EngineTask {
  public:
   explicit SomeTurns(EngineTask& task) : task_(task) {}

@@ -1,6 +1,6 @@
-// History: how the node has been in the last quarter of an hour, one sample a second, for the
-// status page. A ring of fixed size; written by its own thread, copied out under a mutex by whoever
-// serves the page.
+// History: the node's figures for the last quarter of an hour, one sample a second, for the status
+// page. A ring of fixed size; written by its own thread, copied out under a mutex by whoever serves
+// the page.
 #pragma once
 
 #include <array>

@@ -100,7 +100,7 @@ std::unique_ptr<HttpServer> HttpServer::listen(const SocketAddress& address, Han
   std::unique_ptr<HttpServer> server(new HttpServer(std::move(handler)));
   const unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
                          (address.is_ipv6() ? MHD_USE_DUAL_STACK : MHD_NO_FLAG);
-  // Its own limit leaves room for those that are being closed.
+  // libmicrohttpd's limit leaves room for connections that are being closed.
   server->daemon_ = MHD_start_daemon(
       flags, 0, nullptr, nullptr, Callbacks::request, server.get(), MHD_OPTION_SOCK_ADDR,
       address.data(), MHD_OPTION_THREAD_POOL_SIZE, kThreads, MHD_OPTION_CONNECTION_LIMIT,

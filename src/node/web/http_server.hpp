@@ -1,6 +1,6 @@
 // HttpServer: answers GET requests, by libmicrohttpd, in a few threads of its own. An idle
-// connection takes no thread, and where there are too many the idlest is closed: whatever others
-// do, a scrape is answered, and the node's descriptors stay its own.
+// connection takes no thread, and if there are too many the idlest is closed: other peers can
+// neither block a scrape nor exhaust the node's descriptors.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,7 @@ class HttpServer {
   struct Request {
     std::string path;
     MHD_Connection* connection = nullptr;
-    // Empty where there is none.
+    // Empty if there is none.
     [[nodiscard]] std::string header(const char* name) const;
     [[nodiscard]] std::string parameter(const char* name) const;
   };
@@ -32,7 +32,7 @@ class HttpServer {
   };
   using Handler = std::function<Answer(const Request&)>;
 
-  // Null where the address cannot be had.
+  // Null if the address cannot be bound.
   [[nodiscard]] static std::unique_ptr<HttpServer> listen(const SocketAddress& address,
                                                           Handler handler);
   ~HttpServer();

@@ -1,5 +1,5 @@
-// MetricWriter: gathers Prometheus families one after another in the fewest words. Used at a
-// scrape, by the thread that serves it.
+// MetricWriter: a compact builder of Prometheus metric families. Used at a scrape, by the thread
+// that serves it.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -14,7 +14,7 @@ namespace driftlock {
 
 template <typename T>
 [[nodiscard]] double seconds(T nanoseconds) {
-  return static_cast<double>(nanoseconds) / 1e9;  // exact where * 1e-9 is not: it is read by people
+  return static_cast<double>(nanoseconds) / 1e9;  // * 1e-9 would print rounding errors
 }
 
 class MetricWriter {

@@ -1,4 +1,4 @@
-// What Prometheus's own clients tell of their process, under the same names.
+// The standard process metrics of Prometheus client libraries.
 #pragma once
 
 #include "src/node/web/metric_writer.hpp"

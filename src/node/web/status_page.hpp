@@ -17,7 +17,7 @@ struct PageFile {
   std::string_view content_type;
   std::string_view bytes;
 };
-// Null where there is no such file.
+// Null if there is no such file.
 [[nodiscard]] const PageFile* find_page_file(std::string_view path);
 
 class StatusPage {

@@ -1,7 +1,6 @@
 // WebServer: what the node shows over HTTP, read only: /metrics for Prometheus; / a status page for
-// people, with what it needs under /page/ and its figures under /api/. Threads of its own, a few;
-// however many people look, the lock table is looked at once a second at most, and not at all while
-// nobody does.
+// people, with what it needs under /page/ and its figures under /api/. It has a few threads. The
+// lock table is scanned only on demand, and at most once a second.
 #pragma once
 
 #include <memory>

@@ -104,7 +104,7 @@ function table(target, columns, rows, empty) {
   target.replaceChildren(head, ...body);
 }
 
-// Somebody who holds or waits, as far as it has said who it is.
+// Describes a holder or waiter by its own description, if it gave one.
 function who(claimant) {
   const known = [claimant.who, claimant.address].filter(Boolean).join(", ");
   const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : "";
