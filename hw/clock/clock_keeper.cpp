@@ -21,7 +21,7 @@ bool has_flag(const Arguments& arguments, char flag, const std::string& without_
   });
 }
 
-// The value of "-c VALUE" or "-cVALUE"; empty where it is not given.
+// The value of "-c VALUE" or "-cVALUE"; empty if it is not given.
 std::string value_of(const Arguments& arguments, const std::string& option) {
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     if (arguments[i] == option) return i + 1 < arguments.size() ? arguments[i + 1] : "";

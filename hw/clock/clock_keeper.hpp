@@ -1,7 +1,7 @@
 // The programs that keep the kernel's clock, and what the process table shows of them. A program
 // that only measures (chronyd -x, a ptp4l in free running), that keeps another clock (phc2sys on a
-// PHC) or that feeds another daemon is none. The packaged service and containers see no such
-// process: keeper_search.hpp asks the daemons.
+// PHC) or that feeds another daemon is not a keeper. The packaged service and containers see no
+// such process: keeper_search.hpp asks the daemons.
 #pragma once
 
 #include <string>
@@ -23,7 +23,8 @@ enum class ClockKeeper {
 [[nodiscard]] ClockKeeper keeper_of(const std::string& name,
                                     const std::vector<std::string>& arguments);
 
-// Of several the one that is asked first; they fight over the clock (`driftlock doctor` says so).
+// If several run, returns the one to ask first. They fight over the clock, which `driftlock doctor`
+// reports.
 [[nodiscard]] ClockKeeper find_clock_keeper(const std::string& proc = "/proc");
 
 [[nodiscard]] bool is_running(const std::string& name, const std::string& proc);

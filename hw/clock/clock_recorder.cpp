@@ -12,9 +12,9 @@
 namespace driftlock {
 namespace {
 
-constexpr double kBlock_s = 10.0;  // what a crash can lose
+constexpr double kBlock_s = 10.0;  // a crash loses at most this much
 
-// Somebody's other file is not written to.
+// Refuses to write to a file that is not a recording.
 Status claim(int file, const std::string& path) {
   if (flock(file, LOCK_EX | LOCK_NB) != 0) return Error{path + ": another process records into it"};
   std::array<char, kRecordingMagic.size()> begin{};

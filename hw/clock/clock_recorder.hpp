@@ -22,15 +22,15 @@ class ClockRecorder {
   ClockRecorder(const ClockRecorder&) = delete;
   ClockRecorder& operator=(const ClockRecorder&) = delete;
 
-  // Once, before add(). At half of `bytes_max` the file is renamed PATH.1, in place of an older
-  // one.
+  // Call once, before add(). At half of `bytes_max` the file is renamed PATH.1, in place of an
+  // older one.
   [[nodiscard]] Status append_to(const std::string& path, std::uint64_t bytes_max);
   void add(ClockTurn turn, const std::string& source,
            const std::optional<ClockReference>& reference, Nanoseconds tai_offset_ns);
   // Writes what is left.
   void close();
 
-  // A recording of its own, up to the latest turn.
+  // The turns in memory, as a complete recording.
   [[nodiscard]] std::string recent() const;
   // Why the file could not be written the last time; empty: it could.
   [[nodiscard]] std::string trouble() const;
@@ -46,14 +46,14 @@ class ClockRecorder {
   RecordingHeader header_;
   std::optional<RecordingBlock> block_;
   std::uint64_t turns_ = 0;
-  ClockReference reference_;  // as last told
+  ClockReference reference_;  // the latest reference passed to add()
   std::deque<std::string> sealed_;
   std::size_t sealed_bytes_ = 0;
   std::uint64_t blocks_ = 0;  // sealed since the start
   bool closing_ = false;
   std::string trouble_;
 
-  std::string path_;  // these three: the writing thread
+  std::string path_;  // this and the next two belong to the writing thread
   std::uint64_t bytes_max_ = 0;
   int file_ = -1;
   std::thread thread_;

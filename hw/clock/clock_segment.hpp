@@ -1,7 +1,7 @@
 // ClockSegment: the clock's snapshot in a shared-memory file, for programs that are not the node
 // (driftlock_clock.h). writer: the node's clock thread; readers: any process, read-only. Invariant:
-// a file is written by one process in its life; a new node replaces the file, it never takes over
-// an old one, which a crash may have left half written.
+// only one process ever writes a file; a new node replaces the file, it never takes over an old
+// one, which a crash may have left half written.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +31,7 @@ static_assert(offsetof(ClockSegmentLayout, snapshot) == 64);
 class ClockSegmentWriter {
  public:
   [[nodiscard]] static Result<std::unique_ptr<ClockSegmentWriter>> create(const std::string& path);
-  // Says LOST to whoever still reads, and removes the file.
+  // Publishes LOST for remaining readers, and removes the file.
   ~ClockSegmentWriter();
   ClockSegmentWriter(const ClockSegmentWriter&) = delete;
   ClockSegmentWriter& operator=(const ClockSegmentWriter&) = delete;

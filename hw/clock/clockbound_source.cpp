@@ -87,7 +87,8 @@ Result<ClockBound> parse_clockbound(Bytes segment) {
   }
   const auto version = value_at<std::uint16_t>(segment, 12);
   constexpr std::uint16_t kVersion2 = 2;
-  constexpr std::uint16_t kVersion3 = 3 << 8 | 3;  // from the oldest to the newest that it fits
+  // The range of layout versions that it is compatible with.
+  constexpr std::uint16_t kVersion3 = 3 << 8 | 3;
   const std::size_t wanted = version == kVersion2 ? kLayout2Bytes : kLayout3Bytes;
   if (version != kVersion2 && version != kVersion3) {
     return Error{"has layout " + std::to_string(version & 0xFF) + "; 2 and 3 are understood"};
@@ -125,7 +126,7 @@ ClockBoundSource::ClockBoundSource(std::unique_ptr<ClockSource> system, ClockBou
       options_(std::move(options)),
       path_(options_.segment.empty() ? kNewerPlace : options_.segment) {}
 
-// What was read while the daemon wrote is known by its generation, before and after.
+// Comparing the generation before and after detects a torn read.
 Result<ClockBound> ClockBoundSource::read() {
   constexpr int kAttempts = 8;
   if (options_.segment.empty()) {

@@ -23,15 +23,14 @@ struct ClockBound {
   std::uint32_t max_drift_ppb = 0;
   std::int32_t status = 0;  // 0 unknown, 1 synchronized, 2 free running, 3 disrupted
   std::uint64_t as_of_tsc = 0;
-  double period_s = 0.0;  // of the TSC; and how wrong it may be, relative
+  double period_s = 0.0;  // the TSC's period, and its relative error
   double period_error = 0.0;
 };
 
-// An Error where it is no such segment, or of another layout.
+// An Error if it is no such segment, or of another layout.
 [[nodiscard]] Result<ClockBound> parse_clockbound(std::span<const std::uint8_t> segment);
 
-// The clock's error at `now_ns`, on the segment's own timescale; an Error where it promises
-// nothing.
+// The clock's error at `now_ns`, on the segment's own timescale; an Error if it promises nothing.
 [[nodiscard]] Result<Nanoseconds> judge_clockbound(const ClockBound& bound, Nanoseconds now_ns);
 
 struct ClockBoundOptions {

@@ -16,7 +16,7 @@ struct DeviceClockMap {
   std::uint64_t anchor_device = 0;
   std::uint64_t anchor_ticks = 0;
   double ticks_per_count = 0.0;  // 0 = not known yet
-  unsigned unused_bits = 0;      // 64 less the device's: 32 where it wraps every 2^32 counts
+  unsigned unused_bits = 0;      // 64 less the device's: 32 if it wraps every 2^32 counts
 
   [[nodiscard]] bool valid() const { return ticks_per_count > 0.0; }
   [[nodiscard]] std::uint64_t to_ticks(std::uint64_t device) const {

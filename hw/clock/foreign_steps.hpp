@@ -1,6 +1,6 @@
-// ForeignSteps: by how much somebody has set the kernel's clock behind its keeper's back (`date`, a
-// hypervisor's agent). The keeper goes on stating the error of before until its filter has seen
-// enough new measurements. Owned by the clock thread.
+// ForeignSteps: measures steps of the kernel's clock that its keeper did not make (`date`, a
+// hypervisor's agent). The keeper goes on stating its old error until its filter has seen enough
+// new measurements. Owned by the clock thread.
 #pragma once
 
 #include <cmath>
@@ -27,7 +27,7 @@ inline Interval read_boot_time() {
 
 class ForeignSteps {
  public:
-  // The keeper knows of a step after so many measurements.
+  // `measurements`: how many the keeper needs to notice a step.
   explicit ForeignSteps(int measurements) : measurements_(measurements) {}
 
   // What is to be added to the keeper's error. `measured_s`: the offset of its latest measurement;
@@ -47,13 +47,14 @@ class ForeignSteps {
     } else if (measured && left_ > 0) {
       --left_;
     }
-    // Its own step undoes what it has measured. It may tell of that a sample later.
+    // The keeper's own step cancels the offset that it measured, which it may report one sample
+    // later.
     const bool own =
         (measured && is_last_step(-measured_s)) || (stepped && is_last_step(was_pending_s));
     if (own || left_ == 0) sum_ns_ = 0;
     return std::abs(sum_ns_);
   }
-  // The keeper begins anew, and measures before it states anything.
+  // Call when the keeper restarts: it measures again before it states an error.
   void forget() {
     boot_time_.reset();
     sum_ns_ = 0;

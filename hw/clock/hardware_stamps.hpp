@@ -17,13 +17,13 @@
 namespace driftlock {
 
 enum class StampPolicy {
-  kAuto,     // used where they fit, else a remark
-  kPhc,      // they are the PHC's nanoseconds: an Error where they are not
-  kCounter,  // they are an even counter of any unit: an Error where they are not
+  kAuto,     // used if they fit, else a remark
+  kPhc,      // they are the PHC's nanoseconds: an Error if they are not
+  kCounter,  // they are an even counter of any unit: an Error if they are not
   kOff,      // not used
 };
 
-// A clock stood at `value` at the middle of two tick counts that far apart.
+// A clock's `value`, read midway between two tick counts.
 struct PairedReading {
   std::uint64_t value = 0;
   std::uint64_t ticks = 0;
@@ -41,7 +41,7 @@ struct StampRules {
 
 struct HardwareStampsOptions {
   StampPolicy policy = StampPolicy::kAuto;
-  unsigned bits = 64;           // of the stamps, where they are the PHC's nanoseconds
+  unsigned bits = 64;           // of the stamps, if they are the PHC's nanoseconds
   std::string phc = "the PHC";  // its name, for messages
   double ns_per_tick = 1.0;
   StampRules rules{};
@@ -49,17 +49,17 @@ struct HardwareStampsOptions {
 
 class HardwareStamps {
  public:
-  // Nothing where it cannot be read now (or ever).
+  // Nothing if it cannot be read now (or ever).
   using Read = std::function<std::optional<PairedReading>()>;
 
   // `device` reads the clock that stamps packets, `phc` the PTP hardware clock; either may be null.
   HardwareStamps(HardwareStampsOptions options, Read device, Read phc);
 
-  // Reads both clocks kReadings times, `pause` in between, and judges. An Error, saying what does
-  // not fit, where the policy insists on what is not so.
+  // Reads both clocks kReadings times, `pause` in between, and judges. Returns an Error with the
+  // mismatch if the readings contradict a strict policy.
   [[nodiscard]] Status open(const std::function<void()>& pause);
-  // One more reading, where stamps are used. Some devices answer through their firmware, slowly:
-  // at most a thousandth of the time is spent on them.
+  // One more reading, if stamps are used. Some devices answer through their firmware, slowly: at
+  // most a thousandth of the time is spent on them.
   void calibrate(const std::function<std::uint64_t()>& ticks);
 
   [[nodiscard]] bool used() const { return used_; }
@@ -78,7 +78,7 @@ class HardwareStamps {
   Read phc_;
   DeviceClock clock_;
   bool used_ = false;
-  bool by_phc_ = false;  // the mapping is made of the PHC's readings, since the NIC's has no own
+  bool by_phc_ = false;  // the mapping uses the PHC, because the stamp clock cannot be read
   std::string remark_;
   std::uint64_t next_calibration_ = 0;  // ticks
 };

@@ -3,7 +3,7 @@
 namespace driftlock {
 namespace {
 
-// Longer than for a sample: a keeper that is missed is not asked again until the next search.
+// Longer than a sample's timeout, because a missed keeper is not asked again until the next search.
 constexpr Nanoseconds kTimeoutNs = 100 * kMillisecond;
 
 // `chronyd -x` answers like one that steers. Its error holds for the kernel's clock if it has a

@@ -1,5 +1,5 @@
 // Finds the program that keeps the kernel's clock by asking chronyd, ntpd and ptp4l. This works
-// where their processes are hidden (ProtectProc=invisible, a container). The process table adds
+// even if their processes are hidden (ProtectProc=invisible, a container). The process table adds
 // only what no protocol tells. Owned by the caller's thread. Invariant: a daemon that answers
 // counts as the keeper only if its answer is about the kernel's clock.
 #pragma once

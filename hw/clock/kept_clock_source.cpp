@@ -91,8 +91,8 @@ Result<ClockSample> KeptClockSource::ask_keeper(ClockSource& asked) {
   return sample;
 }
 
-// On a busy machine an answer comes too late now and then. The kernel's word must not stand in for
-// it: the keeper may just have said that it hears no server.
+// On a busy machine an answer is sometimes late. The kernel's state must not replace it, because
+// the keeper may just have reported that it has no server.
 bool KeptClockSource::still_answers(bool answered) {
   constexpr Nanoseconds kPatienceNs = 10 * kSecond;
   const Nanoseconds now_ns = monotonic_ns();
@@ -131,14 +131,14 @@ ClockSample KeptClockSource::with_told_error(ClockSample sample) {
   return sample;
 }
 
-// Nobody could be asked: the kernel's own word, and what is assumed beside it.
+// No daemon answered: use the kernel's stated error, plus the assumed one.
 Result<ClockSample> KeptClockSource::judge_kernel() {
   asked_.clear();
   Result<ClockSample> sample = system_.sample();
   const KernelClockState& state = system_.state();
   evidence_ = system_.evidence();
   told_error_.update(state.max_error_ns, monotonic_ns(), state.steering_ppb);
-  // Who kept it has given it up where the kernel takes its word back.
+  // If the kernel no longer reports synchronization, the keeper has given up.
   was_synchronized_ = was_synchronized_ || state.synchronized;
   const bool given_up =
       keeper_ == ClockKeeper::kUnknown && was_synchronized_ && !state.synchronized;
@@ -147,7 +147,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   const bool steady = rate_.update(state.steering_ppb, monotonic_ns());
   const Result<Nanoseconds> error = judge_silent_keeper(keeper_, state, steady, options_);
   if (!error.ok()) return Error{"the kernel's clock: " + error.error().message};
-  if (!sample.ok()) sample = bare_clock()->sample();  // the flag alone speaks against it
+  if (!sample.ok()) sample = bare_clock()->sample();  // only the flag says unsynchronized
   if (!sample.ok()) return sample;
   // A stated error is never replaced by a smaller assumption.
   if (told_error_.told() &&
@@ -174,7 +174,7 @@ Result<ClockSample> KeptClockSource::sample() {
     Result<ClockSample> sample =
         keeper_ == ClockKeeper::kPhc2sys ? sample_copied_phc() : ask_keeper(*ptp4l_);
     if (keeper_ == ClockKeeper::kPtp4l && ptp4l_->answered()) answered_at_ns_ = monotonic_ns();
-    // phc2sys goes on copying a PTP clock whose ptp4l has died: the kernel's word says nothing
+    // phc2sys goes on copying a PTP clock whose ptp4l has died: the kernel's state proves nothing
     // then.
     const bool has_answered = ptp4l_->state().port_state != PtpPortState::kUnknown;
     if (sample.ok() || has_answered || options_.needs_ptp4l) return sample;

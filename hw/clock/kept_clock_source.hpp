@@ -17,7 +17,7 @@ namespace driftlock {
 
 struct KeptClockOptions : KeeperPlaces {
   SystemClockOptions system;
-  // Of a clock whose keeper does not say how good its servers and the way to them are.
+  // The error assumed if the keeper states none for its servers and their paths.
   Nanoseconds unstated_error_ns = 100 * kMillisecond;
   double worst_case_drift_ppb = 50'000.0;
   // Called if no daemon states the clock's error, and again if the reasons change.
@@ -26,8 +26,8 @@ struct KeptClockOptions : KeeperPlaces {
 
 // The error of a clock whose keeper states none: the assumption, what the kernel has left to slew,
 // and the oscillator's drift since the keeper last set the clock. The kernel tells that age: its
-// maximum error begins at what the keeper gave it (0) and grows by 500 ppm. An Error where the
-// keeper has been silent for longer than it may be, or slews the clock. Pure.
+// maximum error begins at what the keeper gave it (0) and grows by 500 ppm. An Error if the keeper
+// has been silent for longer than it may be, or slews the clock. Pure.
 [[nodiscard]] Result<Nanoseconds> judge_silent_keeper(ClockKeeper keeper,
                                                       const KernelClockState& state, bool steady,
                                                       const KeptClockOptions& options);
@@ -60,7 +60,7 @@ class KeptClockSource final : public ClockSource {
   std::unique_ptr<NtpdSource> ntpd_;
   SteadyRate rate_;
   ToldError told_error_;
-  bool was_synchronized_ = false;  // by the kernel's word
+  bool was_synchronized_ = false;  // according to the kernel
   ClockEvidence evidence_;
   std::string trouble_;  // of the latest search
   std::string asked_;    // name of the program that answered

@@ -23,7 +23,7 @@ class NodeClock {
 
   [[nodiscard]] std::uint64_t ticks() const { return read_ticks(); }
   [[nodiscard]] View view() const { return {published_.load()}; }
-  // Of a span; the difference of two tick counts the wrong way round is a negative span.
+  // Converts a span of ticks. A difference taken the wrong way round gives a negative span.
   [[nodiscard]] Nanoseconds nanoseconds(std::uint64_t ticks) const {
     return static_cast<Nanoseconds>(static_cast<double>(static_cast<std::int64_t>(ticks)) *
                                     ns_per_tick_);

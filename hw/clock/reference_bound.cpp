@@ -14,7 +14,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// By the device's number: /dev/ptp_kvm is a link, and a container may give a device any name.
+// Looks up by device number: /dev/ptp_kvm is a link, and a container may give a device any name.
 fs::path folder_of(const std::string& device, const std::string& sys) {
   struct stat state {};
   if (stat(device.c_str(), &state) == 0 && S_ISCHR(state.st_mode)) {

@@ -28,7 +28,7 @@ struct StampClaim {
   unsigned bits = 64;  // of the stamps; they wrap
 };
 
-// An Error, saying what does not fit, where the readings contradict the claim: a clock that stands
+// An Error, saying what does not fit, if the readings contradict the claim: a clock that stands
 // still or runs unevenly, another unit, another epoch. `phc` is its name, for the message.
 [[nodiscard]] Status check_stamp_clock(std::span<const StampReading> readings,
                                        const StampClaim& claim, const std::string& phc);

@@ -1,5 +1,5 @@
-// SteadyRate: whether a clock runs at its usual rate. A keeper that slews a clock by its frequency
-// and says nothing of the offset (phc2sys) shows it that way alone. Pure; owned by one thread.
+// SteadyRate: whether a clock runs at its usual rate. That is the only sign of an offset if the
+// keeper slews the clock and reports nothing (phc2sys). Pure; owned by one thread.
 #pragma once
 
 #include <cmath>
@@ -10,11 +10,12 @@ namespace driftlock {
 
 class SteadyRate {
  public:
-  // Of a servo that answers an offset of 1 s with 0.7 s/s (linuxptp's), 100 ppm are 143 us.
+  // linuxptp's servo answers an offset of 1 s with 0.7 s/s, so 100 ppm means 143 us.
   static constexpr double kSlewing_ppb = 100'000.0;
-  // No crystal needs more: the clock is slewed, and what came first was not usual.
+  // No crystal needs a larger correction. Above it the clock is being slewed, even at the first
+  // reading.
   static constexpr double kCrystal_ppb = 500'000.0;
-  // A rate kept up for so long is the crystal's.
+  // A rate that lasts this long becomes the usual one.
   static constexpr Nanoseconds kNewUsualNs = 60 * kSecond;
 
   [[nodiscard]] bool update(double steering_ppb, Nanoseconds now_ns) {

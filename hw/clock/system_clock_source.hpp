@@ -14,10 +14,10 @@ struct SystemClockOptions {
   // A kernel clock that nobody disciplines is used all the same, as if its error were at most
   // assumed_error_ns. For one machine alone: against others its times mean nothing.
   bool trust_unsynchronized = false;
-  // 0: another program says how far off the clock is. What it said before somebody set the clock
-  // means nothing, until it has told the kernel its errors again.
+  // 0: another program states the clock's error. After a step, its statement is void until it has
+  // written its errors to the kernel again.
   Nanoseconds assumed_error_ns = 10 * kMillisecond;
-  int default_tai_offset_s = 37;  // where the kernel was never told
+  int default_tai_offset_s = 37;  // if the kernel was never told
   int readings = 5;               // per sample; the tightest counts
 };
 
@@ -28,27 +28,27 @@ struct KernelClockState {
   Nanoseconds estimated_error_ns = 0;
   double steering_ppb = 0.0;
   int tai_offset_s = 0;  // 0: the kernel was never told; it counts leap seconds from there
-  // What the kernel has still to slew away, of an offset that its keeper gave it: the clock's
-  // distance from what that keeper measured, known to half of what it does in this second.
+  // The part of the keeper's offset that the kernel has not slewed away yet. It is uncertain by
+  // half of the current second's slew.
   Nanoseconds slewing_ns = 0;
   Nanoseconds slewing_doubt_ns = 0;
   // Somebody has stated errors since the clock was last set, whatever the flag says: chronyd leaves
   // it at "unsynchronized" without `rtcsync`.
   [[nodiscard]] bool errors_stated() const;
-  // As the kernel leaves it when somebody sets the clock.
+  // Whether the errors have the values that the kernel sets at a step.
   [[nodiscard]] bool errors_forgotten() const;
 };
 
 [[nodiscard]] Result<KernelClockState> read_kernel_clock_state();
 
-// TAI - UTC as the kernel has it; where it was never told, counted from `default_s`.
+// TAI - UTC as the kernel has it; if it was never told, counted from `default_s`.
 [[nodiscard]] Nanoseconds read_tai_offset_ns(std::int64_t default_s);
 
 // The remaining offset as adjtimex tells it, `shift` = its time constant: each second the kernel
 // slews a part of 2^-(2 + shift), and counts it as done when the second begins. Pure.
 void set_slewing(KernelClockState& state, Nanoseconds remaining_ns, int shift);
 
-// Fills in what the state says; an Error where the options do not allow such a clock. Pure.
+// Fills in what the state says; an Error if the options do not allow such a clock. Pure.
 [[nodiscard]] Result<ClockSample> judge_kernel_clock(const SystemClockOptions& options,
                                                      const KernelClockState& state,
                                                      const ClockSample& reading);
@@ -65,7 +65,7 @@ class SystemClockSource final : public ClockSource {
  private:
   SystemClockOptions options_;
   KernelClockState state_{true, 0, 0, 0.0, 0, 0, 0};
-  bool keeper_told_ = false;  // the kernel some error, since this source was opened
+  bool keeper_told_ = false;  // a keeper has written an error since this source was opened
 };
 
 }  // namespace driftlock

@@ -15,12 +15,12 @@ class ToldError {
   // A reading of the maximum error, and when it was taken by a clock that never steps.
   void update(Nanoseconds max_error_ns, Nanoseconds now_ns, double steering_ppb = 0.0) {
     const Nanoseconds seconds =
-        (now_ns - since_ns_) / kSecond - 1;  // at least so many were counted
+        (now_ns - since_ns_) / kSecond - 1;  // the kernel counted at least this many
     const Nanoseconds gap_ns = now_ns - read_at_ns_;
     const bool lowered = max_error_ns < from_ns_ + seconds * kEachSecondNs;
     const bool raised = max_error_ns > read_ns_ + (gap_ns / kSecond + 2) * kEachSecondNs;
     if (since_ns_ == 0 || lowered || raised) {
-      // 0 would not have grown to more since the last reading.
+      // A written 0 could not have grown this large since the last reading.
       told_ = since_ns_ != 0 && max_error_ns > kEachSecondNs * (gap_ns / kSecond + 1);
       since_ns_ = now_ns;
       from_ns_ = max_error_ns;
@@ -50,7 +50,7 @@ class ToldError {
  private:
   static constexpr Nanoseconds kEachSecondNs = 500 * kMicrosecond;
 
-  Nanoseconds since_ns_ = 0;  // it has grown by itself since then, from there
+  Nanoseconds since_ns_ = 0;  // the time and value from which the error has grown undisturbed
   Nanoseconds from_ns_ = 0;
   Nanoseconds read_at_ns_ = 0;
   Nanoseconds read_ns_ = 0;

@@ -30,13 +30,13 @@ struct Vmclock {
   std::optional<double> period_error;  // relative
 };
 
-// An Error where it is no such page, or one of another version.
+// An Error if it is no such page, or one of another version.
 [[nodiscard]] Result<Vmclock> parse_vmclock(std::span<const std::uint8_t> page);
 
 // The time at a count of that counter, in ns since 1970 on the clock's own timescale.
 [[nodiscard]] Nanoseconds vmclock_time_ns(const Vmclock& clock, std::uint64_t counter);
 
-// Of a device or file, read whole between two changes.
+// Reads a consistent copy from a device or file.
 [[nodiscard]] Result<Vmclock> read_vmclock(const std::string& path);
 
 // False if there is no such device; an Error if it is there and cannot be read.
@@ -44,8 +44,8 @@ struct Vmclock {
 
 struct VmclockOptions {
   std::string device = "/dev/vmclock0";
-  Nanoseconds tai_offset_ns = 37 * kSecond;            // where the hypervisor does not say
-  Nanoseconds unstated_error_ns = 100 * kMillisecond;  // the same of its clock's error
+  Nanoseconds tai_offset_ns = 37 * kSecond;            // if the hypervisor does not say
+  Nanoseconds unstated_error_ns = 100 * kMillisecond;  // used if the hypervisor states no error
 };
 
 class VmclockSource final : public ClockSource {

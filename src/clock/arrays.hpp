@@ -21,7 +21,7 @@ namespace driftlock {
   values = single.cast<double>();
   return values;
 }
-// Of values up to 0. The least result is exp(-80).
+// For values up to 0. The least result is exp(-80).
 [[nodiscard]] inline Eigen::ArrayXd coarse_exp(Eigen::ArrayXd values) {
   Eigen::ArrayXf single = values.cast<float>();
   single = single.max(-80.0F).exp();

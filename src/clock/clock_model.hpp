@@ -1,8 +1,8 @@
 // ClockModel: what the node believes about time. Samples of a source go in, a ClockSnapshot comes
-// out; in between stand a hard bound (no statistics) and an estimator (nothing but). Pure: ticks
+// out; it combines a hard bound, which uses no statistics, and a statistical estimator. Pure: ticks
 // and samples are arguments. Owned by the clock thread. Invariant: the published hard bound
-// contains TAI whenever the source keeps within the error it admits to; where a sample contradicts
-// what was believed, the bound holds both.
+// contains TAI whenever the source keeps within its stated error. If a sample contradicts the
+// bound, the bound widens to cover both.
 #pragma once
 
 #include <cstdint>
@@ -51,20 +51,20 @@ class ClockModel {
   explicit ClockModel(const ClockModelOptions& options);
 
   void update(const ClockSample& sample);
-  // No usable sample at this attempt: time passes, doubt grows.
+  // Records an attempt without a usable sample; the bounds grow.
   void missed(std::uint64_t ticks);
-  // The local counter was disrupted (a live migration): what was learnt of it means nothing now.
-  // The clock is LOST until samples agree again.
+  // The local counter was disrupted (a live migration): its learned rate is void. The clock is LOST
+  // until samples agree again.
   void disrupted();
 
   [[nodiscard]] ClockSnapshot snapshot() const;
-  // The same without the estimate, which is most of the work.
+  // A snapshot without the estimate, which is the expensive part.
   [[nodiscard]] ClockSnapshot hard_snapshot() const;
   [[nodiscard]] ClockStatus status() const;
   [[nodiscard]] const ClockStatus& counts() const { return counts_; }  // its counters alone
   [[nodiscard]] ClockState state() const;
   [[nodiscard]] const OffsetEstimator& estimator() const { return estimator_; }
-  // The estimator's forecast of TAI less local time, steering included, by the model that has
+  // The estimator's forecast of TAI minus local time, steering included, by the model that has
   // proved best for `ahead_s`.
   [[nodiscard]] ForecastCurve forecast(double ahead_s) const;
 
@@ -84,15 +84,15 @@ class ClockModel {
 
   ClockModelOptions options_;
   HardBound trusted_;  // intersection of the samples that agreed
-  HardBound rival_;    // of the suspicious ones since the last that agreed
+  HardBound rival_;    // bound of the suspect samples since the last one that agreed
   OffsetEstimator estimator_;
   bool begun_ = false;
   bool has_rival_ = false;
   bool suspicious_ = false;  // the rival is more than jitter
-  int contradicted_ = 0;     // suspicious samples in a row; while young: that agree
+  int contradicted_ = 0;     // consecutive suspect samples; while young_, consecutive agreeing ones
   bool young_ = true;        // no bound is proven yet
-  // Samples in which to prove the time, at the start and after a silence; then a source that never
-  // agrees with itself for long enough is judged like any other.
+  // The number of samples allowed for establishing the time, at the start and after a silence.
+  // After that, an inconsistent source is judged by the normal rules.
   static constexpr int kLongEnough = 64;
   int unproven_ = kLongEnough;
   std::uint64_t heard_ticks_ = 0;  // of the latest sample
@@ -102,12 +102,12 @@ class ClockModel {
   std::uint64_t good_ticks_ = 0;  // of the latest accepted sample
   Nanoseconds base_tai_ns_ = 0;   // local timescale: the first sample and nominal ticks since
   double base_fraction_ns_ = 0.0;
-  double steered_ns_ = 0.0;  // what the servo's steering has moved the source by, all told
+  double steered_ns_ = 0.0;  // total offset that the servo's steering has added to the source
   double steering_ppb_ = 0.0;
   double usual_error_ns_ = 0.0;       // of the samples that the estimator takes
-  int worse_ = 0;                     // samples in a row that it was spared
-  double source_variance_ns2_ = 0.0;  // what the source says of its own standard error
-  double source_noise_ns2_ = 0.0;     // and of the scatter of its readings
+  int worse_ = 0;                     // consecutive samples withheld from the estimator
+  double source_variance_ns2_ = 0.0;  // from the standard error that the source states
+  double source_noise_ns2_ = 0.0;     // from the scatter that the source states
   ClockStatus counts_;  // the counters and the latest innovation; the rest is filled on demand
 };
 

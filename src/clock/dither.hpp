@@ -1,8 +1,7 @@
 // Dither: noise for readings that repeat. A source of coarse resolution (whole nanoseconds of a
-// good clock, microseconds of a poor one) reads the same again and again: then no noise is learned,
-// and the first change contradicts a certainty that was none. Half a unit to either side, spread
-// evenly, is what such a reading does not tell. Pure; owned by the estimator. Invariant: readings
-// that do not repeat pass unchanged.
+// good clock, microseconds of a poor one) repeats its value, so the filters learn zero noise and
+// reject the first change. Uniform noise of half a unit either way models the quantization error.
+// Pure; owned by the estimator. Invariant: readings that do not repeat pass unchanged.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +18,7 @@ class Dither {
     const bool repeated = known_ && change < kSame_ns;
     if (known_) repeats_ += ((repeated ? 1.0 : 0.0) - repeats_) / kMemory;
     if (known_ && !repeated) {
-      // The smallest change is the unit; a larger one may become it again when that has been long
-      // ago.
+      // The unit is the smallest change seen. It slowly grows back, so old changes are forgotten.
       unit_ns_ = unit_ns_ == 0.0 ? change : std::min(unit_ns_ * kForgetting, change);
     }
     known_ = true;
@@ -36,7 +34,7 @@ class Dither {
   static constexpr double kOften = 0.1;
   static constexpr double kForgetting = 1.01;
 
-  // Marsaglia's xorshift64: the same for the same readings, so that runs can be repeated.
+  // Marsaglia's xorshift64: deterministic, so that runs can be repeated.
   double next_uniform() {
     state_ ^= state_ << 13;
     state_ ^= state_ >> 7;

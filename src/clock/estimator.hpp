@@ -1,7 +1,7 @@
 // OffsetEstimator: the statistical half of the clock model. It follows the offset of the source
 // from the local timescale, learns how noisy the source and the oscillator are, and gates samples
-// that do not fit. Owned by the clock thread. Invariant: a gated sample moves nothing but the
-// published doubt.
+// that do not fit. Owned by the clock thread. Invariant: a gated sample changes only the published
+// variance.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ namespace driftlock {
 // The statistical bound is this many published sigmas.
 inline constexpr double kStatisticalSigmas = 4.5;
 
-// The share of its first `samples` forecasts that this bound is stated to cover. No filter foresees
+// The share of its first `samples` forecasts that this bound is stated to cover. No filter predicts
 // a clock's first burst, so 16 misses are allowed for: 99.9% holds from 16,000 samples on.
 [[nodiscard]] constexpr double stated_coverage(double samples) {
   return std::min(1.0 - 16.0 / std::max(samples, 16.0), 0.999);
@@ -30,25 +30,25 @@ inline constexpr double kStatisticalSigmas = 4.5;
 
 struct EstimatorOptions {
   FilterBankOptions bank;
-  double gate_sigmas = 5.0;  // an innovation beyond this is suspicious
-  int step_after = 8;        // this many suspicious samples in a row are a step of the source
+  double gate_sigmas = 5.0;  // an innovation beyond this is suspect
+  int step_after = 8;        // this many suspect samples in a row are a step of the source
 };
 
-// kSpared: not for the estimator to judge.
+// kSpared: the sample was withheld from the estimator.
 enum class SampleVerdict { kStarted, kAccepted, kSuspicious, kStepped, kSpared };
 
 class OffsetEstimator {
  public:
   explicit OffsetEstimator(const EstimatorOptions& options);
 
-  // Local time passes: the filters follow, doubt grows.
+  // Advances the filters by `dt_s` of local time; their variance grows.
   void coast(double dt_s);
   // The source now reads `offset_ns` ahead of the local timescale. `floor_ns2` is the variance that
   // the reading itself adds (the sandwich); `prior_ns2` what the source's noise can be at most, as
   // long as nothing better is known.
   SampleVerdict observe(double offset_ns, double floor_ns2, double prior_ns2);
 
-  // What is foreseen from now on, by the model that has proved best for `ahead_s`.
+  // The forecast from now on, by the model that has scored best for `ahead_s`.
   [[nodiscard]] ForecastCurve curve(double ahead_s) const;
   [[nodiscard]] bool started() const { return started_; }
   [[nodiscard]] double since_sample_s() const { return now_s_ - sample_s_; }
@@ -64,7 +64,7 @@ class OffsetEstimator {
   struct Reject {
     double time_s = 0.0;
     double offset_ns = 0.0;
-    double surprise_ns = 0.0;  // against what was foreseen
+    double surprise_ns = 0.0;  // forecast error
   };
   static constexpr int kMaxRejects = 32;
 
@@ -82,14 +82,15 @@ class OffsetEstimator {
   [[nodiscard]] ForecastMean believed_mean(const Scoreboard::Belief& belief,
                                            const ForecastMean& mixture) const;
   [[nodiscard]] ForecastMean expert_mean(std::size_t expert) const;
-  // By the beliefs for `horizon_s`, with the mixture's forecast given; not stretched.
+  // Blends `mixture` and the experts by the weights for `horizon_s`. The variance is not stretched.
   [[nodiscard]] ForecastCurve believed(double horizon_s, const ForecastCurve& mixture) const;
 
   EstimatorOptions options_;
   FilterBank<2> straight_;
   FilterBank<3> drifting_;
   WindowForecasts windows_;  // of accepted samples, moved along with every step
-  WindowForecasts as_read_;  // all but single outliers, steps and all, for a clock that wanders so
+  // All samples but single outliers, steps included, for a clock that really jumps.
+  WindowForecasts as_read_;
   Scoreboard scoreboard_;
   NearForecasts near_;  // of all readings
   Dither dither_;
@@ -97,14 +98,14 @@ class OffsetEstimator {
   SteadyLine steady_;
   ForecastMeans means_;  // of all experts, in the scoreboard's order
   bool started_ = false;
-  int accepted_ = 0;  // since the start, held at a large number
+  int accepted_ = 0;  // since the start; saturates
   double now_s_ = 0.0;
   double sample_s_ = 0.0;  // of the latest accepted sample
   double prior_ns2_ = 1.0;
   Innovation innovation_;
   double mean_nis_ = 1.0;
-  double gate_ = 1.0;       // factor on the gate: above 1 where what was suspicious proved true
-  double doubt_ns2_ = 0.0;  // squared innovation of the latest sample, where it was suspicious
+  double gate_ = 1.0;       // factor on the gate; above 1 after gated samples proved right
+  double doubt_ns2_ = 0.0;  // squared innovation of the latest sample, if it was suspect
   double outlier_ns2_ = 0.0;
   double origin_s_ = 0.0;  // of now_s_, in the time of pull_in_
   std::array<Reject, kMaxRejects> rejects_{};

@@ -1,7 +1,7 @@
 // FilterBank<N>: many Kalman filters over one clock, each with its own ratio of process to
-// measurement noise, weighted by how well each has foreseen the samples. This is how q and R are
-// learned: no noise level is configured. Owned by the clock thread. Invariant: the weights sum
-// to 1.
+// measurement noise, weighted by how well each has predicted the samples. This is how q and R are
+// learned: no noise level is configured. Owned by the clock thread. Invariant: the weights sum to
+// 1.
 #pragma once
 
 #include <optional>
@@ -38,7 +38,7 @@ class FilterBank {
   [[gnu::flatten]] void coast(double dt_s);
   // `relative_noise` is this measurement's variance over the usual one.
   [[gnu::flatten]] void observe(double offset_ns, double relative_noise);
-  // A sample that the filters must not follow, but may learn from: how wrong they can be.
+  // Learns the noise from a sample without updating the filters' states.
   void learn(double offset_ns, double relative_noise);
   void restart_offset(double offset_ns, double frequency_variance);
 
@@ -48,7 +48,7 @@ class FilterBank {
   [[nodiscard]] std::size_t size() const { return weight_.size(); }
   [[nodiscard]] ForecastCurve member_curve(std::size_t index, double prior_ns2) const;
   [[nodiscard]] ForecastMean member_mean(std::size_t index) const;
-  // From `first` on.
+  // Writes the members' means from index `first` on.
   void write_means(ForecastMeans& means, std::size_t first) const;
   // The learned variance of a measurement, widened as long as few samples stand behind it.
   [[nodiscard]] double measurement_variance(double prior_ns2) const;
@@ -77,10 +77,10 @@ class FilterBank {
   std::vector<double> squares_;       // discounted sum of nu^2/S: R is squares/count_
   std::vector<double> log_variance_;  // discounted sum of log S
   std::vector<double> weight_;
-  mutable std::optional<Mixture> mixture_;  // of the members as they are; asked for many times
+  mutable std::optional<Mixture> mixture_;  // cached mixture of the current members
   double per_square_ = 1.0;                 // R, widened for count_, over squares
   double count_ = 0.0;                      // discounted number of innovations behind squares
-  int observed_ = 0;                        // since start, held at a large number
+  int observed_ = 0;                        // since the start; saturates
 };
 
 }  // namespace driftlock

@@ -1,4 +1,4 @@
-// ForecastCurve: what is foreseen of a clock's offset as a function of the time ahead: mean and
+// ForecastCurve: the forecast of a clock's offset as a function of the time ahead: mean and
 // variance as polynomials, so that they can be published, stored and scored. A value.
 #pragma once
 
@@ -10,7 +10,7 @@ namespace driftlock {
 
 using ForecastMean = std::array<double, 3>;  // ns, ns/s, ns/s^2: coefficients of 1, t, t^2
 
-// Those of many forecasts, each coefficient in a row of its own.
+// The means of many forecasts, one row per coefficient.
 using ForecastMeans = std::array<std::vector<double>, 3>;
 
 // Process noise of a clock in continuous form: the power of the white noise that drives each state.

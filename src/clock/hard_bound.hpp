@@ -1,7 +1,6 @@
 // HardBound: the interval that certainly holds TAI, as long as the sources keep within the error
-// they admit to and the oscillator within its configured limits. Owned by the clock thread.
-// Invariant: nothing statistical enters; a sample narrows the bound or, where it contradicts it,
-// widens it.
+// they state and the oscillator within its configured limits. Owned by the clock thread. Invariant:
+// nothing statistical enters; a sample narrows the bound or, if it contradicts it, widens it.
 //
 // Mathematics. A sample says TAI(t) in [z - e, z + e + sandwich]. The oscillator's rate (TAI per
 // nominal local time) is r(t), |r - 1| <= tolerance at all times, and any two rates differ by at
@@ -26,7 +25,7 @@ class HardBound {
  public:
   explicit HardBound(const HardBoundLimits& limits);
 
-  // Moves the bound to `ticks`; false where nothing was ever known.
+  // False before the first sample.
   [[nodiscard]] bool known() const { return known_; }
   // The bound as of `ticks` (not earlier than the last sample).
   [[nodiscard]] Interval at(std::uint64_t ticks) const;
@@ -35,9 +34,9 @@ class HardBound {
   }
   // Intersects with a sample that agrees.
   void narrow(std::uint64_t ticks, const Interval& sample);
-  // Holds the sample, too, whether it agrees or not.
+  // Widens the bound to cover the sample, whether it agrees or not.
   void widen(std::uint64_t ticks, const Interval& sample);
-  // Forgets all but this: the clock was stepped, or the first sample.
+  // Resets the bound to this sample: the first one, or the first after a step.
   void restart(std::uint64_t ticks, const Interval& sample);
 
   // Range of TAI ns per tick, now and until the next sample.

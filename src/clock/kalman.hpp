@@ -99,8 +99,7 @@ class KalmanFilter {
     p_ = (joseph + joseph.transpose()) / 2;  // rounding must not make it asymmetric
   }
 
-  // The clock was stepped: what was known of the offset is void, the rest stands but for
-  // `frequency_variance` more doubt.
+  // After a step: resets the offset, keeps the other states, and adds `frequency_variance`.
   void restart_offset(double offset_ns, double variance_ns2, double frequency_variance) {
     x_(0) = offset_ns;
     p_.row(0).setZero();

@@ -7,13 +7,14 @@ namespace {
 
 constexpr double kNearMemory = 4096.0;  // readings
 constexpr double kNearEvidence = 64.0;  // readings before a line may be used
-// Of the filters' squares: below it a line is better. Over a longer way luck does more.
+// A line wins if its squared errors are below this share of the filters'. Longer distances need a
+// wider margin against chance.
 constexpr std::array<double, NearForecasts::kDistances> kClearly{0.97, 0.9, 0.8, 0.7, 0.7};
 constexpr double kNearBoundSquared = 20.25;  // of the statistical bound, in sigmas
 
-// What an error to come may be, squared, by the largest seen. Where that is far beyond what Gauss
-// would have, errors come in bursts, and the next one may be twice as large.
-// Over a longer way than those were seen on it grows, at worst as fast as the way.
+// Estimates the next squared error from the largest so far. If that is far beyond a Gaussian's,
+// errors come in bursts and the next may be twice as large. Beyond the scored distance the error
+// grows at most linearly.
 double least_of(double largest, double mean, double further) {
   constexpr double kBurst = 30.0;
   const double another = largest > kBurst * mean ? 4.0 * further * further : 1.5;

@@ -1,9 +1,9 @@
-// NearForecasts: what comes within the next 16 samples, for clocks that something slews: their rate
-// changes at once, stays, and changes back. The filters take such a turn for an outlier, and once
-// it is proven they are late. Lines through the latest readings, suspicious ones too, follow it at
-// once. They compete with what the filters foresee, over each distance, by their squared errors.
-// Owned by the clock thread. Invariant: a line is only used where it has proven better, by readings
-// that came after its forecasts.
+// NearForecasts: forecasts up to 16 samples ahead for slewed clocks: their rate changes at once,
+// stays, and changes back. The filters take such a turn for an outlier, and once it is proven they
+// are late. Lines through the latest readings, suspect ones too, follow it at once. They compete
+// with the filters' forecasts, over each distance, by their squared errors. Owned by the clock
+// thread. Invariant: a line is only used if it has proven better, by readings that came after its
+// forecasts.
 #pragma once
 
 #include <array>
@@ -25,27 +25,26 @@ class NearForecasts {
     return std::size_t{1} << distance;
   }
   void start(double now_s, double offset_ns);
-  // A reading, before anything was made of it: what was foreseen of it is scored.
+  // Scores earlier forecasts against a reading. Call before the reading is used.
   void score(double now_s, double offset_ns);
-  // The same reading enters the lines; `filters` is what the filters foresee now, for each
-  // distance.
+  // Adds that reading to the lines. `filters`: the filters' current forecast for each distance.
   void add(double now_s, double offset_ns, const Filters& filters);
-  // What was made of that reading: a suspicious one may be the source's outlier, and its error is
-  // not held against the filters yet. Where a run of them turns out to be a jump of the source, no
-  // forecast could know of it, and none is judged by it.
+  // Takes the verdict on that reading. A suspect one may be an outlier, so its error does not count
+  // against the filters yet. If a run of them proves to be a step of the source, no forecast is
+  // scored on it.
   void judged(bool suspicious);
   void jumped(double since_s, double step_ns);
 
   struct Choice {
-    std::optional<ForecastMean> line;  // from now on; none where the filters are as good
-    double least_ns2 = 0.0;  // errors as large as four and a half times its root have been seen
+    std::optional<ForecastMean> line;  // from now on; none if the filters are as good
+    double least_ns2 = 0.0;            // variance floor: errors of 4.5 times its root have occurred
   };
-  // What to go by for so far ahead of now.
+  // The best forecast for `ahead_s` from now.
   [[nodiscard]] Choice choose(double now_s, double ahead_s) const;
 
  private:
-  // How much of a surprise a line's offset takes, and its slope: from the latest two readings alone
-  // to long means. The last is linuxptp's servo, whose slope is one reading older.
+  // The gains of a line's offset and slope on a forecast error, from a two-point line to long
+  // averages. The last is linuxptp's servo, whose slope is one reading older.
   struct Gains {
     double offset;
     double slope;
@@ -58,7 +57,7 @@ class NearForecasts {
                                                 {0.5, 0.1},
                                                 {0.3, 0.03},
                                                 {1.0, 0.3}}};
-  static constexpr std::size_t kServo = 2;  // whose older slope the last line has
+  static constexpr std::size_t kServo = 2;  // the line whose previous slope the last line uses
   static constexpr std::size_t kLines = kGains.size();
   static constexpr std::size_t kRing = 17;
 

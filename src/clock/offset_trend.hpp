@@ -11,7 +11,7 @@ namespace driftlock {
 
 class OffsetTrend {
  public:
-  // The same measurement may be told many times.
+  // The same measurement may be passed repeatedly.
   void add(const std::string& reference, double time_s, double offset_ns) {
     if (reference != reference_ || (!points_.empty() && time_s < points_.back().time_s))
       points_.clear();

@@ -53,8 +53,8 @@ ClockSnapshot take_turn(ClockModel& model, ClockTurn& turn) {
   return snapshot;
 }
 
-// Ticks go on at their pace, TAI at its rate against them, all else stays. In integers, which wrap
-// the same on every machine.
+// Predicts that ticks keep their pace, TAI keeps its rate, and all else is unchanged. Uses
+// integers, which wrap alike on every machine.
 std::uint64_t TurnForecast::expected(std::size_t word, const Words& words) const {
   __extension__ using Wide = unsigned __int128;
   const std::uint64_t pace = before_[kTicks] == 0 ? 0 : last_[kTicks] - before_[kTicks];

@@ -23,8 +23,8 @@ struct ClockDecision {
 
 // One attempt to sample the source.
 struct ClockTurn {
-  ClockSample sample;      // not `synchronized`: there was none, at ticks_after
-  bool disrupted = false;  // the counter, before it
+  ClockSample sample;      // if not `synchronized`, the attempt at ticks_after failed
+  bool disrupted = false;  // the counter was disrupted before this turn
   bool measured = false;   // the clock's keeper has a new offset from its reference
   Nanoseconds offset_ns = 0;
   Nanoseconds path_delay_ns = 0;
@@ -49,7 +49,8 @@ struct RecordingHeader {
   std::string reference;  // grandmaster or server
 };
 
-inline constexpr std::string_view kRecordingMagic = "\211DLCLK\n\2";  // ends with the format
+// The last byte is the format's version.
+inline constexpr std::string_view kRecordingMagic = "\211DLCLK\n\2";
 
 // Calls `visit` with each field, in the order of the format; for writer and reader alike.
 template <typename Header, typename Visit>
@@ -62,7 +63,7 @@ void visit_fields(Header& header, Visit visit) {
       header.reference);
 }
 
-// A turn is 16 words, stored as their differences from what the turns before it suggest.
+// A turn is 16 words, stored as differences from a prediction by the earlier turns.
 class TurnForecast {
  public:
   enum Word : std::size_t {

@@ -3,12 +3,12 @@
 // stretched for a bound of k sigma to cover. Owned by the clock thread. Invariant: a forecast is
 // scored by samples that came after it, so never by itself.
 //
-// Why: the bank's weights come from how well the next sample is foreseen. That is all there is to
-// know where the clock is an oscillator with the noises of the model. Where it is not (a servo's
-// clock, a temperature cycle), a filter that foresees a second well may be hopeless for an hour.
-// At each horizon the mixture competes with the single filters: weight = prior * likelihood of the
-// errors over that horizon, -n/2 log(mean squared error) with n windows that do not overlap. The
-// prior is nearly all the mixture's, so a filter takes over only on clear evidence.
+// Why: the bank's weights come from how well the next sample is predicted. That is all there is to
+// know if the clock is an oscillator with the noises of the model. If it is not (a servo's clock, a
+// temperature cycle), a filter that predicts a second well may be hopeless for an hour. At each
+// horizon the mixture competes with the single filters: weight = prior * likelihood of the errors
+// over that horizon, -n/2 log(mean squared error) with n windows that do not overlap. The prior is
+// nearly all the mixture's, so a filter takes over only on clear evidence.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ class Scoreboard {
     struct Share {
       std::size_t expert = 0;
       double weight = 0.0;
-      double scale = 1.0;  // its squared errors over the variance that the mixture foresaw
+      double scale = 1.0;  // its squared errors over the variance that the mixture predicted
     };
     std::vector<Share> shares;
   };
@@ -52,28 +52,28 @@ class Scoreboard {
   // Room for the means of all experts.
   [[nodiscard]] ForecastMeans blank_means() const;
 
-  // A sample at `now_s`, before it has entered any filter. `most` limits what an error counts, in
-  // squares of what was foreseen: a suspicious one may be the source's.
+  // Scores forecasts against a sample before any filter uses it. `most` caps the normalized squared
+  // error, because a suspect sample may be the source's fault.
   void score(double now_s, double offset_ns, double measurement_ns2, double most);
   [[nodiscard]] bool wants_record(double now_s) const;
   [[nodiscard]] bool wants_record(double now_s, std::size_t horizon) const {
     return due(horizons_[horizon], now_s);
   }
-  // The forecasts after it has: the mixture's, each expert's, and what is published per horizon.
+  // Stores the forecasts made after that sample: the mixture's, each expert's, and the published
+  // one per horizon.
   void record(double now_s, const ForecastCurve& mixture, const ForecastMeans& experts,
               const std::array<ForecastCurve, kHorizons>& published);
-  // The source was stepped: what the first `experts` foresaw would have been so much more.
+  // After a step of the source, adds `step_ns` to the pending forecasts of the first `experts`.
   void shift_pending(double step_ns, std::size_t experts);
 
   [[nodiscard]] static double horizon_s(double interval_s, std::size_t index);
   // The nearest horizon for which there is evidence.
   [[nodiscard]] const Belief& belief(double ahead_s) const;
-  // Factors, at least 1: on the variance of the forecast, and on what it and the readings' noise
-  // make together.
+  // Factors of at least 1: one on the forecast's variance, one on its sum with the readings' noise.
   struct Stretch {
     double forecast = 1.0;
     double total = 1.0;
-    double least_ns2 = 0.0;  // what the two make together at least: errors as large have been seen
+    double least_ns2 = 0.0;  // floor on that sum, from the errors seen
   };
   [[nodiscard]] Stretch stretch(double ahead_s) const;
 
@@ -90,13 +90,13 @@ class Scoreboard {
     std::array<Pending, kPerWindow> pending;  // a ring, oldest at first
     std::size_t first = 0;
     std::size_t size = 0;
-    double age = 0.0;      // evaluations, all told
+    double age = 0.0;      // total evaluations
     double count = 0.0;    // discounted evaluations
     double mixture = 0.0;  // sums of squared errors, normalized
     std::vector<double> experts;
     double published = 0.0;  // sum of the published forecasts' squared errors, normalized
     double worst = 0.0;      // largest normalized squared error of what was published, fading
-    double largest = 0.0;    // largest squared error of it, ns^2, forgotten as all evidence is
+    double largest = 0.0;    // largest published squared error, ns^2, discounted
     int until_weighed = 0;
     Belief belief;
   };
@@ -111,7 +111,7 @@ class Scoreboard {
 
   Experts experts_;
   std::vector<double> priors_;   // of the experts, while weighing
-  std::vector<double> weights_;  // the same
+  std::vector<double> weights_;  // of the experts, while weighing
   std::uint64_t samples_ = 0;
   std::vector<Horizon> horizons_;
 };

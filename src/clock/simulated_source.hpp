@@ -22,15 +22,15 @@ struct SimulatedOscillator {
   double flicker_ppb = 0.0;  // flicker: this standard deviation in each half decade of time
 };
 
-// What stands between TAI and the reading. All may be changed at any time: that is a fault.
+// The errors between TAI and the reading. Change any of them at any time to inject a fault.
 struct SimulatedFaults {
   bool unreadable = false;
   bool unsynchronized = false;
   Nanoseconds offset_ns = 0;     // the source is off by this: a step, or an asymmetric path
-  double drift_ppb = 0.0;        // and runs away by this; 0 brings it back
+  double drift_ppb = 0.0;        // rate at which the source drifts off; 0 brings it back
   Nanoseconds noise_ns = 0;      // standard deviation of a reading
   Nanoseconds sandwich_ns = 0;   // the two tick readings lie this far apart
-  Nanoseconds max_error_ns = 0;  // what the source admits to
+  Nanoseconds max_error_ns = 0;  // the error that the source states
   double steering_ppb = 0.0;
 };
 

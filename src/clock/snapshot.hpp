@@ -59,7 +59,7 @@ struct ClockSnapshot {
   const double variance =
       v[0] +
       distance_ns * (v[1] + distance_ns * (v[2] + distance_ns * (v[3] + distance_ns * v[4])));
-  // Both the estimate and the truth lie within the hard bound: no doubt is larger.
+  // The estimate and the true time both lie within the hard bound, which therefore caps sigma.
   reading.sigma_ns =
       std::min(static_cast<Nanoseconds>(std::sqrt(variance)), reading.tai.half_width());
   reading.state = snapshot.state;

@@ -17,7 +17,7 @@ struct ClockSample {
   std::uint64_t ticks_before = 0;
   std::uint64_t ticks_after = 0;
   Nanoseconds tai_ns = 0;
-  Nanoseconds max_error_ns = 0;  // hard: what the source itself admits to, path asymmetry included
+  Nanoseconds max_error_ns = 0;  // hard bound stated by the source, path asymmetry included
   Nanoseconds estimated_error_ns =
       0;                      // statistical, one standard deviation; 0 = the source does not say
   double noise_ns = 0.0;      // scatter of one reading, standard deviation; 0 = not known
@@ -26,14 +26,14 @@ struct ClockSample {
 };
 
 // The grandmaster or server that a clock's keeper follows. Offsets and frequency errors, here and
-// below, are positive where the clock is ahead or fast.
+// below, are positive if the clock is ahead or fast.
 struct ClockReference {
   std::string name;
   bool by_ptp = false;
   int steps_removed = 0;  // NTP: the stratum
   double offset_ns = 0.0;
   double path_delay_ns = 0.0;    // one way
-  std::int64_t measurement = 0;  // changes with each, where the offset may not
+  std::int64_t measurement = 0;  // changes with each measurement, even if the offset does not
 };
 
 // Something that the clock is compared with.

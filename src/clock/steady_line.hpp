@@ -1,4 +1,4 @@
-// SteadyLine: the forecast for a young record of a clock that a servo pulls back to one line. The
+// SteadyLine: the forecast for a short record of a clock that a servo pulls back to one line. The
 // filters take its swings for changes of rate, and the scoreboard needs many horizons' worth of
 // samples to notice. Pure; owned by the estimator.
 //

@@ -1,8 +1,7 @@
 // WindowForecasts: plain forecasts from the latest 16 to 16384 samples: regression lines, and mean
-// frequencies drawn from the filters' present offset. They are no model of an oscillator; they
-// stand ready for clocks that are none (under a servo, in a temperature cycle), where the
-// scoreboard finds them better. Owned by the clock thread; all memory is taken at the start.
-// Invariant: its sums are those of the samples in its ring.
+// frequencies drawn from the filters' present offset. The scoreboard picks them for clocks that do
+// not fit the oscillator model (under a servo, in a temperature cycle). Owned by the clock thread;
+// all memory is taken at the start. Invariant: its sums are those of the samples in its ring.
 #pragma once
 
 #include <array>
@@ -20,10 +19,10 @@ class WindowForecasts {
 
   WindowForecasts();
 
-  void start();  // forgets all
-  // An accepted sample, and what the filters make of the offset with it.
+  void start();  // discards all samples
+  // Adds an accepted sample and the filtered offset after it.
   void add(double now_s, double offset_ns, double filtered_ns);
-  // The source was stepped: all offsets so far would have read so much more.
+  // After a step of the source, adds `step_ns` to all stored offsets.
   void shift(double step_ns);
 
   [[nodiscard]] static constexpr std::size_t size() { return kRegressions + kRates; }

@@ -1,6 +1,5 @@
-// Two readings of two clocks, compared: a second source is a witness of the first. Pure.
-// Invariant: where their bounds exclude each other one of them is false, nothing tells which, and
-// the widened error holds both.
+// Checks a reading against a second source, the witness. Pure. Invariant: if their bounds are
+// disjoint, either may be wrong, so the widened error covers both.
 #pragma once
 
 #include <algorithm>

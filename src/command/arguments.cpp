@@ -39,7 +39,7 @@ void split_for_tool(const CLI::App& app, std::span<const std::string> words, Arg
   }
 }
 
-// Letters to be put in, left out or changed to make one word of the other.
+// The edit distance between two words.
 std::size_t distance(const std::string& a, const std::string& b) {
   std::vector<std::size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), std::size_t{0});

@@ -1,5 +1,5 @@
-// The command line before its options are read: where the command of `run` begins, and what was
-// typed that is no command.
+// Splits the command line before options are parsed: finds the command of `run`, and unknown
+// subcommands.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -12,17 +12,16 @@ struct Arguments {
   std::vector<std::string> own;      // of driftlock itself
   std::vector<std::string> command;  // what `run` and `lead` run; or a clock tool with its words
   std::string subcommand;            // the first word; empty: there is none
-  bool timeout_behind = false;       // --timeout stands behind the subcommand
+  bool timeout_behind = false;       // --timeout follows the subcommand
 };
 
-// As env(1) and timeout(1) have it, the second word behind `run` begins its command, with or
-// without
+// As with env(1) and timeout(1), the second word after `run` begins its command, with or without
 // "--" before it.
 [[nodiscard]] Arguments arrange(const CLI::App& app, const std::vector<std::string>& given);
 
-// Null where there is no such command.
+// Null if there is no such command.
 [[nodiscard]] const CLI::App* find_subcommand(const CLI::App& app, const std::string& name);
-// What may have been meant by a word that is no command; empty where nothing is near.
+// The subcommand closest to a mistyped word; empty if none is close.
 [[nodiscard]] std::string nearest_command(const CLI::App& app, const std::string& word);
 
 }  // namespace driftlock::cli

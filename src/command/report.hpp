@@ -1,5 +1,5 @@
-// How `driftlock` speaks: lines for people, or one JSON object per line with --json. Results go to
-// the standard output, everything else to the standard error.
+// The output of `driftlock`: lines for people, or one JSON object per line with --json. Results go
+// to the standard output, everything else to the standard error.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -16,7 +16,7 @@ class Report {
 
   // A result: `object` with --json, `text` without.
   void result(const nlohmann::json& object, const std::string& text) const;
-  // Something to know while it goes on: standard error, not with --json.
+  // A progress note on standard error; omitted with --json.
   void note(const std::string& text) const;
   // Returns `code`, to be returned by the caller in turn.
   int fail(int code, const std::string& reason, const std::string& message) const;
@@ -27,8 +27,8 @@ class Report {
 
 // "2026-11-24 04:00:03.123456789 TAI"
 [[nodiscard]] std::string format_tai(Nanoseconds tai_ns);
-// Of the time so far ahead by this machine's clock and zone: "14:03:07 CET (in 9.9 s)", with the
-// date where that is another day's.
+// Formats the local time `left_ns` from now: "14:03:07 CET (in 9.9 s)", with the date if it is not
+// today.
 [[nodiscard]] std::string format_until(Nanoseconds left_ns);
 // "1.234 ms"
 [[nodiscard]] std::string format_duration(Nanoseconds duration_ns);

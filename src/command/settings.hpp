@@ -35,7 +35,7 @@ struct Settings {
   std::uint16_t namespace_id = 0;
   Nanoseconds timeout_ns = 5 * kSecond;
   std::string admin = "/run/driftlock/admin.sock";
-  bool timeout_behind = false;  // --timeout was given behind the subcommand
+  bool timeout_behind = false;  // --timeout follows the subcommand
   bool json = false;
 
   std::string tell;  // what nodes are told of this program: see hw/client/process_description.hpp
@@ -45,7 +45,7 @@ struct Settings {
 
   std::string key;
   Nanoseconds wait_ns = kNever;
-  Nanoseconds half_width_ns = kNever;  // clock wait
+  Nanoseconds half_width_ns = kNever;  // for `clock wait`
   Nanoseconds term_ns = 0;
   Nanoseconds lock_delay_ns = 0;
   std::uint64_t token = 0;  // force-release: of the holder meant; 0: all
@@ -56,21 +56,21 @@ struct Settings {
   bool detach = false;
   Nanoseconds grace_ns = kSecond;
   std::vector<std::string> command;
-  bool lead = false;   // run: stand again where the lease was lost
-  std::string prefix;  // holders
+  bool lead = false;   // run: compete for the lock again after losing the lease
+  std::string prefix;  // for `holders`
   std::optional<std::uint64_t> of_client;
   std::uint32_t skip = 0;
   std::uint32_t limit = 100;
   std::uint32_t count = 5;
-  bool clocks = false;  // cluster
+  bool clocks = false;  // for `cluster`
   bool waiting = false;
   bool by_protocol = false;
   bool watch = false;
   bool once = false;
-  Nanoseconds interval_ns = kSecond;  // between two looks, or two reports
-  std::string name = "client";        // keygen
+  Nanoseconds interval_ns = kSecond;  // between two polls or reports
+  std::string name = "client";        // for `keygen`
 
-  // probe
+  // For `probe`.
   std::string interface;
   std::string hook = "tc";
   std::string ports = "4780";

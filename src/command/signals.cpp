@@ -25,7 +25,7 @@ bool is_ignored(int signal) {
 }  // namespace
 
 Signals::Signals(bool suspends) {
-  std::signal(SIGCHLD, SIG_DFL);  // where it is ignored nobody can wait for a child
+  std::signal(SIGCHLD, SIG_DFL);  // waiting for a child fails while SIGCHLD is ignored
   sigset_t caught;
   sigemptyset(&caught);
   for (const int signal : kCaught) {
@@ -73,7 +73,7 @@ void Signals::restore() const {
 }
 
 void Signals::follow(int alive) {
-  close(waker_);  // the parent's: what wakes one of them would not wake the other
+  close(waker_);  // shared with the parent, which could consume our wake-ups
   waker_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   DRIFTLOCK_ASSERT(waker_ >= 0);
   alive_ = alive;
@@ -100,7 +100,7 @@ bool ends_program(int signal) {
 
 void die_of(int signal) {
   const rlimit none{0, 0};
-  setrlimit(RLIMIT_CORE, &none);  // SIGQUIT: there is nothing to look for in it
+  setrlimit(RLIMIT_CORE, &none);  // a core dump after SIGQUIT would be useless
   std::signal(signal, SIG_DFL);
   sigset_t set;
   sigemptyset(&set);

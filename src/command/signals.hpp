@@ -1,4 +1,4 @@
-// Signals as a command hears them: through a descriptor, beside what wakes it from other threads.
+// Delivers signals, and wake-ups from other threads, through descriptors.
 #pragma once
 
 #include <csignal>
@@ -8,11 +8,11 @@
 
 namespace driftlock::cli {
 
-// To be made before any thread is, so that all threads leave them alone. What this program was
-// started to ignore (nohup, a job in the background of a script) stays ignored.
+// Construct it before any thread, so that all threads block the signals. Signals that were ignored
+// at start (nohup, a script's background job) stay ignored.
 class Signals {
  public:
-  // `suspends`: SIGTSTP is heard as well, and left to suspend().
+  // `suspends`: also receive SIGTSTP, for the caller to handle with suspend().
   explicit Signals(bool suspends = false);
   ~Signals();
   Signals(const Signals&) = delete;
@@ -26,13 +26,13 @@ class Signals {
   // Waits for a signal, wake() or the timeout (< 0: none).
   [[nodiscard]] std::optional<Arrived> wait(Nanoseconds timeout_ns);
   void wake();  // from any thread
-  // Puts things back as they were, in a child that is about to become another program.
+  // Restores the original signal state in a child, before exec.
   void restore() const;
 
-  // In a child that goes on with what its parent made. `alive` is the reading end of a pipe whose
-  // other end the parent alone has: once that is closed, wait() says so, once.
+  // For a forked child that keeps this object. `alive` is the read end of a pipe whose write end
+  // only the parent has. wait() reports once that it was closed.
   void follow(int alive);
-  // Passes a signal on to such a child, which is told where it came from.
+  // Forwards a signal and its origin to such a child.
   static void pass_on(pid_t child, const Arrived& signal);
   // Stops this process as the terminal's key does, until it is continued.
   static void suspend();
@@ -45,8 +45,8 @@ class Signals {
 };
 
 [[nodiscard]] bool ends_program(int signal);
-// Ends this process by the signal, as if nobody had caught it: a shell that runs a script ends
-// then, too. Returns where that cannot be, as in process 1 of a container.
+// Ends this process by the signal's default action, so that a calling shell script ends too.
+// Returns if that is impossible, as in process 1 of a container.
 void die_of(int signal);
 
 }  // namespace driftlock::cli

@@ -17,11 +17,11 @@ namespace driftlock::cli {
 // "1 gap", "2 gaps"
 [[nodiscard]] std::string counted(std::size_t count, const char* noun);
 [[nodiscard]] std::string joined(const std::vector<std::string>& parts, const char* between);
-// By strftime.
+// Formats with strftime.
 [[nodiscard]] std::string date_text(double seconds, const char* format);
 // As much of the date as is known, else "1234.5 s".
 [[nodiscard]] std::string moment_text(double seconds, table::Calendar calendar);
-// For HTML and SVG, in elements and attributes.
+// Escapes text for HTML and SVG elements and attributes.
 [[nodiscard]] std::string escaped_markup(std::string_view text);
 
 }  // namespace driftlock::cli

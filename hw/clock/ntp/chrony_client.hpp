@@ -1,5 +1,5 @@
 // ChronyClient: asks chronyd over its command port (UDP on this machine, no privilege needed) and,
-// where that is closed (`cmdport 0`), over its UNIX socket, which wants root or chronyd's own user.
+// if that is closed (`cmdport 0`), over its UNIX socket, which wants root or chronyd's own user.
 // Owned by the clock thread. Invariant: it only asks, and never waits longer than the timeout.
 #pragma once
 
@@ -26,7 +26,7 @@ class ChronyClient {
 
   [[nodiscard]] Result<ChronyTracking> tracking(Nanoseconds timeout_ns);
   [[nodiscard]] Result<std::vector<ChronyUpstream>> upstreams(Nanoseconds timeout_ns);
-  // Of those upstreams, as many as it tells in time.
+  // Statistics of those upstreams, as many as chronyd answers in time.
   [[nodiscard]] std::vector<ClockUpstream> statistics(std::span<const ChronyUpstream> upstreams,
                                                       Nanoseconds timeout_ns);
   [[nodiscard]] std::string name() const;

@@ -32,13 +32,13 @@ struct ChronyTracking {
 
 // One server or reference clock of chronyd's.
 struct ChronyUpstream {
-  bool selected = false;             // chronyd goes by it, alone or with others
+  bool selected = false;             // chronyd uses it, alone or combined
   int poll_log2_s = 0;               // how often it is asked
   std::uint32_t since_sample_s = 0;  // since it was last heard; largest value: never
   const char* role = "";
 };
 
-// A request is as long as the longest reply to it, so that nobody gains by a false address.
+// A request is padded to the length of its longest reply, to prevent amplification.
 inline constexpr std::size_t kChronyTrackingBytes = 104;
 using ChronyRequest = std::array<std::uint8_t, kChronyTrackingBytes>;
 [[nodiscard]] ChronyRequest chrony_tracking_request(std::uint32_t sequence);
@@ -46,7 +46,7 @@ using ChronyRequest = std::array<std::uint8_t, kChronyTrackingBytes>;
 [[nodiscard]] ChronyRequest chrony_upstream_request(std::uint32_t sequence, std::uint32_t index);
 [[nodiscard]] ChronyRequest chrony_statistics_request(std::uint32_t sequence, std::uint32_t index);
 
-// None where it is no answer to `sequence`, or malformed.
+// None if it is no answer to `sequence`, or malformed.
 [[nodiscard]] std::optional<ChronyTracking> parse_chrony_tracking(
     std::span<const std::uint8_t> reply, std::uint32_t sequence);
 // How many sources there are.
@@ -59,11 +59,11 @@ using ChronyRequest = std::array<std::uint8_t, kChronyTrackingBytes>;
     std::span<const std::uint8_t> reply, std::uint32_t sequence);
 
 // Hard error of the system clock under chronyd: |correction| + root dispersion + root delay / 2
-// (chronyc's manual, "tracking"). An Error, with the reason, where chronyd follows nobody.
+// (chronyc's manual, "tracking"). An Error, with the reason, if chronyd follows nobody.
 [[nodiscard]] Result<Nanoseconds> judge_chrony(const ChronyTracking& tracking);
 
-// chronyd goes on as if synchronized when its sources fall silent. How long the next word from any
-// that it goes by is overdue, and whether that is more than lost packets explain.
+// chronyd still reports synchronization when its sources fall silent. This tells how long a sample
+// from any selected source is overdue, and whether packet loss can explain that.
 struct ChronySilence {
   double overdue_s = 0.0;
   bool silent = false;

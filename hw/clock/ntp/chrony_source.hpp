@@ -1,7 +1,7 @@
 // ChronySource: the system clock as chronyd keeps it, with the error that chronyd's tracking report
-// admits to, what it has still to slew away included. Owned by the clock thread. Invariant: a
-// sample counts as synchronized only while chronyd answers, follows a reference and hears from it;
-// chronyd may stop or restart, and nothing here fails but the sample.
+// states, what it has still to slew away included. Owned by the clock thread. Invariant: a sample
+// counts as synchronized only while chronyd answers, follows a reference and hears from it; chronyd
+// may stop or restart, and nothing here fails but the sample.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,10 @@ namespace driftlock {
 struct ChronyOptions {
   std::uint16_t port = 323;  // chronyd's `cmdport`, on 127.0.0.1
   Nanoseconds timeout_ns = 20 * kMillisecond;
-  std::string socket_path = "/var/run/chrony/chronyd.sock";  // where that port is closed
-  // Of a reference clock (GPS, PPS, a PHC) that does not say how good it is.
+  std::string socket_path = "/var/run/chrony/chronyd.sock";  // if that port is closed
+  // The error assumed for a reference clock (GPS, PPS, a PHC) that states none.
   Nanoseconds reference_error_ns = kMillisecond;
-  // How fast the oscillator may go wrong while a word from the sources is overdue.
+  // The oscillator's worst drift while the sources are overdue.
   double worst_case_drift_ppb = 50'000.0;
 };
 
@@ -46,7 +46,7 @@ class ChronySource final : public ClockSource {
   ChronyTracking tracking_;
   std::vector<ClockUpstream> upstreams_;
   ChronySilence silence_;
-  ForeignSteps steps_{8};           // its regression drops the measurements of before one by one
+  ForeignSteps steps_{8};           // chronyd's regression drops old measurements one by one
   Nanoseconds listened_at_ns_ = 0;  // by CLOCK_MONOTONIC; 0 = never
   bool answered_ = false;
   Nanoseconds reference_ns_ = 0;  // error of the reference clock itself

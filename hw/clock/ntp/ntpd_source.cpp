@@ -50,7 +50,7 @@ std::string value_of(std::string_view text, std::string_view name) {
 }
 
 // ntpd uses the best of its last eight samples, so eight polls may pass without an update, and more
-// where some are lost. At long intervals it prefers young samples.
+// if some are lost. At long intervals it prefers young samples.
 std::int32_t silent_after_s(int poll_exponent) {
   constexpr std::int32_t kPolls = 16;
   return std::clamp(kPolls << std::clamp(poll_exponent, 0, NtpdState::kLongestPoll), 64, 4096);

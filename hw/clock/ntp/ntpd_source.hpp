@@ -34,12 +34,12 @@ struct NtpdState {
 inline constexpr std::size_t kNtpdRequestBytes = 68;
 [[nodiscard]] std::array<std::uint8_t, kNtpdRequestBytes> ntpd_request(std::uint16_t sequence);
 
-// None where it is no answer to `sequence`, an error, or malformed.
+// None if it is no answer to `sequence`, an error, or malformed.
 [[nodiscard]] std::optional<NtpdState> parse_ntpd_answer(std::span<const std::uint8_t> message,
                                                          std::uint16_t sequence);
 
 // Root delay / 2, root dispersion, the latest offset, and the oscillator's drift since that update.
-// An Error where ntpd follows nobody, or has had no update for 16 polls (64 to 4,096 s).
+// An Error if ntpd follows nobody, or has had no update for 16 polls (64 to 4,096 s).
 [[nodiscard]] Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now,
                                              double drift_ppb);
 

@@ -58,13 +58,13 @@ Result<ClockSample> KeptPhcSource::read() {
   if (!options_.needs_ptp4l && keeps_itself) return phc_->sample();
   Result<ClockSample> sample = ptp4l_->sample();
   judged_ = sample.ok();
-  // What ptp4l says against its clock counts, once the operator has named it.
+  // If the operator has named ptp4l, its rejection of the clock is final.
   if (judged_ || options_.needs_ptp4l) return sample;
   return phc_->sample();
 }
 
-// TAI or UTC: as the operator says, as the driver is known to have it, as the kernel's clock shows,
-// as the grandmaster says.
+// Decides between TAI and UTC by, in order: the option, the driver, the kernel's clock, the
+// grandmaster.
 Status KeptPhcSource::place(ClockSample& sample) {
   const bool utc = options_.timescale == PhcTimescale::kUtc ||
                    (options_.timescale == PhcTimescale::kFound && nature_.utc);

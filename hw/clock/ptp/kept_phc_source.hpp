@@ -1,8 +1,8 @@
-// KeptPhcSource: a PTP hardware clock with somebody's word for its error: the device's own (ENA),
-// ptp4l's, the operator's, or that of the kernel's clock, which it is compared with all the time.
-// Owned by the clock thread. Invariant: a PHC of which nobody says anything is refused; its
-// timescale is checked against the kernel's clock before it is believed; where the two clocks
-// exclude each other the sample's error holds both, and evidence() says so.
+// KeptPhcSource: a PTP hardware clock with a stated error: the device's own (ENA), ptp4l's, the
+// operator's, or that of the kernel's clock, which it is compared with all the time. Owned by the
+// clock thread. Invariant: a PHC without a stated error is refused; its timescale is checked
+// against the kernel's clock before it is believed; if the two clocks contradict each other, the
+// sample's error covers both, and evidence() says so.
 #pragma once
 
 #include <memory>
@@ -31,12 +31,12 @@ struct KeptPhcOptions {
 // What a device's driver tells of it.
 struct PhcNature {
   std::string name;
-  bool of_host = false;  // a window on the hypervisor's clock, which nothing here steers
+  bool of_host = false;  // a view of the hypervisor's clock, which this machine does not steer
   bool utc = false;      // that clock is known to show UTC
 };
 [[nodiscard]] PhcNature phc_nature(const std::string& clock_name);
 
-// What to add to a PHC's time to get TAI, by a kernel clock that is kept. None where the PHC is
+// What to add to a PHC's time to get TAI, by a kernel clock that is kept. None if the PHC is
 // neither near TAI nor near UTC. Pure.
 [[nodiscard]] std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
                                                         Nanoseconds tai_offset_ns);
@@ -58,13 +58,13 @@ class KeptPhcSource final : public ClockSource {
   [[nodiscard]] Status bound(ClockSample& sample);
   void compare(ClockSample& sample);
 
-  ClockSource* phc_;                     // that ptp4l_ judges
-  std::unique_ptr<Ptp4lSource> ptp4l_;   // owns it
+  ClockSource* phc_;                     // the device that ptp4l_ judges
+  std::unique_ptr<Ptp4lSource> ptp4l_;   // owns phc_
   std::unique_ptr<ClockSource> kernel_;  // the witness
   KeptPhcOptions options_;
   PhcNature nature_;
-  bool judged_ = false;                 // the latest sample, by ptp4l
-  std::optional<ClockSample> witness_;  // the kernel's clock, where it is kept
+  bool judged_ = false;                 // ptp4l judged the latest sample
+  std::optional<ClockSample> witness_;  // the kernel's clock, if it is kept
   Nanoseconds asked_at_ns_ = 0;         // by CLOCK_MONOTONIC; 0 = never
   ClockEvidence evidence_;
 };

@@ -32,8 +32,8 @@ struct PhcReading {
   Nanoseconds system_after_ns = 0;
 };
 
-// The earliest and latest tick counts at which the system clock may have read `system_ns`. None
-// where the bracket is no use: the system clock was stepped in between, or the stamp lies outside.
+// The earliest and latest tick counts at which the system clock may have read `system_ns`. None if
+// the bracket is no use: the system clock was stepped in between, or the stamp lies outside.
 struct TickRange {
   std::uint64_t earliest = 0;
   std::uint64_t latest = 0;
@@ -41,8 +41,8 @@ struct TickRange {
 [[nodiscard]] std::optional<TickRange> ticks_at(const TickBracket& bracket, Nanoseconds system_ns,
                                                 double ns_per_tick);
 
-// The tightest of the readings, as a sample in ticks. Where the bracket is no use the sandwich is
-// the whole bracket.
+// The tightest of the readings, as a sample in ticks. If the bracket is no use the sandwich is the
+// whole bracket.
 [[nodiscard]] ClockSample tightest_sample(const TickBracket& bracket,
                                           std::span<const PhcReading> readings, double ns_per_tick);
 

@@ -22,8 +22,8 @@ enum class PhcMethod {
 
 struct PhcOptions {
   std::string device = "/dev/ptp0";
-  Nanoseconds max_error_ns = 1'000;  // of the PHC against TAI, where nobody reports a better figure
-  Nanoseconds to_tai_ns = 0;         // added to the PHC: 0 under PTP, 37 s where it is kept in UTC
+  Nanoseconds max_error_ns = 1'000;  // of the PHC against TAI, if nobody reports a better figure
+  Nanoseconds to_tai_ns = 0;         // added to the PHC: 0 under PTP, 37 s if it is kept in UTC
   int readings = 5;                  // per sample; the tightest counts. 1 for a rate-limited device
 };
 

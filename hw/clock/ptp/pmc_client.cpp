@@ -89,7 +89,7 @@ void PmcClient::disconnect() {
   socket_ = -1;
 }
 
-// The error is that of the path that was asked for: the others are only tried.
+// Reports the error of the configured path; the other paths are only fallbacks.
 Status PmcClient::connect() {
   if (socket_ >= 0) return done();
   Status first = done();
@@ -165,7 +165,7 @@ Status PmcClient::find_profile(Nanoseconds deadline_ns) {
   return Error{"ptp4l at " + server_path_ + " does not answer, in no PTP domain asked so far"};
 }
 
-// Of the ports each one answers, and the one that counts may be the last.
+// Every port answers, and the relevant one may be the last.
 Status PmcClient::get(PmcId id, Ptp4lState& state, Nanoseconds deadline_ns) {
   const std::uint16_t sequence = ++sequence_;
   const auto request = pmc_get(id, sequence, *profile_);

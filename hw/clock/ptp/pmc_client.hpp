@@ -1,6 +1,6 @@
 // PmcClient: asks ptp4l what it knows, over its UNIX datagram socket. Owned by the clock thread.
 // Invariant: it only reads (GET), and never waits longer than the timeout in all. Domain and
-// transportSpecific, without which ptp4l ignores a message, are found out where they are not given.
+// transportSpecific, without which ptp4l ignores a message, are found out if they are not given.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace driftlock {
 
 struct PmcOptions {
   std::string socket_path = "/var/run/ptp4l";
-  std::optional<std::uint8_t> domain;              // none: found out
-  std::optional<std::uint8_t> transport_specific;  // none: found out
+  std::optional<std::uint8_t> domain;              // if unset, it is detected
+  std::optional<std::uint8_t> transport_specific;  // if unset, it is detected
 };
 
 class PmcClient {
@@ -40,17 +40,18 @@ class PmcClient {
 
   PmcOptions options_;
   std::string own_path_;
-  std::string server_path_;            // that is connected
+  std::string server_path_;            // the path in use
   std::vector<PtpProfile> possible_;   // likeliest first
-  std::size_t tried_ = 0;              // of these, in turn
+  std::size_t tried_ = 0;              // how many of possible_ were tried
   std::optional<PtpProfile> profile_;  // that ptp4l has answered to
   int unanswered_ = 0;                 // questions in a row
   std::uint16_t sequence_ = 0;
   int socket_ = -1;
 };
 
-// Where a ptp4l listens that was told to at `path`, in this order: there; at its read-only socket
-// (since linuxptp 4.0, open to everybody); for the default path also in the folder of linuxptp 4.3.
+// The sockets to try for a ptp4l configured with `path`, in order: `path`; its read-only socket
+// (since linuxptp 4.0, open to all users); for the default path, also the directory of linuxptp
+// 4.3.
 [[nodiscard]] std::vector<std::string> ptp4l_socket_paths(const std::string& path);
 
 }  // namespace driftlock

@@ -51,7 +51,7 @@ struct Ptp4lState {
   bool peer_delay = false;            // that port measures the way to its neighbour alone (P2P)
   double peer_delay_ns = 0.0;         // what it has measured
   std::int8_t log_sync_interval = 0;  // seconds between two Syncs, log2
-  std::uint16_t steps_removed = 0;    // boundary clocks to the grandmaster, and one
+  std::uint16_t steps_removed = 0;    // boundary clocks to the grandmaster, plus one
   std::int64_t ingress_ns = 0;        // when the latest Sync came, by ptp4l's clock; 0 = none did
   PtpClockIdentity grandmaster{};
   std::uint8_t grandmaster_class = 255;
@@ -69,7 +69,7 @@ struct Ptp4lState {
 // values.
 [[nodiscard]] std::optional<Nanoseconds> accuracy_ns(std::uint8_t accuracy);
 
-// ptp4l ignores what does not carry its own two numbers.
+// ptp4l ignores messages whose domain or transportSpecific differ from its own.
 struct PtpProfile {
   std::uint8_t domain = 0;              // 24 under ITU-T G.8275.1, 44 under G.8275.2
   std::uint8_t transport_specific = 0;  // 1 under IEEE 802.1AS (gPTP, automotive)
@@ -80,10 +80,10 @@ inline constexpr std::size_t kPmcGetBytes = 54;
 [[nodiscard]] std::array<std::uint8_t, kPmcGetBytes> pmc_get(PmcId id, std::uint16_t sequence,
                                                              const PtpProfile& profile);
 
-// The two numbers of a management message; none where it is none.
+// The profile of a management message; nothing for other messages.
 [[nodiscard]] std::optional<PtpProfile> profile_of(std::span<const std::uint8_t> message);
 
-// Applies one answer to `state`. False where it is no answer to `sequence`, or malformed.
+// Applies one answer to `state`. False if it is no answer to `sequence`, or malformed.
 [[nodiscard]] bool apply_pmc_answer(std::span<const std::uint8_t> message, std::uint16_t sequence,
                                     Ptp4lState& state);
 

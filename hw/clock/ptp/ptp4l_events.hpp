@@ -1,6 +1,6 @@
-// Ptp4lEvents: the raw event timestamps that ptp4l publishes (its slave_event_monitor): what a Sync
-// said when it left and came, what a Delay_Req did. ptp4l sends them to a UNIX socket that belongs
-// to us; where nobody listens it goes on. Owned by one thread; never waits. Parsing is pure.
+// Ptp4lEvents: the raw event timestamps that ptp4l publishes (its slave_event_monitor): the send
+// and receive times of Sync and Delay_Req. ptp4l sends them to a UNIX socket that belongs to us; if
+// nobody listens it goes on. Owned by one thread; never waits. Parsing is pure.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct Ptp4lEvent {
   double correction_ns = 0.0;  // residence in switches on the way, which they have taken out
 };
 
-// The events of one signalling message, appended; false where it is none, or malformed.
+// The events of one signalling message, appended; false if it is none, or malformed.
 bool parse_ptp4l_events(std::span<const std::uint8_t> message, std::vector<Ptp4lEvent>& events);
 
 class Ptp4lEvents {

@@ -17,12 +17,12 @@ namespace driftlock {
 
 struct Ptp4lOptions {
   std::string socket_path = "/var/run/ptp4l";
-  std::optional<std::uint8_t> domain;              // none: found out
-  std::optional<std::uint8_t> transport_specific;  // none: found out
+  std::optional<std::uint8_t> domain;              // if unset, it is detected
+  std::optional<std::uint8_t> transport_specific;  // if unset, it is detected
   Nanoseconds timeout_ns = 20 * kMillisecond;
-  // Of a grandmaster that does not say how good it is (accuracy 0xFE).
+  // The error assumed for a grandmaster of unknown accuracy (0xFE).
   Nanoseconds unknown_accuracy_ns = kMillisecond;
-  // Least error of each clock between the grandmaster and this one's master, which nobody states.
+  // The least error assumed for each clock between the grandmaster and this clock's master.
   Nanoseconds hop_error_ns = kMicrosecond;
   // ptp4l only measures (its own free_running): the clock is read and ptp4l's offset taken off.
   bool free_running = false;
@@ -39,9 +39,8 @@ struct Ptp4lOptions {
                                           const Ptp4lOptions& options);
 
 // Hard error of a clock under ptp4l: |offset|, the mean path delay (what asymmetry can do at most),
-// the grandmaster's accuracy, the hops before. An Error, with the reason, where it follows none; a
-// clock that leads counts only with a reference of its own (class 6 or 7), not for having lost its
-// master. Pure.
+// the grandmaster's accuracy, the hops before. An Error, with the reason, if it follows no master.
+// A grandmaster counts only if it has its own reference (class 6 or 7). Pure.
 [[nodiscard]] Result<Nanoseconds> judge_ptp4l(const Ptp4lState& state, double worst_offset_ns,
                                               const Ptp4lOptions& options);
 

@@ -14,7 +14,7 @@ class SyncOffsets {
  public:
   static constexpr std::size_t kKept = 8;
 
-  // Once for each Sync, however often ptp4l repeats it.
+  // Call once per Sync, however often ptp4l reports it.
   void add(double offset_ns) { offsets_ns_[next_++ % kKept] = std::fabs(offset_ns); }
 
   // The servo corrects up to the largest of them in one interval, and keeps that rate until the

@@ -10,8 +10,7 @@
 
 namespace driftlock::cli {
 
-// What the node says, or why it says nothing: whoever reads exit codes can tell its refusal from
-// its silence.
+// The node's answer, or an error. A refusal and silence have different exit codes.
 class AdminAnswer {
  public:
   AdminAnswer(Result<nlohmann::json> answer, int exit_code, std::string reason)
@@ -34,7 +33,7 @@ class AdminAnswer {
 
 // Absent fields and fields of another type read as nothing: an older node may not know them.
 [[nodiscard]] std::string text(const nlohmann::json& object, const char* name);
-// The same for a terminal: what is no plain text is escaped.
+// Like text(), escaped for a terminal.
 [[nodiscard]] std::string shown(const nlohmann::json& object, const char* name);
 [[nodiscard]] std::int64_t number(const nlohmann::json& object, const char* name);
 [[nodiscard]] nlohmann::json member(const nlohmann::json& object, const char* name);

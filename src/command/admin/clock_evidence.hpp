@@ -6,8 +6,7 @@
 
 namespace driftlock::cli {
 
-// Of the answer to `clock`; each line begins with a line break. Empty where there is nothing to
-// say.
+// Formats the answer to `clock`; each line begins with a line break. May be empty.
 [[nodiscard]] std::string describe_evidence(const nlohmann::json& clock);
 
 }  // namespace driftlock::cli

@@ -79,8 +79,8 @@ std::string describe_busiest(const json& answer) {
   return lines.empty() ? "nobody waits at any node" : lines;
 }
 
-// A node that does not answer may be starting. It must be settled from one renewal to the next:
-// so etcd has answered since this began.
+// A silent node may be starting. The cluster must stay settled across a renewal, which proves that
+// etcd has answered since the wait began.
 int wait_until_settled(const Settings& settings, const Report& report) {
   constexpr Nanoseconds kPauseNs = 100 * kMillisecond;
   Signals signals;
@@ -108,7 +108,7 @@ int wait_until_settled(const Settings& settings, const Report& report) {
   }
 }
 
-// Nothing where the words are not understood.
+// Nothing if the words are not understood.
 std::optional<json> cluster_question(const Settings& settings) {
   const std::vector<std::string>& words = settings.words;
   json question{{"command", "cluster"}};

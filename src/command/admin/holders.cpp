@@ -1,5 +1,5 @@
 // `driftlock holders` and `driftlock watch`: who has which lock, and who waits for it. The first
-// asks at the node's admin socket, or with --mine by the protocol; the second is any client's.
+// asks at the node's admin socket, or with --mine by the protocol; the second works for any client.
 #include <nlohmann/json.hpp>
 
 #include "hw/client/election.hpp"

@@ -1,4 +1,4 @@
-// The clock of the running node, by its admin socket: its story in words, and waiting for it.
+// Describes the running node's clock and waits for it, through the admin socket.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -9,7 +9,8 @@
 
 namespace driftlock::cli {
 
-// Of the answer to `clock`; each line begins with a line break. An older node's answer gives fewer.
+// Formats the answer to `clock`; each line begins with a line break. An older node's answer gives
+// fewer lines.
 [[nodiscard]] std::string describe_synchronization(const nlohmann::json& clock);
 [[nodiscard]] std::string describe_sources(const nlohmann::json& clock);
 

@@ -8,7 +8,7 @@
 
 namespace driftlock::cli {
 
-// To the standard error. It may quote a file.
+// Prints to standard error. The message may quote a file.
 inline void tell(const char* command, const std::string& message) {
   std::fprintf(stderr, "driftlock clock %s: %s\n", command, printable(message).c_str());
 }
@@ -22,7 +22,7 @@ inline void tell_reading(const char* command, const ClockRecord& record) {
   tell(command, record.file + ": " + describe_reading(record));
 }
 
-// Above the results of one of several.
+// Prints a heading if the file has several records.
 inline void print_heading(const ClockRecords& records, const ClockRecord& record) {
   if (records.size() > 1) std::printf("\n== %s\n", printable(record.name).c_str());
 }

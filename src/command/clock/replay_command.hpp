@@ -11,7 +11,7 @@ namespace driftlock::cli {
 struct ReplayCommandOptions {
   SeriesOptions series;
   ReplayOptions replay;
-  bool forecasts = false;  // of a compact recording, too, instead of its decisions
+  bool forecasts = false;  // evaluate a compact recording's forecasts instead of its decisions
 };
 [[nodiscard]] int replay_command(const ReplayCommandOptions& options, bool json);
 

@@ -57,7 +57,7 @@ std::vector<Assessment> assess_all(ClockRecords& records, double lease_ns) {
   return clocks;
 }
 
-// An earlier report stays whole where this one cannot be written.
+// An earlier report stays whole if this one cannot be written.
 Status replace_file(const std::string& path, const std::string& bytes) {
   const std::string draft = path + "." + std::to_string(getpid());
   std::FILE* file = std::fopen(draft.c_str(), "wxe");

@@ -7,7 +7,7 @@
 namespace driftlock::cli {
 
 struct ReportOptions {
-  std::vector<std::string> files;  // none: the node
+  std::vector<std::string> files;  // if empty, the running node is asked
   SeriesOptions series;
   std::string out = "clock-report.html";
   bool no_png = false;

@@ -16,7 +16,7 @@ class ClockFile {
 
   // Empty for any other format.
   [[nodiscard]] const std::string& recording() const { return recording_; }
-  // Finished, and at least one. Once.
+  // Returns at least one finished record. Call it once.
   [[nodiscard]] Result<ClockRecords> read();
 
  private:
@@ -28,7 +28,7 @@ class ClockFile {
 };
 
 [[nodiscard]] Result<ClockRecords> read_clock_records(const SeriesOptions& options);
-// Takes out the records of summaries, which have no phase; an Error where no other is left.
+// Takes out the records of summaries, which have no phase; an Error if no other is left.
 [[nodiscard]] Status keep_phase_records(ClockRecords& records);
 
 }  // namespace driftlock::cli

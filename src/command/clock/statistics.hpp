@@ -11,7 +11,7 @@ namespace driftlock::cli {
 
 inline constexpr double kMissing = std::numeric_limits<double>::quiet_NaN();
 
-// One of the values; kMissing where there is none.
+// Returns one of the values, without interpolation; kMissing if there is none.
 [[nodiscard]] inline double quantile(std::vector<double> values, double share) {
   std::erase_if(values, [](double value) { return std::isnan(value); });
   if (values.empty()) return kMissing;

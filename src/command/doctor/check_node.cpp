@@ -15,7 +15,7 @@ Findings ask_node(const std::string& socket) {
   cli::Settings settings;
   settings.admin = socket;
   settings.timeout_ns = 3 * kSecond;
-  // Its lcores answer the second.
+  // The second question is answered by the lcores.
   const cli::AdminAnswer status = cli::ask_admin(settings, {{"command", "status"}});
   if (!status.ok() || !cli::ask_admin(settings, {{"command", "holders"}, {"limit", 1}}).ok()) {
     return {{kNode,

@@ -1,5 +1,5 @@
-// A finding of `driftlock doctor`: what is, why it matters, and the commands that mend it. Plain
-// values; each check (check_*.cpp) looks at one thing of this machine and changes nothing.
+// A finding of `driftlock doctor`: the fact, why it matters, and the commands that fix it. Plain
+// values; each check (check_*.cpp) inspects one aspect of this machine and changes nothing.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace driftlock::doctor {
 
 enum class Level : std::uint8_t {
   kGood,
-  kNote,     // to know; nothing has to be done
+  kNote,     // information; no action needed
   kWarning,  // works, but worse than it could
   kError,    // does not work, or is not safe
 };
@@ -30,7 +30,7 @@ struct Finding {
 };
 using Findings = std::vector<Finding>;
 
-// What is looked at, and for what node it is meant.
+// The configuration of the node that the machine is checked for.
 struct Site {
   Options options;        // of the node: its file, else the defaults
   std::string config;     // that file, if it is there
@@ -61,13 +61,13 @@ Findings check_keys(const Site& site);
 Findings check_node(const Site& site);
 Findings check_etcd(const Site& site);
 
-// All of them, in this order; or only those of one check.
+// Runs all checks in this order, or the one named by `only`.
 [[nodiscard]] Findings examine(const Site& site, const std::string& only);
 
 // Tries the PTP clock and ptp4l for some 4 s; changes nothing.
 [[nodiscard]] Findings selftest(const Site& site);
 
-// The service's user is named so by the package.
+// The service user that the package creates.
 inline constexpr const char* kServiceUser = "driftlock";
 
 }  // namespace driftlock::doctor

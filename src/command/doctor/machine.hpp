@@ -1,5 +1,4 @@
-// Small looks at this machine that several checks share. Nothing is changed; what cannot be read is
-// empty.
+// Read-only queries of this machine that several checks share. They return empty values on failure.
 #pragma once
 
 #include <cstdint>

@@ -146,7 +146,7 @@ Result<char> find_decimal_mark(const Row& cells, char separator) {
     if (by_point && by_comma && by_point != by_comma && twofold.empty()) twofold = cell;
   }
   if (points + commas > 0 || twofold.empty()) return commas > points ? ',' : '.';
-  // Where points group thousands, semicolons separate cells.
+  // If points group thousands, semicolons separate cells.
   if (twofold.find('.') != std::string_view::npos && separator != ';') return '.';
   return Error{"the mark in \"" + std::string(twofold) + "\" may part decimals or thousands"};
 }

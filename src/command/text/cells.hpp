@@ -34,9 +34,9 @@ void split(std::string_view line, char separator, Row& cells);
 
 // A finite number with that decimal mark; its thousands may be grouped. (5) and 5- are -5.
 [[nodiscard]] std::optional<double> parse_number(std::string_view cell, char decimal = '.');
-// With either mark.
+// Accepts either decimal mark.
 [[nodiscard]] bool is_number(std::string_view cell);
-// The decimal mark of these cells; an Error where all of them can be read in two ways, as 1,234.
+// The decimal mark of these cells; an Error if all of them can be read in two ways, as 1,234.
 [[nodiscard]] Result<char> find_decimal_mark(const Row& cells, char separator);
 
 }  // namespace driftlock::table

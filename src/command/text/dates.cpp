@@ -10,7 +10,7 @@
 namespace driftlock::table {
 namespace {
 
-// Each of these takes what it finds off the front of `text`, and nothing where it finds nothing.
+// Each take_*() consumes its match from the front of `text`, and nothing if there is no match.
 
 bool take(std::string_view& text, std::string_view any_of) {
   if (text.empty() || any_of.find(text[0]) == std::string_view::npos) return false;
@@ -22,7 +22,7 @@ void skip(std::string_view& text, std::string_view any_of) {
   text.remove_prefix(std::min(text.find_first_not_of(any_of), text.size()));
 }
 
-// -1 where there is none.
+// -1 if there is none.
 int take_number(std::string_view& text, int digits_max) {
   int value = -1;
   for (; digits_max > 0 && !text.empty() && is_digit(text[0]); --digits_max) {
@@ -32,7 +32,7 @@ int take_number(std::string_view& text, int digits_max) {
   return value;
 }
 
-// Which of the names, from 1; they may be cut to three letters. 0 where it is none.
+// Which of the names, from 1; they may be cut to three letters. 0 if it is none.
 int take_name(std::string_view& text, std::initializer_list<std::string_view> names) {
   std::string_view rest = text;
   skip(rest, " ");
@@ -150,7 +150,7 @@ bool has_form(std::string_view text, std::string_view form) {
          });
 }
 
-// 20260302T100000 with its marks; empty where it is not of that form.
+// 20260302T100000 with its marks; empty if it is not of that form.
 std::string with_marks(std::string_view text) {
   if (!has_form(text, "20000000") || text[1] != '0') return "";
   std::string_view time = text.substr(8);

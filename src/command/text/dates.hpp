@@ -15,19 +15,19 @@ enum class Calendar { kNone, kTimeOfDay, kNoYear, kFull };
 enum class DateOrder { kDayFirst, kMonthFirst };
 
 struct Date {
-  double seconds = 0.0;  // since 1970, in UTC where a zone is given; without a year, in 1972
+  double seconds = 0.0;  // since 1970, in UTC if a zone is given; without a year, in 1972
   Calendar calendar = Calendar::kNone;
   bool by_order = false;  // day and month were told apart by the order that was asked for
   std::size_t length = 0;
-  double period_s = 0.0;  // after which it reads the same again; 0: never
+  double period_s = 0.0;  // wrap-around period; 0: none
 };
 
 // The date that `text` begins with.
 [[nodiscard]] std::optional<Date> parse_leading_date(std::string_view text,
                                                      DateOrder order = DateOrder::kDayFirst);
-// The same where nothing follows it.
+// Like parse_leading_date(), but nothing may follow the date.
 [[nodiscard]] std::optional<Date> parse_date(std::string_view text, DateOrder order);
-// Its seconds, counted on over the hours, midnights or new years that it does not tell.
+// The date's seconds, unwrapped after `before_s` if it lacks the hour, day or year.
 [[nodiscard]] double seconds_following(const Date& date, double before_s);
 
 [[nodiscard]] constexpr double seconds_of_mjd(double mjd) {

@@ -48,8 +48,9 @@ std::size_t append_utf16(std::string& text, std::string_view raw, bool big_endia
   return at;
 }
 
-// A byte that is no UTF-8 is Latin-1. Typographic spaces and minus signs become plain ones; what
-// has no width goes, as do a terminal's colours and the zeros that a crash leaves in a log.
+// A byte that is no UTF-8 is Latin-1. Typographic spaces and minus signs become plain ones;
+// zero-width characters are removed, as are a terminal's colours and the zeros that a crash leaves
+// in a log.
 std::string normalized(std::string_view line) {
   std::string plain;
   while (!line.empty()) {

@@ -27,9 +27,9 @@ class TextFile {
 
   // The first lines, to find the format by. next() gives them as well.
   [[nodiscard]] const std::vector<std::string>& head();
-  // False at the end, or where status() tells of a failure.
+  // False at the end, or if status() tells of a failure.
   [[nodiscard]] bool next(std::string& line);
-  // The same for a table, whose quoted cells may have line ends in them.
+  // Like next(), for a table whose quoted cells may contain line ends.
   [[nodiscard]] bool next_row(std::string& line, char separator);
   [[nodiscard]] std::size_t line_number() const { return number_; }
   [[nodiscard]] Status status() const { return failure_.empty() ? done() : Error{failure_}; }

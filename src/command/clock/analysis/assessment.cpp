@@ -43,8 +43,8 @@ class PhaseMoves {
   double limit_ns_ = 0.0;
 };
 
-// A sudden move is an outlier where the phase comes back within 8 readings, as the node has it;
-// otherwise a step. What the file itself tells of is not told twice.
+// A sudden move is an outlier if the phase comes back within 8 readings, as in the node; otherwise
+// a step. Events that the file itself reports are not repeated.
 void find_steps_and_outliers(ClockRecord& record) {
   constexpr std::size_t kStepAfter = 8;
   using Kind = ClockEvent::Kind;

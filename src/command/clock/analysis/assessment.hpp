@@ -27,7 +27,8 @@ struct Assessment {
   LeaseVerdict verdict;
 
   [[nodiscard]] std::size_t count(ClockEvent::Kind kind) const;
-  // Of grandmaster or server, after the first value; none where the record names neither.
+  // The number of changes of grandmaster or server after the first value; none if the record names
+  // neither.
   [[nodiscard]] std::optional<std::size_t> reference_changes() const;
 };
 

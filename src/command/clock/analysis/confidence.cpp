@@ -3,7 +3,7 @@
 namespace driftlock::cli {
 namespace {
 
-// Of values about their straight line; kMissing where they are too few.
+// Computed on the residuals of a line fit; kMissing if there are too few values.
 double lag1_autocorrelation(std::vector<double> values) {
   constexpr std::size_t kPairsMin = 28;
   const Line line = fit_line(
@@ -37,8 +37,8 @@ std::optional<int> identify_noise(const std::vector<double>& phase, std::size_t 
   }
 }
 
-// Generalized autocovariance, but for a factor, of the phase averaged over `width` and differenced
-// `order` times; lag and width in units of tau.
+// Generalized autocovariance, except for a factor, of the phase averaged over `width` and
+// differenced `order` times; lag and width in units of tau.
 double autocovariance(int noise, int order, double width, double lag) {
   const auto inner = [&](double t) {
     if (order > 0) return autocovariance(noise, order - 1, width, t);

@@ -28,7 +28,7 @@ struct StabilityPoint {
   Estimate mtie95_ns;
 };
 
-// At octaves of the interval.
+// Estimates at octaves of the sampling interval.
 [[nodiscard]] std::vector<StabilityPoint> estimate_stability(const PhaseStretches& stretches_ns,
                                                              double interval_s);
 [[nodiscard]] const char* noise_name(int noise);

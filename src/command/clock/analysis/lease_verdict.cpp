@@ -1,5 +1,5 @@
 // Is a clock good enough for leases of some length? With an error of e the holder stops e early and
-// the next is served e late. A clock is good enough where those 2 e, at the record's worst, are no
+// the next is served e late. A clock is good enough if those 2 e, at the record's worst, are no
 // more than a tenth of the lease.
 #include "src/command/clock/analysis/assessment.hpp"
 #include "src/command/words.hpp"

@@ -23,7 +23,7 @@ std::vector<Deviations> wander_of(const PhaseStretches& stretches, double interv
   return wander;
 }
 
-// Over each window that has at least half of its values.
+// Considers each window that has at least half of its values.
 double worst_mean(const std::vector<double>& x, std::size_t window) {
   double worst = kMissing;
   double sum = 0.0;

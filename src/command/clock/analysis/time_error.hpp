@@ -1,5 +1,5 @@
 // Time error as ITU-T G.8273.2 divides it, and the limits of G.8262, G.8272 and G.8273.2. Pure.
-// Invariant: what a record is too short or too sparse to show is not judged.
+// Invariant: a limit is not judged if the record is too short or too sparse for it.
 #pragma once
 
 #include <span>
@@ -8,7 +8,7 @@
 
 namespace driftlock::cli {
 
-// ns; kMissing where the record cannot tell.
+// ns; kMissing if the record cannot tell.
 struct TimeError {
   double max_abs = kMissing;
   double constant = kMissing;        // cTE: the mean of all

@@ -95,7 +95,7 @@ void spread_equal_times(ClockRecord& record) {
       formatted("about %.0f values share each time and are spread evenly", usual));
 }
 
-// The mean of the usual steps, since single ones are rounded; a round number where it is near one.
+// The mean of the usual steps, since single ones are rounded; a round number if it is near one.
 double usual_interval(const Readings& readings) {
   const std::vector<double> steps = forward_steps(readings);
   const double middle = median(steps);
@@ -139,7 +139,7 @@ bool has_enough_values(const ClockRecord& record) {
       std::count_if(record.readings.begin(), record.readings.end(), has_value), kReadingsMin);
 }
 
-// Of the events in that time only the reference still counts.
+// Of the skipped events, only the choice of reference is kept.
 Status skip_start(ClockRecord& record, double skip_s) {
   if (skip_s <= 0.0) return done();
   Readings& readings = record.readings;
@@ -237,7 +237,7 @@ Error too_few_values(const ClockRecord& record) {
   return {"the clock was never synchronized to a master or server, or for fewer than 8 values"};
 }
 
-// Whether reading k comes so soon after `last_s` that the next place is not its own.
+// Whether reading k is too close to `last_s` to take the next grid point.
 bool is_early(const ClockRecord& record, std::size_t k, double last_s) {
   const auto miss = [&](std::size_t i) {
     return (record.readings[i].time_s - last_s) / record.interval_s - 1.0;
@@ -246,8 +246,8 @@ bool is_early(const ClockRecord& record, std::size_t k, double last_s) {
   return miss(k) < -0.5 || next_is_nearer;
 }
 
-// Places are counted from reading to reading, so that a pace that is slightly off makes no gaps.
-// Gaps take memory: one beyond what is left for them begins another stretch.
+// Grid points are counted from reading to reading, so that a slightly wrong interval creates no
+// gaps. A gap that exceeds the remaining memory budget starts a new stretch.
 void lay_on_grid(ClockRecord& record) {
   auto room = static_cast<double>(std::max<std::size_t>(record.readings.size(), 1 << 18));
   double last_s = record.readings[0].time_s;

@@ -1,6 +1,6 @@
 // ClockRecord: what a file tells of one clock. A format's reader fills in the readings as they are
 // written; finish_record() turns them into phase in ns and lays them on an even grid. A value.
-// Invariant: no value is made up; where a reading is missing, the grid has NaN.
+// Invariant: no value is made up; if a reading is missing, the grid has NaN.
 #pragma once
 
 #include <optional>
@@ -17,7 +17,7 @@ namespace driftlock::cli {
 inline constexpr std::size_t kReadingsMin = 8;
 inline constexpr std::size_t kClocksMax = 256;  // in one file
 
-// What the user says of a file. Empty or 0: found out.
+// The user's options for a file. Empty or 0 means auto-detect.
 struct SeriesOptions {
   std::string file;
   std::string input;  // phase-s, freq-hz, freq, offset (ns), samples
@@ -29,7 +29,7 @@ struct SeriesOptions {
   std::string decimal;      // point, comma
   std::string date_order;   // dmy, mdy
   double interval_s = 0.0;
-  double skip_s = 0.0;  // of the start
+  double skip_s = 0.0;  // seconds to skip at the start
   double nominal_hz = 0.0;
   double scale = 1.0;  // factor on each value
 };
@@ -45,9 +45,9 @@ struct Unit {
 
 struct Reading {
   double time_s = kMissing;
-  double value = kMissing;     // once finished: the clock less its reference, ns
+  double value = kMissing;     // once finished: the clock minus its reference, ns
   double delay_ns = kMissing;  // of the path to the reference, one way
-  double bound_ns = kMissing;  // largest error, as stated by who wrote the file
+  double bound_ns = kMissing;  // largest error, as the file states it
   bool unreferenced = false;   // the clock had no master or server since the reading before
   bool restarts = false;       // the phase does not go on from the reading before
 };
@@ -55,7 +55,7 @@ struct Reading {
 struct ClockEvent {
   enum class Kind { kStep, kOutlier, kReference, kState };
   Kind kind = Kind::kState;
-  std::size_t reading = 0;  // the first after it
+  std::size_t reading = 0;  // index of the first reading after the event
   std::string text;
 };
 
@@ -76,15 +76,16 @@ struct ClockRecord {
   std::vector<Reading> readings;
   std::vector<ClockEvent> events;
   double unlocked_ns = 0.0;        // largest |offset| left out because a servo had lost its lock
-  std::size_t times_lost = 0;      // that a node had a bound and then none
+  std::size_t times_lost = 0;      // how often a node lost its bound
   bool ends_unreferenced = false;  // it lost its master or server after the last reading
   bool unit_assumed = false;
   bool from_table = false;         // nothing but a column's name says that the values are a clock's
   std::vector<std::string> notes;  // what was assumed or left out
 
-  double interval_s = 0.0;  // of the grid; a reader sets it where the file states it
+  double interval_s = 0.0;  // of the grid; a reader sets it if the file states it
   PhaseStretches stretches_ns;
-  std::vector<std::vector<std::size_t>> reading_at;  // of each place in these, or the one before
+  // For each grid point, the reading at or before it.
+  std::vector<std::vector<std::size_t>> reading_at;
   std::size_t gaps = 0;
   double longest_gap_s = 0.0;
 
@@ -99,7 +100,7 @@ using ClockRecords = std::vector<ClockRecord>;
 [[nodiscard]] std::string describe_reading(const ClockRecord& record);
 [[nodiscard]] bool has_any(const ClockRecord& record, double Reading::*field);
 [[nodiscard]] const std::vector<double>& longest_of(const PhaseStretches& stretches);
-// Of their values over their times.
+// Fits a line to the readings' values over time.
 [[nodiscard]] Line line_through(std::span<const Reading> readings);
 // Takes the mean rate and the mean out of the readings between each two restarts; returns that
 // rate, of the longest such run, in ppb.

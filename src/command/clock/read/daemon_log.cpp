@@ -31,7 +31,8 @@ class LoggedClock {
     }
     if (line.kind == LogKind::kReference) return;
     add_reading(line);
-    // chronyd's "Max. error" is that of the time before the line: at first, of no synchronization.
+    // chronyd's "Max. error" covers the time before the line, so the first one describes an
+    // unsynchronized clock.
     Reading& reading = record_.readings.back();
     reading.unreferenced = std::exchange(record_.ends_unreferenced, false) || reading.unreferenced;
     if (resumes && !line.text.empty()) reading.bound_ns = kMissing;
@@ -95,8 +96,8 @@ class LoggedClock {
  private:
   enum Sort : std::uint8_t { kLocked, kUnlocked, kSummary };
 
-  // The uptime is finer than a prefix's date, and not stepped: the date only anchors it, anew
-  // where the two have parted, as after a reboot.
+  // The uptime is finer than a prefix's date, and not stepped: the date only anchors it, anew if
+  // the two have parted, as after a reboot.
   double time_of(const LogLine& line) {
     constexpr double kParted_s = 2 * 3600.0;
     if (!line.date) return line.uptime_s + anchor_s_;
@@ -138,8 +139,7 @@ class LoggedClock {
   double anchor_s_ = 0.0;
 };
 
-// Processes of one name are one clock where they ran one after the other, several where side by
-// side.
+// Processes of one name are one clock if they ran in sequence, and several if they overlapped.
 ClockRecords records_of(std::vector<LoggedClock>& processes) {
   std::vector<LoggedClock*> clocks;
   for (LoggedClock& process : processes) {

@@ -24,7 +24,7 @@ namespace driftlock::cli {
 [[nodiscard]] Result<ClockRecords> read_samples(table::TextFile& file);
 [[nodiscard]] Result<ClockRecords> read_recording(std::string_view bytes);
 
-// Any other columns, after `header_lines`. No line is consumed where the head is refused.
+// Any other columns, after `header_lines`. No line is consumed if the head is refused.
 // table_file.cpp
 [[nodiscard]] Result<ClockRecords> read_table(table::TextFile& file, const SeriesOptions& options,
                                               std::size_t header_lines = 0);

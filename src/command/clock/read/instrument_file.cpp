@@ -47,7 +47,7 @@ Stable32Header stable32_header(table::TextFile& file, std::string_view path) {
   return header;
 }
 
-// Time tags are rounded days. Where they show that no value is missing, the header's tau is exact.
+// Time tags are rounded days. If they show that no value is missing, the header's tau is exact.
 void even_out_tags(ClockRecord& record) {
   std::vector<Reading>& readings = record.readings;
   const double first_s = readings[0].time_s;

@@ -1,5 +1,5 @@
 // Sources: chrony.conf(5), "log"; ntpd's "Monitoring Options"; the messages of linuxptp. An offset
-// is positive where the clock is ahead, so those that NTP counts the other way are negated.
+// is positive if the clock is ahead, so those that NTP counts the other way are negated.
 #include "src/command/clock/read/log_line.hpp"
 
 #include <nlohmann/json.hpp>

@@ -17,7 +17,7 @@ struct LogLine {
   const char* column = "";
   const char* unit = "s";
   std::string clock;    // tells this clock from others in the file
-  std::string process;  // its id, where the line has one
+  std::string process;  // its id, if the line has one
   std::string text;     // of an event; beside an offset: the server that is followed
   std::optional<table::Date> date;
   double uptime_s = kMissing;
@@ -30,7 +30,7 @@ struct LogLine {
 // Rewrites an entry of `journalctl -o json` as a plain line. Other lines lose their quotes.
 void unwrap_log_line(std::string& line);
 
-// `fields`: the line between blanks. None where it is no such line, or cut off.
+// `fields`: the line split at blanks. Nothing if the line is unrecognized or truncated.
 [[nodiscard]] std::optional<LogLine> parse_log_line(std::string_view line,
                                                     const table::Row& fields);
 

@@ -1,5 +1,5 @@
-// driftlock's own recordings as records: the machine's oscillator against the source and, where
-// the clock's keeper tells it, that clock's offset from its reference.
+// driftlock's own recordings as records: the machine's oscillator against the source and, if the
+// clock's keeper tells it, that clock's offset from its reference.
 #include <charconv>
 
 #include "src/command/clock/read/formats.hpp"
@@ -31,7 +31,7 @@ class Oscillator {
     }
     begun_ = true;
     last_ticks_ = ticks;
-    // Weeks in ns leave a double no fraction.
+    // A double cannot hold weeks in ns with a fraction.
     const long double local_ns = static_cast<long double>(ticks - first_ticks_) * ns_per_tick_;
     const long double source_ns = static_cast<long double>(sample.tai_ns) - first_tai_ns_;
     return {.time_s = static_cast<double>((first_tai_ns_ + local_ns) * 1e-9),
@@ -66,7 +66,7 @@ bool parse_sample(const table::Row& words, ClockSample& sample) {
          parse(3, sample.max_error_ns);
 }
 
-// Of a long recording one reading in so many is kept, with the widest bound since the one before.
+// Decimates a long recording. Each kept reading has the widest bound since the previous one.
 class ThinnedRecord {
  public:
   ThinnedRecord(ClockRecord& record, std::size_t readings)

@@ -5,7 +5,7 @@
 namespace driftlock::cli {
 namespace {
 
-// LEB128; 0 where the bytes have ended.
+// LEB128; 0 if the bytes have ended.
 std::uint64_t take_word(std::string_view& bytes) {
   std::uint64_t word = 0;
   for (int shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
@@ -31,7 +31,7 @@ RecordingHeader take_header(std::string_view& bytes) {
   return header;
 }
 
-// The model asserts on others.
+// Rejects options on which the model would assert.
 bool are_possible(const ClockModelOptions& model) {
   return model.ns_per_tick > 1e-6 && model.ns_per_tick < 1e6 && model.tolerance_ppb >= 0.0 &&
          model.tolerance_ppb <= 1e7 && model.worst_case_drift_ppb >= 0.0 &&

@@ -13,7 +13,7 @@ class RecordingReader {
 
   [[nodiscard]] bool next(ClockTurn& turn);
 
-  // Of the turn that next() gave.
+  // The header of the turn that next() returned.
   [[nodiscard]] const RecordingHeader& header() const { return header_; }
   [[nodiscard]] std::uint64_t number() const { return next_number_ - 1; }
   [[nodiscard]] bool begins_run() const { return begins_run_; }
@@ -31,7 +31,7 @@ class RecordingReader {
   std::size_t damaged_bytes_ = 0;
 };
 
-// What the model's decision says that the one before did not: "HOLDOVER", "step"; empty: nothing.
+// Names the change between two decisions, such as "HOLDOVER" or "step"; empty if there is none.
 [[nodiscard]] std::string describe_change(const ClockDecision& before, const ClockDecision& after);
 
 }  // namespace driftlock::cli

@@ -76,7 +76,7 @@ Result<TableColumn> column_at(const TableHead& head, std::size_t index,
   const bool whole = std::all_of(own.begin(), own.end(), [](std::string_view cell) {
     return cell.find_first_of(".,") == std::string_view::npos;
   });
-  // 987 among 1.012 and 1.234 speaks for thousands, whatever the separator.
+  // A value such as 987 among 1.012 and 1.234 suggests a thousands mark, whatever the separator.
   const bool hundreds = std::any_of(own.begin(), own.end(), [](std::string_view cell) {
     return cell.size() >= 3 && cell.find_first_of(".,") == std::string_view::npos &&
            table::is_number(cell);
@@ -206,7 +206,7 @@ Status find_time(TableHead& head, const SeriesOptions& options, std::optional<st
   return done();
 }
 
-// By name, else by unit, else the only one there is.
+// Finds the value columns by name, else by unit, else takes the only candidate.
 Result<std::vector<std::size_t>> find_values(const TableHead& head) {
   const TableLayout& layout = head.layout;
   std::vector<std::size_t> numeric;
@@ -249,7 +249,7 @@ Result<std::vector<std::size_t>> find_values(const TableHead& head) {
   return Error{"the offset may be in " + list_columns(layout, numeric) + ": give --column"};
 }
 
-// Called so, or words that take turns from row to row.
+// A column names clocks if its header says so, or if its words alternate from row to row.
 bool names_clocks(const TableHead& head, std::size_t column) {
   if (is_called(head, column,
                 {"server", "source", "host", "hostname", "peer", "port", "interface", "node",

@@ -87,7 +87,7 @@ class RowTimes {
   bool by_order_ = false;
 };
 
-// kMissing where the cell says so; nothing where it is no number.
+// kMissing if the cell says so; nothing if it is no number.
 std::optional<double> value_at(const Row& cells, const TableColumn& column) {
   constexpr double kCounterHasNone = 9.91e37;  // SCPI's "not a number"
   std::string_view cell = cell_at(cells, column.index);
@@ -99,7 +99,7 @@ std::optional<double> value_at(const Row& cells, const TableColumn& column) {
   return *value * (unit->factor / column.unit->factor);
 }
 
-// Newest first, or sorted by another column.
+// For tables that are newest first, or sorted by another column.
 void sort_by_time(ClockRecord& record) {
   std::vector<Reading>& readings = record.readings;
   std::size_t back = 0;
@@ -121,7 +121,7 @@ class TableReader {
     if (layout_.time) times_.emplace(*layout_.time, options.date_order);
   }
 
-  // Words that no row follows are a footer, and names may come again; all else is an error.
+  // Text after the last row is a footer, and the header may repeat. Any other text is an error.
   [[nodiscard]] Status add(std::string_view line, std::size_t number) {
     layout_.split(line, cells_);
     if (cells_.empty() ||

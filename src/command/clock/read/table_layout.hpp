@@ -1,6 +1,6 @@
 // TableLayout: how a table is written and which of its columns are a clock's, found from its first
-// lines and the options. Pure. Invariant: where two readings of the head are plausible, the result
-// is an Error that names the option which decides.
+// lines and the options. Pure. Invariant: if the first lines are ambiguous, the result is an Error
+// that names the option which decides.
 #pragma once
 
 #include "src/command/clock/read/clock_record.hpp"
@@ -17,10 +17,9 @@ struct TableColumn {
 
 struct TimeColumn {
   TableColumn column;
-  std::size_t cells =
-      1;  // a date may be spread over several; a day's number has its seconds behind
+  std::size_t cells = 1;  // a date may span several cells; a day number is followed by its seconds
   bool is_date = false;
-  // Of a number: seconds = value * unit_s + epoch_s.
+  // For numeric times: seconds = value * unit_s + epoch_s.
   double unit_s = 1.0;
   double epoch_s = 0.0;
   table::Calendar calendar = table::Calendar::kNone;
@@ -35,11 +34,11 @@ struct TableLayout {
   std::vector<TableColumn> values;
   std::optional<TimeColumn> time;
   std::optional<TableColumn> delay;
-  std::optional<std::size_t> clock;  // the column that says whose a row is
+  std::optional<std::size_t> clock;  // the column that names each row's clock
   // Columns that tell of the reference, each with a value that means "not synchronized".
   std::vector<std::pair<std::size_t, std::string>> unreferenced;
 
-  // Without its comment; no cells where the line has nothing else.
+  // Splits a line into cells, ignoring its comment.
   void split(std::string_view line, table::Row& cells) const;
   // "column 2 (offset_ns)"
   [[nodiscard]] std::string describe(std::size_t column) const;
@@ -65,7 +64,7 @@ struct TableHead {
                                            const SeriesOptions& options);
 [[nodiscard]] bool is_value(std::string_view cell);
 [[nodiscard]] bool is_date(std::string_view cell);
-// The usual step of a column that rises or falls as times and counters do; 0 where it does not.
+// The usual step of a column that rises or falls as times and counters do; 0 if it does not.
 [[nodiscard]] double steady_step(const TableHead& head, const TableColumn& column);
 
 }  // namespace driftlock::cli

@@ -75,7 +75,7 @@ bool are_units(const std::vector<std::string>& names) {
   });
 }
 
-// The nearest line above the rows, and the one above it where that one holds only units.
+// The nearest line above the rows, and the one above it if that one holds only units.
 void find_names(Lines lines, TableHead& head) {
   TableLayout& layout = head.layout;
   for (std::size_t i = layout.first_row; i-- > 0;) {

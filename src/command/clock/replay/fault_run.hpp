@@ -2,10 +2,10 @@
 // oscillator noise and faults at random times; counts how often the bounds failed to hold it. Pure,
 // deterministic under its seed.
 //
-// The source is honest: it admits to an error that covers what it is off by. Faults: the source is
+// The source is honest: it states an error that covers what it is off by. Faults: the source is
 // gone; its path turns asymmetric, within the budget; it is stepped from a wrong time (admitted) to
-// the right one; the node pauses; and for up to three samples it lies beyond what it admits to, as
-// a single delayed reading does. A source that lies for longer is believed, and no clock with one
+// the right one; the node pauses; and for up to three samples it lies beyond what it states, as a
+// single delayed reading does. A source that lies for longer is believed, and no clock with one
 // source could know better.
 #pragma once
 
@@ -31,7 +31,7 @@ struct FaultRunOptions {
 
 struct FaultRunResult {
   std::uint64_t readings = 0;    // of the published clock, between the samples and at them
-  std::uint64_t lost = 0;        // of these, said LOST: no promise
+  std::uint64_t lost = 0;        // readings in state LOST, which guarantee nothing
   std::uint64_t violations = 0;  // of the hard bound
   std::uint64_t outside = 0;     // of the statistical bound
   // The same for readings while no fault biases the source, nor did in the last minute.

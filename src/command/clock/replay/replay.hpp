@@ -44,7 +44,7 @@ struct BaselineResult {
 
 // A forecast whose statistical bound did not hold.
 struct ForecastMiss {
-  std::size_t value = 0;  // that was foreseen
+  std::size_t value = 0;  // index of the forecast value
   double horizon_s = 0.0;
   double error_ns = 0.0;
   double half_width_ns = 0.0;
@@ -63,7 +63,7 @@ struct ReplayResult {
   std::vector<ForecastMiss> misses;  // after the warm-up
 };
 
-// `phase_ns`: the recorded clock's reading less the reference's, one value each interval_s.
+// `phase_ns`: the recorded clock's reading minus the reference's, one value each interval_s.
 [[nodiscard]] ReplayResult replay(const std::vector<double>& phase_ns,
                                   const ReplayOptions& options);
 // The same for a record with gaps (NaN) and several stretches, each for a new model. Values are

@@ -47,10 +47,10 @@ struct Deviations {
 [[nodiscard]] double maximum_time_interval_error(const std::vector<double>& phase_s,
                                                  std::size_t averaging);
 
-// All of them at one averaging; 3m <= N.
+// All deviations at one averaging factor m; 3m <= N.
 [[nodiscard]] Deviations deviations_at(const std::vector<double>& phase_s, double interval_s,
                                        std::size_t averaging);
-// All of them at m = 1, 2, 4 ... as far as the record allows (3m < N).
+// All deviations at m = 1, 2, 4 ... as far as the record allows (3m < N).
 [[nodiscard]] std::vector<Deviations> analyze_stability(const std::vector<double>& phase_s,
                                                         double interval_s);
 // The same with the terms of all stretches together, for phase in units of `unit_s`.

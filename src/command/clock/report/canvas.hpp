@@ -1,5 +1,5 @@
 // Canvas: smooth lines and text on a white picture that grows downward as it is drawn on. Glyphs
-// and PNG are stb's. One thread. Invariant: what falls beside the picture is cut off.
+// and PNG are stb's. One thread. Invariant: drawing is clipped to the picture.
 #pragma once
 
 #include <stb_truetype.h>
@@ -11,7 +11,7 @@ namespace driftlock::cli {
 
 struct Pen {
   std::uint32_t colour = 0;  // 0xRRGGBB
-  double size = 1.0;         // of a line its width, of text its height
+  double size = 1.0;         // line width or text height
 };
 
 class Canvas {
@@ -20,7 +20,7 @@ class Canvas {
   Canvas(const Canvas&) = delete;
   Canvas& operator=(const Canvas&) = delete;
 
-  // Before any text. Empty: DejaVu Sans, where distributions have it.
+  // Call before drawing text. An empty path selects DejaVu Sans from the usual directories.
   [[nodiscard]] Status load_font(const std::string& path);
 
   void line(Point from, Point to, Pen pen);
@@ -37,7 +37,7 @@ class Canvas {
   int width_;
   std::vector<unsigned char> pixels_;  // RGB
   std::string font_bytes_;
-  stbtt_fontinfo font_{};  // points into them
+  stbtt_fontinfo font_{};  // points into the font's bytes
 };
 
 }  // namespace driftlock::cli

@@ -42,7 +42,7 @@ std::string moment_label(table::Calendar calendar, double seconds, double step) 
   return date_text(seconds, step < 60 ? "%T" : dated ? "%b %d" : "%R");
 }
 
-// With as many digits as tell the ticks apart.
+// A label with enough digits to tell the ticks apart.
 std::string nanoseconds_label(double ns) {
   constexpr const char* kUnits[] = {"ps", "ns", "us", "ms", "s"};
   if (ns == 0.0) return "0";

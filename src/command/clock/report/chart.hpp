@@ -1,4 +1,4 @@
-// Chart: what is drawn, whatever draws it. A value. Traces are in the data's units until
+// Chart: a chart, independent of the output format. A value. Traces are in the data's units until
 // fit_axes(); then x and y go from 0 to 1, rightward and upward.
 #pragma once
 

@@ -43,7 +43,7 @@ std::vector<Point> envelope(const ClockRecord& record, double Reading::*field,
   return points;
 }
 
-// One mark in a column.
+// At most one mark per pixel column.
 std::vector<Point> marks(const ClockRecord& record, std::vector<std::size_t> readings) {
   std::sort(readings.begin(), readings.end());
   const double width_s = column_s(record);
@@ -119,7 +119,7 @@ void add_wander(Chart& chart, const std::vector<Deviations>& wander, double Devi
   for (const Deviations& at : wander) line.points.push_back({at.tau_s, at.*field * 1e9});
 }
 
-// Over the taus of the data. Classes with the same curve share a line.
+// The masks span the data's taus. Classes with the same curve share a line.
 void add_masks(Chart& chart, const std::vector<Deviations>& wander, MaskCurve Mask::*curve,
                bool low_pass) {
   constexpr int kPoints = 96;
@@ -177,7 +177,7 @@ std::vector<Chart> charts_of(const Assessment& clock) {
                  hdev, tdev, mtie, low_tdev, low_mtie});
 }
 
-// On one time axis where all have dates and overlap, else each from its start.
+// On one time axis if all have dates and overlap, else each from its start.
 std::vector<Chart> charts_comparing(std::span<const Assessment> clocks,
                                     std::span<const std::string> names) {
   const ClockRecord& first = clocks[0].record;

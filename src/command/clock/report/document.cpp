@@ -9,7 +9,7 @@ using Kind = ClockEvent::Kind;
 constexpr std::size_t kRowsMax = 50;  // of each kind of event
 constexpr std::size_t kRowsOpen = 12;
 
-// Without the folder, unless that is all that tells two apart.
+// File names omit the folder, unless only the folder tells two apart.
 std::vector<std::string> names_of(std::span<const Assessment> clocks) {
   const auto base = [](const Assessment& clock) {
     return clock.record.file.substr(clock.record.file.rfind('/') + 1);
@@ -24,7 +24,7 @@ std::vector<std::string> names_of(std::span<const Assessment> clocks) {
   return names;
 }
 
-// The same for every clock; "-" where its record does not tell.
+// The same for every clock; "-" if its record does not tell.
 std::vector<Figure> figures_of(const Assessment& clock) {
   std::vector<double> delays;
   delays.reserve(clock.record.readings.size());

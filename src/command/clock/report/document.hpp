@@ -1,5 +1,6 @@
-// Document: a report in plain text, tables and charts, and the two ways to write it. Pure, but for
-// the font that the picture reads. Invariant: its strings are not escaped; each writer does that.
+// Document: a report in plain text, tables and charts, and the two ways to write it. Pure, except
+// for the font that the picture reads. Invariant: its strings are not escaped; each writer does
+// that.
 #pragma once
 
 #include "src/command/clock/analysis/assessment.hpp"

@@ -28,7 +28,7 @@ struct Box {
   }
 };
 
-// What draws returns where the next thing may begin.
+// Each draw function returns the position at which the next element may begin.
 double draw_paragraph(Canvas& canvas, double top, const std::string& text, Pen pen) {
   table::Row words;
   table::split(text, table::kBlanks, words);
