@@ -32,7 +32,8 @@ enum {
   IP_PROTOCOL_ICMPV6 = 58,
   UDP_BYTES = 8,
   RECORD_HEAD_BYTES = 8,
-  // All that is looked at, with two tags and the longest IPv4 header, and the first record's head.
+  // The most bytes that are parsed: two VLAN tags, the longest IPv4 header, and the first record's
+  // head.
   LOOKED_AT_MAX = ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + PROBE_WIRE_HEADER_BYTES +
                   RECORD_HEAD_BYTES,
 };
@@ -92,8 +93,8 @@ enum lock_verdict {
   LOCK_OTHER,      // not ours
   LOCK_FOUND,      // the packet is described
   LOCK_MALFORMED,  // to or from the port, but no lock datagram
-  LOCK_FRAGMENT,   // to or from the port, in pieces
-  LOCK_SHORT,      // IP, but the bytes at hand end before it can be told
+  LOCK_FRAGMENT,   // an IP fragment to or from the port
+  LOCK_SHORT,      // IP, but too few bytes are accessible to decide
 };
 
 struct lock_packet {
@@ -102,11 +103,11 @@ struct lock_packet {
   uint64_t nonce;
   uint32_t node_ipv4;
   uint32_t node_ipv6[4];
-  uint32_t sequence;  // of the first record, 0 where it takes no request slot
+  uint32_t sequence;  // of the first record, 0 if it takes no request slot
   uint16_t node_port;
   uint8_t slot;
   uint8_t kind;
-  uint8_t op;  // of the first record, 0 where there is none
+  uint8_t op;  // of the first record, 0 if there is none
   uint8_t op_count;
 };
 
@@ -114,7 +115,8 @@ static __always_inline int is_node_port(uint16_t port) {
   return (uint16_t)(bpf_ntohs(port) - udp_port) < udp_ports;
 }
 
-// The type behind VLAN tags, as on the wire, and in `at` where that begins; 0 where it is cut off.
+// Returns the EtherType after the VLAN tags, in wire order, and sets `at` to its payload. 0 if the
+// frame is truncated.
 static __always_inline uint16_t skip_tags(const uint8_t* data, const uint8_t* end, uint32_t* at) {
   *at = ETHERNET_BYTES;
   if (data + ETHERNET_BYTES > end) return 0;
@@ -129,7 +131,7 @@ static __always_inline uint16_t skip_tags(const uint8_t* data, const uint8_t* en
   return type;
 }
 
-// All of `packet` but its addresses.
+// Fills in all of `packet` except its addresses.
 static __always_inline enum lock_verdict describe_lock(const void* udp, int is_fragment,
                                                        const uint8_t* end,
                                                        struct lock_packet* packet) {
@@ -146,7 +148,7 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
       header->length + UDP_BYTES != bpf_ntohs(header->udp_length)) {
     return LOCK_MALFORMED;
   }
-  // Where both ends use the node's port, the kind alone decides.
+  // If both ends use the node's port, the kind alone decides.
   const int is_request = header->kind == PROBE_WIRE_KIND_REQUEST;
   const int from_node = is_node_port(header->source_port);
   if (from_node != is_node_port(header->destination_port) && is_request == from_node) {

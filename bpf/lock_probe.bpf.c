@@ -11,14 +11,14 @@
 
 char probe_license[] SEC("license") = "Dual BSD/GPL";
 
-// Some drivers leave all but the Ethernet header in pages: what is looked at is then brought in.
+// Some drivers leave everything after the Ethernet header in pages, so pull in the bytes to parse.
 static __always_inline enum lock_verdict find_after_pull(struct __sk_buff* skb,
                                                          struct lock_packet* packet) {
   const uint32_t wanted = skb->len < LOOKED_AT_MAX ? skb->len : LOOKED_AT_MAX;
   if (bpf_skb_pull_data(skb, wanted)) return LOCK_SHORT;
   const enum lock_verdict verdict =
       find_lock((const uint8_t*)(long)skb->data, (const uint8_t*)(long)skb->data_end, packet);
-  // With all of it at hand, what is still too short is no lock datagram.
+  // With all of it available, what is still too short is no lock datagram.
   return verdict == LOCK_SHORT ? LOCK_OTHER : verdict;
 }
 

@@ -1,6 +1,6 @@
 // What the kernel side of the probe (lock_probe.bpf.c) and its reader (probe_maps.cpp) agree on:
 // layouts of maps and events, and the parts of the wire protocol that the probe reads. The offsets
-// are held against src/wire/wire.hpp by tests/unit/wire/probe_layout_test.cpp.
+// are checked against src/wire/wire.hpp by tests/unit/wire/probe_layout_test.cpp.
 #ifndef DRIFTLOCK_BPF_LOCK_PROBE_H
 #define DRIFTLOCK_BPF_LOCK_PROBE_H
 
@@ -66,13 +66,13 @@ struct probe_client_key {
   uint32_t ipv4;
   uint16_t udp_port;
   uint16_t reserved;
-  uint32_t ipv6[4];  // where `ipv4` is 0; as on the wire
+  uint32_t ipv6[4];  // if `ipv4` is 0; as on the wire
 };
 
 // A request without an answer yet, in a set of those whose tags share their high bits. writer:
 // kernel; reader: whoever counts. A tag of 0 is an empty place.
 struct probe_flight {
-  uint64_t tag;  // what names the request, mixed
+  uint64_t tag;  // hash of the request's identity
   uint64_t started_ns;
 };
 enum { PROBE_FLIGHT_WAYS = 4 };
@@ -121,12 +121,12 @@ struct probe_counters {
   uint64_t pushes;
   uint64_t errors;
   uint64_t malformed;   // to or from the port, but not a driftlock datagram
-  uint64_t fragments;   // to or from the node, in pieces: not looked at
+  uint64_t fragments;   // to or from the node; not parsed
   uint64_t unreadable;  // its header was not in one piece
   uint64_t flights_added;
   uint64_t flights_removed;  // answered
   uint64_t flights_evicted;  // given up for newer ones
-  uint64_t clients_added;    // less those present: evicted
+  uint64_t clients_added;    // minus the current count, this gives the evictions
   uint64_t clients_refused;
   uint64_t events;
   uint64_t events_lost;  // the ring was full
@@ -141,7 +141,7 @@ struct probe_event {
   uint64_t nonce;
   struct probe_client_key client;
   uint8_t kind;
-  uint8_t op;  // of the first record, 0 where there is none
+  uint8_t op;  // of the first record, 0 if there is none
   uint8_t op_count;
   uint8_t clock;  // enum probe_clock
   uint32_t reserved;

@@ -70,7 +70,7 @@ static __always_inline struct probe_client* add_client(const struct lock_packet*
   return client;
 }
 
-// Null where the map took no more.
+// Null if the map is full.
 static __always_inline struct probe_client* client_of(const struct lock_packet* packet,
                                                       struct probe_counters* counts, uint64_t now) {
   struct probe_client* client = bpf_map_lookup_elem(&clients, &packet->client);
@@ -129,7 +129,8 @@ static __always_inline void on_request(uint64_t tag, struct probe_flight_set* se
       victim = way;
     }
   }
-  // Empty while its time changes, so that the flight it was cannot be answered with the new time.
+  // Clear the tag while the time changes, so that a reply to the evicted request cannot use the new
+  // time.
   if (__sync_lock_test_and_set(&victim->tag, 0)) ++counts->flights_evicted;
   victim->started_ns = now;
   victim->tag = tag;
@@ -159,12 +160,12 @@ static __always_inline void sample(const struct lock_packet* packet, struct prob
   event->clock = PROBE_CLOCK_MONOTONIC;
   event->reserved = 0;
   ++counts->events;
-  // The reader looks by itself now and then; waking it would cost more than the event.
+  // The reader polls; waking it would cost more than the event.
   bpf_ringbuf_submit(event, BPF_RB_NO_WAKEUP);
 }
 
-// When the flight began, and it is over; 0 where there is none. Of two replies at once (two
-// processors, one request) the one that takes the tag counts.
+// Removes a flight and returns its start time, or 0 if there is none. If two processors see replies
+// to one request, the one that takes the tag counts.
 static __always_inline uint64_t take_flight(uint64_t tag, struct probe_flight_set* set) {
 #pragma unroll
   for (int i = 0; i < PROBE_FLIGHT_WAYS; ++i) {
@@ -220,7 +221,7 @@ static __always_inline void record_lock(const struct lock_packet* packet) {
   }
 }
 
-// Where replies do not pass the kernel: requests are counted, and nothing waits for an answer.
+// If replies do not pass the kernel: requests are counted, and nothing waits for an answer.
 static __always_inline void record_arrival(const struct lock_packet* packet) {
   struct probe_counters* counts = counters_here();
   if (!counts) return;

@@ -1,5 +1,5 @@
 // Which frames of an interface that driftlockd drives by AF_XDP are the node's: UDP to its address
-// and ports; and, where the kernel does not have that address too, all other UDP and ICMP to it and
+// and ports; and, if the kernel does not have that address too, all other UDP and ICMP to it and
 // what neighbours ask or say about it. The rest is the kernel's. Kernel side only.
 #ifndef DRIFTLOCK_BPF_PORT_STEER_H
 #define DRIFTLOCK_BPF_PORT_STEER_H
@@ -71,7 +71,7 @@ static __always_inline int is_for_node(const struct xdp_md* frame) {
   return is_own_ipv4(next + ARP_TARGET_AT) || is_own_ipv4(next + ARP_SENDER_AT);
 }
 
-// A queue without a socket keeps the kernel.
+// Frames on a queue without a socket go to the kernel.
 static __always_inline int hand_to_node(const struct xdp_md* frame) {
   return bpf_redirect_map(&xsks_map, frame->rx_queue_index, XDP_PASS);
 }

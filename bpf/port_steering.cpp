@@ -112,7 +112,8 @@ void SteeringStub::detach(const std::string& interface) {
   for (const int stub : own_descriptors(is_attached)) {
     auto options = libbpf_options<bpf_xdp_attach_opts>();
     options.old_prog_fd = stub;
-    bpf_xdp_detach(index_of(interface), XDP_FLAGS_REPLACE, &options);  // only if it is still that
+    // Only if our program is still attached.
+    bpf_xdp_detach(index_of(interface), XDP_FLAGS_REPLACE, &options);
   }
 }
 

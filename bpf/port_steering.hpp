@@ -38,7 +38,7 @@ class SteeringStub {
   [[nodiscard]] static Result<std::unique_ptr<SteeringStub>> make();
   // To be added to "net_af_xdp0,iface=IF".
   [[nodiscard]] std::string argument() const;
-  // Each device of the driver's attaches it, and only where no program is.
+  // Each device of the driver attaches the stub, which works only if no program is attached.
   static void detach(const std::string& interface);
 
  private:
@@ -46,8 +46,8 @@ class SteeringStub {
   const Descriptor file_;
 };
 
-// Once the port is open. The program goes with this process, however that ends. Where the probe is
-// on the same interface it does this, and counts (Probe::steer()).
+// Create it once the port is open. The program is detached when this process ends, even by a crash.
+// A probe on the same interface does this work instead (Probe::steer()).
 class PortSteering {
  public:
   [[nodiscard]] static Result<std::unique_ptr<PortSteering>> attach(const SteeringTarget& target);

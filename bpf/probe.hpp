@@ -35,11 +35,11 @@ struct ProbeOptions {
   std::uint32_t clients_max = 4096;  // about 1.9 KB of kernel memory each
   std::uint32_t flights_max =
       16384;                        // requests without an answer yet; rounded up to a power of two
-  std::uint32_t sample_every = 64;  // one event in so many replies, per processor; 0 = none
+  std::uint32_t sample_every = 64;  // one event per this many replies, per processor; 0 = none
 };
 
-// What the kernel says a packet costs. Counted only where kernel.bpf_stats_enabled is 1, and with
-// the cost of counting in it.
+// What the kernel says a packet costs. Counted only if kernel.bpf_stats_enabled is 1, and with the
+// cost of counting in it.
 struct ProbeCost {
   std::uint64_t runs = 0;
   std::uint64_t run_time_ns = 0;
@@ -47,7 +47,7 @@ struct ProbeCost {
 
 class Probe {
  public:
-  // Of loopback the outgoing direction alone, where every packet passes once. Needs CAP_BPF,
+  // On loopback it attaches to egress only, where every packet passes once. Needs CAP_BPF,
   // CAP_NET_ADMIN and CAP_PERFMON, or root.
   [[nodiscard]] static Result<std::unique_ptr<Probe>> attach(const std::string& interface,
                                                              const ProbeOptions& options);

@@ -29,7 +29,7 @@ int cost_empty(struct __sk_buff* skb) {
   return TC_ACT_UNSPEC;
 }
 
-// A packet that is none of the probe's, as most are.
+// An unrelated packet, the common case.
 SEC("tc")
 int cost_other(struct __sk_buff* skb) {
   struct lock_packet packet;

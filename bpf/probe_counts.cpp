@@ -1,4 +1,4 @@
-// What can be said of a probe's readings without libbpf.
+// The evaluation of a probe's readings; needs no libbpf.
 #include <algorithm>
 #include <cmath>
 

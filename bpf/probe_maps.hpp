@@ -58,7 +58,7 @@ struct ProbeClient {
   ProbeCounts recent_counts;
   ProbeHistogram total;
   ProbeHistogram recent;
-  Ipv6Address ipv6{};  // where `ipv4` is 0
+  Ipv6Address ipv6{};  // if `ipv4` is 0
   Ipv6Address node_ipv6{};
 
   [[nodiscard]] Endpoint endpoint() const { return {ipv4, udp_port, {}, ipv6}; }
@@ -105,7 +105,7 @@ class ProbeMaps {
   [[nodiscard]] std::uint64_t count_flights() const;
 
   const Descriptors maps_;
-  const probe_flight_set* flights_ = nullptr;  // mapped; null where the kernel would not
+  const probe_flight_set* flights_ = nullptr;  // null if the kernel refused the mapping
   ring_buffer* ring_ = nullptr;
   std::function<void(const probe_event&)> take_;
   std::map<std::tuple<std::uint32_t, Ipv6Address, std::uint16_t>, LastReading> last_;  // by client

@@ -18,10 +18,10 @@ struct TcFilter {
   std::uint32_t handle = 0;
 };
 
-// Of its clsact queue, both ways.
+// The ingress and egress filters of the interface's clsact queue.
 [[nodiscard]] std::vector<TcFilter> filters_of(int interface_index);
 [[nodiscard]] std::vector<TcFilter> abandoned_probe_filters(int interface_index);
-// Not open where another process has it.
+// The result is not open if another process has the claim.
 [[nodiscard]] Descriptor claim_filter_handle(int interface_index, std::uint32_t handle);
 
 }  // namespace driftlock

@@ -39,7 +39,7 @@ bpf_tc_hook hook_of(int interface_index, int ways) {
   return hook;
 }
 
-// Without a program it is removed.
+// Without a program, this removes the filter.
 int set_filter(int interface_index, bool ingress, std::uint32_t handle, int program = 0) {
   const bpf_tc_hook hook = hook_of(interface_index, ingress ? BPF_TC_INGRESS : BPF_TC_EGRESS);
   auto options = libbpf_options<bpf_tc_opts>();
@@ -78,7 +78,7 @@ void TcHook::stay_ahead() {
   static_cast<void>(add_filters());  // they may have gone with another program's clsact queue
 }
 
-// Its filters are there, and no program but other probes' comes before them.
+// Whether the probe's filters exist, and only other probes run before them.
 bool TcHook::is_in_place() const {
   std::size_t ours = 0;
   for (const TcFilter& each : filters_of(interface_index_)) {
@@ -119,7 +119,7 @@ int TcHook::add_filters() {
 void TcHook::remove_filters() {
   if (!claim_.is_open()) return;
   for (const bool ingress : ways_) set_filter(interface_index_, ingress, handle_);
-  // With the queue all filters in it would go.
+  // Removing the queue would remove all its filters.
   if (!made_queue_ || !filters_of(interface_index_).empty()) return;
   bpf_tc_hook queue = hook_of(interface_index_, BPF_TC_INGRESS | BPF_TC_EGRESS);
   bpf_tc_hook_destroy(&queue);

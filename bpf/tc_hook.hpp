@@ -1,7 +1,7 @@
 // TcHook: the place of a probe's program among the tc programs of an interface. It is a filter,
-// which every kernel takes and `tc filter show` lists. But a program that runs earlier may end a
-// packet's way through the rest: beside one the probe moves to the head of tcx (Linux 6.6). It
-// takes away what it brought and nothing else. Owned by the probe's thread.
+// which every kernel takes and `tc filter show` lists. An earlier program can hide packets from it;
+// if there is one, the probe moves to the head of tcx (Linux 6.6). It removes only what it added.
+// Owned by the probe's thread.
 #pragma once
 
 #include <memory>
@@ -14,14 +14,14 @@ namespace driftlock {
 
 class TcHook {
  public:
-  // On the way out, and on the way in where `ingress`. Removes what killed probes have left.
+  // Attaches to egress, and to ingress if `ingress`. Removes the filters of killed probes.
   [[nodiscard]] static Result<std::unique_ptr<TcHook>> attach(int interface_index, int program,
                                                               bool ingress);
   ~TcHook() { remove_filters(); }
   TcHook(const TcHook&) = delete;
   TcHook& operator=(const TcHook&) = delete;
 
-  // Now and then: others come and go.
+  // Call periodically, because other programs attach and detach.
   void stay_ahead();
 
  private:

@@ -25,7 +25,7 @@ struct DpdkPortOptions {
   std::uint32_t ipv4 = 0;  // host byte order; the MAC address is the device's own
   std::uint16_t udp_port = 0;
   std::uint16_t vlan = 0;
-  std::uint16_t ring_size = 1024;  // descriptors each way, where the driver allows it
+  std::uint16_t ring_size = 1024;  // descriptors each way, if the driver allows it
   std::uint32_t buffers = 8191;    // for each lcore; 2^n - 1 wastes no memory
   bool interrupts = false;         // for wait()
   HardwareStampsOptions stamps{};
@@ -33,8 +33,7 @@ struct DpdkPortOptions {
   Ipv6Address ipv6{};               // beside `ipv4`, or in its place
   IpHostOptions host{};
   std::uint8_t traffic_class = 0;  // of datagrams that have none of their own
-  bool tags_stripped =
-      false;              // frames of `vlan` arrive without their tag, and without a word of it
+  bool tags_stripped = false;      // the device silently strips the tag of `vlan`
   bool isolated = false;  // the kernel drives the port too, and keeps all but our datagrams
   std::uint32_t driver_buffers = 0;      // beyond those of the lcores
   std::function<void()> queue_opened{};  // after each receive queue, in their order
@@ -74,12 +73,12 @@ class DpdkDevice {
 
   [[nodiscard]] const Traits& traits() const { return traits_; }
   [[nodiscard]] rte_mempool* pool() const { return pool_->get(); }
-  // How the NIC's stamps become ticks, where it gives any.
+  // How the NIC's stamps become ticks, if it gives any.
   [[nodiscard]] const HardwareStamps* stamps() const { return stamps_ ? &*stamps_ : nullptr; }
-  // Where packets are stamped by the NIC: one more reading of its clock, some ten times a second.
-  // Does nothing elsewhere.
+  // Takes another reading of the NIC's clock; call it about ten times a second. Does nothing
+  // without hardware stamps.
   void calibrate();
-  // Queue i gets the datagrams to options.udp_port + i, where the driver can steer them.
+  // Queue i gets the datagrams to options.udp_port + i, if the driver can steer them.
   [[nodiscard]] Status steer(const DpdkPortOptions& options, std::uint16_t queues);
   [[nodiscard]] std::uint64_t drops() const;  // by the device: no buffer, or a damaged frame
   [[nodiscard]] bool has_link() const;
@@ -104,7 +103,7 @@ class DpdkDevice {
   StampRules rules_;
   bool configured_ = false;
   bool started_ = false;
-  std::optional<HardwareStamps> stamps_;  // where the NIC offers any
+  std::optional<HardwareStamps> stamps_;  // if the NIC offers any
   std::vector<std::string> remarks_;
 };
 

@@ -1,7 +1,6 @@
-// DpdkExchange: the way of a datagram that has come to another lcore's queue than that of the lcore
-// whose UDP port it names: a ring for each lcore, into which the others put its buffers. Nobody
-// writes to it, or waits for it, where the NIC steers. Owned by the ports together; forward() by
-// any lcore, take() by the one.
+// DpdkExchange: forwards a datagram that arrived on the wrong lcore's queue to the lcore that has
+// its UDP port. Each lcore has one ring, which the others fill. It is unused if the NIC steers.
+// Shared by the ports; forward() by any lcore, take() by the ring's lcore.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +18,8 @@ namespace driftlock {
 
 class DpdkExchange {
  public:
-  // Of lcore i are the datagrams to first_udp_port + i. `pool`: of the buffers that may be left in
-  // the rings at the end.
+  // Lcore i gets the datagrams to first_udp_port + i. `pool`: owns any buffers left in the rings at
+  // the end.
   [[nodiscard]] static Result<std::shared_ptr<DpdkExchange>> make(
       std::uint16_t lcores, std::uint16_t first_udp_port, std::shared_ptr<const DpdkPool> pool);
   ~DpdkExchange();
@@ -31,7 +30,7 @@ class DpdkExchange {
   [[nodiscard]] bool is_lcores(std::uint16_t udp_port) const {
     return static_cast<std::uint16_t>(udp_port - first_udp_port_) < rings_.size();
   }
-  // False where the ring is full: the buffer stays the caller's.
+  // False if the ring is full: the buffer stays the caller's.
   [[nodiscard]] bool forward(std::uint16_t udp_port, rte_mbuf* mbuf);
   [[nodiscard]] std::uint16_t take(std::uint16_t lcore, std::span<rte_mbuf*> out);
   [[nodiscard]] bool has_any(std::uint16_t lcore) const;

@@ -46,14 +46,13 @@ struct DpdkQueues {
 class DpdkPort {
  public:
   [[nodiscard]] static Result<std::unique_ptr<DpdkPort>> open(const DpdkPortOptions& options);
-  // Ports of so many lcores, with UDP ports from options.udp_port up. `devices`: one, which has as
-  // many queues; or one for each lcore, such as the sockets of AF_XDP at the queues of an
-  // interface.
+  // Opens one port per lcore, with UDP ports from options.udp_port up. `devices`: one, with a queue
+  // per lcore; or one for each lcore, such as the sockets of AF_XDP at the queues of an interface.
   [[nodiscard]] static Result<std::vector<std::unique_ptr<DpdkPort>>> open(
       const DpdkPortOptions& options, std::uint16_t lcores,
       const std::vector<std::string>& devices);
-  // The same with as many queues as lcores, or more: they are dealt out in turn. An lcore sends by
-  // the first of its own.
+  // Like open(), with at least as many queues as lcores, assigned round-robin. An lcore sends on
+  // its first queue.
   [[nodiscard]] static Result<std::vector<std::unique_ptr<DpdkPort>>> open_queues(
       const DpdkPortOptions& options, std::uint16_t lcores, const std::vector<DpdkQueues>& devices);
   DpdkPort(const DpdkPort&) = delete;
@@ -65,10 +64,10 @@ class DpdkPort {
   void send(std::span<Datagram> datagrams);
   void release(Datagram& datagram);
 
-  // Until something has come, or for so long; where the driver has no receive interrupts always for
-  // so long. To be called by one thread, which get_woken() has prepared.
+  // Sleeps until a packet arrives or `at_most_ns` passes; without receive interrupts, always the
+  // full time. Only the thread that called get_woken() may call it.
   void wait(Nanoseconds at_most_ns);
-  // False where the driver cannot.
+  // Enables receive interrupts for this thread. False if the driver has none.
   [[nodiscard]] bool get_woken();
 
   // DpdkDevice::calibrate(), once for all its queues.
@@ -81,7 +80,7 @@ class DpdkPort {
   // The lcore sends it at its next poll. producer: one control thread.
   void post(const frame::ControlFrame& frame) { static_cast<void>(posted_.push(frame)); }
 
-  // Of all lcores.
+  // Shared by all lcores.
   [[nodiscard]] IpHost& host() { return shared_->host; }
   [[nodiscard]] FrameMirror& mirror() { return shared_->mirror; }
 
@@ -89,7 +88,7 @@ class DpdkPort {
   [[nodiscard]] StampSource stamp_source() const { return traits_.stamp_source; }
   [[nodiscard]] const frame::Interface& interface() const { return self_; }
   [[nodiscard]] const DpdkPortCounters& counters() const { return counters_; }
-  // By the devices; told by the first lcore for all.
+  // Drops by the devices; the first lcore reports them for all.
   [[nodiscard]] std::uint64_t device_drops() const;
   [[nodiscard]] std::vector<std::string> remarks() const {
     return queue_ == 0 ? device_->remarks() : std::vector<std::string>{};
@@ -141,7 +140,7 @@ class DpdkPort {
   DeviceClockMap device_map_;  // the burst's copy
   SpscRing<frame::ControlFrame> posted_{16};
   frame::ControlFrame last_posted_;  // here, so that a poll need not clear one
-  TokenBucket refusals_;             // "port unreachable"
+  TokenBucket refusals_;             // rate limit of "port unreachable"
   DpdkPortCounters counters_;
 };
 

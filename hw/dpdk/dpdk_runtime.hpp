@@ -27,8 +27,8 @@ class DpdkRuntime {
   DpdkRuntime(const DpdkRuntime&) = delete;
   DpdkRuntime& operator=(const DpdkRuntime&) = delete;
 
-  // By the thread that polls a port, before it does: gives it an lcore and so a cache of packet
-  // buffers. unregister_thread() before it ends.
+  // The polling thread calls this first, to get an lcore id and so a cache of packet buffers. It
+  // calls unregister_thread() before it ends.
   [[nodiscard]] static Status register_thread();
   static void unregister_thread();
 

@@ -9,8 +9,8 @@
 
 namespace driftlock {
 
-// Their names, for DpdkPortOptions::device; `queues` each way, each joined to the other's of its
-// number. Once in a process, DPDK running.
+// Creates the devices and returns their names for DpdkPortOptions::device. Each has `queues` queues
+// per direction, paired by number. Call it once per process, after DPDK has started.
 [[nodiscard]] Result<std::pair<std::string, std::string>> make_ring_devices(unsigned queues = 1);
 
 }  // namespace driftlock

@@ -14,7 +14,7 @@ namespace {
 // A bit that is set in the mask is compared.
 ethtool_rx_flow_spec specification(const FlowRule& rule) {
   ethtool_rx_flow_spec flow;
-  std::memset(&flow, 0, sizeof(flow));  // its unions whole
+  std::memset(&flow, 0, sizeof(flow));  // clears its unions entirely
   const Endpoint& to = rule.destination;
   flow.ring_cookie = rule.queue;
   if (to.is_ipv6()) {
@@ -73,7 +73,8 @@ bool FlowRules::insert(const ethtool_rx_flow_spec& rule) {
   if (!table) return false;
   std::erase_if(table->taken,
                 [&](std::uint32_t at) { return matches_the_same(at, rule) && remove(at); });
-  // From the end, where rules count least: the operator's own come first.
+  // Search from the end, where rules have the lowest priority, so that the operator's rules come
+  // first.
   std::uint32_t end = table->size;
   while (end > 0 && table->taken.contains(end - 1)) --end;
   if (end == 0 && !table->driver_chooses) {

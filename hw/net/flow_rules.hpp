@@ -23,7 +23,7 @@ class FlowRules {
  public:
   using Ethtool = std::function<bool(void* command)>;  // ask_ethtool() of one interface
 
-  // All or none.
+  // Adds all rules or none.
   [[nodiscard]] static Result<std::unique_ptr<FlowRules>> add(Ethtool ethtool,
                                                               const std::vector<FlowRule>& rules);
   ~FlowRules();

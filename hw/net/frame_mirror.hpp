@@ -1,6 +1,6 @@
-// FrameMirror: copies of the frames that a DPDK port receives and sends, which no kernel sees, go
-// out on an interface where tcpdump does. Only while that interface is up: a copy costs the lcore a
-// system call. follow() belongs to a control thread, the rest to the lcores.
+// FrameMirror: copies a DPDK port's frames, which bypass the kernel, to an interface for tcpdump.
+// It works only while that interface is up: a copy costs the lcore a system call. follow() belongs
+// to a control thread, the rest to the lcores.
 #pragma once
 
 #include <linux/if_packet.h>

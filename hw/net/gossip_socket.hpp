@@ -1,7 +1,7 @@
 // GossipSocket: the UDP socket that nodes gossip over. Receive stamps are the kernel's
 // (SO_TIMESTAMPNS, taken where the packet leaves the driver), brought to this machine's tick
-// counter by their age; the tick count at reading stands in where there is none. Owned by the
-// gossip thread.
+// counter by their age; the tick count at reading stands in if there is none. Owned by the gossip
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,7 @@ class GossipSocket {
   void send(std::span<const std::uint8_t> datagram, const Endpoint& to) {
     socket_->send(to, datagram);
   }
-  // Until a datagram is there, or `wake` is readable, or the time has passed.
+  // Blocks until a datagram arrives, `wake` is readable, or the timeout passes.
   void wait(int wake, Nanoseconds timeout_ns) const;
   [[nodiscard]] std::uint16_t udp_port() const { return socket_->udp_port(); }
 

@@ -32,7 +32,7 @@ class LocalAddresses {
     wire::store(peer.mac.data(), static_cast<std::uint16_t>(found - ipv6_.begin() + 1));
   }
 
-  // All zero where none was noted: the kernel chooses.
+  // All zero if none was noted: the kernel chooses.
   [[nodiscard]] static in_pktinfo ipv4_for(const Endpoint& peer) {
     return {0, wire::load<in_addr>(peer.mac.data()), {}};
   }

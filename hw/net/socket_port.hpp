@@ -26,7 +26,7 @@ struct SocketPortOptions {
   std::uint16_t udp_port = 0;  // 0 = the kernel chooses
   std::uint32_t buffers = 4096;
   int kernel_buffer_bytes = 8 << 20;  // asked for each way; the kernel's limit holds without root
-  std::vector<SocketAddress> addresses{};  // in the place of `ipv4`: one of each family at most
+  std::vector<SocketAddress> addresses{};  // in place of `ipv4`: one of each family at most
   std::uint8_t traffic_class = 0;          // of datagrams that have none of their own
   unsigned stamping_interface = 0;         // the index of the NIC whose stamps count; 0 = any
 };
@@ -53,13 +53,13 @@ class SocketPort {
   void send(std::span<Datagram> datagrams);
   void release(Datagram& datagram);
 
-  // Sleeps until something has arrived (true) or the timeout has passed: for an idle loop. Where
-  // most of what came since the last sleep was not answered, somebody floods the port: then to be
-  // woken for a few datagrams costs as much as to receive them, and it lets some gather first.
+  // Sleeps until something has arrived (true) or the timeout has passed: for an idle loop. If most
+  // datagrams since the last sleep went unanswered, the port is being flooded. It then lets
+  // datagrams accumulate, because a wake-up costs as much as receiving a few.
   [[nodiscard]] bool wait(Nanoseconds timeout_ns);
 
   // The NIC's clock read `device_ns` when the node's counter stood at `ticks`. After some of these
-  // the NIC's stamps are used where packets carry them; until then the kernel's are.
+  // the NIC's stamps are used if packets carry them; until then the kernel's are.
   void hardware_clock_sample(std::uint64_t device_ns, std::uint64_t ticks) {
     device_clock_.add(device_ns, ticks);
   }

@@ -8,7 +8,7 @@
 
 namespace driftlock {
 
-// False where the machine has no such processor, or the thread may not use it.
+// False if the machine has no such processor, or the thread may not use it.
 [[nodiscard]] inline bool bind_to_cpu(std::int64_t cpu) {
   if (cpu < 0 || cpu >= CPU_SETSIZE) return false;
   cpu_set_t cpus;
@@ -17,7 +17,7 @@ namespace driftlock {
   return pthread_setaffinity_np(pthread_self(), sizeof(cpus), &cpus) == 0;
 }
 
-// `wanted` where the thread may run there, else the first processor where it may.
+// `wanted` if the thread may run there, else the first allowed processor.
 [[nodiscard]] inline unsigned allowed_cpu(unsigned wanted) {
   cpu_set_t cpus{};
   pthread_getaffinity_np(pthread_self(), sizeof(cpus), &cpus);
@@ -27,7 +27,7 @@ namespace driftlock {
   return first;
 }
 
-// Whatever the thread is bound to meanwhile: afterwards it may run where it might before.
+// Restores the thread's CPU affinity when it goes out of scope.
 class KeepAffinity {
  public:
   KeepAffinity() { pthread_getaffinity_np(pthread_self(), sizeof(before_), &before_); }

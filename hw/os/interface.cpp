@@ -14,7 +14,7 @@
 namespace driftlock {
 namespace {
 
-// One question about an interface; false where it has no answer.
+// One question about an interface; false if it has no answer.
 bool ask(unsigned long request, const std::string& interface, ifreq& question) {
   if (interface.empty() || interface.size() >= sizeof(question.ifr_name)) return false;
   std::copy(interface.begin(), interface.end(), question.ifr_name);
@@ -115,7 +115,7 @@ ReceiveQueues receive_queues_of(const std::string& interface) {
 
 bool stamp_all_packets(const std::string& interface) {
   hwtstamp_config config{};
-  // Where the driver does not tell, a ptp4l may depend on stamps of what is sent.
+  // If the driver does not tell, a ptp4l may depend on stamps of what is sent.
   if (!ask_with(SIOCGHWTSTAMP, interface, &config)) config.tx_type = HWTSTAMP_TX_ON;
   if (config.rx_filter == HWTSTAMP_FILTER_ALL) return true;
   config.rx_filter = HWTSTAMP_FILTER_ALL;

@@ -36,7 +36,8 @@ struct TimestampAbilities {
   int phc = -1;
 };
 [[nodiscard]] std::optional<TimestampAbilities> timestamping_of(const std::string& interface);
-// Has the NIC stamp all that it receives, and what it sends as before. False: errno says why not.
+// Makes the NIC stamp all received packets; transmit stamping is unchanged. On false, errno has the
+// reason.
 [[nodiscard]] bool stamp_all_packets(const std::string& interface);
 
 }  // namespace driftlock

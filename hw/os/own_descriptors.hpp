@@ -1,5 +1,5 @@
-// DPDK's drivers keep the descriptors of their sockets and programs, and tell nobody. They are
-// found among those of this process, which needs no privilege. None of them is to be closed.
+// DPDK's drivers do not expose the descriptors of their sockets and programs. These functions find
+// them among the process's own, without privileges. The caller must not close them.
 #pragma once
 
 #include <dirent.h>

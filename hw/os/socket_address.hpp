@@ -46,18 +46,18 @@ class SocketAddress {
 
 // The parts of a list with commas between, without the blanks around them.
 [[nodiscard]] std::vector<std::string> split_at_commas(const std::string& text);
-// One address, or one of each family with a comma between: IPv4 comes first. Empty where the text
-// is anything else.
+// One address, or one of each family with a comma between: IPv4 comes first. Empty if the text is
+// anything else.
 [[nodiscard]] std::vector<SocketAddress> parse_addresses(const std::string& text);
 [[nodiscard]] HostAddresses host_addresses(const std::string& text);
 
-// Of the kernel's interfaces the one that has this address; empty: none has.
+// The kernel interface that has this address; empty if none has.
 [[nodiscard]] std::string interface_with_address(const Endpoint& host);
 [[nodiscard]] bool kernel_has_address(const Endpoint& host);
 
 // Non-blocking, and for that family alone.
 [[nodiscard]] Descriptor udp_socket(int family);
-// Where the kernel chooses the port, `address` has it afterwards.
+// If the kernel chooses the port, `address` has it afterwards.
 [[nodiscard]] Result<Descriptor> listen_udp(SocketAddress& address);
 bool set_socket_option(const Descriptor& socket, int level, int option, int value);
 

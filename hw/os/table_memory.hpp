@@ -1,6 +1,6 @@
-// TableMemory: memory for the tables of an lcore, on transparent huge pages where the kernel has
-// them: a table of a million locks is looked up at random, and on ordinary pages every look misses
-// the TLB too. Used at start only; any one thread.
+// TableMemory: memory for the tables of an lcore, on transparent huge pages if the kernel has them:
+// a table of a million locks is looked up at random, and on ordinary pages every lookup misses the
+// TLB too. Used at start only; any one thread.
 #pragma once
 
 #include <cstddef>

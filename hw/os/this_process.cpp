@@ -11,7 +11,7 @@ namespace {
 
 using Cell = std::atomic<pid_t>;
 
-// The kernel clears it in a child, however that was made. Null where it cannot: before Linux 4.14.
+// Memory that the kernel zeroes in any forked child. Null before Linux 4.14.
 Cell* cell_cleared_by_fork() {
   void* page =
       mmap(nullptr, sizeof(Cell), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

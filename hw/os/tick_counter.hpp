@@ -1,4 +1,4 @@
-// The node's tick counter: the invariant TSC where the processor has one, CLOCK_MONOTONIC_RAW
+// The node's tick counter: the invariant TSC if the processor has one, CLOCK_MONOTONIC_RAW
 // elsewhere. Every local instant in driftlock is counted in these ticks; the clock maps them to
 // TAI.
 #pragma once
@@ -27,7 +27,7 @@ namespace driftlock {
 // The clock's filter absorbs what this is off by.
 [[nodiscard]] double nominal_ns_per_tick();
 
-// True where the counter runs at one rate in every state and on every core (invariant TSC).
+// True if the counter runs at one rate in every state and on every core (invariant TSC).
 [[nodiscard]] bool ticks_are_invariant();
 
 }  // namespace driftlock

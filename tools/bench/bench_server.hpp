@@ -43,7 +43,8 @@ struct BenchNode {
     engine.set_duties(&duties);
     engine.set_serve_until(kNever);
   }
-  // In the place of the other nodes. Sessions are listed as they open: the load takes no "queued".
+  // Acknowledges the roster in place of the other nodes. Sessions are listed as they open, because
+  // the load generator cannot handle "queued".
   void confirm_roster() {
     Roster& roster = engine.roster();
     for (; listed < engine.sessions().used(); ++listed) {

@@ -22,7 +22,7 @@ class Crowd {
         server_(ports.server_address),
         population_(count, kClientKey, kClientId),
         sent_ticks_(count) {
-    while (const std::size_t left = port_.receive(burst_)) {  // from a load before
+    while (const std::size_t left = port_.receive(burst_)) {  // drain an earlier load's answers
       for (std::size_t i = 0; i < left; ++i) port_.release(burst_[i]);
     }
     for (std::size_t client = 0; client < count; ++client) open(client);
@@ -60,8 +60,8 @@ class Crowd {
   [[nodiscard]] std::uint64_t repeated() const { return repeated_; }
 
  private:
-  static constexpr double kAnswerMs = 100.0;  // without one for so long a request is repeated,
-  static constexpr double kGrantMs = 1000.0;  // and one that waits in a queue
+  static constexpr double kAnswerMs = 100.0;  // an unanswered request is repeated after this time
+  static constexpr double kGrantMs = 1000.0;  // the same for a queued request
 
   void open(std::size_t client) {
     while (!population_.is_open(client)) {

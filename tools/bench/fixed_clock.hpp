@@ -1,5 +1,5 @@
-// A synchronized clock without a clock thread: what it says is made up, what reading it costs is
-// not.
+// A synchronized clock without a clock thread. Its values are fake, but a read costs as much as a
+// real one.
 #pragma once
 
 #include "hw/os/tick_counter.hpp"

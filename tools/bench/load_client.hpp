@@ -19,7 +19,7 @@ class LoadClient {
       : port_(port), server_(server), load_(load), sent_ticks_(load.lanes) {}
 
   void open_sessions() {
-    while (const std::size_t left = port_.receive(burst_)) {  // from a comparison before
+    while (const std::size_t left = port_.receive(burst_)) {  // drain an earlier run's answers
       for (std::size_t i = 0; i < left; ++i) port_.release(burst_[i]);
     }
     for (std::size_t session = 0; session < load_.sessions(); ++session) {
@@ -64,7 +64,7 @@ class LoadClient {
   [[nodiscard]] bool filled() const { return load_.filled(); }
 
  private:
-  // No answer for so long (a core stalls for 20 at times): sent again.
+  // A request is resent after this time without an answer. A core can stall for 20 ms.
   static constexpr double kLostMs = 50.0;
 
   // One request to open, and whatever comes back within a while.
@@ -93,7 +93,7 @@ class LoadClient {
       const bool releases = load_.releases(datagram.payload);
       const std::size_t lane = load_.take(datagram.payload, datagram.length);
       if (lane == load_.lanes()) {
-        port_.release(datagram);  // sent again since
+        port_.release(datagram);  // the request was resent meanwhile
         continue;
       }
       if (acquire_ticks_ != nullptr && !releases)

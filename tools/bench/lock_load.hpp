@@ -18,7 +18,7 @@ namespace driftlock::bench {
 struct LoadOptions {
   std::size_t lanes = 32;
   std::size_t batch = 1;    // operations in a datagram, wire::kOpsMax at most
-  std::size_t keys = 1000;  // at least one per operation; all are held, but for that one at times
+  std::size_t keys = 1000;  // at least one per operation; all are held, except those being cycled
   std::uint64_t seed = 1;
   SecretKey client_key;
   std::uint64_t client_id = 1;
@@ -49,7 +49,7 @@ class LockLoad {
   // The lane's next request, signed; the same operations again until their reply is taken. Returns
   // its length.
   std::size_t write_request(std::size_t lane, std::uint8_t* payload);
-  // The lane whose request this answers or echoes, or a repeat of it; lanes() where it is anything
+  // The lane whose request this answers or echoes, or a repeat of it; lanes() if it is anything
   // else, a second answer included. Takes note of a reply.
   std::size_t take(const std::uint8_t* payload, std::size_t length);
 
@@ -71,7 +71,7 @@ class LockLoad {
   };
   struct Operation {
     std::uint32_t sequence = 1;  // of the request outstanding
-    std::size_t key = 0;         // that it is about
+    std::size_t key = 0;         // the key of that request
     bool releasing = false;
     bool filled = false;
   };
@@ -91,7 +91,7 @@ class LockLoad {
   std::vector<SessionState> sessions_;
   struct Attempts {
     std::uint32_t sent = 0;
-    std::uint32_t settled = 0;  // up to here: answers to those and to repeats of them count no more
+    std::uint32_t settled = 0;  // answers up to this number are ignored, repeats included
   };
   std::vector<Attempts> attempts_;     // by lane
   std::vector<Operation> operations_;  // those of lane 0, then those of lane 1

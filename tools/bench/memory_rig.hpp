@@ -49,7 +49,7 @@ class MemoryRig {
     DRIFTLOCK_ASSERT(server_.locks_in_use() + population.operations() >= population.locks);
   }
 
-  // Ticks for kSampleOperations operations, of the next so many lanes.
+  // The ticks that kSampleOperations operations take on the next lanes.
   std::uint64_t sample() {
     const std::size_t datagrams = population_.datagrams();
     for (std::size_t i = 0; i < datagrams; ++i) {

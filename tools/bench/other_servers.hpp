@@ -1,7 +1,7 @@
-// What others do for a lock request, on the same frames, for comparison by the core: a hash table
-// under mutexes, as a lock server is written in an afternoon, and NetLock's queues (Z. Yu et al.,
-// "NetLock: Fast, Centralized Lock Management Using Programmable Switches", SIGCOMM 2020, section
-// 4). Neither authenticates, keeps sessions or repeats' answers, or has leases. One thread.
+// Other lock servers on the same frames, for a per-core comparison: a simple hash table under
+// mutexes, and NetLock's queues (Z. Yu et al., "NetLock: Fast, Centralized Lock Management Using
+// Programmable Switches", SIGCOMM 2020, section 4). Neither authenticates, keeps sessions or
+// repeats' answers, or has leases. One thread.
 #pragma once
 
 #include <memory>
@@ -16,7 +16,7 @@
 
 namespace driftlock::bench {
 
-// A string's lock is in the shard of its hash; who has it is an entry, a free lock has none.
+// Sharded by the name's hash. A held lock has an entry, and a free one has none.
 class MutexTable {
  public:
   MutexTable(MemoryPort& port, const Population& population);
@@ -38,7 +38,7 @@ class MutexTable {
 };
 
 // A lock is a number with a queue of its own in a pool of registers. Every request enters its
-// queue; it is granted where the queue was empty, or all in it share. A release takes the head out,
+// queue; it is granted if the queue was empty, or all in it share. A release takes the head out,
 // whoever sends it, and grants to those who come next. The load does not contend, so nobody is told
 // later.
 class NetLock {

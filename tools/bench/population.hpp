@@ -29,15 +29,15 @@ class Population {
   std::size_t write_acquire(std::size_t client, std::uint64_t lock, wire::Mode mode,
                             std::uint8_t* payload);
   std::size_t write_release(std::size_t client, std::uint8_t* payload);
-  // What the client has under way, once more.
+  // Repeats the client's pending request.
   std::size_t write_again(std::size_t client, std::uint8_t* payload);
 
-  // Whose session it is; size() where nobody's.
+  // The session's client; size() if unknown.
   [[nodiscard]] std::size_t client_of(std::uint64_t session_id) const {
     const auto found = by_session_.find(session_id);
     return found == by_session_.end() ? size() : found->second;
   }
-  // The client whose state the datagram has changed; size() where it has changed none.
+  // The client whose state the datagram has changed; size() if it has changed none.
   std::size_t take(const std::uint8_t* payload, std::size_t length);
 
  private:

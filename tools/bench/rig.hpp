@@ -27,7 +27,7 @@ namespace driftlock::bench {
 
 inline constexpr int kClientCpu = 0;
 inline constexpr int kServerCpu = 1;
-// Of ports that have no kernel behind them.
+// Addresses for ports that bypass the kernel.
 inline constexpr std::uint32_t kServerIpv4 = 0x0A630301;  // 10.99.3.1
 inline constexpr std::uint32_t kClientIpv4 = 0x0A630302;
 inline constexpr std::uint16_t kClientPort = 40000;
@@ -56,7 +56,7 @@ inline double quantile(std::vector<double> values, double share) {
   return values[static_cast<std::size_t>(share * static_cast<double>(values.size() - 1))];
 }
 
-// Makes the thread that polls a port of kind P what such a port wants, until it goes out of scope.
+// Prepares the calling thread to poll a port of kind P, for this object's lifetime.
 template <Port P>
 class PollingThread {
  public:

@@ -22,13 +22,13 @@ struct Note {
   Happening what = Happening::kGranted;
 };
 
-// Shared by all processes of a run; made by mmap, so that zeroes are its beginning.
+// Shared by all processes of a run; zero-initialized by mmap.
 struct Board {
   static constexpr std::size_t kNotesMax = 1U << 18;
   static constexpr std::size_t kClientsMax = 1024;
   struct Client {
     std::atomic<std::uint64_t> holds;        // token, or 0
-    std::atomic<std::int64_t> lease_end_ns;  // TAI, as it knows
+    std::atomic<std::int64_t> lease_end_ns;  // TAI, as the client knows it
     std::atomic<std::uint32_t> busy;         // the parent tells it to loop
     std::atomic<std::uint32_t> open;         // it has a session
     std::atomic<std::uint64_t> renewals_asked;

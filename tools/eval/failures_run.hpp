@@ -15,7 +15,7 @@ struct FailureOptions {
   unsigned clients = 200;
   unsigned per_lock = 2;
   double slow_share = 0.05;
-  double slow_stop_s = 3.0;   // a slow client is stopped for up to so long
+  double slow_stop_s = 3.0;   // the longest stop of a slow client
   double slow_every_s = 8.0;  // on average
   unsigned failures = 40;
   double warm_up_s = 30.0;

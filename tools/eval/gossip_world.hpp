@@ -20,7 +20,8 @@ struct WorldOptions {
   std::uint64_t seed = 1;
   double sigma_least_ns = 200.0;  // honest clocks' sigmas spread between these, by magnitude
   double sigma_most_ns = 5'000.0;
-  double delay_us = 20.0;   // least one-way delay; each direction adds up to as much, for ever
+  // Least one-way delay; each direction adds a fixed extra of up to as much.
+  double delay_us = 20.0;
   double jitter_us = 30.0;  // mean of what each datagram adds
   double loss = 0.01;
   double oscillator_ppm = 50.0;  // local rates spread by this to either side
@@ -65,7 +66,7 @@ class GossipWorld {
     Nanoseconds at_ns = 0;
     std::uint64_t order = 0;
     std::uint32_t node = 0;
-    bool round = false;  // else a datagram
+    bool round = false;  // true: a round begins; false: a datagram arrives
     std::vector<std::uint8_t> bytes;
     bool operator>(const Event& other) const {
       return at_ns != other.at_ns ? at_ns > other.at_ns : order > other.order;

@@ -31,7 +31,7 @@ struct TraceShape {
 };
 [[nodiscard]] const std::vector<TraceShape>& trace_shapes();
 
-// Send times; empty where there is no such shape.
+// Send times; empty if there is no such shape.
 [[nodiscard]] std::vector<Nanoseconds> make_sends(const std::string& shape, unsigned count,
                                                   double period_ms, Random& random);
 // Sorted; lines that are no numbers and blank ones are passed over.

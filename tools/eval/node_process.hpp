@@ -26,7 +26,7 @@ class NodeProcess {
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] std::string key_file() const { return directory_ + "/keys.toml"; }
   [[nodiscard]] static SecretKey client_key();
-  // One question at its admin socket; the answer's line, empty where there is none.
+  // One question at its admin socket; the answer's line, empty if there is none.
   [[nodiscard]] std::string ask(const std::string& question) const;
 
  private:

@@ -12,7 +12,7 @@ namespace driftlock::eval {
 
 inline constexpr std::size_t kSeriesFeatures = 4;
 
-// Seconds of "2014-04-01 00:05:00" (or with T), or of a number; below 0 where it is neither.
+// Seconds of "2014-04-01 00:05:00" (or with T), or of a number; below 0 if it is neither.
 [[nodiscard]] double seconds_of(const std::string& timestamp);
 
 class SeriesFeatures {

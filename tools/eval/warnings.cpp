@@ -3,7 +3,7 @@
 // named.
 //
 // A false alarm is each time that a session becomes suspect before its fault began, or without one.
-// A failure is the last datagram of its session; where the fault is `sudden`, its beginning.
+// A failure is the last datagram of its session; if the fault is `sudden`, its beginning.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
@@ -118,7 +118,7 @@ class WarningTally {
     bool silent = false;
   };
 
-  // Warnings are negative where they came after the failure; null: there was none.
+  // Warnings are negative if they came after the failure; null: there was none.
   [[nodiscard]] ordered_json kinds(std::size_t threshold) const {
     ordered_json all = ordered_json::object();
     for (const auto& [session, fault] : faults_) {
@@ -172,7 +172,7 @@ void replay(const WarningOptions& options) {
     if (!step.empty() && (!more || sample.at_ns != step.front().at_ns)) {
       predictor.judge(step);
       const Nanoseconds at_ns = step.front().at_ns;
-      // Longer than any interval: nobody was there.
+      // A gap longer than any interval means that there were no sessions.
       const bool gap = before_ns == 0 || at_ns < before_ns || at_ns - before_ns > 61 * kSecond;
       for (std::size_t i = 0; i < step.size(); ++i) {
         tally.add(step[i], predictor.scores()[i], gap ? 0 : at_ns - before_ns);

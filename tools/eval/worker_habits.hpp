@@ -27,7 +27,7 @@ class Pace {
   explicit Pace(const Habits& habits);
   [[nodiscard]] Nanoseconds think_ns(Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds hold_ns(Nanoseconds now_ns);
-  // Sleeps where a pause is due.
+  // Sleeps if a pause is due.
   void pause_if_due(Nanoseconds now_ns);
 
  private:
@@ -54,7 +54,7 @@ class Work {
   // past the cache.
   [[nodiscard]] Status open(const std::string& kind, const std::string& file);
   void run() const;
-  // Has so many bytes allocated and written from now on.
+  // Grows the leaked, written memory to `bytes`.
   void leak_up_to(std::size_t bytes);
 
  private:

@@ -9,8 +9,8 @@
 
 namespace driftlock::bench {
 
-// On loopback. Of a batch each lock is a request of its own, all under way at once. Ends the
-// program where a lock is refused.
+// On loopback. In a batch each lock is a request of its own, all under way at once. Ends the
+// program if a lock is refused.
 [[nodiscard]] Pairs run_etcd_peer(std::uint16_t tcp_port, const Pressure& pressure);
 
 }  // namespace driftlock::bench

@@ -13,8 +13,8 @@ namespace driftlock::bench {
 struct GrpcCall {
   std::string path;     // "/etcdserverpb.KV/Txn"
   std::string message;  // protocol buffers
-  std::string answer;   // empty where the call failed
-  std::string error;    // why it did
+  std::string answer;   // empty if the call failed
+  std::string error;    // the reason for a failure
   std::size_t sent = 0;
 };
 
@@ -25,9 +25,9 @@ class GrpcConnection {
   GrpcConnection(const GrpcConnection&) = delete;
   GrpcConnection& operator=(const GrpcConnection&) = delete;
 
-  // `call` stays the caller's, and where it is, until wait() has returned it.
+  // The caller owns `call`, and must not move it until wait() has returned it.
   void start(GrpcCall& call);
-  // Sends what was started and sleeps until something has been answered; at once where nothing is
+  // Sends what was started and sleeps until something has been answered; at once if nothing is
   // under way.
   [[nodiscard]] std::vector<GrpcCall*> wait();
 

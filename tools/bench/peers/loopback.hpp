@@ -6,7 +6,7 @@
 
 namespace driftlock::bench {
 
-// Without delay of small segments. Both end the program where it cannot be done.
+// With TCP_NODELAY. Both functions exit on failure.
 [[nodiscard]] int connect_loopback(std::uint16_t tcp_port);
 void send_to(int socket, const std::string& bytes);
 

@@ -13,7 +13,7 @@ struct NodeAddress {
   std::string device;  // the client's vdev; empty: a kernel socket
   std::string ipv4 = "127.0.0.1";
   std::uint16_t udp_port = 4780;
-  std::string mac;  // of the node's device, where the client's is DPDK's
+  std::string mac;  // of the node's device, if the client's is DPDK's
   std::string key_file;
 };
 Endpoint endpoint(const NodeAddress& address);

@@ -15,7 +15,7 @@ struct Pairs {
   std::uint64_t count = 0;
   double seconds = 0.0;
   double processor_seconds = 0.0;            // of all threads of the client; 0: not measured
-  std::vector<std::uint64_t> acquire_ticks;  // each answer's; of all acquires sent together, one
+  std::vector<std::uint64_t> acquire_ticks;  // one per answer; a batch of acquires counts once
 };
 
 // How the load is offered: 1 and 1 is one client, one operation at a time.

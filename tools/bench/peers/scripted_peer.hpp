@@ -29,7 +29,7 @@ extern const ScriptedLock kRedis;
 extern const ScriptedLock kMemcached;
 extern const ScriptedLock kZooKeeper;
 
-// On loopback. Ends the program where the server answers anything else.
+// On loopback. Ends the program if the server answers anything else.
 [[nodiscard]] Pairs run_scripted_peer(const ScriptedLock& lock, std::uint16_t tcp_port,
                                       const Pressure& pressure);
 

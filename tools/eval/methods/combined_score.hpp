@@ -19,7 +19,7 @@ namespace driftlock {
 // What one feature adds to a score.
 struct Contribution {
   std::size_t feature = 0;
-  double amount = 0.0;  // how much the score falls where the feature is put at its usual value
+  double amount = 0.0;  // how much the score falls if the feature is put at its usual value
 };
 
 class CombinedStream {
@@ -34,7 +34,7 @@ class CombinedStream {
 
   [[nodiscard]] Judgement judge(std::span<const double> row) const;
   [[nodiscard]] double score(std::span<const double> row) const { return judge(row).score; }
-  // True where at most a share `rate` of ordinary points would score as high.
+  // True if at most a share `rate` of ordinary points would score as high.
   [[nodiscard]] bool alarm(double score, double rate) const { return tail_.alarm(score, rate); }
   [[nodiscard]] bool calibrated_for(double rate) const { return tail_.reaches(rate); }
   [[nodiscard]] double strangeness(double score) const { return tail_.strangeness(score); }

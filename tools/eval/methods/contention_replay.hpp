@@ -1,12 +1,11 @@
-// ContentionReplay: a trace of lock requests against one node, in simulated time, with grants in
-// advance decided by one policy. Pure; the same trace and options give the same result.
+// ContentionReplay: a trace of lock requests against one node, in simulated time, with early grants
+// decided by one policy. Pure; the same trace and options give the same result.
 //
-// The network takes half a round trip each way, the node no time. A request that finds a grant in
-// advance with its client takes it at once; any other goes to the node, and takes one that meets it
-// on its way. A client's requests of one
-// lock queue like anybody's. A request for a lock that is another's in advance calls it back: an
-// unused one is given up, a used one is released in its time. A client gives an unused grant back
-// when its term has passed.
+// The network takes half a round trip each way, the node no time. A request that finds an early
+// grant with its client takes it at once; any other goes to the node, and takes one that meets it
+// on its way. A client's requests of one lock queue like anybody's. A request for a lock that
+// another client was granted early recalls it: an unused one is given up, a used one is released in
+// its time. A client gives an unused grant back when its term has passed.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +20,8 @@ namespace driftlock {
 
 enum class SpeculationPolicy : std::uint8_t {
   kNone,        // never
-  kLastHolder,  // always, to who had it last
-  kMarkov,      // to who followed, the last time, on the one who had it last
+  kLastHolder,  // always, to the last holder
+  kMarkov,      // to the client that followed the last holder the previous time
   kOurs,        // ContentionModel
 };
 [[nodiscard]] const char* to_string(SpeculationPolicy policy);
@@ -35,7 +34,7 @@ struct TraceReplayOptions {
 
 struct TraceReplayResult {
   std::uint64_t grants = 0;      // of requests
-  std::uint64_t speculated = 0;  // grants in advance
+  std::uint64_t speculated = 0;  // early grants
   std::uint64_t hits = 0;        // used by their client without a round trip
   std::uint64_t crossed = 0;     // of these, that met a request under way
   std::uint64_t wasted = 0;      // given back unused
@@ -52,7 +51,7 @@ struct TraceReplayResult {
   ContentionModel::Counts model;
 };
 
-// The trace is by time.
+// The trace must be sorted by time.
 [[nodiscard]] TraceReplayResult replay_contention(std::span<const TraceRequest> trace,
                                                   SpeculationPolicy policy,
                                                   const TraceReplayOptions& options);

@@ -31,14 +31,14 @@ struct TraceOptions {
   double affinity = 0.98;  // share of work that goes to the client at home there; 0: to anyone
   double exponent = 0.9;   // Zipf
   double load = 0.0;       // share of time for which the busiest lock is held; 0: the kind's own
-  Nanoseconds hold_ns = 500 * kMicrosecond;  // mean; of a transaction, where there are any
+  Nanoseconds hold_ns = 500 * kMicrosecond;  // mean; of a transaction, if there are any
   double moves_per_1000 = 1.0;  // homes that move to another client, per 1000 requests: Zipf
   std::uint64_t seed = 1;
 };
 
-// False where there is no such kind.
+// False if there is no such kind.
 [[nodiscard]] bool parse_trace_kind(std::string_view name, TraceKind& kind);
-// By time.
+// Sorted by time.
 [[nodiscard]] std::vector<TraceRequest> generate_trace(const TraceOptions& options);
 
 }  // namespace driftlock

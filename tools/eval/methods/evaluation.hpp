@@ -6,8 +6,8 @@
 
 namespace driftlock {
 
-// Area under the ROC curve: the chance that a strange point scores above an ordinary one, ties
-// counting half (Mann-Whitney).
+// Area under the ROC curve: the chance that an anomaly scores above an ordinary one, ties counting
+// half (Mann-Whitney).
 [[nodiscard]] double roc_auc(std::span<const double> scores, const std::vector<bool>& strange);
 
 struct Spread {

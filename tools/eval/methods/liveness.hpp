@@ -1,4 +1,4 @@
-// Failure detectors: from the arrivals of a client's requests, when its silence becomes suspicious.
+// Failure detectors: from the arrivals of a client's requests, when its silence becomes suspect.
 // Every one is a deadline that moves with each arrival, so that they compare on one trace. Pure.
 //   fixed        last + timeout
 //   phi-normal   silence whose probability under a normal of the gaps is 10^-phi (Hayashibara 2004)
@@ -36,7 +36,7 @@ struct DetectorKind {
 };
 [[nodiscard]] const std::vector<DetectorKind>& detector_kinds();
 
-// Null where there is no such kind. The parameter is in ms for fixed, chen and 2w, else a number.
+// Null if there is no such kind. The parameter is in ms for fixed, chen and 2w, else a number.
 [[nodiscard]] std::unique_ptr<FailureDetector> make_detector(std::string_view kind,
                                                              double parameter);
 

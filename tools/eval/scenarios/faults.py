@@ -11,12 +11,12 @@ from stage import Stage, tai_ns
 
 
 def between(first: float, last: float, part: float) -> float:
-    """By equal factors."""
+    """Interpolates geometrically."""
     return float(first * (last / first) ** part)
 
 
 class Fault:
-    """By itself a deploy: the process is killed without a warning."""
+    """The base class models a deploy: the process is killed without a warning."""
     kind = "deploy"
     sudden = True
     controller = ""
@@ -44,7 +44,7 @@ class Fault:
         return (tai_ns() - self.began_ns) / 1e9 / self.length_s
 
     def tick(self) -> None:
-        """Many times a second, from its beginning to its end."""
+        """Called many times a second while the fault lasts."""
         if time.monotonic() - self._grown_s >= self.length_s / 30:
             self._grown_s = time.monotonic()
             self.grow(min(self.part(), 1.0))
@@ -56,14 +56,14 @@ class Fault:
         return self.part() >= 1
 
     def end(self) -> None:
-        """By default as a supervisor does."""
+        """Ends the process; by default as a supervisor would."""
         self.process.kill()
 
     def free(self) -> None:
-        """So that it can be killed."""
+        """Lifts the fault, so that the process can be killed."""
 
     def write_file(self, size: int) -> None:
-        """Out of the cache, so that its pages count against who reads them."""
+        """The file is evicted from the cache, so that its pages count against their reader."""
         self.stage.callback(self.file.unlink)
         with open(self.file, "wb") as file:
             file.write(os.urandom(size))

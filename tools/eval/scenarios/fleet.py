@@ -16,7 +16,7 @@ LEARNING_S = 120  # before the first fault
 
 
 def habits(chance: random.Random, number: int, think_max_s: float = 30, leads: bool = False) -> list[object]:
-    """Of a client that takes a lock again and again. One of four shares it with its neighbour."""
+    """The habits of a client that takes a lock repeatedly. One in four shares it with its neighbour."""
     lock = f"shared-{number // 2}" if number // 2 % 4 == 0 else f"own-{number}"
     return ["--lock", lock, "--seed", chance.getrandbits(48),
             "--think", between(0.7, think_max_s, chance.random()),
@@ -47,7 +47,7 @@ class Healthy:
 
 
 def plan_faults(stage: Stage, server: str, each: int, length_s: float, chance: random.Random) -> dict[Fault, float]:
-    """With the second at which each begins. Those of the deploy are killed together."""
+    """The faults, each with the second at which it begins. Those of the deploy are killed together."""
     plan: dict[Fault, float] = {}
     for kind in KINDS:
         for _ in range(each):

@@ -22,7 +22,7 @@ _PR_SET_PDEATHSIG, _CLONE_NEWNET = 1, 0x40000000
 
 
 def tai_ns() -> int:
-    """As nodes and clients read it, also where the kernel was not told the offset."""
+    """TAI as nodes and clients read it, even if the kernel was not told the offset."""
     tai, utc = time.clock_gettime_ns(time.CLOCK_TAI), time.time_ns()
     return tai if tai - utc > 10**9 else utc + 37 * 10**9
 
@@ -63,7 +63,7 @@ class Stage(contextlib.ExitStack):
         self._run("router", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"])
 
     def _pin(self, program: pathlib.Path) -> None:
-        """In memory, with its libraries: a shared page that a throttled process reads in again would stop all."""
+        """Keeps the program and its libraries in memory: a throttled read of a shared page would stop all."""
         words = subprocess.check_output(["ldd", program], text=True).split()
         for path in [str(program), *(word for word in words if word.startswith("/"))]:
             with open(path, "rb") as file:
@@ -106,7 +106,7 @@ class Stage(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def processes(self) -> Iterator[None]:
-        """Ends those that were started within."""
+        """On exit, ends the processes that were started inside this context."""
         before = len(self._processes)
         try:
             yield
@@ -118,7 +118,7 @@ class Stage(contextlib.ExitStack):
                 self._processes.pop().wait()
 
     def node(self, number: int, *settings: str) -> str:
-        """Starts one; returns its address."""
+        """Starts a node; returns its address."""
         state = self.memory / f"node-{secrets.token_hex(4)}"
         state.mkdir()
         common = [f"auth.keys_file={self.keys}", "node.new_service=true", f"node.state_directory={state}",
@@ -132,7 +132,7 @@ class Stage(contextlib.ExitStack):
         return f"{NODE_ADDRESS}:{FIRST_PORT + number}"
 
     def probe(self, server: str) -> None:
-        """At the clients' interface. It reports to their node."""
+        """Starts a probe at the clients' interface. It reports to their node."""
         self.start("clients", [self.build / "tools/driftlock/driftlock", "--server", server, "--key-file", self.keys,
                                "probe", "--interface", "eth0"], subprocess.DEVNULL)
 
