@@ -34,8 +34,8 @@ enum {
   RECORD_HEAD_BYTES = 8,
   // The most bytes that are parsed: two VLAN tags, the longest IPv4 header, and the first record's
   // head.
-  LOOKED_AT_MAX = ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + PROBE_WIRE_HEADER_BYTES +
-                  RECORD_HEAD_BYTES,
+  PARSED_BYTES_MAX = ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + PROBE_WIRE_HEADER_BYTES +
+                     RECORD_HEAD_BYTES,
 };
 
 struct ipv4_header {

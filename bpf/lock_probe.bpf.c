@@ -14,7 +14,7 @@ char probe_license[] SEC("license") = "Dual BSD/GPL";
 // Some drivers leave everything after the Ethernet header in pages, so pull in the bytes to parse.
 static __always_inline enum lock_verdict find_after_pull(struct __sk_buff* skb,
                                                          struct lock_packet* packet) {
-  const uint32_t wanted = skb->len < LOOKED_AT_MAX ? skb->len : LOOKED_AT_MAX;
+  const uint32_t wanted = skb->len < PARSED_BYTES_MAX ? skb->len : PARSED_BYTES_MAX;
   if (bpf_skb_pull_data(skb, wanted)) return LOCK_SHORT;
   const enum lock_verdict verdict =
       find_lock((const uint8_t*)(long)skb->data, (const uint8_t*)(long)skb->data_end, packet);

@@ -54,8 +54,8 @@ std::unique_ptr<ClockSource> KeptClockSource::bare_clock() const {
 void KeptClockSource::look_for_keeper() {
   constexpr Nanoseconds kEachNs = 10 * kSecond;
   const Nanoseconds now_ns = monotonic_ns();
-  if (looked_at_ns_ != 0 && now_ns - looked_at_ns_ < kEachNs) return;
-  looked_at_ns_ = now_ns;
+  if (searched_at_ns_ != 0 && now_ns - searched_at_ns_ < kEachNs) return;
+  searched_at_ns_ = now_ns;
   const FoundKeeper found = search_keeper(options_);
   // A keeper that the search has missed stays while it answers for the samples.
   if (!found.answered && found.keeper == ClockKeeper::kUnknown && still_answers(false)) return;

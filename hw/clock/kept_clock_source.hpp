@@ -53,7 +53,7 @@ class KeptClockSource final : public ClockSource {
   KeptClockOptions options_;
   SystemClockSource system_;
   ClockKeeper keeper_ = ClockKeeper::kUnknown;
-  Nanoseconds looked_at_ns_ = 0;           // by CLOCK_MONOTONIC; 0 = never
+  Nanoseconds searched_at_ns_ = 0;         // by CLOCK_MONOTONIC; 0 = never
   Nanoseconds answered_at_ns_ = kLongAgo;  // the keeper, by the same clock
   std::unique_ptr<ChronySource> chrony_;
   std::unique_ptr<Ptp4lSource> ptp4l_;

@@ -123,7 +123,7 @@ class Backlog {
     if (count < out.size()) {
       full_bursts_ = 0;
     } else if (++full_bursts_ >= options_.full_bursts) {
-      return look_for_more(out);
+      return queue_if_more_wait(out);
     }
     return count;
   }
@@ -140,7 +140,7 @@ class Backlog {
 
   // Called if `out` is full. This and the functions below are not inlined, to keep the usual path
   // small.
-  [[gnu::noinline]] std::size_t look_for_more(std::span<Datagram> out) {
+  [[gnu::noinline]] std::size_t queue_if_more_wait(std::span<Datagram> out) {
     full_bursts_ = 0;
     const std::size_t more = port_.receive(incoming_);
     if (more == 0) return out.size();
@@ -156,7 +156,7 @@ class Backlog {
       take_in({incoming_.data(), more});
       if (more < incoming_.size()) break;
     }
-    look_whether_it_lasts();
+    detect_standing_queue();
     return hand_on(out);
   }
 
@@ -198,7 +198,7 @@ class Backlog {
 
   // Distinguishes a standing queue from a passing spike (K. Nichols et al., "Controlled Delay
   // Active Queue Management", RFC 8289).
-  void look_whether_it_lasts() {
+  void detect_standing_queue() {
     const std::size_t longest = std::max(upkeep_.size(), new_work_.size());
     if (longest < options_.places / (shedding_ ? 4 : 2)) {
       full_ = shedding_ = false;

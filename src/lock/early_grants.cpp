@@ -20,7 +20,7 @@ EarlyGrants::EarlyGrants(Ledger& ledger, Outputs& out, Authority& authority, Hol
       grants_(ledger.options.advances_max, memory),
       timers_(ledger.options.advances_max, memory),
       taken_by_(ledger.options.sessions.sessions_max, false, memory),
-      sticky_(4 * ledger.options.advances_max, ledger.options.sessions.sessions_max, memory) {
+      release_runs_(4 * ledger.options.advances_max, ledger.options.sessions.sessions_max, memory) {
   for (std::uint32_t i = ledger.options.advances_max; i-- > 0;) {
     grants_[i].next_free = free_;
     free_ = i;
@@ -40,8 +40,8 @@ bool EarlyGrants::make(std::uint32_t lock, std::uint32_t session, Nanoseconds te
   return true;
 }
 
-std::uint32_t EarlyGrants::make_again(std::uint32_t lock, std::uint32_t session,
-                                      const ClockReading& now) {
+std::uint32_t EarlyGrants::make_on_release(std::uint32_t lock, std::uint32_t session,
+                                           const ClockReading& now) {
   const std::uint32_t index = add(lock, session, kNever, now);
   if (index == kNil) return kNil;
   timers_.schedule(index, authority_.leases.steady(now.tai.latest + kUnusedMaxNs));
@@ -114,7 +114,7 @@ void EarlyGrants::become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nan
   forget(claim);
   holder.since_us = wrapped_us(since_ns);
   out_.gauges.advances_used.add();
-  sticky_.used(holder.session);
+  release_runs_.used(holder.session);
   out_.events.add(kind, key_hash, holder.session, now, {.span_ns = span_ns});
   if (asker != kNil) out_.events.add(LockEvent::Kind::kAsked, key_hash, asker, now);
 }
@@ -126,7 +126,7 @@ void EarlyGrants::give_back(std::uint32_t claim, const ClockReading& now) {
   const std::uint64_t key_hash = ledger_.locks.hash_of(lock);
   const bool wanted = grant.wanted_since_ns != kLongAgo;
   out_.gauges.advances_returned.add();
-  sticky_.unused(key_hash, holder.session);
+  release_runs_.unused(key_hash, holder.session);
   out_.events.add(LockEvent::Kind::kReturned, key_hash, holder.session, now,
                   {.called_back_ns = wanted ? now.tai.middle() - grant.wanted_since_ns : 0});
   if (grant.asker != kNil) out_.events.add(LockEvent::Kind::kAsked, key_hash, grant.asker, now);

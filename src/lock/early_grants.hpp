@@ -17,7 +17,7 @@
 
 #include "src/lock/engine_io.hpp"
 #include "src/lock/holds.hpp"
-#include "src/lock/sticky_locks.hpp"
+#include "src/lock/release_runs.hpp"
 #include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {
@@ -32,7 +32,7 @@ class EarlyGrants {
   // Records whether the session accepts early grants, as stated in its open.
   void note_session(std::uint32_t session, bool takes) {
     taken_by_[session] = takes;
-    sticky_.begin_session(session);
+    release_runs_.begin_session(session);
   }
   [[nodiscard]] bool takes(std::uint32_t session) const {
     return session < taken_by_.size() && taken_by_[session];
@@ -44,12 +44,12 @@ class EarlyGrants {
   bool make(std::uint32_t lock, std::uint32_t session, Nanoseconds term_ns,
             const ClockReading& now);
   // For a release that asks for an early grant: whether the session is expected to ask next.
-  [[nodiscard]] bool is_sticky(std::uint64_t key_hash, std::uint32_t session) {
-    return sticky_.released(key_hash, session);
+  [[nodiscard]] bool expects_next_acquire(std::uint64_t key_hash, std::uint32_t session) {
+    return release_runs_.released(key_hash, session);
   }
   // As make(), for the answer to that release: the claim, or kNil.
-  [[nodiscard]] std::uint32_t make_again(std::uint32_t lock, std::uint32_t session,
-                                         const ClockReading& now);
+  [[nodiscard]] std::uint32_t make_on_release(std::uint32_t lock, std::uint32_t session,
+                                              const ClockReading& now);
   // Takes over an early grant of the former owner. It cannot be recalled, but a try-lock waits
   // until it is reclaimed or released. If the table is full it stays an ordinary hold.
   void adopt(std::uint32_t claim) {
@@ -122,7 +122,7 @@ class EarlyGrants {
   std::uint32_t free_ = kNil;
   TimerWheel timers_;                // by number of the grant
   std::pmr::vector<bool> taken_by_;  // by session
-  StickyLocks sticky_;
+  ReleaseRuns release_runs_;
 };
 
 }  // namespace driftlock

@@ -88,7 +88,7 @@ class Engine {
                         Nanoseconds term_ns, const ClockReading& now);
   // Which releases that ask for it are answered with an early grant. writer: any one thread.
   void set_grants_again(GrantsAgain which) {
-    grants_again_.store(which, std::memory_order_relaxed);
+    early_on_release_.store(which, std::memory_order_relaxed);
   }
   // Reserves queue places for up to `term_ns` for a lock that is about to be contended. False if
   // too many are reserved already.
@@ -197,8 +197,8 @@ class Engine {
   [[nodiscard]] const EngineOptions& options() const { return ledger_.options; }
 
  private:
-  [[nodiscard]] bool may_grant_again(std::uint32_t session, const LockKey& name,
-                                     const ClockReading& now) const;
+  [[nodiscard]] bool may_grant_on_release(std::uint32_t session, const LockKey& name,
+                                          const ClockReading& now) const;
   void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                    const ClockReading& now, wire::Reply& reply);
   // Handles idempotent requests, which need no request slot.
@@ -227,7 +227,7 @@ class Engine {
   Authority authority_;
   Claims claims_;
   PathReports path_reports_;
-  std::atomic<GrantsAgain> grants_again_{GrantsAgain::kNone};
+  std::atomic<GrantsAgain> early_on_release_{GrantsAgain::kNone};
   Queues queues_;
   Suspects suspects_;
   Sessions sessions_;

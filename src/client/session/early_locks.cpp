@@ -26,14 +26,14 @@ void EarlyLocks::expect_again(const wire::AcquireRequest& named, std::uint64_t t
   expected.record.name_lock_of(named);
 }
 
-bool EarlyLocks::expects_again(const wire::Request& release) const {
+bool EarlyLocks::expects_early_grant(const wire::Request& release) const {
   if (unused_.empty()) return false;
   const auto found = unused_.find(name_in(release));
   return found != unused_.end() && found->second.after == wire::token_of(release);
 }
 
-bool EarlyLocks::receive_again(const wire::Request& release, const wire::Reply& reply, bool current,
-                               const LocalTime& now) {
+bool EarlyLocks::receive_on_release(const wire::Request& release, const wire::Reply& reply,
+                                    bool current, const LocalTime& now) {
   const auto found = unused_.find(name_in(release));
   if (found == unused_.end() || found->second.after != wire::token_of(release)) return false;
   if (reply.status != wire::Status::kOk || reply.token == 0 || !current) {

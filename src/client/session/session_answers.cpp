@@ -366,7 +366,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
                                : nullptr;
   if (answered && op == wire::Op::kRelease) {
     if (!early_.empty() &&
-        early_.receive_again(done.record, reply, lease_.is_current(reply.map_version), now)) {
+        early_.receive_on_release(done.record, reply, lease_.is_current(reply.map_version), now)) {
       ++counters_.advances;
     }
     note_release(done, reply.status, now);

@@ -177,7 +177,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {
       wire::as<wire::ReleaseRequest>(flight.record).client_time_ns = now.tai_ns;
-      if (early_.expects_again(flight.record)) flight.record.flags |= wire::kGrantAgain;
+      if (early_.expects_early_grant(flight.record)) flight.record.flags |= wire::kGrantAgain;
       held_.note_release_sent(flight.record, now);
     }
   }

@@ -6,8 +6,8 @@ namespace driftlock {
 // No early grants under quotas: an unused one must not count, and a used one must. Nor under
 // `fence` in a cluster: an owner of an earlier version would not recognize an early grant, and
 // would let it be taken over.
-bool Engine::may_grant_again(std::uint32_t session, const LockKey& name,
-                             const ClockReading& now) const {
+bool Engine::may_grant_on_release(std::uint32_t session, const LockKey& name,
+                                  const ClockReading& now) const {
   const NamespaceOptions& space = ledger_.namespaces.options(name.namespace_id);
   const ClientQuotas& quotas = ledger_.keyring.quotas(ledger_.sessions.at(session).client_id);
   const bool limited = space.locks_max != 0 || space.acquires_per_second_max != 0 ||
@@ -24,19 +24,19 @@ bool Engine::may_grant_again(std::uint32_t session, const LockKey& name,
 // acquire then finds the grant, or it is recalled.
 void Engine::grant_again(std::uint32_t session, const wire::Request& request,
                          std::uint64_t key_hash, const ClockReading& now, wire::Reply& reply) {
-  const GrantsAgain which = grants_again_.load(std::memory_order_relaxed);
+  const GrantsAgain which = early_on_release_.load(std::memory_order_relaxed);
   if (reply.op != wire::Op::kRelease || reply.status != wire::Status::kOk ||
       which == GrantsAgain::kNone ||
-      (which == GrantsAgain::kSticky && !claims_.early.is_sticky(key_hash, session))) {
+      (which == GrantsAgain::kSticky && !claims_.early.expects_next_acquire(key_hash, session))) {
     return;
   }
   const LockKey name = lock_named_by(request);
-  if (!may_grant_again(session, name, now)) return;
+  if (!may_grant_on_release(session, name, now)) return;
   wire::Status why_not = wire::Status::kOk;
   const std::uint32_t lock = ledger_.find_or_create(key_hash, name, kRwPermits, why_not);
   if (lock == kNil) return;
   const std::uint32_t claim =
-      ledger_.locks.idle(lock) ? claims_.early.make_again(lock, session, now) : kNil;
+      ledger_.locks.idle(lock) ? claims_.early.make_on_release(lock, session, now) : kNil;
   if (claim == kNil) return ledger_.forget_if_idle(lock, key_hash);
   const auto granted = claims_.holds.answer_for(claim, key_hash);
   reply.token = granted.token;

@@ -1,4 +1,4 @@
-// StickyLocks: which locks one session takes again and again, so that a release is answered with an
+// ReleaseRuns: which locks one session takes again and again, so that a release is answered with an
 // early grant. Owned by one lcore; only releases that ask for one come here.
 //
 // A lock is granted early after a run of releases by one session. A grant that comes back unused
@@ -15,9 +15,9 @@
 
 namespace driftlock {
 
-class StickyLocks {
+class ReleaseRuns {
  public:
-  StickyLocks(std::uint32_t locks, std::uint32_t sessions_max, std::pmr::memory_resource* memory)
+  ReleaseRuns(std::uint32_t locks, std::uint32_t sessions_max, std::pmr::memory_resource* memory)
       : runs_(std::bit_ceil(locks), memory), debts_(sessions_max, memory) {}
 
   void begin_session(std::uint32_t session) { debts_[session] = 0; }
