@@ -25,7 +25,8 @@ Status read_number(const char* name, T& number) {
   const char* const end = text.data() + text.size();
   const auto read = std::from_chars(text.data(), end, number);
   if (read.ec == std::errc() && read.ptr == end) return done();
-  return Error{std::string(name) + ": \"" + std::string(text) + "\" is no whole number in range"};
+  return Error{std::string(name) + ": \"" + std::string(text) +
+               "\" is not a whole number in range"};
 }
 
 }  // namespace

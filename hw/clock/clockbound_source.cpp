@@ -99,7 +99,7 @@ Result<ClockBound> parse_clockbound(Bytes segment) {
   const bool possible = bound.as_of_ns >= 0 && bound.void_after_ns >= 0 && bound.bound_ns >= 0 &&
                         bound.bound_ns < 3600 * kSecond && bound.max_drift_ppb < 1'000'000'000;
   if (!possible || (bound.layout == 3 && !(bound.period_s > 1e-12 && bound.period_s < 1e-3))) {
-    return Error{"has values that cannot be"};
+    return Error{"has impossible values"};
   }
   return bound;
 }

@@ -120,7 +120,7 @@ Result<ClockSample> VmclockSource::sample() {
   const Result<Vmclock> clock = read_vmclock(options_.device);
   if (!clock.ok()) return clock.error();
   if (!clock->has_time) {
-    return Error{options_.device + " tells of disruptions alone, and no time: use another source"};
+    return Error{options_.device + " reports only disruptions, and no time: use another source"};
   }
 #if defined(__x86_64__)
   const bool counts_our_ticks = clock->counter == kTsc;

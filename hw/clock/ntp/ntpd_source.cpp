@@ -136,7 +136,7 @@ Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now, double
   const double error_s = state.root_delay_s / 2 + state.root_dispersion_s +
                          std::fabs(state.offset_s) + age_s * drift_ppb * 1e-9;
   if (!(error_s >= 0.0 && error_s < kHopeless_s)) {
-    return Error{"ntpd admits to an error of more than 16 s"};
+    return Error{"ntpd states an error of more than 16 s"};
   }
   return static_cast<Nanoseconds>(std::ceil(error_s * 1e9));
 }

@@ -162,7 +162,7 @@ Status PmcClient::find_profile(Nanoseconds deadline_ns) {
   }
   profile_ = heard_profile(deadline_ns);
   if (profile_) return done();
-  return Error{"ptp4l at " + server_path_ + " does not answer, in no PTP domain asked so far"};
+  return Error{"ptp4l at " + server_path_ + " does not answer in any PTP domain tried so far"};
 }
 
 // Every port answers, and the relevant one may be the last.

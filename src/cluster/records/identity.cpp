@@ -21,7 +21,7 @@ Result<Identity> decode_identity(std::string_view bytes) {
   Identity identity;
   identity.home = reader.get<std::uint64_t>();
   identity.start = reader.get<std::uint64_t>();
-  if (!known || !reader.complete()) return Error{"this is no identity of a driftlock node"};
+  if (!known || !reader.complete()) return Error{"this is not the identity of a driftlock node"};
   return identity;
 }
 

@@ -42,7 +42,7 @@ std::string describe_wait(const json& wait) {
 }
 
 std::string describe_deadlock(const json& cycle) {
-  std::string lines = "\nDEADLOCK, nobody in it will get further:";
+  std::string lines = "\nDEADLOCK, these clients wait for each other:";
   for (const json& edge : cycle) {
     lines += "\n  session " + text(edge, "session_id") + " waits for session " +
              text(edge, "waits_for") + " on " + text(edge, "namespace") + ":" + shown(edge, "key") +
@@ -156,8 +156,8 @@ int holders_command(const Settings& settings, const Report& report) {
   for (const json& cycle : member(answer.value(), "deadlocks")) lines += describe_deadlock(cycle);
   if (text(answer.value(), "truncated") == "true") {
     lines +=
-        "\n... there are more: --limit shows more, --skip goes on from there, and a name, "
-        "--prefix or --client finds some";
+        "\n... there are more: --limit shows more, --skip shows later ones, and a name, "
+        "--prefix or --client filters them";
   }
   report.result(answer.value(), lines);
   return kExitOk;

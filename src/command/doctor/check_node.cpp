@@ -71,9 +71,9 @@ Findings check_node(const Site& site) {
                         Level::kNote,
                         "whoever may lock on this machine may also operate the node",
                         "one group has both the local key and the admin socket",
-                        {"usermod -aG driftlock-lock USER   # for each who locks",
+                        {"usermod -aG driftlock-lock USER   # for each user who locks",
                          std::string("chgrp driftlock-lock ") + kLocalKeyFile,
-                         "gpasswd -d USER driftlock   # for each who is no operator"}});
+                         "gpasswd -d USER driftlock   # for each non-operator"}});
   }
   return findings;
 }

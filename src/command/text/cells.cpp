@@ -148,7 +148,7 @@ Result<char> find_decimal_mark(const Row& cells, char separator) {
   if (points + commas > 0 || twofold.empty()) return commas > points ? ',' : '.';
   // If points group thousands, semicolons separate cells.
   if (twofold.find('.') != std::string_view::npos && separator != ';') return '.';
-  return Error{"the mark in \"" + std::string(twofold) + "\" may part decimals or thousands"};
+  return Error{"the mark in \"" + std::string(twofold) + "\" may separate decimals or thousands"};
 }
 
 }  // namespace driftlock::table

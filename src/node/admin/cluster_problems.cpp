@@ -21,7 +21,7 @@ std::string problem_of(const ClusterReport::NodeLine& node, const ClusterReport&
     return who + " has another key in its cluster.key_file";
   if (node.answers) return "";
   return who + " does not answer at UDP " + address_text(node.record.peer_endpoint()) +
-         ": any pause of etcd's stops this node";
+         ": any pause of etcd stops this node";
 }
 
 std::vector<ClusterProblem> present_problems(const ClusterReport& report, const ClockReading& now) {

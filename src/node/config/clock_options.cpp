@@ -9,9 +9,10 @@ std::vector<OptionRow> clock_source_rows() {
        Choice{DRIFTLOCK_FIELD(std::string, clock.source),
               "system",
               {"system", "chrony", "phc", "clockbound", "vmclock", "simulated"}},
-       "`system`: the kernel's clock; the program that keeps it is found out and asked for its "
-       "errors, and what it does not state is assumed. `chrony`: the same clock, with the errors "
-       "that chronyd's tracking report admits. `phc`: a PTP hardware clock, kept by ptp4l, the "
+       "`system`: the kernel's clock; the node detects the daemon that keeps it, asks it for its "
+       "errors, and assumes those that it does not state. `chrony`: the same clock, with the "
+       "errors "
+       "that chronyd's tracking report states. `phc`: a PTP hardware clock, kept by ptp4l, the "
        "hypervisor or itself. `clockbound`: what Amazon's ClockBound daemon publishes. `vmclock`: "
        "the "
        "clock that a hypervisor shows in memory. `simulated`: a clock that means nothing outside "
@@ -21,15 +22,16 @@ std::vector<OptionRow> clock_source_rows() {
        DRIFTLOCK_TEXT(clock.phc_device, "/dev/ptp0", "an absolute path", is_absolute_path),
        "phc: the device."},
       {"clock.phc_max_error_ns", DRIFTLOCK_NUMBER(clock.phc_max_error_ns, -1, -1, 1'000 * kMillion),
-       "phc: how far the device may be from TAI where neither ptp4l nor the device says so; beside "
-       "their word it is added. -1: not known; then the kernel's clock is the judge."},
+       "phc: how far the device may be from TAI if neither ptp4l nor the device states an error; "
+       "otherwise it is added to theirs. -1: unknown; the device is then judged by the kernel's "
+       "clock."},
       {"clock.phc_timescale",
        Choice{DRIFTLOCK_FIELD(std::string, clock.phc_timescale), "auto", {"auto", "tai", "utc"}},
-       "phc: what the device shows. `auto`: found out by the kernel's clock, where that is "
-       "synchronized, else by what the grandmaster says of its time."},
+       "phc: the device's timescale. `auto`: detected from the kernel's clock if that is "
+       "synchronized, else from the grandmaster's flags."},
       {"clock.phc_to_tai_ns",
        DRIFTLOCK_NUMBER(clock.phc_to_tai_ns, 0, -1'000'000 * kMillion, 1'000'000 * kMillion),
-       "phc: added to the device's time to get TAI, where it shows neither TAI nor UTC; 0: "
+       "phc: added to the device's time to get TAI, if it shows neither TAI nor UTC; 0: "
        "`clock.phc_timescale` counts."},
       {"clock.phc_readings", DRIFTLOCK_NUMBER(clock.phc_readings, 5, 1, 25),
        "phc: readings for each sample, of which the tightest counts; 1 for a device that limits "
@@ -73,7 +75,7 @@ std::vector<OptionRow> clock_bound_rows() {
        "The error to assume of a reference that states none: a grandmaster of unknown accuracy, a "
        "reference clock of chronyd's, the copy that phc2sys makes of a PTP clock."},
       {"clock.tai_offset_s", DRIFTLOCK_NUMBER(clock.tai_offset_s, 37, 0, 1000),
-       "TAI - UTC, for a clock that shows UTC and was never told."},
+       "TAI - UTC, for a clock that shows UTC and has no offset set."},
   };
 }
 
@@ -88,15 +90,14 @@ std::vector<OptionRow> time_service_rows() {
       {"clock.ptp4l_free_running", DRIFTLOCK_FLAG(clock.ptp4l_free_running, false),
        "That ptp4l only measures (its own free_running): the offset that it reports is taken off."},
       {"clock.ptp4l_domain", DRIFTLOCK_NUMBER(clock.ptp4l_domain, -1, -1, 255),
-       "That ptp4l's domainNumber; -1: found out."},
+       "That ptp4l's domainNumber; -1: detected."},
       {"clock.ptp4l_transport_specific",
        DRIFTLOCK_NUMBER(clock.ptp4l_transport_specific, -1, -1, 15),
-       "That ptp4l's transportSpecific, 1 under IEEE 802.1AS; -1: found out."},
+       "That ptp4l's transportSpecific, 1 under IEEE 802.1AS; -1: detected."},
       {"clock.ptp4l_hop_error_ns",
        DRIFTLOCK_NUMBER(clock.ptp4l_hop_error_ns, 1000, 0, 1'000 * kMillion),
        "Least error to assume of each clock between the grandmaster and this machine's master. "
-       "Where "
-       "this machine measures a worse one, that counts for the others as well."},
+       "If this machine measures a larger error, that is assumed for the others too."},
       {"clock.clockbound_segment",
        DRIFTLOCK_TEXT(clock.clockbound_segment, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
@@ -107,7 +108,7 @@ std::vector<OptionRow> time_service_rows() {
                       is_absolute_path_or_empty),
        "The hypervisor's page. Whatever the source is, a disruption that it marks (a live "
        "migration) "
-       "makes the node find its time anew. Where there is none, nothing is missed; empty: not "
+       "makes the node synchronize again. A missing device is ignored; empty: not "
        "read."},
   };
 }
@@ -131,7 +132,8 @@ std::vector<OptionRow> clock_output_rows() {
        "File to which every sample and decision of the clock is appended, across restarts, for "
        "`driftlock clock report` and `replay`; empty: none."},
       {"clock.recording_max_mb", DRIFTLOCK_NUMBER(clock.recording_max_mb, 1000, 4, 100'000),
-       "Room for that recording. At half of it the file is renamed FILE.1, in place of an older "
+       "Size limit of that recording. At half of it the file is renamed FILE.1, in place of an "
+       "older "
        "one."},
   };
 }

@@ -56,36 +56,36 @@ std::vector<OptionRow> port_tuning_rows() {
        "at the price of latency; 0: poll without pause, as a node with a processor to spare "
        "should."},
       {"port.idle_after_us", DRIFTLOCK_NUMBER(port.idle_after_us, 0, 0, kMillion),
-       "socket, and dpdk with idle_sleep_us: poll without pause until nothing has come for so "
-       "long. A busy node then has the latency of one that never sleeps."},
+       "socket, and dpdk with idle_sleep_us: poll without pause until nothing has arrived for this "
+       "time. A busy node then has the latency of one that never sleeps."},
       {"port.poll_while_busy", DRIFTLOCK_FLAG(port.poll_while_busy, true),
        "socket: poll for up to 100 us after an answer, as long as five of six requests come within "
-       "that time. Other programs get the processor first. Not done where the node starts under a "
+       "that time. Other programs get the processor first. Not done if the node starts under a "
        "CPU quota."},
       {"port.interrupts", DRIFTLOCK_FLAG(port.interrupts, true),
-       "dpdk, with idle_sleep_us: let the NIC wake the node when something comes, where its driver "
-       "can; the log tells where it cannot."},
+       "dpdk, with idle_sleep_us: let the NIC wake the node when a packet arrives. The log says so "
+       "if the driver cannot."},
       {"port.buffers", DRIFTLOCK_NUMBER(port.buffers, 4096, 512, kMillion),
        "Packet buffers of each lcore, 2 KiB each."},
       {"port.ring_size", DRIFTLOCK_NUMBER(port.ring_size, 1024, 64, 32768),
        "dpdk: descriptors in each direction, as far as the driver allows."},
       {"port.huge_pages", DRIFTLOCK_FLAG(port.huge_pages, true),
-       "dpdk: use huge pages where enough are free."},
+       "dpdk: use huge pages if enough are free."},
       {"port.memory_mib", DRIFTLOCK_NUMBER(port.memory_mib, 64, 16, 65536),
        "dpdk: memory for packet buffers and the driver, at least. It grows with lcores and receive "
        "queues."},
       {"port.stamps",
        Choice{DRIFTLOCK_FIELD(std::string, port.stamps), "auto", {"auto", "phc", "counter", "off"}},
-       "The NIC's receive stamps. `auto`: used where a check at start finds them fit, else "
+       "The NIC's receive stamps. `auto`: used if a check at start finds them fit, else "
        "the processor's counter at the burst. `phc`: they are `port.stamps_phc`'s nanoseconds; "
-       "`counter`: they are an even counter of any unit; the node does not start where that is not "
-       "so. `off`: not used. A socket takes them unless this is `off`, and else the kernel's. See "
+       "`counter`: they are an even counter of any unit; the node does not start if they are not. "
+       "`off`: not used. A socket takes them unless this is `off`, and else the kernel's. See "
        "docs/nics.md."},
       {"port.stamps_phc",
        DRIFTLOCK_TEXT(port.stamps_phc, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
        "dpdk: the PTP hardware clock of that NIC, as `ethtool -T` names it; empty: "
-       "`clock.phc_device` where `clock.source` is `phc`, else none."},
+       "`clock.phc_device` if `clock.source` is `phc`, else none."},
       {"port.stamp_bits", DRIFTLOCK_NUMBER(port.stamp_bits, 64, 32, 64),
        "dpdk, stamps `phc`: how many bits of the nanoseconds a stamp has; 32 wraps every 4.3 s."},
   };

@@ -104,7 +104,7 @@ class ShardThread {
 
   void bind() const {
     if (cpu_ < 0 || bind_to_cpu(cpu_)) return;
-    log_line(LogLevel::kWarning, "port.cpu cannot be had; running unbound",
+    log_line(LogLevel::kWarning, "port.cpu is not available; running unbound",
              {{"cpu", std::to_string(cpu_)}});
   }
 

@@ -206,9 +206,9 @@ Status convert_to_phase(ClockRecord& record, const SeriesOptions& options) {
   if (unit.of != Unit::Of::kPhase) integrate(record, nominal_hz);
   for (const Reading& reading : record.readings) {
     if (std::fabs(reading.value) < kLargest_ns && std::fabs(reading.time_s) < kLargest_ns) continue;
-    return Error{
-        formatted("a phase of %g s at the time %g s is no clock's: check --column and --unit",
-                  reading.value * 1e-9, reading.time_s)};
+    return Error{formatted(
+        "a phase of %g s at the time %g s is implausible for a clock: check --column and --unit",
+        reading.value * 1e-9, reading.time_s)};
   }
   return done();
 }

@@ -103,7 +103,7 @@ Result<ClockRecords> read_timelab(table::TextFile& file) {
       if (in_phase) records.emplace_back(blank).name = formatted("channel %zu", records.size() + 1);
     } else if (in_phase) {
       if (words.size() != 1 || (!number && !table::is_missing(words[0]))) {
-        return Error{formatted("line %zu is no phase value of TimeLab's", file.line_number())};
+        return Error{formatted("line %zu is not a TimeLab phase value", file.line_number())};
       }
       records.back().readings.push_back({.value = number.value_or(kMissing)});
     }
