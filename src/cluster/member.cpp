@@ -122,6 +122,7 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   open.begun_earliest_ns = now.tai.earliest;
   open.begun_latest_ns = now.tai.latest;
   open.revision = revisions_.newest;
+  unanswered_since_ns_ = std::min(unanswered_since_ns_, now.tai.latest);
   const std::string identity = keys_.identity(self_.id);
   open.known = {{keys_.map(), revisions_.map},
                 {keys_.node(self_.id), revisions_.self},
@@ -176,6 +177,7 @@ void Member::answered(const CoordinatorAnswer& answer) {
     return;
   }
   notes_.answered();
+  unanswered_since_ns_ = kNever;
   if (now.state != ClockState::kLost) {
     if (was_away(now)) quorum_.begin_round();
     answered_at_ns_ = now.tai.earliest;

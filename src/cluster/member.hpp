@@ -212,6 +212,7 @@ class Member {
   void absorb_identity(const CoordinatorAnswer& answer);
 
   // member_peers.cpp: promises
+  [[nodiscard]] bool is_stuck(const ClockReading& now) const;
   void ask_peers(const ClockReading& now);
   void ask_voters(const ClockReading& now);
   [[nodiscard]] PeerMessage news_to(NodeId node) const;
@@ -242,7 +243,8 @@ class Member {
   std::uint64_t last_id_ = 0;  // of requests and hand-overs
   PendingRequests open_;
   Nanoseconds round_trip_ns_ = 0;
-  Nanoseconds answered_at_ns_ = kLongAgo;  // `earliest`
+  Nanoseconds answered_at_ns_ = kLongAgo;     // `earliest`
+  Nanoseconds unanswered_since_ns_ = kNever;  // `latest` of the first request after that answer
   std::deque<CoordinatorRequest> requests_;
   std::deque<PeerMessage> messages_;
   Notes notes_;

@@ -6,12 +6,21 @@
 
 namespace driftlock::cluster {
 
+// True if slots stand still until the coordinator answers this node, and the answer is overdue.
+// Promises would keep the peers from taking those slots over until the clients' leases had ended.
+bool Member::is_stuck(const ClockReading& now) const {
+  const bool needs_answer = moving() != nullptr || newest_version() != map_.version;
+  const Nanoseconds patience_ns = options_.quiet_ns() + round_trip_ns_;
+  return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns);
+}
+
 // A node that asks for no promise still tells its map, epochs and horizon: the coordinator may have
 // forgotten them.
 void Member::ask_peers(const ClockReading& now) {
   due_.question_ns = now.tai.middle() + options_.renew_ns;
   const bool may_count = lease_.is_in_force(now) || newest_version() == map_.version;
-  const OwnershipLease::Question question = lease_.ask(may_serve() && may_count, now);
+  const OwnershipLease::Question question =
+      lease_.ask(may_serve() && may_count && !is_stuck(now), now);
   for (const auto& [id, peer] : peers_) {
     messages_.push_back({.op = phase_ == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
                          .from = self_.id,

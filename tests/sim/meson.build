@@ -11,7 +11,7 @@ test('sim_cluster', driftlock_sim, args: ['--nodes', '5', '--seeds', '60', '--fa
   suite: 'sim', timeout: 900)
 test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', '--faults', 'all', '-j', '2'],
   suite: 'sim', timeout: 900)
-test('sim_availability', driftlock_sim, args: ['--nodes', '3', '--seeds', '132', '--survive', '-j', '2'],
+test('sim_availability', driftlock_sim, args: ['--nodes', '3', '--seeds', '154', '--survive', '-j', '2'],
   suite: 'sim', timeout: 900)
 test('sim_many_moves', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],

@@ -81,6 +81,8 @@ CLUSTER_MUTATIONS = [
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
         (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
+    ("stuck-node-stays", "promises keep a node in service whose slots wait for an answer of the coordinator", [
+        ("src/cluster/member_peers.cpp", "return needs_answer && ", "return !MUTANT && needs_answer && ")]),
     ("gap-without-majority", "a node skips epochs without having heard a majority", [
         ("src/cluster/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
@@ -165,6 +167,7 @@ SEARCHES = {
     "release-crosses-reclaim": "--nodes 2 --faults move,reorder --often 20",
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
     "slow-store-ends-leases": "--nodes 3 --survive",
+    "stuck-node-stays": "--nodes 3 --survive",
     "mute-node-stays": "--nodes 3 --survive",
     "stalled-disk-stays": "--nodes 3 --survive",
 }

@@ -24,6 +24,7 @@ class Script {
     return random_.spread(least * kMillisecond, most * kMillisecond);
   }
   void wait(Nanoseconds span_ns) { at_ns_ += span_ns; }
+  void choose_node(std::uint32_t nodes) { node_ = static_cast<int>(random_.below(nodes)); }
   void at_one(FaultKind kind, Nanoseconds span_ns) { add(kind, span_ns, node_, 0); }
   void at_all(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
     add(kind, span_ns, kAll, size);
@@ -50,12 +51,13 @@ constexpr std::array kOfOneNode{
     FaultKind::kNodeCrash, FaultKind::kNodeFreeze, FaultKind::kNodeRestart, FaultKind::kNodeCut,
     FaultKind::kNodeMute,  FaultKind::kPartition,  FaultKind::kDiskStall,   FaultKind::kStoreCut,
     FaultKind::kPeerCut,   FaultKind::kDrain,      FaultKind::kCrossing};
+constexpr std::array kMovingSlots{FaultKind::kDrain, FaultKind::kDiskStall, FaultKind::kCrossing};
 
 }  // namespace
 
 std::vector<Fault> plan_survived_faults(const SimOptions& options) {
   Script script(options);
-  switch (options.seed % 6) {
+  switch (options.seed % 7) {
     case 0:  // a slow coordinator, and one node pauses
       script.at_all(FaultKind::kStoreSlow, kLongNs, script.ms(100, 2400));
       script.wait(script.ms(100, 4000));
@@ -73,8 +75,15 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
     case 3:  // the host of all nodes pauses
       script.at_all(FaultKind::kNodeFreeze, script.ms(100, 2000));
       break;
+    case 4:  // slots move from or to a node that is cut off from the coordinator
+      script.at_one(options.seed % 2 == 0 ? FaultKind::kStoreCut : FaultKind::kStoreOneWay,
+                    kLongNs);
+      script.wait(script.ms(1, 3000));
+      if (options.nodes > 2) script.choose_node(options.nodes);
+      script.at_one(kMovingSlots[options.seed / 7 % kMovingSlots.size()], kLongNs);
+      break;
     default:
-      script.at_one(kOfOneNode[options.seed / 6 % kOfOneNode.size()], kLongNs);
+      script.at_one(kOfOneNode[options.seed / 7 % kOfOneNode.size()], kLongNs);
   }
   return script.faults();
 }
