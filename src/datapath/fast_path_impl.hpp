@@ -360,6 +360,8 @@ void FastPath<P, C, O>::reject(std::size_t index) {
                                                 ? wire::Status::kBadVersion
                                                 : wire::Status::kNoSession);
   header.epoch = engine_.options().epoch;
+  if (pending.reject == wire::Reject::kBadVersion)
+    header.residence_ns = engine_.options().service_tag;
   wire::store(datagram.payload, header);
   datagram.length = wire::kErrorBytes;
   counters_.errors_sent.add();

@@ -57,8 +57,9 @@ struct EngineOptions {
   bool clustered = false;
   // It keeps a roster for the other nodes, and goes by theirs. Needs horizon_only_rises.
   bool has_standby = false;
-  AuditRing* audit = nullptr;  // null: nobody asks
-  bool audit_grants = false;   // of every lock, and not only of those that are lost
+  std::uint32_t service_tag = 0;  // tells former peers which cluster this node is in
+  AuditRing* audit = nullptr;     // null: nobody asks
+  bool audit_grants = false;      // of every lock, and not only of those that are lost
 };
 
 }  // namespace driftlock

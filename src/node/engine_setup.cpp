@@ -3,6 +3,7 @@
 
 #include "src/node/config/namespace_rules.hpp"
 #include "src/node/node.hpp"
+#include "src/node/state/former_peers.hpp"
 #include "src/node/threads/clock_sources.hpp"
 
 namespace driftlock {
@@ -31,6 +32,7 @@ EngineOptions Node::engine_options() const {
   engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
   const LeaseHorizon& before = life_->leases_before();
   engine.horizon_only_rises = !cluster_keys_.empty();
+  engine.service_tag = service_tag(options_);
   engine.has_standby = engine.horizon_only_rises && options_.cluster.standby;
   engine.ready_after_tai_ns = engine.horizon_only_rises ? before.last() : before.of_all();
   engine.slots_ready_after.assign(before.longer().begin(), before.longer().end());

@@ -3,8 +3,10 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
+#include <future>
 
 #include "hw/os/socket_address.hpp"
 #include "src/node/state/state_file.hpp"
@@ -15,48 +17,73 @@ namespace {
 constexpr const char* kPeersFile = "peers";
 constexpr const char* kVotersFile = "voters";
 
-// Every node answers a header of a version that it does not speak.
-bool is_a_node_at(const SocketAddress& address) {
+// Every node answers a header of a version that it does not speak, and names its service. Nothing
+// if no node answers; 0 from a release that names none.
+std::optional<std::uint32_t> service_at(const SocketAddress& address) {
   constexpr int kTries = 3;
   constexpr int kPatienceMs = 50;
   const Descriptor socket = udp_socket(address.family());
-  if (connect(socket.get(), address.data(), address.size()) != 0) return false;
+  if (connect(socket.get(), address.data(), address.size()) != 0) return std::nullopt;
   for (int i = 0; i < kTries; ++i) {
     wire::Header header{.version = 0};
     send(socket.get(), &header, sizeof(header), 0);
     pollfd waiting{socket.get(), POLLIN, 0};
     poll(&waiting, 1, kPatienceMs);
-    if (recv(socket.get(), &header, sizeof(header), 0) > 0) return header.magic == wire::kMagic;
+    if (recv(socket.get(), &header, sizeof(header), 0) > 0 && header.magic == wire::kMagic)
+      return std::uint32_t{header.residence_ns};
   }
-  return false;
+  return std::nullopt;
+}
+
+std::string cluster_of(const Options& options) {
+  return options.cluster.coordinator == "etcd" ? options.cluster.name : "";
+}
+
+// FNV-1a, with the lowest bit set.
+std::uint32_t service_named(const std::string& cluster) {
+  std::uint32_t hash = 0x811c9dc5;
+  for (const char each : cluster) hash = (hash ^ static_cast<std::uint8_t>(each)) * 0x01000193;
+  return hash | 1;
 }
 
 }  // namespace
 
-FormerPeers::FormerPeers(const Options& options)
-    : directory_(options.node.state_directory),
-      cluster_(options.cluster.coordinator == "etcd" ? options.cluster.name : "") {}
+std::uint32_t service_tag(const Options& options) {
+  return service_named(cluster_of(options));
+}
 
-Status FormerPeers::check() const {
+FormerPeers::FormerPeers(const Options& options)
+    : directory_(options.node.state_directory), cluster_(cluster_of(options)) {}
+
+Status FormerPeers::check() {
   const std::string path = directory_ + "/" + kPeersFile;
   std::ifstream file(path);
   std::string former;
-  if (!std::getline(file, former) || former == cluster_) return done();
-  std::optional<SocketAddress> living;
+  if (!std::getline(file, former)) return done();
+  std::vector<std::pair<SocketAddress, std::future<std::optional<std::uint32_t>>>> asked;
   std::uint16_t port = 0;
-  for (std::string host; !living && file >> host >> port;) {
+  for (std::string host; file >> host >> port;) {
     const std::optional<SocketAddress> address = SocketAddress::parse(host);
-    if (address && is_a_node_at(address->with_port(port))) living = address->with_port(port);
+    if (!address) continue;
+    peers_.emplace(host, port);
+    const SocketAddress peer = address->with_port(port);
+    asked.emplace_back(peer, std::async(std::launch::async, service_at, peer));
   }
-  if (!living) {
-    std::remove((directory_ + "/" + kVotersFile).c_str());
-    std::remove(path.c_str());
-    return done();
+  const auto rival = std::ranges::find_if(asked, [&](auto& each) {
+    const std::optional<std::uint32_t> service = each.second.get();
+    if (!service) return false;
+    return cluster_.empty() ||
+           (*service == 0 ? former != cluster_ : *service != service_named(cluster_));
+  });
+  if (rival != asked.end()) {
+    return Error{"the node at " + rival->first.text() + " was in the cluster " + former +
+                 " with this one and still runs, but cluster.coordinator or cluster.name now keeps "
+                 "the two apart: both would grant the same locks. Correct those options, or stop "
+                 "that node. If they are meant to be two services, remove " +
+                 path};
   }
-  return Error{"this node belongs to the cluster " + former + ", whose node at " + living->text() +
-               " still runs: both would grant the same locks. See cluster.coordinator and "
-               "cluster.name, or stop that node. If they are to be two services, remove " +
-               path};
+  if (former != cluster_) std::remove((directory_ + "/" + kVotersFile).c_str());
+  return done();
 }
 
 cluster::Voters FormerPeers::voters() const {
@@ -84,12 +111,14 @@ void FormerPeers::record_voters(const cluster::Voters& voters) {
 void FormerPeers::record(const ClusterReport& report) {
   if (report.self != 0) record_voters(report.voters);  // 0: the cluster thread has not reported yet
   if (report.map.version == 0) return;
-  std::string text = cluster_ + "\n";
+  // A stopped node has no record. Its address is kept for as long as it has a vote.
+  if (report.voters.size() < report.nodes.size()) peers_.clear();
   for (const ClusterReport::NodeLine& node : report.nodes) {
-    if (node.record.id == report.self || node.slots == 0) continue;
-    text += host_text(node.record.client_endpoint()) + " " + std::to_string(node.record.udp_port) +
-            "\n";
+    if (node.record.id == report.self || node.record.udp_port == 0) continue;
+    peers_.emplace(host_text(node.record.client_endpoint()), node.record.udp_port);
   }
+  std::string text = cluster_ + "\n";
+  for (const auto& [host, port] : peers_) text += host + " " + std::to_string(port) + "\n";
   if (text != recorded_ && replace_file(directory_, kPeersFile, text, 0600).ok()) recorded_ = text;
 }
 

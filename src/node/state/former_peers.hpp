@@ -1,21 +1,25 @@
-// The other owners of slots, as a node's state directory remembers them. A node that starts alone,
-// or in another cluster, while one of them serves would grant the same locks a second time: a lost
-// [cluster] section is enough. The directory also keeps the voters of cluster::EpochQuorum. Owned
-// by the main thread.
+// The other nodes of the cluster, as a node's state directory remembers them. If one of them runs
+// alone or in another cluster, or this node does, both would grant the same locks: a lost [cluster]
+// section is enough. So the one that starts second refuses. The directory also keeps the voters of
+// cluster::EpochQuorum. Owned by the main thread.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 
+// Equal for the nodes of one cluster, and never 0.
+[[nodiscard]] std::uint32_t service_tag(const Options& options);
+
 class FormerPeers {
  public:
   explicit FormerPeers(const Options& options);
 
-  // An Error where this start leaves a cluster of which a node answers.
-  [[nodiscard]] Status check() const;
+  // An Error if a former peer answers and is not in this node's cluster.
+  [[nodiscard]] Status check();
   // As last recorded for this cluster.
   [[nodiscard]] cluster::Voters voters() const;
   void record(const ClusterReport& report);
@@ -24,7 +28,8 @@ class FormerPeers {
   void record_voters(const cluster::Voters& voters);
 
   std::string directory_;
-  std::string cluster_;  // empty: alone
+  std::string cluster_;                                    // empty: alone
+  std::set<std::pair<std::string, std::uint16_t>> peers_;  // host and port for clients
   std::string recorded_;
   std::string recorded_voters_;
 };

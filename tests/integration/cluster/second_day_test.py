@@ -91,6 +91,20 @@ def case_one_to_three_and_back(service):
             service.settled()
         service.restart(cluster__coordinator="standalone")
         until("it is ready", lambda: service.ask(1, "status")["ready"])
+    for number in (2, 3):
+        assert "still runs" in run([sys.argv[1], "--config", service.configure(number)], check=False)
+
+
+def case_former_peer_starts_first(service):
+    service.start_etcd()
+    service.three_nodes()
+    for number in (3, 2):
+        service.stop(number)
+        service.settled()
+    service.restart(cluster__coordinator="standalone")
+    service.stop(1)
+    service.start(3)
+    assert "still runs" in run([sys.argv[1], "--config", service.configure(1)], check=False)
 
 
 def case_leaving_a_cluster_that_runs(service):
