@@ -59,8 +59,9 @@ struct EngineOptions {
   bool clustered = false;
   // The engine keeps a roster for the other nodes and uses theirs. Requires horizon_only_rises.
   bool has_standby = false;
-  AuditRing* audit = nullptr;  // null: no audit log
-  bool audit_grants = false;   // audit every grant, in addition to lost locks
+  std::uint32_t service_tag = 0;  // tells former peers which cluster this node is in
+  AuditRing* audit = nullptr;     // null: no audit log
+  bool audit_grants = false;      // audit every grant, in addition to lost locks
 };
 
 }  // namespace driftlock
