@@ -41,7 +41,7 @@ void NearForecasts::score(double now_s, double offset_ns) {
     if (back + 1 >= size_) return;  // the first reading has no slope
     const Issued& issued = ring_[(newest_ + kRing - back) % kRing];
     const double elapsed_s = now_s - issued.time_s;
-    // After a silence the forecast belongs to another distance.
+    // Skip a forecast that a gap in the readings has made too old for this distance.
     if (elapsed_s > 1.5 * interval_s_ * static_cast<double>(samples(d))) continue;
     Score& score = scores_[d];
     const ForecastMean& foreseen = issued.filters[d];

@@ -56,7 +56,7 @@ class AdaptiveLiveness {
   float heat_ = 0.0F;              // recent lateness, in periods
   float mean_heat_ = 0.0F;
   float heat_variance_ = 0.0F;
-  float covariance_ = 0.0F;  // of the heat and the next lateness
+  float covariance_ = 0.0F;  // of heat_ and the next lateness
   // Mean phase error of the ends of long gaps, in periods; starts at chance level.
   float off_beat_ = 0.25F;
   std::uint32_t gaps_ = 0;

@@ -137,7 +137,7 @@ class SessionTable {
                ? index
                : kNil;
   }
-  // Where find() would look, so that a burst's sessions are fetched side by side.
+  // Prefetches the record that find() reads, so that the sessions of a burst load in parallel.
   void prefetch(std::uint64_t id) const {
     const std::uint32_t index = index_of(id);
     if (index >= sessions_.size()) return;
