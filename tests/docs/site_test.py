@@ -56,6 +56,8 @@ def check(site):
 
 def main():
     top = pathlib.Path(sys.argv[1]).resolve()
+    if subprocess.run([sys.executable, top / "tests/docs/metrics_page.py", "--check"], check=False).returncode != 0:
+        return 1
     if shutil.which("mkdocs") is None:
         print("skipped: no mkdocs here (Debian package mkdocs)")
         return SKIP
