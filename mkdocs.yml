@@ -21,7 +21,6 @@ nav:
   - Concepts:
       - Leases, tokens and clocks: concepts.md
       - Prediction: prediction.md
-      - Glossary: glossary.md
   - Guides:
       - Clients: clients.md
       - Python client: tools/python/README.md
@@ -32,17 +31,25 @@ nav:
       - Security in short: SECURITY.md
       - Security: security.md
   - Reference:
+      - Glossary: glossary.md
       - Configuration: configuration.md
+      - Metrics: metrics.md
+      - Admin socket: admin.md
+      - Failures in a cluster: failures.md
       - Clock tools: clock-tools.md
       - Protocol: protocol.md
       - Compatibility: compatibility.md
       - Releases: releases.md
       - Performance: performance.md
       - Measurements of clusters: cluster-measurements.md
+      - Measurements of clocks: clock-measurements.md
+      - Measurements of prediction: prediction-measurements.md
+      - Other measurements: other-measurements.md
   - Internals:
       - Architecture: architecture.md
       - Who owns a slot: ownership.md
       - Timekeeping: timekeeping.md
+      - Security design: security-design.md
       - The simulator: simulator.md
       - Decisions: decisions.md
       - Contributing: CONTRIBUTING.md
