@@ -8,10 +8,17 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
+from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
+MARKED = re.compile(r"(<!-- measured: ([\w-]+) -->).*?(<!-- end -->)", re.S)
+HEADLINE = "driftlock, kernel socket", "redis", "etcd"
+MINIMAL_CLIENTS = *HEADLINE, "driftlock, memif", "driftlock, AF_XDP", "memcached"
+RATE = "pairs of acquire and release a second"
+Lines = list[dict[str, Any]]
 
 
 def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[object]]]:
@@ -26,13 +33,15 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
         "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3,
                    "--json", out / "peers.json"]],
         "engine": [[program("in_memory")]],
-        "ports": [over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports],
+        "ports": [over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports]
+        + [over("over_port", "rings --slices 60 --standby --outstanding 32")],
         "encryption": [over("over_port", f"{port} --slices 60 --encrypted") for port in ports],
-        "overload": [over("overload", "rings --load 3 --seconds 4")],
+        "overload": [over("overload", f"{port} --load 3 --seconds 4") for port in ("rings", "socket")],
         "hot-lock": [over("hot_lock", "rings --waiters 100000")],
         "load": [[*over("open_loop", "rings --seconds 0.2"), "--json", out / "load.json"],
                  [HERE / "plot_open_loop.py", out / "load.json", out / "load.svg"]],
         "lcores": [[program("hop")]],
+        "clock": [[program("clock_read")]],
         "memory": [[program("capacity")]],
     }
 
@@ -51,47 +60,101 @@ def plots(name: str, out: pathlib.Path) -> str:
         return ""
     uses = {use: each for line in json.loads((out / "peers.json").read_text())
             for use, each in line["programs"].items()}
-    alone = {use: each for use, each in uses.items() if not re.search("threads|pipelined|begun|under way", use)}
+    alone = {use: each for use, each in uses.items() if is_one_at_a_time(use)}
     return (bars("One acquire, microseconds", {use: each["acquire_p50_us"] for use, each in alone.items()})
             + bars("Thousand pairs a second", {use: each["pairs_per_second"] / 1e3 for use, each in uses.items()}))
 
 
-def section(name: str, commands: list[list[object]], out: pathlib.Path) -> tuple[str, bool]:
-    """Its HTML, and whether all of it ran."""
-    text, fine = "", True
+def section(name: str, commands: list[list[object]], out: pathlib.Path) -> tuple[str, str | None]:
+    """Returns its HTML, and its commands with their standard output, or None if one failed."""
+    text, results, fine = "", "", True
     for command in commands:
         words = [str(word) for word in command]
-        done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-        text += f"$ {shlex.join(words)}\n{done.stdout}\n"
+        done = subprocess.run(words, capture_output=True, text=True, check=False)
+        result = f"$ {shlex.join(words)}\n{done.stdout}\n"
+        results += result
+        text += result + done.stderr
         fine = fine and done.returncode == 0
     print(text, flush=True)
     shown = plots(name, out) if fine else "<p><strong>This part failed.</strong>"
-    return f'<h2>{name}</h2>{shown}<pre style="overflow:auto">{html.escape(text)}</pre>', fine
+    return f'<h2>{name}</h2>{shown}<pre style="overflow:auto">{html.escape(text)}</pre>', results if fine else None
+
+
+def table(heads: list[str], rows: list[list[str]]) -> str:
+    return "\n".join(f"| {' | '.join(row)} |" for row in [heads, ["---"] * len(heads), *rows])
+
+
+def services(lines: Lines, names: tuple[str, ...]) -> str:
+    def row(line: dict[str, Any]) -> list[str]:
+        version = re.match(r"[\d.]+", line["configuration"])
+        return [line["service"] + (f" {version[0]}" if version else ""),
+                *(f"{line['one_at_a_time'][key]:,.1f} us" for key in ("acquire_p50_us", "acquire_p99_us")),
+                f"{line['saturated']['pairs_per_second']:,.0f}"]
+
+    return table(["service", "acquire, p50", "acquire, p99", RATE],
+                 [row(line) for line in lines if line["service"] in names])
+
+
+def is_one_at_a_time(use: str) -> bool:
+    return not re.search("threads|pipelined|begun|under way", use)
+
+
+def programs(lines: Lines) -> str:
+    return table(["client", "acquire, p50", RATE, "client's processor time for a pair"], [
+        [use, f"{each['acquire_p50_us']:,.1f} us" if is_one_at_a_time(use) else "", f"{each['pairs_per_second']:,.0f}",
+         f"{each['processor_us_per_pair']:,.1f} us" if each["processor_us_per_pair"] else ""]
+        for line in lines for use, each in line["programs"].items()])
+
+
+def write_docs(build: pathlib.Path, out: pathlib.Path, machine: str, outputs: dict[str, str]) -> None:
+    """Fills the pages' `measured` blocks. A failed part loses its old figures, so that no page mixes two runs."""
+    top = HERE.parents[1]
+    blocks = {"machine": f"Machine: {machine}."}
+    for name, text in outputs.items():
+        for folder, shown in (out, ""), (build, "build/"), (top, ""):
+            text = text.replace(f"{folder}/", shown)
+        blocks[name] = "\n".join(["```text", *(line.rstrip() for line in text.strip().splitlines()), "```"])
+    if "peers" in outputs:
+        lines = json.loads((out / "peers.json").read_text())
+        blocks |= {"peers": services(lines, MINIMAL_CLIENTS), "programs": programs(lines),
+                   "headline": f"{services(lines, HEADLINE)}\n\n{blocks['machine']}"}
+    if "load" in outputs:
+        shutil.copyfile(out / "load.svg", top / "docs/images/load-rings.svg")
+        blocks["load"] = "![Latency against offered load](images/load-rings.svg)\n\n" + blocks["load"]
+    for page in top / "docs/performance.md", top / "README.md":
+        page.write_text(MARKED.sub(lambda old: f"{old[1]}\n\n{blocks.get(old[2], 'Not measured.')}\n\n{old[3]}",
+                                   page.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build")
     parser.add_argument("--output", type=pathlib.Path, help="a folder [BUILD/report]")
-    parser.add_argument("--only", nargs="+", choices=list(benchmarks(HERE, HERE)))
+    scope = parser.add_mutually_exclusive_group()
+    scope.add_argument("--only", nargs="+", choices=list(benchmarks(HERE, HERE)))
+    scope.add_argument("--docs", action="store_true", help="also replace the figures in the manual and the README")
     options = parser.parse_args()
     build = options.build.resolve()
-    if not (build / "tools/bench/bench_pairs").exists():
-        parser.error(f"{build} has no benchmarks: `sudo ./tools/test --suite bench` builds them")
+    chosen = options.only or list(benchmarks(build, build))
+    for word in (word for name in chosen for command in benchmarks(build, build)[name] for word in command):
+        if isinstance(word, pathlib.Path) and not word.suffix and not word.exists():
+            parser.error(f"{word} is missing: run `sudo ./tools/test --suite bench && sudo ninja -C build`")
     if os.geteuid() != 0:
         parser.error("the benchmarks make network namespaces: run this as root")
     out = (options.output or build / "report").resolve()
     out.mkdir(parents=True, exist_ok=True)
-    sections = [section(name, commands, out) for name, commands in benchmarks(build, out).items()
-                if name in (options.only or [name])]
+    sections = {name: section(name, benchmarks(build, out)[name], out) for name in chosen}
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     machine = f"{os.cpu_count()} processors, {model[1] if model else os.uname().machine}, Linux {os.uname().release}"
     (out / "index.html").write_text(
         '<!doctype html><meta charset="utf-8"><title>driftlock benchmarks</title>'
         '<body style="font-family:sans-serif;max-width:60em;margin:auto"><h1>driftlock benchmarks</h1>'
-        f"<p>{html.escape(machine)}" + "".join(text for text, _ in sections), encoding="utf-8")
+        f"<p>{html.escape(machine)}" + "".join(text for text, _ in sections.values()), encoding="utf-8")
     print(out / "index.html")
-    return 0 if all(fine for _, fine in sections) else 1
+    outputs = {name: output for name, (_, output) in sections.items() if output is not None}
+    if options.docs:
+        write_docs(build, out, machine, outputs)
+    return 0 if len(outputs) == len(sections) else 1
 
 
 if __name__ == "__main__":
