@@ -10,6 +10,7 @@
 namespace driftlock {
 namespace {
 
+constexpr double kHopeless_s = 16.0;  // NTP's own limit
 constexpr std::uint8_t kVersion = 6;
 constexpr std::uint8_t kRequest = 1;
 constexpr std::uint8_t kReply = 2;
@@ -126,11 +127,12 @@ std::optional<std::uint32_t> parse_chrony_count(Bytes reply, std::uint32_t seque
 }
 
 std::optional<ChronyUpstream> parse_chrony_upstream(Bytes reply, std::uint32_t sequence) {
-  // address 20, poll 2, stratum 2, state 2, mode 2, flags 2, reachability 2, since the sample 4
+  // address 20, poll 2, stratum 2, state 2, mode 2, flags 2, reachability 2, since the sample 4,
+  // original offset 4, adjusted offset 4, error 4
   constexpr std::size_t kAddressBytes = 20;
   constexpr std::uint16_t kSelected = 0;
   constexpr std::uint16_t kCombined = 4;
-  if (!answers(reply, kReportAt + kAddressBytes + 16, kCommandUpstream, kReplyUpstream, sequence)) {
+  if (!answers(reply, kReportAt + kAddressBytes + 28, kCommandUpstream, kReplyUpstream, sequence)) {
     return std::nullopt;
   }
   const std::size_t at = kReportAt + kAddressBytes;
@@ -142,6 +144,8 @@ std::optional<ChronyUpstream> parse_chrony_upstream(Bytes reply, std::uint32_t s
   upstream.selected = state == kSelected || state == kCombined;
   upstream.poll_log2_s = static_cast<std::int16_t>(u16(reply, at));
   upstream.since_sample_s = u32(reply, at + 12);
+  upstream.measured_error_s =
+      std::fabs(chrony_float(reply, at + 20)) + std::fabs(chrony_float(reply, at + 24));
   return upstream;
 }
 
@@ -177,11 +181,22 @@ Result<Nanoseconds> judge_chrony(const ChronyTracking& tracking) {
   }
   const double error_s =
       std::fabs(tracking.correction_s) + tracking.root_dispersion_s + tracking.root_delay_s / 2;
-  constexpr double kHopeless_s = 16.0;  // NTP's own limit
   if (!(error_s >= 0.0 && error_s < kHopeless_s)) {
     return Error{"chronyd admits to an error of more than 16 s"};
   }
   return static_cast<Nanoseconds>(std::ceil(error_s * 1e9));
+}
+
+Nanoseconds measured_chrony_error(const ChronyTracking& tracking,
+                                  std::span<const ChronyUpstream> upstreams) {
+  std::optional<double> least_s;
+  for (const ChronyUpstream& each : upstreams) {
+    if (!each.selected || each.measured_error_s == 0.0) continue;
+    const double drifted_s = std::fabs(tracking.skew_ppm) * 1e-6 * (each.since_sample_s + 1.0);
+    least_s = std::min(least_s.value_or(kHopeless_s),
+                       std::fabs(tracking.correction_s) + each.measured_error_s + drifted_s);
+  }
+  return static_cast<Nanoseconds>(std::ceil(least_s.value_or(0.0) * 1e9));
 }
 
 ChronySilence judge_chrony_silence(std::span<const ChronyUpstream> upstreams) {

@@ -36,6 +36,8 @@ struct ChronyUpstream {
   int poll_log2_s = 0;               // how often it is asked
   std::uint32_t since_sample_s = 0;  // since it was last heard; largest value: never
   const char* role = "";
+  // Its last measurement: the offset from the corrected clock, plus the root distance.
+  double measured_error_s = 0.0;
 };
 
 // A request is as long as the longest reply to it, so that nobody gains by a false address.
@@ -61,6 +63,11 @@ using ChronyRequest = std::array<std::uint8_t, kChronyTrackingBytes>;
 // Hard error of the system clock under chronyd: |correction| + root dispersion + root delay / 2
 // (chronyc's manual, "tracking"). An Error, with the reason, where chronyd follows nobody.
 [[nodiscard]] Result<Nanoseconds> judge_chrony(const ChronyTracking& tracking);
+
+// The hard error by the sources' last measurements; 0 without any. It may be the larger one:
+// chronyd steers by a regression over all measurements, but states the root delay of the best.
+[[nodiscard]] Nanoseconds measured_chrony_error(const ChronyTracking& tracking,
+                                                std::span<const ChronyUpstream> upstreams);
 
 // chronyd goes on as if synchronized when its sources fall silent. How long the next word from any
 // that it goes by is overdue, and whether that is more than lost packets explain.

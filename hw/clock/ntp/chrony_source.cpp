@@ -1,5 +1,6 @@
 #include "hw/clock/ntp/chrony_source.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <ctime>
 
@@ -17,6 +18,7 @@ Status ChronySource::listen() {
   if (listened_at_ns_ == 0 || now_ns - listened_at_ns_ >= kSecond) {
     const auto upstreams = client_.upstreams(options_.timeout_ns);
     if (!upstreams.ok()) return upstreams.error();
+    measurements_ = upstreams.value();
     silence_ = judge_chrony_silence(upstreams.value());
     upstreams_ = client_.statistics(upstreams.value(), options_.timeout_ns);
     listened_at_ns_ = now_ns;
@@ -39,6 +41,7 @@ Result<ClockSample> ChronySource::sample() {
   const Result<ChronyTracking> told = client_.tracking(options_.timeout_ns);
   answered_ = told.ok();
   if (!told.ok()) return told.error();
+  if (told->last_offset_s != tracking_.last_offset_s) listened_at_ns_ = 0;  // a new measurement
   tracking_ = told.value();
   const Result<Nanoseconds> error = judge_chrony(tracking_);
   if (!error.ok()) {
@@ -54,7 +57,7 @@ Result<ClockSample> ChronySource::sample() {
   const double aged_ns = 1e-3 * static_cast<double>(monotonic_ns() - asked_at_ns);
   const double drifted_ns = aged_ns + silence_.overdue_s * options_.worst_case_drift_ppb;
   sample->max_error_ns =
-      error.value() + reference_ns_ +
+      std::max(error.value(), measured_chrony_error(tracking_, measurements_)) + reference_ns_ +
       steps_.update(read_boot_time(), tracking_.last_offset_s, tracking_.correction_s) +
       static_cast<Nanoseconds>(std::ceil(drifted_ns));
   sample->estimated_error_ns = static_cast<Nanoseconds>(tracking_.rms_offset_s * 1e9);

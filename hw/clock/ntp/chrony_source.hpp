@@ -45,6 +45,7 @@ class ChronySource final : public ClockSource {
   ChronyClient client_;
   ChronyTracking tracking_;
   std::vector<ClockUpstream> upstreams_;
+  std::vector<ChronyUpstream> measurements_;
   ChronySilence silence_;
   ForeignSteps steps_{8};           // its regression drops the measurements of before one by one
   Nanoseconds listened_at_ns_ = 0;  // by CLOCK_MONOTONIC; 0 = never

@@ -28,6 +28,21 @@ std::vector<std::uint8_t> reply(std::uint32_t sequence) {
   return bytes;
 }
 
+TEST(ChronyMeasurements, BoundAClockThatARegressionHasLedAstray) {
+  const ChronyTracking tracking{.reference_id = 1,
+                                .leap_status = 0,
+                                .correction_s = -1e-4,
+                                .skew_ppm = 10.0,
+                                .root_delay_s = 4e-4};
+  const std::array upstreams{
+      ChronyUpstream{.selected = true, .since_sample_s = 9, .measured_error_s = 1e-3},
+      ChronyUpstream{.selected = true, .measured_error_s = 5e-3},
+      ChronyUpstream{.selected = false, .measured_error_s = 1e-6}};
+  EXPECT_EQ(judge_chrony(tracking).value() / kMicrosecond, 300);
+  EXPECT_EQ(measured_chrony_error(tracking, upstreams) / kMicrosecond, 1200);
+  EXPECT_EQ(measured_chrony_error(tracking, {}), 0);
+}
+
 TEST(ChronyMessage, ReadsTheTrackingReport) {
   const auto told = parse_chrony_tracking(reply(77), 77);
   ASSERT_TRUE(told);
