@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/simulator/piped_core.hpp"
+
 namespace driftlock::sim {
 namespace {
 
@@ -30,11 +32,7 @@ SimClient::SimClient(Events& events, Network& network, Oracle& oracle, check::Hi
 std::string SimClient::describe() const {
   if (core_ == nullptr) return "down";
   std::string text = core_->is_open() ? "open" : "not open";
-  if (!core_->idle()) {
-    text += ", busy with " + std::to_string(core_->sessions()) + " sessions, " +
-            std::to_string(core_->locks_held()) + " locks, " +
-            std::to_string(core_->locks_moving()) + " of them moving,";
-  }
+  if (!core_->idle()) text += ", busy,";
   for (const Task& task : tasks_) {
     text += task.doing == Doing::kThinking     ? " thinking"
             : task.doing == Doing::kAcquiring  ? " acquiring"
@@ -52,9 +50,13 @@ void SimClient::trace(const std::string& line) const {
 void SimClient::start() {
   ++life_;
   trace("starts");
-  core_ = std::make_unique<client::ClusterCore>(
-      plan_.session, SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}},
-      plan_.servers);
+  const SecretKey seed{{random_.next(), random_.next(), random_.next(), random_.next()}};
+  if (plan_.core.empty()) {
+    core_ = std::make_unique<LibraryCore>(plan_.session, seed, plan_.servers);
+  } else {
+    core_ = std::make_unique<PipedCore>(events_, plan_.core, plan_.session,
+                                        static_cast<std::uint32_t>(random_.next()), plan_.servers);
+  }
   tasks_.assign(plan_.tasks, Task{});
   wake_ns_ = kNever;
   core_->open(read());
@@ -138,9 +140,7 @@ void SimClient::receive(Packet packet) {
     if (socket_.size() < kSocketMax) socket_.push_back(std::move(packet));
     return;
   }
-  const std::uint64_t accepted = core_->counters().received;
-  core_->receive(node_endpoint(packet.node), packet.bytes, read());
-  if (packet.tampered && core_->counters().received != accepted) {
+  if (core_->receive(node_endpoint(packet.node), packet.bytes, read()) && packet.tampered) {
     events_.violate("forgery", "a client took a datagram that the node did not sign");
   }
   pump();

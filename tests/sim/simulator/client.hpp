@@ -1,4 +1,4 @@
-// SimClient: a program on a machine of its own: the client library's ClusterCore, and a few tasks
+// SimClient: a program on a machine of its own: a client's core, and a few tasks
 // that take locks, alone or in groups, hold them for a while, convert some and give them back. It
 // dies and comes back, is stopped and goes on; its clocks are its own. One thread.
 //
@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "src/client/routing/cluster_core.hpp"
 #include "tests/sim/history/history.hpp"
+#include "tests/sim/simulator/client_core.hpp"
 #include "tests/sim/simulator/clocks.hpp"
 #include "tests/sim/simulator/network.hpp"
 #include "tests/sim/simulator/oracle.hpp"
@@ -20,6 +20,7 @@ struct ClientPlan {
   std::uint32_t index = 0;
   client::SessionOptions session;
   std::vector<Endpoint> servers{node_endpoint(0)};
+  std::string core;  // the command of a PipedCore; empty: the library's core
   bool synchronized = false;
   Nanoseconds half_width_ns = kMillisecond;  // of a synchronized clock
   Nanoseconds think_ns = 30 * kMillisecond;  // mean between two operations of a task
@@ -57,6 +58,8 @@ class SimClient {
   void close();
   void forget();  // what it still believes is written down, and over
   [[nodiscard]] bool settled() const;
+  // True if no task holds the token, and the core has nothing left to do.
+  [[nodiscard]] bool has_forgotten(std::uint64_t token) const;
   [[nodiscard]] bool probed() const { return probed_; }
   [[nodiscard]] bool closed() const { return core_ == nullptr || core_->is_closed(); }
   [[nodiscard]] std::uint64_t sessions_lost() const { return sessions_lost_; }
@@ -116,7 +119,7 @@ class SimClient {
   ClientPlan plan_;
   Random random_;
   RateClock counter_;
-  std::unique_ptr<client::ClusterCore> core_;
+  std::unique_ptr<ClientCore> core_;
   std::uint64_t life_ = 0;
   std::vector<Task> tasks_;
   std::vector<Packet> socket_;  // arrived while it was stopped

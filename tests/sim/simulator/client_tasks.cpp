@@ -91,7 +91,8 @@ Operation SimClient::choose() {
   } else if (random_.chance(0.4)) {
     operation.mode = wire::Mode::kShared;
   }
-  if (operation.name.namespace_id == kFenceNamespace) operation.take_over = random_.chance(0.2);
+  if (operation.name.namespace_id == kFenceNamespace)
+    operation.take_over = random_.chance(0.2) && plan_.core.empty();
   if (oracle_.keys() > 1 && random_.chance(plan_.groups)) {
     operation = choose_group(static_cast<std::uint32_t>(2 + random_.below(5)));
   }
@@ -404,6 +405,13 @@ bool SimClient::settled() const {
   if (core_ == nullptr || !core_->is_open() || !core_->idle()) return false;
   return std::all_of(tasks_.begin(), tasks_.end(),
                      [](const Task& task) { return task.doing == Doing::kThinking; });
+}
+
+bool SimClient::has_forgotten(std::uint64_t token) const {
+  const auto may_hold = [token](const Task& task) {
+    return std::ranges::find(task.holds, token, &Hold::token) != task.holds.end();
+  };
+  return core_ != nullptr && core_->idle() && std::ranges::none_of(tasks_, may_hold);
 }
 
 void SimClient::probe() {

@@ -83,6 +83,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.clients != 0) line += " --clients " + std::to_string(options.clients);
   if (options.nodes != 1) line += " --nodes " + std::to_string(options.nodes);
   if (options.keys != 0) line += " --keys " + std::to_string(options.keys);
+  if (!options.core.empty()) line += " --core '" + options.core + "'";
   if (options.survive) line += " --survive";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
@@ -263,6 +264,7 @@ int main(int argc, char** argv) {
   app.add_flag("--minimize", arguments.minimize, "reduce a failing seed's faults");
   app.add_flag("--survive", options.survive,
                "default settings and one incident that a cluster survives: no lock may be lost");
+  app.add_option("--core", options.core, "a command that runs the core of every second client");
   app.add_flag("--trace", options.trace, "print what happens");
   app.add_flag("--advances", options.advances,
                "grant free locks in advance, to whoever takes that, wantonly");

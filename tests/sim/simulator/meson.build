@@ -14,6 +14,7 @@ sim_sources = files(
   'network.cpp',
   'node.cpp',
   'oracle.cpp',
+  'piped_core.cpp',
   'predictor.cpp',
   'runner.cpp',
   'survived_faults.cpp',

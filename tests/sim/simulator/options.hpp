@@ -101,6 +101,7 @@ struct SimOptions {
   PredictionMode predict = PredictionMode::kOff;
   // Of the seed's faults, only those at these places are injected.
   std::optional<std::vector<std::uint32_t>> kept;
+  std::string core;     // a command that runs the core of every second client; see piped_core.hpp
   std::string history;  // file for the recorded operations; empty: none
 
   // One cluster in four waits for all earlier leases after a failure.

@@ -165,6 +165,7 @@ void World::make_clients() {
   for (std::uint32_t i = 0; i < client_count_; ++i) {
     ClientPlan plan;
     plan.index = i;
+    if (i % 2 == 1) plan.core = options_.core;
     plan.session.client_id = i + 1;
     plan.session.client_key = client_key(i + 1);
     plan.session.slots = static_cast<std::uint8_t>(3 + random_.below(3));
@@ -207,7 +208,11 @@ void World::make_clients() {
 }
 
 void World::publish_clock() {
-  for (Place& place : nodes_) place.node->publish_clock();
+  for (Place& place : nodes_) {
+    place.node->publish_clock();
+    if (const Engine* engine = std::as_const(*place.node).engine())
+      place.strays.check(*engine, clients_, events_);
+  }
   events_.after(kClockPublishedNs, [this] { publish_clock(); });
 }
 

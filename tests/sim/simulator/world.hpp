@@ -8,6 +8,7 @@
 #include "tests/sim/simulator/client.hpp"
 #include "tests/sim/simulator/cluster.hpp"
 #include "tests/sim/simulator/node.hpp"
+#include "tests/sim/simulator/stray_holds.hpp"
 
 namespace driftlock::sim {
 
@@ -22,6 +23,7 @@ class World {
     std::uint32_t index = 0;
     std::unique_ptr<Monitor> monitor;
     std::unique_ptr<SimNode> node;
+    StrayHolds strays{};
     int suspects = 0;
     int holdovers = 0;
     int losts = 0;
