@@ -7,13 +7,14 @@ namespace {
 
 constexpr double kNearMemory = 4096.0;  // readings
 constexpr double kNearEvidence = 64.0;  // readings before a line may be used
-// Of the filters' squares: below it a line is better. Over a longer way luck does more.
+// A line wins if its squared errors are below this share of the filters'. Longer distances need a
+// wider margin against chance.
 constexpr std::array<double, NearForecasts::kDistances> kClearly{0.97, 0.9, 0.8, 0.7, 0.7};
 constexpr double kNearBoundSquared = 20.25;  // of the statistical bound, in sigmas
 
-// What an error to come may be, squared, by the largest seen. Where that is far beyond what Gauss
-// would have, errors come in bursts, and the next one may be twice as large.
-// Over a longer way than those were seen on it grows, at worst as fast as the way.
+// Estimates the next squared error from the largest so far. If that is far beyond a Gaussian's,
+// errors come in bursts and the next may be twice as large. Beyond the scored distance the error
+// grows at most linearly.
 double least_of(double largest, double mean, double further) {
   constexpr double kBurst = 30.0;
   const double another = largest > kBurst * mean ? 4.0 * further * further : 1.5;
@@ -40,7 +41,7 @@ void NearForecasts::score(double now_s, double offset_ns) {
     if (back + 1 >= size_) return;  // the first reading has no slope
     const Issued& issued = ring_[(newest_ + kRing - back) % kRing];
     const double elapsed_s = now_s - issued.time_s;
-    // After a silence the forecast belongs to another distance.
+    // Skip a forecast that a gap in the readings has made too old for this distance.
     if (elapsed_s > 1.5 * interval_s_ * static_cast<double>(samples(d))) continue;
     Score& score = scores_[d];
     const ForecastMean& foreseen = issued.filters[d];

@@ -50,7 +50,7 @@ std::string value_of(std::string_view text, std::string_view name) {
 }
 
 // ntpd uses the best of its last eight samples, so eight polls may pass without an update, and more
-// where some are lost. At long intervals it prefers young samples.
+// if some are lost. At long intervals it prefers young samples.
 std::int32_t silent_after_s(int poll_exponent) {
   constexpr std::int32_t kPolls = 16;
   return std::clamp(kPolls << std::clamp(poll_exponent, 0, NtpdState::kLongestPoll), 64, 4096);
@@ -136,7 +136,7 @@ Result<Nanoseconds> judge_ntpd(const NtpdState& state, std::uint32_t now, double
   const double error_s = state.root_delay_s / 2 + state.root_dispersion_s +
                          std::fabs(state.offset_s) + age_s * drift_ppb * 1e-9;
   if (!(error_s >= 0.0 && error_s < kHopeless_s)) {
-    return Error{"ntpd admits to an error of more than 16 s"};
+    return Error{"ntpd states an error of more than 16 s"};
   }
   return static_cast<Nanoseconds>(std::ceil(error_s * 1e9));
 }

@@ -15,7 +15,7 @@ Findings ask_node(const std::string& socket) {
   cli::Settings settings;
   settings.admin = socket;
   settings.timeout_ns = 3 * kSecond;
-  // Its lcores answer the second.
+  // The second question is answered by the lcores.
   const cli::AdminAnswer status = cli::ask_admin(settings, {{"command", "status"}});
   if (!status.ok() || !cli::ask_admin(settings, {{"command", "holders"}, {"limit", 1}}).ok()) {
     return {{kNode,
@@ -71,9 +71,9 @@ Findings check_node(const Site& site) {
                         Level::kNote,
                         "whoever may lock on this machine may also operate the node",
                         "one group has both the local key and the admin socket",
-                        {"usermod -aG driftlock-lock USER   # for each who locks",
+                        {"usermod -aG driftlock-lock USER   # for each user who locks",
                          std::string("chgrp driftlock-lock ") + kLocalKeyFile,
-                         "gpasswd -d USER driftlock   # for each who is no operator"}});
+                         "gpasswd -d USER driftlock   # for each non-operator"}});
   }
   return findings;
 }

@@ -1,10 +1,10 @@
-// StickyLocks: which locks one session takes again and again, so that a release is answered with an
+// ReleaseRuns: which locks one session takes again and again, so that a release is answered with an
 // early grant. Owned by one lcore; only releases that ask for one come here.
 //
 // A lock is granted early after a run of releases by one session. A grant that comes back unused
-// costs what 16 used ones earn. Where the run has not earned that, the next one must be four times
-// as long; and a session in debt needs long runs at all its locks. So where locks go round, grants
-// stop after a few mistakes. A hash collision evicts the entry.
+// costs what 16 used ones earn. If the run has not earned that, the next one must be four times as
+// long; and a session in debt needs long runs at all its locks. So if locks rotate among clients,
+// grants stop after a few mistakes. A hash collision evicts the entry.
 #pragma once
 
 #include <algorithm>
@@ -15,9 +15,9 @@
 
 namespace driftlock {
 
-class StickyLocks {
+class ReleaseRuns {
  public:
-  StickyLocks(std::uint32_t locks, std::uint32_t sessions_max, std::pmr::memory_resource* memory)
+  ReleaseRuns(std::uint32_t locks, std::uint32_t sessions_max, std::pmr::memory_resource* memory)
       : runs_(std::bit_ceil(locks), memory), debts_(sessions_max, memory) {}
 
   void begin_session(std::uint32_t session) { debts_[session] = 0; }
@@ -31,7 +31,7 @@ class StickyLocks {
     if (run.session != session) run.length = 0;
     run.session = session;
     if (run.length < 2 * kNeededMax) ++run.length;
-    if (run.length == 2 * kNeededMax) run.needed = kNeededMin;  // its mistakes are long ago
+    if (run.length == 2 * kNeededMax) run.needed = kNeededMin;  // forgive old mistakes
     return run.length >=
            (debts_[session] > kDebtBorne ? std::max(run.needed, kNeededInDebt) : run.needed);
   }
