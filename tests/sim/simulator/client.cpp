@@ -14,6 +14,23 @@ using client::EventKind;
 // In a row, a microsecond after each other; rounding of clocks makes one or two.
 constexpr std::uint32_t kWakesInVainMax = 1000;
 
+// Each record's operation, request slot, sequence and token, and an answer's status and map.
+std::string records_in(std::span<const std::uint8_t> datagram, bool answers) {
+  std::string text;
+  for (std::size_t i = 0; wire::datagram_bytes(i + 1) <= datagram.size(); ++i) {
+    const auto reply = wire::load<wire::Reply>(wire::record(datagram.data(), i));
+    if (reply.op == wire::Op::kMore) continue;
+    text += std::string(" [") + wire::to_string(reply.op) + " " + std::to_string(reply.slot) + "." +
+            std::to_string(reply.sequence) + " ";
+    text += answers ? std::to_string(reply.token) + " " + wire::to_string(reply.status) + " map " +
+                          std::to_string(reply.map_version)
+                    : std::to_string(wire::token_of(
+                          wire::load<wire::Request>(wire::record(datagram.data(), i))));
+    text += "]";
+  }
+  return text;
+}
+
 }  // namespace
 
 SimClient::SimClient(Events& events, Network& network, Oracle& oracle, check::History& history,
@@ -140,6 +157,8 @@ void SimClient::receive(Packet packet) {
     if (socket_.size() < kSocketMax) socket_.push_back(std::move(packet));
     return;
   }
+  if (events_.tracing() && !packet.tampered)
+    trace("<- node " + std::to_string(packet.node + 1) + records_in(packet.bytes, true));
   if (core_->receive(node_endpoint(packet.node), packet.bytes, read()) && packet.tampered) {
     events_.violate("forgery", "a client took a datagram that the node did not sign");
   }
@@ -173,6 +192,9 @@ void SimClient::pump() {
     std::array<std::uint8_t, wire::kDatagramBytesMax> out;
     Endpoint to;
     while (const std::size_t bytes = core_->next_datagram(read(), out, to)) {
+      if (events_.tracing())
+        trace("-> node " + std::to_string(node_at(to) + 1) +
+              records_in({out.data(), bytes}, false));
       network_.send({plan_.index,
                      node_at(to),
                      static_cast<std::uint16_t>(1000 + life_),
