@@ -80,8 +80,8 @@ void LockOperations::give_back_granted(std::uint32_t session, const RequestSlot&
   }
 }
 
-// Whether the request's grant is being handed over. The next owner would keep it despite a cancel
-// here.
+// Whether the request's grant is being handed over, or has been and is not dropped yet. The next
+// owner would keep it despite a cancel here.
 bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted) const {
   if (!ledger_.options.clustered) return false;
   const auto gives = [this, &granted](std::uint64_t token) {
@@ -96,7 +96,7 @@ bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted
   for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(session).claims); i != kNil;
        i = locks.next_of_session(i)) {
     const bool moving =
-        authority_.ownership.duty_of_lock(locks.lock_of(i)).state == DutyState::kMoving;
+        authority_.ownership.duty_of_lock(locks.lock_of(i)).state != DutyState::kServed;
     if (moving && gives(locks.claim(i).token)) return true;
   }
   return false;

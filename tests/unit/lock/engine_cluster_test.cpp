@@ -213,6 +213,17 @@ TEST_F(ClusterEngine, TheRestOfAGroupIsGivenBackByACancel) {
   EXPECT_EQ(send_group(client, request, {"x", "y"}).reply.status, Status::kCancelled);
 }
 
+TEST_F(ClusterEngine, ACancelWaitsUntilAGrantThatHasMovedIsDropped) {
+  Client client = open();
+  const Request request = acquire_request(client, "x");
+  const std::uint64_t token = send(client, request).token;
+  duty("x").state = DutyState::kForeign;
+  EXPECT_EQ(cancel(client, 0, request.sequence, 1).status, Status::kMoving);
+  drop();
+  EXPECT_EQ(cancel(client, 0, request.sequence, 1).status, Status::kNotHeld);
+  EXPECT_EQ(std::uint64_t{send(client, request).ticket}, token);
+}
+
 TEST_F(ClusterEngine, ACancelledGroupNamesTheTokensThatHaveMoved) {
   Client client = open();
   const Request request = group_request(client, 2, 0, 0);
