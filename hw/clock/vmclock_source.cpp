@@ -55,9 +55,10 @@ void read_time(Bytes page, std::uint64_t flags, Vmclock& clock) {
 }  // namespace
 
 Result<Vmclock> parse_vmclock(Bytes page) {
-  constexpr std::uint64_t kMagic = 0x4B4C4356;  // "VCLK"
+  constexpr std::uint64_t kVmclockMagic = 0x4B4C4356;  // "VCLK"
   constexpr std::uint8_t kTai = 1;
-  if (page.size() < kLeastBytes || number(page, 0, 4) != kMagic) return Error{"is no vmclock"};
+  if (page.size() < kLeastBytes || number(page, 0, 4) != kVmclockMagic)
+    return Error{"is no vmclock"};
   if (number(page, 8, 2) != 1) {
     return Error{"is a vmclock of version " + std::to_string(number(page, 8, 2)) + ", not 1"};
   }

@@ -3,7 +3,7 @@
 
 The checks are in .clang-tidy. Folders named after BUILD (hw, src/node) replace the pure rooms; --new
 takes every file that old_files.txt does not name, without the static analyzer, which takes three
-quarters of the time, and those of one unity file as one; --new-deep takes each alone, with it.
+quarters of the time, and those of one family as one; --new-deep takes each alone, with it.
 A file is checked again only when it, the configuration or a header that it includes has changed
 since it passed: what passed is remembered in BUILD. Python 3, standard library only.
 """
@@ -26,6 +26,8 @@ from new_files import list_new
 
 PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client",
         "src/wire", "src/datapath", "src/gossip")
+FAMILIES = ("src/node", "src/command/clock", "src/command", "src/client", "src/api", "src/lock", "src", "hw", "bpf",
+            "tests/sim", "tests/unit")
 SKIPPED = 77
 
 
@@ -54,9 +56,13 @@ def flags_of(command):
     return words[next(i for i, word in enumerate(words) if word.startswith("-")):]
 
 
-def groups_of(commands):
-    """The files that one command compiles."""
-    return [[path for path in commands if commands[path] == each] for each in dict.fromkeys(commands.values())]
+def groups_of(paths, key):
+    return [[path for path in paths if key(path) == each] for each in dict.fromkeys(map(key, paths))]
+
+
+def family_of(path, top):
+    """Most of clang-tidy's time goes into headers, so files with the same headers are checked as one."""
+    return next((family for family in FAMILIES if path.is_relative_to(top / family)), path)
 
 
 def run_tidy(tidy, build, path, flags, more):
@@ -69,17 +75,22 @@ def run_tidy(tidy, build, path, flags, more):
     return path, done.returncode, done.stdout, time.monotonic() - started
 
 
-def run_joined(tidy, top, build, paths, flags, more):
-    """What run_tidy says of each. Where they have a finding together, or do not compile so, each is checked alone."""
-    if len(paths) > 1:
-        started = time.monotonic()
-        with tempfile.NamedTemporaryFile(suffix=".cpp", buffering=0) as joined:
-            joined.write(b"".join(path.read_bytes() for path in paths))
-            done = subprocess.run([tidy, f"--config-file={top / '.clang-tidy'}", "--quiet", *more, joined.name, "--",
-                                   *flags, "-Wno-unknown-warning-option"], cwd=build, capture_output=True)
-        if done.returncode == 0:
-            return [(path, 0, "", (time.monotonic() - started) / len(paths)) for path in paths]
-    return [run_tidy(tidy, build, path, flags, more) for path in paths]
+def run_joined(tidy, top, build, commands, more):
+    """What run_tidy says of each. If they have a finding together, or do not compile so, they are checked in parts."""
+    paths, started = list(commands), time.monotonic()
+    flags = [flag for command in dict.fromkeys(commands.values()) for flag in flags_of(command)]
+    if len(paths) == 1:
+        return [run_tidy(tidy, build, paths[0], flags, more)]
+    with tempfile.NamedTemporaryFile(suffix=".cpp", buffering=0) as joined:
+        joined.write(b"".join(path.read_bytes() for path in paths))
+        done = subprocess.run([tidy, f"--config-file={top / '.clang-tidy'}", "--quiet", *more, joined.name, "--",
+                               *flags, "-Wno-unknown-warning-option"], cwd=build, capture_output=True, text=True)
+    if done.returncode == 0:
+        return [(path, 0, "", (time.monotonic() - started) / len(paths)) for path in paths]
+    print(f"{len(paths)} files are checked in parts:", *re.findall(r"error: (.*)", done.stdout)[:3], flush=True)
+    parts = groups_of(paths, commands.get if len(set(commands.values())) > 1 else str)
+    return [each for part in parts
+            for each in run_joined(tidy, top, build, {path: commands[path] for path in part}, more)]
 
 
 def remember(passed, memory):
@@ -105,10 +116,11 @@ def main():
     states = {path: digest([top / ".clang-tidy", *included_by(path, command, build)]) + command
               for path, command in chosen.items()}
     todo = [path for path in chosen if passed.get(str(path)) != states[path]]
-    groups = groups_of({path: chosen[path] for path in todo}) if more else [[path] for path in todo]
+    groups = [{path: chosen[path] for path in group}
+              for group in groups_of(todo, lambda path: family_of(path, top) if more else path)]
     failures = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        checked = pool.map(lambda some: run_joined(tidy, top, build, some, flags_of(chosen[some[0]]), more), groups)
+        checked = pool.map(lambda some: run_joined(tidy, top, build, some, more), groups)
         for path, code, output, seconds in (each for group in checked for each in group):
             print(f"{seconds:6.1f} s  {path.relative_to(top)}", flush=True)
             if code != 0:

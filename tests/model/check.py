@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Checks the models of slot ownership with Spin. usage: check.py [--all] [MODEL...]
+"""Checks the models of slot ownership with Spin. usage: check.py [--variants | --all] [MODEL...]
 
 Each model must hold as it is. Each guard that docs/ownership.md says is needed is left out in turn, and
 Spin must then find how two nodes come to serve one slot, or whatever else it kept from happening.
+--variants: only the larger variants of the usual runs.
 --all: also what takes minutes and gigabytes. Exit status 77 where Spin is not installed.
 Python 3, standard library only.
 """
@@ -33,15 +34,12 @@ class Run(NamedTuple):
 RUNS = [
     Run("leases"),
     Run("leases", "GRACE_A=3 GRACE_B=2"),
-    Run("leases", "GRACE_A=2 GRACE_B=4"),
     Run("leases", "QUIET=2 GRACE_A=2"),
-    Run("leases", "LOST_CLOCKS"),
-    Run("leases", "DEATHS GRACE_A=2"),
+    Run("leases", "LOST_CLOCKS GRACE_A=2 GRACE_B=2"),
+    Run("leases", "DEATHS GRACE_A=2 GRACE_B=2"),
     *(Run("leases", guard, False) for guard in (
         "NO_CARRY_END", "NO_SAME_MAP", "NO_LEAVING_OUT", "NO_RECORD_CONDITION", "NO_MAP_CONDITION",
         "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING", "NO_OPEN_SWAP")),
-    # Not needed while all clocks are exact; docs/ownership.md says why it stays.
-    Run("leases", "NO_WRITTEN"),
     Run("moves"),
     *(Run("moves", guard, False) for guard in ("NO_MEMORY", "NO_CALLING_OFF", "NO_CAP")),
     Run("holders"),
@@ -62,6 +60,13 @@ RUNS = [
     *(Run("unheard", guard, False) for guard in ("NO_GAP", "NO_TERM")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
+]
+VARIANTS = [
+    Run("leases", "GRACE_A=2 GRACE_B=4"),
+    Run("leases", "LOST_CLOCKS"),
+    Run("leases", "DEATHS GRACE_A=2"),
+    # Not needed while all clocks are exact; docs/ownership.md says why it stays.
+    Run("leases", "NO_WRITTEN"),
 ]
 LONG_RUNS = [
     Run("leases", "DEATHS"),
@@ -104,13 +109,14 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("models", nargs="*")
     parser.add_argument("--all", action="store_true")
+    parser.add_argument("--variants", action="store_true")
     arguments = parser.parse_args()
     if shutil.which("spin") is None:
         print("spin is not installed: tools/install brings it")
         return 77
     wrong = 0
-    runs = [run for run in RUNS + (LONG_RUNS if arguments.all else [])
-            if not arguments.models or run.model in arguments.models]
+    chosen = RUNS + VARIANTS + LONG_RUNS if arguments.all else VARIANTS if arguments.variants else RUNS
+    runs = [run for run in chosen if not arguments.models or run.model in arguments.models]
     pool = concurrent.futures.ThreadPoolExecutor(min(os.cpu_count() or 1, JOBS_MAX))
     for run, (verdict, states) in zip(runs, pool.map(check_apart, runs), strict=True):
         expected = "holds" if run.holds else "fails"

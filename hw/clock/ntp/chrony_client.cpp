@@ -15,18 +15,9 @@
 #include <ctime>
 
 #include "hw/os/monotonic_time.hpp"
+#include "hw/os/unix_address.hpp"
 
 namespace driftlock {
-namespace {
-
-bool fill_address(sockaddr_un& address, const std::string& path) {
-  address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof(address.sun_path)) return false;
-  std::copy(path.begin(), path.end(), static_cast<char*>(address.sun_path));
-  return true;
-}
-
-}  // namespace
 
 // Sequence numbers start anywhere, so that an answer to an earlier process is not taken for ours.
 ChronyClient::ChronyClient(ChronyAddress address)

@@ -15,6 +15,7 @@
 #include <ctime>
 
 #include "hw/os/monotonic_time.hpp"
+#include "hw/os/unix_address.hpp"
 
 namespace driftlock {
 namespace {
@@ -27,13 +28,6 @@ std::string client_path() {
   const std::string folder = own != nullptr && *own == '/' ? own : "/var/run";
   return folder.substr(0, folder.find(':')) + "/driftlock-pmc." + std::to_string(getpid()) + "." +
          std::to_string(count++);
-}
-
-bool fill_address(sockaddr_un& address, const std::string& path) {
-  address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof(address.sun_path)) return false;
-  std::copy(path.begin(), path.end(), static_cast<char*>(address.sun_path));
-  return true;
 }
 
 Error failed(const std::string& what, const std::string& path) {

@@ -10,7 +10,7 @@ namespace driftlock {
 namespace {
 
 constexpr std::size_t kBody = sizeof(wire::More::body);
-constexpr std::uint32_t kClaimsScanned = 64;
+constexpr std::uint32_t kClaimantsScanned = 64;
 
 // Writes a byte stream across the bodies of several records.
 class Bodies {
@@ -65,7 +65,7 @@ void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_n
   const LockTable& locks = ledger.locks;
   const std::uint32_t now_us = wrapped_us(now_ns);
   Bodies bodies(more);
-  std::uint32_t budget = kClaimsScanned;
+  std::uint32_t budget = kClaimantsScanned;
   for (std::uint32_t i = locks.first_holder(lock); i != kNil && budget > 0;
        i = locks.next_holder(i)) {
     --budget;
