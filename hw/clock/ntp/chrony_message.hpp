@@ -36,6 +36,8 @@ struct ChronyUpstream {
   int poll_log2_s = 0;               // how often it is asked
   std::uint32_t since_sample_s = 0;  // since it was last heard; largest value: never
   const char* role = "";
+  // Its last measurement: the offset from the corrected clock, plus the root distance.
+  double measured_error_s = 0.0;
 };
 
 // A request is padded to the length of its longest reply, to prevent amplification.
@@ -61,6 +63,11 @@ using ChronyRequest = std::array<std::uint8_t, kChronyTrackingBytes>;
 // Hard error of the system clock under chronyd: |correction| + root dispersion + root delay / 2
 // (chronyc's manual, "tracking"). An Error, with the reason, if chronyd follows nobody.
 [[nodiscard]] Result<Nanoseconds> judge_chrony(const ChronyTracking& tracking);
+
+// The hard error by the sources' last measurements; 0 without any. It may be the larger one:
+// chronyd steers by a regression over all measurements, but states the root delay of the best.
+[[nodiscard]] Nanoseconds measured_chrony_error(const ChronyTracking& tracking,
+                                                std::span<const ChronyUpstream> upstreams);
 
 // chronyd still reports synchronization when its sources fall silent. This tells how long a sample
 // from any selected source is overdue, and whether packet loss can explain that.

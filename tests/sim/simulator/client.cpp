@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/simulator/piped_core.hpp"
+
 namespace driftlock::sim {
 namespace {
 
@@ -11,6 +13,23 @@ using client::EventKind;
 
 // In a row, a microsecond after each other; rounding of clocks makes one or two.
 constexpr std::uint32_t kWakesInVainMax = 1000;
+
+// Each record's operation, request slot, sequence and token, and an answer's status and map.
+std::string records_in(std::span<const std::uint8_t> datagram, bool answers) {
+  std::string text;
+  for (std::size_t i = 0; wire::datagram_bytes(i + 1) <= datagram.size(); ++i) {
+    const auto reply = wire::load<wire::Reply>(wire::record(datagram.data(), i));
+    if (reply.op == wire::Op::kMore) continue;
+    text += std::string(" [") + wire::to_string(reply.op) + " " + std::to_string(reply.slot) + "." +
+            std::to_string(reply.sequence) + " ";
+    text += answers ? std::to_string(reply.token) + " " + wire::to_string(reply.status) + " map " +
+                          std::to_string(reply.map_version)
+                    : std::to_string(wire::token_of(
+                          wire::load<wire::Request>(wire::record(datagram.data(), i))));
+    text += "]";
+  }
+  return text;
+}
 
 }  // namespace
 
@@ -30,11 +49,7 @@ SimClient::SimClient(Events& events, Network& network, Oracle& oracle, check::Hi
 std::string SimClient::describe() const {
   if (core_ == nullptr) return "down";
   std::string text = core_->is_open() ? "open" : "not open";
-  if (!core_->idle()) {
-    text += ", busy with " + std::to_string(core_->sessions()) + " sessions, " +
-            std::to_string(core_->locks_held()) + " locks, " +
-            std::to_string(core_->locks_moving()) + " of them moving,";
-  }
+  if (!core_->idle()) text += ", busy,";
   for (const Task& task : tasks_) {
     text += task.doing == Doing::kThinking     ? " thinking"
             : task.doing == Doing::kAcquiring  ? " acquiring"
@@ -52,9 +67,13 @@ void SimClient::trace(const std::string& line) const {
 void SimClient::start() {
   ++life_;
   trace("starts");
-  core_ = std::make_unique<client::ClusterCore>(
-      plan_.session, SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}},
-      plan_.servers);
+  const SecretKey seed{{random_.next(), random_.next(), random_.next(), random_.next()}};
+  if (plan_.core.empty()) {
+    core_ = std::make_unique<LibraryCore>(plan_.session, seed, plan_.servers);
+  } else {
+    core_ = std::make_unique<PipedCore>(events_, plan_.core, plan_.session,
+                                        static_cast<std::uint32_t>(random_.next()), plan_.servers);
+  }
   tasks_.assign(plan_.tasks, Task{});
   wake_ns_ = kNever;
   core_->open(read());
@@ -138,9 +157,9 @@ void SimClient::receive(Packet packet) {
     if (socket_.size() < kSocketMax) socket_.push_back(std::move(packet));
     return;
   }
-  const std::uint64_t accepted = core_->counters().received;
-  core_->receive(node_endpoint(packet.node), packet.bytes, read());
-  if (packet.tampered && core_->counters().received != accepted) {
+  if (events_.tracing() && !packet.tampered)
+    trace("<- node " + std::to_string(packet.node + 1) + records_in(packet.bytes, true));
+  if (core_->receive(node_endpoint(packet.node), packet.bytes, read()) && packet.tampered) {
     events_.violate("forgery", "a client took a datagram that the node did not sign");
   }
   pump();
@@ -173,6 +192,9 @@ void SimClient::pump() {
     std::array<std::uint8_t, wire::kDatagramBytesMax> out;
     Endpoint to;
     while (const std::size_t bytes = core_->next_datagram(read(), out, to)) {
+      if (events_.tracing())
+        trace("-> node " + std::to_string(node_at(to) + 1) +
+              records_in({out.data(), bytes}, false));
       network_.send({plan_.index,
                      node_at(to),
                      static_cast<std::uint16_t>(1000 + life_),
