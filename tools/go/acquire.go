@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"time"
 )
 
 const (
@@ -38,208 +37,70 @@ func Permits(wanted, size int) Option {
 // Lock waits for the lock until ctx is done, also while no node answers. The context does not limit the hold.
 // Locks are not reentrant: they exclude other goroutines as they exclude other machines.
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	l, err := (&acquisition{client: c, name: name, waits: true}).run(ctx, options)
-	if err != nil {
-		return nil, fmt.Errorf("driftlock: lock %q: %w", name, err)
-	}
-	return l, nil
+	return c.lock(ctx, name, never, options)
 }
 
 // TryLock returns ErrBusy instead of waiting.
 func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	limited, cancel := context.WithTimeout(ctx, c.config.Timeout)
-	defer cancel()
-	l, err := (&acquisition{client: c, name: name}).run(limited, options)
-	if err == context.DeadlineExceeded && ctx.Err() == nil {
-		err = ErrNoAnswer
+	return c.lock(ctx, name, 0, options)
+}
+
+// LockAll waits for up to 16 locks, exclusive or Shared, and takes all or none, so that groups cannot deadlock.
+// Unlock each of them. In a cluster one node must serve them all, or it returns ErrSeveralNodes: see NameBeside.
+func (c *Client) LockAll(ctx context.Context, names []string, options ...Option) ([]*Lock, error) {
+	locks, err := c.acquire(ctx, &operation{op: opAcquireGroup, waitNs: never}, names, options)
+	if err != nil {
+		return nil, fmt.Errorf("driftlock: lock %q: %w", names, err)
 	}
+	return locks, nil
+}
+
+func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []Option) (*Lock, error) {
+	o := &operation{op: opAcquire, waitNs: waitNs}
+	if len(name) > keyBytesMax {
+		o.fullName = name
+	}
+	locks, err := c.acquire(ctx, o, []string{name}, options)
 	if err != nil {
 		return nil, fmt.Errorf("driftlock: lock %q: %w", name, err)
 	}
-	return l, nil
+	return locks[0], nil
 }
 
-// An acquisition asks for one lock, in as many sessions as it takes.
-type acquisition struct {
-	client       *Client
-	name         string
-	claim        claim
-	waits        bool
-	line         *line
-	slotPatience time.Duration // after a try found the lock busy: how long to wait for a request slot
-	isFirst      bool          // in its line
-	queuedNs     int64         // since when it has waited, by a node's clock
-}
-
-func (a *acquisition) run(ctx context.Context, options []Option) (l *Lock, err error) {
-	c := a.client
-	a.claim.namespace = c.config.Namespace
-	a.claim.key, err = keyOf(a.name)
-	for i := 0; i < len(options) && err == nil; i++ {
-		err = options[i](&a.claim)
+func (c *Client) acquire(ctx context.Context, o *operation, names []string, options []Option) ([]*Lock, error) {
+	if len(names) < 1 || len(names) > groupMax {
+		return nil, fmt.Errorf("a group has 1 to %d locks, not %d", groupMax, len(names))
 	}
-	if err == nil && c.config.EarlyGrants && ctx.Err() == nil {
-		defer a.leave()
-		if s, granted := a.enter(); s != nil {
-			if l = a.accept(ctx, s, granted); l != nil {
-				return l, nil
-			}
+	for _, name := range names {
+		wanted, err := c.claimOf(name, options)
+		switch {
+		case err != nil:
+			return nil, err
+		case among(wanted, o.claims...):
+			return nil, fmt.Errorf("%q is in the group twice", name)
+		case wanted.mode == modeSemaphore && o.op == opAcquireGroup:
+			return nil, fmt.Errorf("%q: a group cannot take permits of a semaphore", name)
 		}
+		o.claims = append(o.claims, wanted)
 	}
-	if err == nil && a.waits {
-		a.joinLine(ctx)
-		defer a.leaveLine()
-	}
-	for wait := shortPause; err == nil; wait = shorter(wait*3/2, longPause) {
-		if c.closed.Load() {
-			return nil, ErrClosed
-		} else if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		patience := a.slotPatience + shortPause
-		a.slotPatience = 0
-		if s, refusal := c.sessionFor(ctx, a.claim.keySlot()); refusal == nil {
-			l, err = a.attempt(ctx, s, patience)
-		} else if !a.waits && refusal != ErrNoAnswer {
-			err = refusal
-		}
-		if l != nil || err != nil {
-			break
-		}
-		if a.slotPatience == 0 {
-			pause(ctx, wait, nil)
-		}
-	}
-	return l, err
-}
-
-// enter returns an early grant, if there is one. No other is made until leave.
-func (a *acquisition) enter() (*session, reply) {
-	a.client.mu.Lock()
-	defer a.client.mu.Unlock()
-	a.client.asking[a.claim.name()]++
-	return a.client.takeEarly(a.claim)
-}
-
-func (a *acquisition) leave() {
-	c, name := a.client, a.claim.name()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.asking[name]--; c.asking[name] == 0 {
-		delete(c.asking, name)
-	}
-}
-
-// attempt returns neither lock nor error if it is to be repeated.
-func (a *acquisition) attempt(ctx context.Context, s *session, patience time.Duration) (*Lock, error) {
-	if !s.keepFirst(ctx, a.claim.name()) {
-		return nil, nil
-	}
-	sent := a.send(ctx, s, patience)
-	if sent == nil {
-		return nil, nil
-	}
-	select {
-	case <-sent.queued:
-		a.leaveLine()
-	case <-sent.done:
-	case <-ctx.Done():
-	}
-	select {
-	case <-sent.done:
-	case <-ctx.Done():
-		// Briefly waited for, so that the caller's next request does not meet this one.
-		withdrawn := make(chan struct{})
-		go func() { a.withdraw(s, sent); close(withdrawn) }()
-		pause(s.ctx, shortPause, withdrawn)
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if a.queuedNs == 0 {
-		a.queuedNs = sent.queuedNs
-	}
-	switch status := sent.reply.status; {
-	case status == statusOK:
-		return a.accept(ctx, s, sent.reply), nil
-	case status.askAgain():
-		a.discard(s, sent.reply)
-		signal(a.client.mapWanted)
-	case !a.waits || (status != ErrBusy && status != ErrNotReady):
-		return nil, status
-	case sent.pool == s.quickSlots:
-		a.slotPatience = shorter(patience*3/2, longPause)
-	}
-	return nil, nil
-}
-
-// send only tries where all request slots for waits stay taken: those may be waiting for this caller.
-func (a *acquisition) send(ctx context.Context, s *session, patience time.Duration) *call {
-	r := request{op: opAcquire, flags: flagOwnHold, claim: a.claim}
-	if a.waits {
-		crowded := time.NewTimer(patience)
-		defer crowded.Stop()
-		select {
-		case r.slot = <-s.waitSlots:
-			if r.argument = math.MaxInt64; a.queuedNs != 0 {
-				r.flags, r.detail = r.flags|flagWaitedBefore, uint64(a.queuedNs)
-			}
-			return s.start(r, s.waitSlots)
-		case <-crowded.C:
-		case <-ctx.Done():
-			return nil
+	var locks []*Lock
+	err := c.run(ctx, o, func() {
+		for i, h := range o.holds {
+			held, end := context.WithCancel(context.Background())
+			locks, h.onEnd = append(locks, &Lock{c, names[i], held, h}), end
 		}
-	}
-	select {
-	case r.slot = <-s.quickSlots:
-		return s.start(r, s.quickSlots)
-	case <-ctx.Done():
-		return nil
-	}
+	})
+	return locks, err
 }
 
-func (a *acquisition) withdraw(s *session, sent *call) {
-	s.ask(request{op: opCancel, otherSlot: sent.slot, argument: uint64(sent.sequence)})
-	a.discard(s, sent.wait())
-}
-
-// discard releases what an answer has granted, here or at the slot's new owner.
-func (a *acquisition) discard(s *session, answer reply) {
-	if answer.status == statusWrongOwner && answer.token == 0 && answer.ticket != 0 {
-		answer.status, answer.token = statusOK, answer.ticket
+func (c *Client) claimOf(name string, options []Option) (wanted claim, err error) {
+	wanted.namespace = c.config.Namespace
+	wanted.key, err = keyOf(name)
+	for i := 0; i < len(options) && err == nil; i++ {
+		err = options[i](&wanted)
 	}
-	if answer.status == statusOK {
-		go a.newLock(s, answer).giveBack()
-	}
-}
-
-func (a *acquisition) newLock(s *session, granted reply) *Lock {
-	l := &Lock{
-		client: a.client, name: a.name, claim: a.claim, slot: a.claim.keySlot(), token: granted.token,
-		released: make(chan struct{}),
-		session:  s, ticket: granted.ticket, epoch: uint32(granted.token >> epochShift),
-	}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
-	return l
-}
-
-// accept returns nil, and releases the grant, unless the lock is sure to be held.
-func (a *acquisition) accept(ctx context.Context, s *session, granted reply) *Lock {
-	c, l := a.client, a.newLock(s, granted)
-	if len(a.name) > keyBytesMax {
-		s.tell(a.claim, a.name)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for s.lacksMap() && s.alive() && ctx.Err() == nil {
-		c.mu.Unlock()
-		pause(ctx, shortPause, nil)
-		c.mu.Lock()
-	}
-	if s.extendLocks(); !s.alive() || s.revoked[l.token] || c.closed.Load() || s.lacksMap() || l.hasMoved() {
-		l.end()
-		signal(c.mapWanted)
-		return nil
-	}
-	c.locks[l] = struct{}{}
-	l.attach()
-	return l
+	return wanted, err
 }

@@ -17,31 +17,23 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 )
+
+const requestSlotsWanted = 32
 
 // A Client has one session with each node whose locks it uses. Any goroutine may use it.
 type Client struct {
-	config    Config
-	key       clientKey
-	identity  []byte // the same in all its sessions
-	ctx       context.Context
-	stop      context.CancelFunc
-	closed    atomic.Bool
-	changed   chan struct{} // wakes keep
-	mapWanted chan struct{} // wakes followMap
+	config      Config
+	isClosed    atomic.Bool
+	isResolving atomic.Bool
+	reached     chan struct{} // see await
 
-	mu         sync.Mutex // guards what follows, all sessions and all locks
-	slots      *slotMap
-	sessions   map[netip.AddrPort]*session
-	openings   map[netip.AddrPort]*opening
-	locks      map[*Lock]struct{}
-	detached   map[*Lock]struct{}
-	lines      map[lockName]*line
-	reclaimsAt map[netip.AddrPort]bool
-	asking     map[lockName]int // acquisitions under way, with Config.EarlyGrants
-
-	reached    map[netip.AddrPort]struct{} // nodes that may have listed this client for their standbys
-	successors map[netip.AddrPort]struct{} // of a failed owner: to be told when all is reclaimed
+	mu        sync.Mutex // guards what follows, and all holds
+	core      *core
+	paths     map[netip.AddrPort]*path // nil after stop
+	timer     *time.Timer
+	isAwaited func() bool
 }
 
 // Connect opens a session with the first server that answers. The context limits only this call.
@@ -53,51 +45,74 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("driftlock: %w", err)
 	}
-	c := &Client{
-		config: config, key: key, identity: randomBytes(8), slots: &slotMap{},
-		changed: make(chan struct{}, 1), mapWanted: make(chan struct{}, 1), locks: map[*Lock]struct{}{},
-		sessions: map[netip.AddrPort]*session{}, openings: map[netip.AddrPort]*opening{}, asking: map[lockName]int{},
-		detached: map[*Lock]struct{}{}, reclaimsAt: map[netip.AddrPort]bool{}, lines: map[lockName]*line{},
-		reached: map[netip.AddrPort]struct{}{}, successors: map[netip.AddrPort]struct{}{},
-	}
-	c.ctx, c.stop = context.WithCancel(context.Background())
 	limited, cancel := context.WithTimeout(ctx, config.Timeout)
 	defer cancel()
-	if err := c.findFirstMap(limited); err != nil {
-		c.stop()
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("driftlock: %w (%v)", ctx.Err(), err)
-		}
+	servers, err := config.resolve(limited)
+	if err != nil {
 		return nil, fmt.Errorf("driftlock: %w", err)
 	}
-	go c.keep()
-	go c.followMap()
-	return c, nil
+	c := &Client{config: config, reached: make(chan struct{}, 1), paths: map[netip.AddrPort]*path{}}
+	c.core = newCore(&environment{
+		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
+		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
+		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
+	})
+	c.timer = time.AfterFunc(time.Hour, func() { c.turn(func() {}) })
+	if c.await(limited, func() {}, c.core.isOpen) {
+		return c, nil
+	}
+	if c.stop(); ctx.Err() != nil {
+		return nil, fmt.Errorf("driftlock: %w (%s: %v)", ctx.Err(), config.Servers, c.whyUnanswered())
+	}
+	return nil, fmt.Errorf("driftlock: %w", fmt.Errorf("%s: %w", config.Servers, c.whyUnanswered()))
 }
 
 // Close releases all locks and ends all waits. After ErrNoAnswer the locks end with their leases.
 func (c *Client) Close() error {
-	if c.closed.Swap(true) {
+	if c.isClosed.Swap(true) {
 		return nil
 	}
 	defer c.stop()
-	var closing sync.WaitGroup
-	c.mu.Lock()
-	for l := range c.locks {
-		l.end()
-	}
-	for _, s := range c.sessions {
-		closing.Add(1)
-		go func(s *session) {
-			defer closing.Done()
-			s.ask(request{op: opClose})
-		}(s)
-	}
-	c.mu.Unlock()
-	done := make(chan struct{})
-	go func() { closing.Wait(); close(done) }()
-	if !pause(c.ctx, c.config.Timeout, done) {
+	if !c.await(context.Background(), c.core.close, c.core.isClosed) {
 		return fmt.Errorf("driftlock: close: %w", ErrNoAnswer)
 	}
 	return nil
+}
+
+// run waits for the outcome of an operation. If onDone is not nil, it is called with Client.mu.
+func (c *Client) run(ctx context.Context, o *operation, onDone func()) error {
+	done := make(chan struct{})
+	o.patienceNs, o.onDone = int64(c.config.Timeout), func() {
+		if onDone != nil {
+			onDone()
+		}
+		close(done)
+	}
+	c.turn(func() { c.core.submit(o) })
+	select {
+	case <-done:
+	case <-ctx.Done():
+		c.turn(func() { c.core.cancel(o) })
+	}
+	switch {
+	case o.reply != nil:
+		return o.reply.status.asError()
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case acquires(o.op):
+		return c.whyUnanswered()
+	}
+	return ErrNoAnswer
+}
+
+// whyUnanswered returns the reason for which a node opens no session, or ErrNoAnswer.
+func (c *Client) whyUnanswered() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.core.router.links {
+		if l.refusal != nil && l.openingSinceNs != never {
+			return l.refusal
+		}
+	}
+	return ErrNoAnswer
 }

@@ -35,13 +35,14 @@ type Config struct {
 	EarlyGrants bool
 }
 
-func firstOf(values ...string) string {
+// firstOf returns the first value that is not zero.
+func firstOf[T comparable](values ...T) (zero T) {
 	for _, value := range values {
-		if value != "" {
+		if value != zero {
 			return value
 		}
 	}
-	return ""
+	return zero
 }
 
 func numberFrom(variable string, bits int, given uint64) (uint64, error) {

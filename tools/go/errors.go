@@ -16,12 +16,16 @@ const (
 	ErrDenied       Status = 17
 	ErrModeConflict Status = 18
 	ErrNotReady     Status = 19
+	ErrDeadlock     Status = 21
 	ErrQuota        Status = 22
 )
 
 const (
 	statusOK            Status = 0
 	statusQueued        Status = 1
+	statusTimeout       Status = 3
+	statusNotHeld       Status = 4
+	statusStaleToken    Status = 5
 	statusNoSession     Status = 6
 	statusCookie        Status = 10
 	statusStaleSequence Status = 12
@@ -37,6 +41,8 @@ var (
 	ErrLost = errors.New("the lock is not held any more")
 	// ErrClosed says that the client was closed.
 	ErrClosed = errors.New("the client is closed")
+	// ErrSeveralNodes says that no one node serves all locks of a group.
+	ErrSeveralNodes = errors.New("the locks are on several nodes: NameBeside gives names that stay together")
 	// ErrNoAnswer says that no node answered within Config.Timeout.
 	ErrNoAnswer = errors.New("no answer: is driftlockd running, may UDP pass, and does the node have this key?")
 )
@@ -48,6 +54,7 @@ var meanings = map[Status]string{
 	ErrDenied:       "this client's entry in the node's key file does not allow it",
 	ErrModeConflict: "the lock is in use in another mode or size",
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
+	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",
 	ErrQuota:        "the quota of this client or namespace is used up",
 }
 
@@ -56,6 +63,21 @@ func (s Status) Error() string {
 		return meaning
 	}
 	return fmt.Sprintf("the node answered with status %d", uint8(s))
+}
+
+// asError translates the outcome of an operation.
+func (s Status) asError() error {
+	switch s {
+	case statusOK:
+		return nil
+	case statusNotHeld, statusStaleToken, statusRevoked:
+		return ErrLost
+	case statusSessionEnded:
+		return ErrClosed
+	case statusWrongOwner:
+		return ErrSeveralNodes
+	}
+	return s
 }
 
 // askAgain tells whether the request belongs in another session.

@@ -27,6 +27,17 @@ type keyEntry struct {
 
 const nodeSettings = " name former_key read write watch sessions_max locks_max acquires_per_second_max "
 
+// current follows a key file that has changed. A pipe is not read twice.
+func (k clientKey) current(path string) clientKey {
+	if file, err := os.Stat(path); err == nil && file.Mode().IsRegular() {
+		if key, err := loadKey(path, k.id); err == nil {
+			key.encrypt = key.encrypt || k.encrypt
+			return key
+		}
+	}
+	return k
+}
+
 // loadKey reads the entry with this id; with 0, the only one.
 func loadKey(path string, id uint64) (clientKey, error) {
 	text, err := os.ReadFile(path)

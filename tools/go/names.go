@@ -29,6 +29,20 @@ func keyOf(name string) (string, error) {
 	return name[:cut] + "~" + hex.EncodeToString(digest(16, nil, []byte(name))), nil
 }
 
+// NameBeside returns name, "#" and the first number that puts it into the slot of the lock tag.
+// Such locks stay on one node, so that LockAll can take them together.
+func (c *Client) NameBeside(name, tag string) (string, error) {
+	wanted, err := c.claimOf(tag, nil)
+	for number := 0; err == nil; number++ {
+		beside := fmt.Sprintf("%s#%d", name, number)
+		var found claim
+		if found, err = c.claimOf(beside, nil); err == nil && found.keySlot() == wanted.keySlot() {
+			return beside, nil
+		}
+	}
+	return "", fmt.Errorf("driftlock: %w", err)
+}
+
 func (c claim) keySlot() int {
 	return int(xxh3(append(le.AppendUint16(nil, c.namespace), c.key...)) % slotCount)
 }

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,28 +56,22 @@ func TestMoreWaitersThanRequestSlots(t *testing.T) {
 	all.Wait()
 }
 
-// waiting counts the goroutines that are blocked in a line or queued at the node.
-func waiting() (count int) {
-	stacks := make([]byte, 1<<20)
-	for _, stack := range strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
-		if strings.Contains(stack, "[select") && strings.Contains(stack, "(*acquisition).run") {
-			count++
-		}
-	}
+func waiting(c *Client) (count int) {
+	c.turn(func() { count = c.core.locking.operations.active.size() })
 	return count
 }
 
 func TestWaitersAreServedInOrder(t *testing.T) {
 	c := connect(t)
 	held, served := must(c.Lock(background, "order")), make(chan int)
-	const waiters = 60
+	const waiters = 1000
 	for i := 0; i < waiters; i++ {
 		go func(i int) {
 			l := must(c.Lock(background, "order"))
 			served <- i
 			l.Unlock()
 		}(i)
-		for waiting() <= i {
+		for waiting(c) <= i {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -99,7 +92,7 @@ func TestEarlyGrants(t *testing.T) {
 			last = l.Token()
 			equal(t, l.Unlock(), nil)
 			c.mu.Lock()
-			unused = len(l.session.early)
+			unused = len(c.core.locking.early.grants)
 			c.mu.Unlock()
 		}
 	}
@@ -109,7 +102,7 @@ func TestEarlyGrants(t *testing.T) {
 		stick()
 		held := must(c.Lock(background, "sticky"))
 		c.mu.Lock()
-		equal(t, held.session.early[held.claim.name()].inUse, true)
+		equal(t, c.core.locking.early.grants[held.hold.claim.name()].isUsed, true)
 		c.mu.Unlock()
 		equal[error](t, cause(rival.TryLock(background, "sticky")), ErrBusy)
 		equal(t, held.Unlock(), nil)
@@ -146,12 +139,10 @@ func TestCloseEndsLocksAndWaits(t *testing.T) {
 func TestAnUnsignedErrorCostsNoLock(t *testing.T) {
 	c := connect(t)
 	held := must(c.Lock(background, "hint"))
-	c.mu.Lock()
-	held.session.suspect = true
-	check := c.beginOpening(held.session.address)
-	c.mu.Unlock()
-	<-check.done
-	equal(t, held.session.ctx.Err(), nil)
+	at := held.hold.place
+	equal(t, c.await(background, func() { at.session.isDoubted, at.link.mayOpenNs = true, 0 },
+		func() bool { return at.link.mayOpenNs != 0 || !at.session.isDoubted }), true)
+	c.turn(func() { equal(t, at.link.session == at.session, true) })
 	equal(t, held.Unlock(), nil)
 }
 
@@ -167,7 +158,7 @@ func TestErrorsNameTheirCause(t *testing.T) {
 		"64 hexadecimal":  cause(Connect(background, Config{KeyFile: file("key='00'", 0o600)})),
 		"encript":         cause(Connect(background, Config{KeyFile: file(key+"encript=true", 0o600)})),
 		"chmod 600":       cause(Connect(background, Config{KeyFile: file(key, 0o666)})),
-		"have this key":   cause(Connect(background, Config{KeyFile: file(key, 0o600), Timeout: longPause})),
+		"have this key":   cause(Connect(background, Config{KeyFile: file(key, 0o600), Timeout: time.Second / 2})),
 		"HOST:PORT":       cause(Connect(background, Config{Servers: "127.0.0.1:x"})),
 		"1 to 1024 bytes": cause(c.Lock(background, "")),
 		"4 of 3 permits":  cause(c.Lock(background, "pool", Permits(4, 3))),
@@ -182,15 +173,46 @@ func TestABrokenSocketIsReplaced(t *testing.T) {
 	c := connect(t)
 	held := must(c.Lock(background, "socket"))
 	c.mu.Lock()
-	held.session.conn.Close()
+	c.paths[held.hold.place.link.address].conn.Close()
 	c.mu.Unlock()
 	equal(t, held.Unlock(), nil)
 }
 
 func TestAnOlderMapIsIgnoredWhileLocksAreHeld(t *testing.T) {
-	silent := &session{stop: func() {}, ctx: background, askedNs: 1}
-	c := &Client{slots: &slotMap{version: 5, source: silent}, locks: map[*Lock]struct{}{{}: {}}}
-	equal(t, []bool{c.takesMap(&slotMap{version: 4}), c.takesMap(&slotMap{version: 6})}, []bool{false, true})
-	c.locks = nil
-	equal(t, c.takesMap(&slotMap{version: 4}), true)
+	c := newCore(&environment{random: randomBytes})
+	c.router.slots.version, c.locking.holds.byToken[1] = 5, &hold{}
+	equal(t, []bool{c.router.accepts(4), c.router.accepts(6)}, []bool{false, true})
+	c.locking.holds.byToken = nil
+	equal(t, c.router.accepts(4), true)
+}
+
+func TestGroups(t *testing.T) {
+	c, names := connect(t), []string{"group"}
+	for len(names) < groupMax {
+		names = append(names, must(c.NameBeside(strings.Repeat("g", 60+len(names)), "group")))
+	}
+	locks := must(c.LockAll(background, names))
+	for i, name := range names {
+		equal[error](t, cause(c.TryLock(background, name)), ErrBusy)
+		equal(t, locks[i].Unlock(), nil)
+	}
+	must(c.Lock(background, names[3]))
+	ctx, cancel := context.WithTimeout(background, 50*time.Millisecond)
+	defer cancel()
+	equal(t, cause(c.LockAll(ctx, names)), context.DeadlineExceeded)
+	equal(t, cause(c.TryLock(background, names[0])), nil)
+}
+
+func TestConversions(t *testing.T) {
+	c := connect(t)
+	first := must(c.Lock(background, "convert"))
+	equal(t, first.Downgrade(background), nil)
+	second := must(c.TryLock(background, "convert", Shared()))
+	ctx, cancel := context.WithTimeout(background, 50*time.Millisecond)
+	defer cancel()
+	equal(t, errors.Unwrap(second.Upgrade(ctx)), context.DeadlineExceeded)
+	equal(t, second.Held(), false)
+	equal(t, first.Upgrade(background), nil)
+	equal(t, first.Token() > second.Token(), true)
+	equal[error](t, cause(c.TryLock(background, "convert", Shared())), ErrBusy)
 }

@@ -70,7 +70,7 @@ func (e *encrypter) open(in []byte) []byte {
 	return records
 }
 
-func join(parts ...[]byte) (all []byte) {
+func join[T any](parts ...[]T) (all []T) {
 	for _, part := range parts {
 		all = append(all, part...)
 	}

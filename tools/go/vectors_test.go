@@ -84,17 +84,17 @@ func TestLeaseEnds(t *testing.T) {
 	readVectors(t, "lease", &vectors)
 	equal(t, len(vectors.Cases) > 0, true)
 	for _, v := range vectors.Cases {
-		var clock nodeClock
-		var end int64
-		for _, e := range v.Exchanges {
-			clock.learn(e["sent_local_ns"], e["received_local_ns"],
-				header{timeNs: e["time_ns"], errNs: uint32(e["error_ns"]), residenceNs: uint32(e["residence_ns"])})
-			if e["lease_end_ns"] != 0 {
-				end = clock.steady(e["lease_end_ns"])
+		var l lease
+		for i, e := range v.Exchanges {
+			h := header{timeNs: e["time_ns"], errNs: uint32(e["error_ns"]), residenceNs: uint32(e["residence_ns"])}
+			if i == 0 {
+				l = newLease(localDrift, h, e["sent_local_ns"], e["received_local_ns"])
 			}
+			l.learnClock(h, e["sent_local_ns"], e["received_local_ns"])
+			l.extend(e["lease_end_ns"])
 		}
-		if clock.left(end, v.Over-5000) <= 0 || clock.left(end, v.Over+5000) > 0 {
-			t.Errorf("%s: off by %v", v.Name, clock.left(end, v.Over))
+		if l.untilNs <= v.Over-5000 || l.untilNs > v.Over+5000 {
+			t.Errorf("%s: off by %d ns", v.Name, l.untilNs-v.Over)
 		}
 	}
 }

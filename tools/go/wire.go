@@ -10,6 +10,9 @@ const (
 	magic         = 0x314B4C44
 	headerBytes   = 48
 	recordBytes   = 96
+	bodyBytes     = recordBytes - 1 // of a record that continues another
+	groupMax      = 16
+	grantsARecord = 5
 	macBytes      = 16
 	recordsMax    = 12
 	datagramMax   = 1408
@@ -28,6 +31,8 @@ const (
 	opRelease         = 4
 	opClose           = 7
 	opCancel          = 8
+	opConvert         = 9
+	opAcquireGroup    = 10
 	opReclaim         = 11
 	opMore            = 12
 	opAskRenewal      = 13
@@ -38,9 +43,11 @@ const (
 	opReclaimComplete = 20
 
 	flagWithIPv6     = 1 << 0
+	flagInRuns       = 1 << 1
 	flagHeldNoMore   = 1 << 2
 	flagOwnHold      = 1 << 3
 	flagWaitedBefore = 1 << 4
+	flagNamesInKey   = 1 << 5
 	flagGrantAgain   = 1 << 6
 )
 
@@ -87,6 +94,14 @@ type claim struct {
 	permits, permitsMax uint16
 }
 
+type lockName struct {
+	namespace uint16
+	key       string
+}
+
+func (c claim) name() lockName  { return lockName{c.namespace, c.key} }
+func (n lockName) claim() claim { return claim{namespace: n.namespace, key: n.key} }
+
 type request struct {
 	claim
 	op, flags, slot, otherSlot uint8
@@ -94,6 +109,21 @@ type request struct {
 	argument                   uint64
 	detail                     uint64 // predicted_release_ns
 	body                       []byte // of the records that follow
+}
+
+// groupRequest leaves room for the grants. With mayPack, every group fits one datagram.
+func groupRequest(members []claim, mayPack bool) *request {
+	r := &request{claim: claim{permits: uint16(len(members))}}
+	for _, c := range members {
+		r.body = join(le.AppendUint16(r.body, c.namespace), []byte{c.mode, uint8(len(c.key))}, []byte(c.key))
+	}
+	if mayPack && len(r.body) > (recordsMax-1)*bodyBytes {
+		r.flags, r.key, r.body = flagNamesInKey, string(r.body[:keyBytesMax]), r.body[keyBytesMax:]
+	}
+	if room := (len(members) + grantsARecord - 1) / grantsARecord * bodyBytes; len(r.body) < room {
+		r.body = append(r.body, make([]byte, room-len(r.body))...)
+	}
+	return r
 }
 
 func (r request) encode() []byte {
@@ -105,7 +135,9 @@ func (r request) encode() []byte {
 	out[0], out[1], out[2], out[3] = r.op, r.flags, r.slot, r.mode
 	le.PutUint32(out[4:], r.sequence)
 	le.PutUint16(out[8:], r.namespace)
-	out[10], out[11] = uint8(len(r.key)), r.otherSlot
+	if out[11] = r.otherSlot; r.op != opAcquireGroup {
+		out[10] = uint8(len(r.key))
+	}
 	le.PutUint16(out[12:], r.permits)
 	le.PutUint16(out[14:], r.permitsMax)
 	le.PutUint64(out[16:], r.argument)
@@ -118,13 +150,24 @@ func (r request) encode() []byte {
 	return out
 }
 
+type grant struct{ token, ticket uint64 }
+
 type reply struct {
+	grant
 	op, slot                      uint8
 	status                        Status
 	sequence, holders, mapVersion uint32
-	token, ticket                 uint64
 	leaseEndNs, termNs            int64
 	body                          []byte
+}
+
+// member returns the grant of one lock of a group; zero if the reply has none.
+func (r reply) member(index int) grant {
+	at := index/grantsARecord*bodyBytes + index%grantsARecord*16
+	if at >= len(r.body) {
+		return grant{}
+	}
+	return grant{le.Uint64(r.body[at:]), le.Uint64(r.body[at+8:])}
 }
 
 func parseReplies(in []byte) []reply {
@@ -136,9 +179,9 @@ func parseReplies(in []byte) []reply {
 			continue
 		}
 		all = append(all, reply{
-			op: in[0], status: Status(in[1]), slot: in[2], sequence: le.Uint32(in[4:]), token: le.Uint64(in[8:]),
+			op: in[0], status: Status(in[1]), slot: in[2], sequence: le.Uint32(in[4:]),
 			leaseEndNs: int64(le.Uint64(in[16:])), termNs: int64(le.Uint64(in[24:])), holders: le.Uint32(in[32:]),
-			ticket: le.Uint64(in[80:]), mapVersion: le.Uint32(in[92:]),
+			grant: grant{le.Uint64(in[8:]), le.Uint64(in[80:])}, mapVersion: le.Uint32(in[92:]),
 		})
 	}
 	return all

@@ -1,0 +1,183 @@
+package driftlock
+
+// The client's state machine is in the files core*.go. It has no I/O, goroutine or clock, so the simulator runs it as
+// it is shipped. The Python client has the same parts.
+
+import (
+	"math"
+	"net/netip"
+)
+
+const (
+	ms        int64 = 1_000_000
+	never     int64 = math.MaxInt64
+	tellingNs       = 1500 * ms // if a successor does not hear the client by then, it waits for the lease
+)
+
+// after adds without overflow.
+func after(ns, spanNs int64) int64 { return least(ns, never-spanNs) + spanNs }
+
+type datagram struct {
+	to    netip.AddrPort
+	bytes []byte
+}
+
+// An environment is what all parts of a core share: its settings, the time, and its output.
+type environment struct {
+	termNs       int64
+	lockDelayMs  uint32
+	earlyGrants  bool
+	description  string
+	requestSlots uint8
+	drift        float64 // bounds the rate error of the local clock
+	servers      []netip.AddrPort
+	key          func() clientKey // asked for each new session, since a key file may change
+	random       func(count int) []byte
+	identity     []byte // by these 8 random bytes nodes know that sessions belong to one client
+
+	nowNs     int64 // a local clock that never steps
+	datagrams []datagram
+}
+
+func (e *environment) nonce() uint64 { return le.Uint64(e.random(8)) }
+
+// A core is used in turns. Each starts with setTime and ends with step; then the caller sends env.datagrams.
+type core struct {
+	env        *environment
+	router     *router
+	locking    *locking
+	successors ordered[netip.AddrPort] // of a failed owner: they wait for this client's reclaims
+	isClosing  bool
+}
+
+func newCore(env *environment) *core {
+	env.identity = env.random(8)
+	c := &core{env: env}
+	c.router = &router{env: env, listener: c, slots: &slotMap{}, fetchedNs: -never, searchedNs: -never}
+	c.locking = newLocking(env, c.router)
+	return c
+}
+
+func (c *core) setTime(nowNs int64) {
+	c.env.nowNs = nowNs
+	for _, l := range c.router.links {
+		l.checkLease()
+	}
+	c.locking.holds.followLeases()
+}
+
+// submit starts an operation. If a conversion ends without an answer, the caller must release its hold.
+func (c *core) submit(o *operation) {
+	switch {
+	case o.hold != nil && o.hold.hasEnded:
+		o.tell(&reply{status: statusNotHeld})
+	case c.isClosing:
+		o.tell(&reply{status: statusSessionEnded})
+	default:
+		c.locking.submit(o)
+	}
+}
+
+// cancel ends an operation without an answer. What it is granted later is released.
+func (c *core) cancel(o *operation) { c.locking.operations.finish(o, nil) }
+
+func (c *core) close() {
+	c.isClosing = true
+	for _, h := range c.locking.holds.byToken {
+		c.locking.holds.end(h)
+	}
+	for _, o := range c.locking.operations.active.all() {
+		c.locking.operations.finish(o, &reply{status: statusSessionEnded})
+	}
+	for _, l := range c.router.links {
+		l.close()
+	}
+}
+
+func (c *core) receive(in []byte) {
+	if h, ok := parseHeader(in); ok {
+		for _, l := range c.router.links {
+			l.receive(h, in)
+		}
+		c.locking.holds.followLeases()
+	}
+}
+
+// step does what is due, and returns the local time of the next step.
+func (c *core) step() int64 {
+	if c.isClosing {
+		return c.send()
+	}
+	k := c.locking
+	k.holds.step()
+	k.operations.step()
+	c.tellSuccessors()
+	return least(k.early.step(), c.router.step(), c.send(), k.holds.wakeNs(), k.operations.wakeNs())
+}
+
+func (c *core) send() int64 {
+	wakeNs := never
+	for _, l := range c.router.links {
+		if l.session != nil || !c.isClosing {
+			wakeNs = least(wakeNs, l.send())
+		}
+	}
+	return wakeNs
+}
+
+func (c *core) isOpen() bool { return len(c.router.slots.serving) > 0 && !c.isClosing }
+
+func (c *core) isClosed() bool {
+	for _, l := range c.router.links {
+		if l.session != nil {
+			return false
+		}
+	}
+	return c.isClosing
+}
+
+// tellSuccessors: docs/protocol.md, "Reclaim complete".
+func (c *core) tellSuccessors() {
+	if c.locking.holds.loose.size() > 0 {
+		return
+	}
+	for _, node := range c.successors.all() {
+		c.successors.remove(node)
+		if c.env.lockDelayMs == 0 || !c.locking.hasLostLocks { // a lost lock is to stay taken for its delay
+			c.submit(&operation{op: opReclaimComplete, node: node, argument: uint64(c.router.slots.version),
+				patienceNs: tellingNs})
+		}
+	}
+}
+
+// The rest implements listener.
+
+func (c *core) holdsLocks() bool { return len(c.locking.holds.byToken) > 0 }
+
+func (c *core) mapChanged(former *slotMap) {
+	slots, hasFailed := c.router.slots, false
+	c.locking.holds.mapChanged()
+	c.locking.followHolds()
+	c.locking.operations.mapChanged()
+	for _, l := range c.router.links {
+		hasFailed = hasFailed || (among(l.address, former.serving...) && !among(l.address, slots.serving...))
+	}
+	for slot := 0; hasFailed && slots.version != 0 && slot < slotCount; slot++ {
+		if slots.owners[slot].IsValid() && slots.epochs[slot] != former.epochs[slot] {
+			c.successors.add(slots.owners[slot])
+		}
+	}
+}
+
+func (c *core) sessionEnded(s *session) {
+	c.locking.holds.sessionEnded(s)
+	c.locking.followHolds()
+}
+
+func (c *core) lockRevoked(token uint64) { c.locking.holds.revoke(token) }
+
+func (c *core) grantRecalled(l *link, r reply) {
+	if len(r.body) >= 4 && len(r.body) >= 4+int(r.body[3]) {
+		c.locking.early.recalled(l, r.token, lockName{le.Uint16(r.body), string(r.body[4:][:r.body[3]])})
+	}
+}

@@ -1,0 +1,61 @@
+package driftlock
+
+func acquires(op uint8) bool     { return op == opAcquire || op == opAcquireGroup }
+func mayWait(op uint8) bool      { return acquires(op) || op == opConvert }
+func isUnnumbered(op uint8) bool { return among(op, opSlotMap, opDescribe, opReclaimComplete) }
+
+// A call is one request in one session.
+type call struct {
+	op       uint8
+	prepare  func() *request // called just before the first sending; nil drops the call
+	onAnswer func(reply)     // called with the final answer; may be nil
+	names    []lockName
+	waits    bool
+
+	isInFlight     bool
+	slot           uint8
+	sequence       uint32
+	records        []byte
+	dueNs, retryNs int64
+	isPoll         bool // a wait that was sent as a try, for lack of request slots
+	isCancelled    bool
+	awaitsCancel   bool     // its final answer counts only after that of its cancel
+	queuedNs       int64    // when the node queued it, by the node's clock
+	granted        []uint64 // for each name, the token that an answer has revealed, or 0
+}
+
+func fixed(r request) func() *request { return func() *request { return &r } }
+
+// noteGrants: a refusal reveals a token too, if the lock was granted and moved before the client heard of it.
+func (c *call) noteGrants(r reply) {
+	if !acquires(c.op) {
+		return
+	}
+	if c.granted == nil {
+		c.granted = make([]uint64, len(c.names))
+	}
+	switch {
+	case c.op == opAcquireGroup:
+		for i := range c.names {
+			if token := r.member(i).token; token != 0 {
+				c.granted[i] = token
+			}
+		}
+	case r.status == statusOK:
+		c.granted[0] = r.token
+	case r.status == statusWrongOwner && r.token == 0 && r.ticket != 0:
+		c.granted[0] = r.ticket
+	}
+}
+
+// excludes tells whether a later call must wait for this one's answer. Datagrams overtake each other: a late reclaim
+// would bring a released hold back, and an early try would meet the client's own former hold.
+func (c *call) excludes(later *call) bool {
+	changesAHold := c.isCancelled || !(acquires(c.op) || c.queuedNs != 0)
+	for _, name := range later.names {
+		if changesAHold && among(name, c.names...) {
+			return true
+		}
+	}
+	return false
+}

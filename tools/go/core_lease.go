@@ -1,0 +1,59 @@
+package driftlock
+
+// A reading is a bound of the node's clock at a local instant.
+type reading struct{ nodeNs, localNs int64 }
+
+func (r reading) at(localNs int64, rate float64) int64 {
+	return r.nodeNs + int64(float64(localNs-r.localNs)*rate)
+}
+
+// A lease bounds the node's clock by the narrowest exchange. If an exchange contradicts the bounds, the node's clock
+// was stepped, and the bounds start again. A step never lengthens the lease. docs/protocol.md, "Leases".
+type lease struct {
+	drift        float64
+	upper, lower reading
+	endNs        int64 // by the node's clock
+	untilNs      int64 // local
+}
+
+func newLease(drift float64, h header, sentNs, nowNs int64) lease {
+	return lease{drift: drift, upper: reading{h.timeNs + int64(h.errNs) + 1, sentNs},
+		lower: reading{h.timeNs - int64(h.errNs), nowNs - int64(h.residenceNs)}}
+}
+
+func (l *lease) latest(localNs int64) int64   { return l.upper.at(localNs, 1+l.drift) }
+func (l *lease) earliest(localNs int64) int64 { return l.lower.at(localNs, 1-l.drift) }
+
+func (l *lease) learnClock(h header, sentNs, nowNs int64) {
+	if h.errNs == unknownError {
+		return
+	}
+	seen := newLease(l.drift, h, sentNs, nowNs)
+	stepped := seen.earliest(nowNs) > l.latest(nowNs) || seen.latest(nowNs) < l.earliest(nowNs)
+	if stepped || seen.latest(nowNs) < l.latest(nowNs) {
+		l.upper = seen.upper
+	}
+	if stepped || seen.earliest(nowNs) > l.earliest(nowNs) {
+		l.lower = seen.lower
+	}
+	if stepped {
+		l.untilNs = least(l.untilNs, l.localTimeOf(l.endNs))
+		l.endNs = least(l.endNs, l.latest(l.untilNs))
+	} else {
+		l.extend(l.endNs)
+	}
+}
+
+func (l *lease) extend(endNs int64) {
+	l.endNs = greater(l.endNs, endNs)
+	l.untilNs = greater(l.untilNs, l.localTimeOf(l.endNs))
+}
+
+// localTimeOf is the first local time at which the node's clock may show nodeNs.
+func (l *lease) localTimeOf(nodeNs int64) int64 {
+	return l.upper.localNs + int64(float64(nodeNs-l.upper.nodeNs)/(1+l.drift)) - 1
+}
+
+func (l *lease) wasSetAhead(h header, nowNs int64) bool {
+	return h.errNs != unknownError && h.timeNs-int64(h.errNs) > l.latest(nowNs)
+}

@@ -1,0 +1,195 @@
+package driftlock
+
+import "net/netip"
+
+const (
+	silenceNs    = 400 * ms // without an answer: the node may be gone
+	refusedMinNs = 25 * ms
+	refusedMaxNs = 500 * ms
+)
+
+// A listener hears what the router and its links have learnt.
+type listener interface {
+	sessionEnded(*session) // its lease says how long its locks are still held
+	lockRevoked(token uint64)
+	grantRecalled(*link, reply)
+	mapChanged(former *slotMap)
+	holdsLocks() bool
+}
+
+// A link is the way to one node. It opens a session whenever it has calls to send, or is wanted.
+type link struct {
+	env            *environment
+	address        netip.AddrPort
+	listener       listener
+	session        *session // may be nil
+	wantedUntilNs  int64
+	refusal        error // of the last open
+	outbox         outbox
+	opening        *opening // may be nil
+	openingSinceNs int64
+	mayOpenNs      int64
+	isClosing      bool
+}
+
+func (l *link) isSilent() bool {
+	if l.session != nil {
+		return l.env.nowNs >= after(l.session.askedNs, silenceNs)
+	}
+	return l.env.nowNs >= after(l.openingSinceNs, silenceNs)
+}
+
+func (l *link) answers() bool { return l.session != nil && !l.session.isDoubted && !l.isSilent() }
+
+func (l *link) mapVersion() uint32 {
+	if l.session == nil {
+		return 0
+	}
+	return l.session.mapVersion
+}
+
+// describe gives the node a text for people: who this client is, or a lock's full name.
+func (l *link) describe(about lockName, text string) {
+	if text != "" {
+		r := &request{claim: about.claim(), argument: uint64(len(text)), body: []byte(text)}
+		l.session.start(&call{op: opDescribe}, r, noRequestSlot)
+	}
+}
+
+// withdraw: a call that has a request slot still gets its final answer.
+func (l *link) withdraw(c *call) {
+	if l.outbox.remove(c); c.isInFlight && c.slot == noRequestSlot {
+		l.session.finish(c)
+	} else if c.isInFlight && mayWait(c.op) && !c.isCancelled {
+		l.session.cancel(c, 0)
+	}
+}
+
+func (l *link) close() {
+	if l.isClosing, l.opening = true, nil; l.session != nil {
+		l.session.close()
+	}
+}
+
+func (l *link) checkLease() {
+	if s := l.session; s != nil && (s.lease.untilNs <= l.env.nowNs || (l.isClosing && s.isDoubted)) {
+		l.endSession()
+	}
+}
+
+func (l *link) endSession() {
+	s, calls := l.session, append([]*call(nil), l.session.calls...)
+	l.session = nil
+	for _, c := range calls {
+		s.finish(c)
+		l.outbox.remove(c)
+	}
+	l.listener.sessionEnded(s)
+	for _, c := range calls {
+		if c.onAnswer != nil {
+			c.onAnswer(reply{status: statusSessionEnded})
+		}
+	}
+}
+
+// send sends what is due, and returns when to call again.
+func (l *link) send() int64 {
+	wakeNs := l.open()
+	if l.session == nil {
+		return wakeNs
+	}
+	if !l.isClosing {
+		wakeNs = least(wakeNs, l.outbox.fill(l.session, l.env.nowNs))
+	}
+	return least(wakeNs, l.session.send(l.address))
+}
+
+func (l *link) open() int64 {
+	nowNs := l.env.nowNs
+	isWanted := !l.outbox.isEmpty() || nowNs < l.wantedUntilNs
+	if l.session != nil {
+		isWanted = l.session.isDoubted
+	}
+	if !isWanted || l.isClosing {
+		l.opening, l.openingSinceNs = nil, never
+		return never
+	}
+	if l.openingSinceNs = least(l.openingSinceNs, nowNs); nowNs < l.mayOpenNs {
+		return l.mayOpenNs
+	}
+	if l.opening == nil || len(l.opening.sentNs) >= opensMax {
+		l.opening = newOpening(l.env)
+	}
+	if l.opening.dueNs <= nowNs {
+		l.opening.send(l.address)
+	}
+	return l.opening.dueNs
+}
+
+// receive ignores the datagrams of other links.
+func (l *link) receive(h header, in []byte) {
+	if l.session != nil && l.session.id == h.sessionID {
+		l.session.receive(h, in, l.take)
+	}
+	if l.opening != nil {
+		l.takeOpening(l.opening.receive(h, in))
+	}
+	l.checkLease()
+}
+
+func (l *link) takeOpening(s *session, refusal error) {
+	switch nowNs := l.env.nowNs; {
+	case refusal != nil:
+		l.mayOpenNs = nowNs + least(refusedMinNs+(nowNs-l.openingSinceNs)/8, refusedMaxNs)
+	case s == nil:
+		return
+	case l.session != nil && l.session.epoch == s.epoch:
+		l.mayOpenNs = nowNs + refusedMaxNs // no restart: an unsigned error must cost no lock
+	default:
+		if l.session != nil {
+			l.endSession()
+		}
+		l.session, l.mayOpenNs = s, nowNs+refusedMinNs
+		l.describe(lockName{}, l.env.description)
+	}
+	l.opening, l.refusal = nil, refusal
+}
+
+func (l *link) take(c *call, r reply) {
+	switch {
+	case c == nil && r.op == opRecall:
+		l.listener.grantRecalled(l, r)
+	case c == nil && r.status == statusRevoked, r.op == opRenew && r.status == statusOK && r.token != 0:
+		l.listener.lockRevoked(r.token)
+	case c == nil, c.isPoll && r.status == statusQueued:
+	case c.isPoll && !c.isCancelled && (r.status == ErrBusy || r.status == ErrNotReady):
+		l.outbox.rest(c)
+	case r.status == statusQueued:
+		l.outbox.remove(c)
+	default:
+		if l.outbox.remove(c); c.waits && !c.isPoll {
+			l.outbox.waitHasEnded(c)
+		}
+		if c.onAnswer != nil {
+			c.onAnswer(r)
+		}
+	}
+}
+
+// An attempt is a call with its link. The zero value is none.
+type attempt struct {
+	link *link
+	call *call
+}
+
+func (a *attempt) begin(l *link, c *call) {
+	*a = attempt{l, c}
+	l.outbox.add(c)
+}
+
+func (a *attempt) withdraw() {
+	if a.call != nil {
+		a.link.withdraw(a.call)
+	}
+	*a = attempt{}
+}

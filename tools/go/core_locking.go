@@ -1,0 +1,194 @@
+package driftlock
+
+// changesHold: these are asked in the session that has the hold.
+func changesHold(op uint8) bool { return op == opConvert || op == opKeep }
+
+// locking says what the operations on locks mean.
+//
+// Invariant: every token that a node reveals belongs to a hold, or is being released.
+type locking struct {
+	router       *router
+	holds        holds
+	operations   operations
+	early        earlyGrants
+	changing     map[*hold][]*operation // only the first of each is sent
+	hasLostLocks bool
+}
+
+func newLocking(env *environment, r *router) *locking {
+	k := &locking{router: r, changing: map[*hold][]*operation{}}
+	k.holds = holds{env: env, router: r, onLost: k.lost, byToken: map[uint64]*hold{}}
+	k.operations = operations{env: env, router: r, rules: k}
+	k.early = earlyGrants{env: env, holds: &k.holds, submit: k.submit, grants: map[lockName]*earlyGrant{},
+		expected: map[lockName]uint64{}, acquires: map[lockName]int{}}
+	return k
+}
+
+func (k *locking) submit(o *operation) {
+	switch {
+	case acquires(o.op):
+		k.early.countAcquire(o, 1)
+	case o.op == opKeep:
+		k.changing[o.hold] = append([]*operation{o}, k.changing[o.hold]...)
+	case o.op == opConvert:
+		k.changing[o.hold] = append(k.changing[o.hold], o)
+	case o.hold != nil: // a release or a recall
+		o.claims = []claim{o.hold.claim}
+		k.holds.end(o.hold)
+		k.endChanges(o.hold)
+	}
+	k.operations.submit(o)
+}
+
+// followHolds is called if holds may have become loose. A hold moves as the client knew it, so a change is asked
+// again afterwards.
+func (k *locking) followHolds() {
+	k.early.dropLoose()
+	for _, o := range k.operations.active.all() {
+		if changesHold(o.op) && o.hold.attachment == nil {
+			k.operations.sendAgain(o)
+		}
+	}
+}
+
+func (k *locking) lost(h *hold, isAtANode bool) {
+	if k.hasLostLocks = true; isAtANode {
+		k.submit(&operation{op: opRelease, hold: h})
+	} else {
+		k.endChanges(h)
+		k.early.forget(h)
+	}
+}
+
+func (k *locking) endChanges(h *hold) {
+	for _, o := range k.changing[h] {
+		k.operations.finish(o, &reply{status: statusNotHeld})
+	}
+}
+
+// maySend returns false if the operation has to wait, or has been finished.
+func (k *locking) maySend(o *operation) bool {
+	if o.op == opAcquire {
+		if h := k.early.take(o.claims[0]); h != nil {
+			k.handOut(o, []*hold{h})
+			return false
+		}
+	}
+	switch {
+	case acquires(o.op):
+		return k.early.makeWay(o.claims)
+	case changesHold(o.op):
+		return o.hold.attachment != nil && (o.op == opKeep || k.early.makeWay(o.claims)) && k.changing[o.hold][0] == o
+	case o.op == opRecall && (o.sendings > 0 || !k.holds.hasStayed(o.hold)):
+		o.op = opRelease
+	}
+	return true
+}
+
+// request is called when the operation is sent.
+func (k *locking) request(o *operation, waitNs int64) *request {
+	if acquires(o.op) {
+		return acquireRequest(o, waitNs)
+	}
+	r := &request{argument: o.argument}
+	if o.claims != nil {
+		r.claim = o.claims[0].name().claim()
+	}
+	if o.hold != nil {
+		r.argument = o.hold.token
+	}
+	switch o.op {
+	case opConvert:
+		if r.mode, r.detail = o.claims[0].mode, uint64(waitNs); o.hold.claim.mode == modeExclusive {
+			o.hold.claim.mode = r.mode // the node admits readers before its answer is here
+		}
+	case opRelease:
+		if r.flags = flagHeldNoMore; o.onDone != nil && k.early.expect(o.hold) {
+			r.flags |= flagGrantAgain
+		}
+	}
+	return r
+}
+
+func acquireRequest(o *operation, waitNs int64) *request {
+	r := &request{claim: o.claims[0]}
+	if o.op == opAcquireGroup {
+		r = groupRequest(o.claims, o.attempt.link.session.features&featurePacksGroups != 0)
+	}
+	if r.flags, r.argument = r.flags|flagOwnHold, uint64(waitNs); waitNs != 0 && o.queuedNs != 0 {
+		r.flags, r.detail = r.flags|flagWaitedBefore, uint64(o.queuedNs)
+	}
+	return r
+}
+
+// answered finishes the operation, unless it is to be asked again.
+func (k *locking) answered(o *operation, l *link, r reply) {
+	knowsMap := r.mapVersion <= k.router.slots.version
+	switch {
+	case acquires(o.op) && r.status == statusOK:
+		k.takeGrants(o, l, r)
+		return
+	case changesHold(o.op) && (r.status == statusNotHeld || r.status == statusStaleToken):
+		if knowsMap { // else the slot may have been away and back, and a reclaim follows
+			k.holds.lose(o.hold)
+		}
+		return
+	case changesHold(o.op):
+		if k.early.forget(o.hold); o.op == opConvert && r.status == statusOK {
+			k.holds.converted(o.hold, o.claims[0].mode, r.grant)
+		}
+	case o.hold != nil:
+		k.early.released(o.hold, l, r)
+		if r.status != statusOK && (o.sendings > 1 || !k.holds.hasStayed(o.hold) || !knowsMap) {
+			r = reply{status: statusOK} // the lock is free because it was not reclaimed
+		}
+	}
+	k.operations.finish(o, &r)
+}
+
+func (k *locking) takeGrants(o *operation, l *link, r reply) {
+	granted := make([]*hold, len(o.claims))
+	for i, c := range o.claims {
+		if o.op == opAcquireGroup {
+			r.grant = r.member(i)
+		}
+		if granted[i] = k.holds.granted(c, r.grant, l, r); granted[i] == nil || r.token == 0 {
+			return
+		}
+	}
+	for _, h := range granted {
+		k.holds.add(h)
+	}
+	l.describe(o.claims[0].name(), o.fullName)
+	k.handOut(o, granted)
+}
+
+func (k *locking) handOut(o *operation, granted []*hold) {
+	o.holds = granted
+	for _, h := range granted {
+		h.isUsed = true
+	}
+	k.operations.finish(o, &reply{status: statusOK})
+}
+
+// cleanUp undoes what a call has brought about that the program does not get.
+func (k *locking) cleanUp(o *operation, c *call, r reply) {
+	for i, token := range c.granted {
+		if token != 0 && k.holds.byToken[token] == nil {
+			k.submit(&operation{op: opRelease, claims: o.claims[i : i+1], argument: token})
+		}
+	}
+	if c.op == opConvert && r.status == statusOK && o.hold.hasEnded {
+		k.submit(&operation{op: opRelease, claims: o.claims, argument: r.token})
+	}
+}
+
+func (k *locking) finished(o *operation) {
+	if acquires(o.op) {
+		k.early.countAcquire(o, -1)
+	} else if changesHold(o.op) {
+		if k.changing[o.hold] = without(k.changing[o.hold], o); k.changing[o.hold] == nil {
+			delete(k.changing, o.hold)
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package driftlock
+
+import "net/netip"
+
+const (
+	ownSlot      = 0 // for renewals, cancels and the close, which must never wait for other calls
+	firstRetryNs = 50 * ms
+	lastRetryNs  = 500 * ms
+	pauseNs      = 20 * ms
+)
+
+type transmission struct {
+	sentNs int64
+	calls  []*call
+}
+
+// A session is the request slots and the lease that a client has at one node. docs/protocol.md, "Exactly once".
+//
+// Invariant: a request slot has at most one call, which is repeated as the same bytes until its final answer.
+type session struct {
+	env             *environment
+	sealer          sealer
+	id              uint64
+	epoch, features uint32
+	termNs          int64
+	lease           lease
+	mapVersion      uint32  // the newest that the node has told
+	calls           []*call // in flight
+	slots           []*call
+	isDoubted       bool  // an unsigned error says that the node does not know the session
+	askedNs         int64 // of the first datagram since the last answer
+	sequences       [256]uint32
+	sent            map[uint64]transmission // by nonce
+	nonces          [256]uint64             // a ring of those in sent
+	nextNonce       uint8
+	ownCalls        []*call
+	heardLoss       uint64 // a token; the next renewal acknowledges it
+	renewNs         int64
+}
+
+// freeSlot returns ownSlot if there is none.
+func (s *session) freeSlot() uint8 { return uint8(indexOf(s.slots[1:], nil) + 1) }
+
+func (s *session) start(c *call, r *request, slot uint8) {
+	c.isInFlight, c.slot, c.retryNs, s.calls = true, slot, firstRetryNs, append(s.calls, c)
+	if slot != noRequestSlot {
+		s.sequences[slot]++
+		c.sequence, s.slots[slot] = s.sequences[slot], c
+	}
+	r.op, r.slot, r.sequence = c.op, slot, c.sequence
+	c.records = r.encode()
+}
+
+func (s *session) finish(c *call) {
+	at := indexOf(s.calls, c)
+	c.isInFlight, c.dueNs, s.calls = false, 0, append(s.calls[:at], s.calls[at+1:]...)
+	if c.slot != noRequestSlot {
+		s.slots[c.slot] = nil
+	}
+}
+
+func (s *session) cancel(c *call, dueNs int64) {
+	answered := func(r reply) {
+		if r.status == statusMoving { // the hand-over may fail, and then this node keeps the grant
+			s.cancel(c, s.env.nowNs+pauseNs)
+		} else {
+			c.awaitsCancel, c.dueNs = false, 0
+		}
+	}
+	c.isCancelled, c.awaitsCancel, c.dueNs = true, true, never
+	s.ownCalls = append(s.ownCalls, &call{op: opCancel, onAnswer: answered, dueNs: dueNs,
+		prepare: fixed(request{otherSlot: c.slot, argument: uint64(c.sequence)})})
+}
+
+func (s *session) close() { s.ownCalls = []*call{{op: opClose, prepare: fixed(request{})}} }
+
+// send sends what is due, and returns when to call again.
+func (s *session) send(to netip.AddrPort) int64 {
+	wakeNs := least(s.lease.untilNs, s.fillOwnSlot())
+	var batch []*call
+	var records []byte
+	for _, c := range s.calls {
+		if c.dueNs > s.env.nowNs {
+			continue
+		}
+		if batch != nil && len(records)+len(c.records) > recordsMax*recordBytes {
+			s.transmit(to, batch, records)
+			batch, records = nil, nil
+		}
+		batch, records = append(batch, c), append(records, c.records...)
+	}
+	if batch != nil {
+		s.transmit(to, batch, records)
+	}
+	for _, c := range s.calls {
+		wakeNs = least(wakeNs, c.dueNs)
+	}
+	return wakeNs
+}
+
+func (s *session) fillOwnSlot() int64 {
+	switch {
+	case s.slots[ownSlot] != nil:
+	case s.renewNs <= s.env.nowNs:
+		s.renewNs = never
+		s.start(&call{op: opRenew}, &request{detail: s.heardLoss}, ownSlot)
+	case len(s.ownCalls) > 0:
+		s.start(s.ownCalls[0], s.ownCalls[0].prepare(), ownSlot)
+		s.ownCalls = s.ownCalls[1:]
+	default:
+		return s.renewNs
+	}
+	return never
+}
+
+func (s *session) transmit(to netip.AddrPort, calls []*call, records []byte) {
+	nowNs, nonce := s.env.nowNs, s.env.nonce()
+	for _, c := range calls {
+		c.dueNs = nowNs + least(c.retryNs, greater(s.termNs/10, pauseNs))*int64(384+nonce%256)/512
+		c.retryNs = least(2*c.retryNs, lastRetryNs)
+	}
+	delete(s.sent, s.nonces[s.nextNonce])
+	s.sent[nonce], s.nonces[s.nextNonce], s.askedNs = transmission{nowNs, calls}, nonce, least(s.askedNs, nowNs)
+	s.nextNonce++
+	s.env.datagrams = append(s.env.datagrams, datagram{to, s.sealer.seal(frame(s.id, nonce, records))})
+}
+
+// receive passes on final answers, statusQueued, and notices, which have no call.
+// If the node has ended the session, the lease ends.
+func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
+	sent, asked := s.sent[h.nonce]
+	if h.kind == kindError {
+		s.isDoubted = s.isDoubted || asked
+		return
+	}
+	replies := parseReplies(s.sealer.open(in))
+	if replies == nil || (h.kind == kindReply && !asked) {
+		return
+	}
+	if s.isDoubted = false; h.kind == kindReply {
+		delete(s.sent, h.nonce)
+		s.askedNs = never
+		s.lease.learnClock(h, sent.sentNs, s.env.nowNs)
+	} else if s.lease.wasSetAhead(h, s.env.nowNs) {
+		return // the answer to the next repeat tells by how much
+	}
+	for i := 0; i < len(replies) && s.lease.untilNs > s.env.nowNs; i++ {
+		if r := replies[i]; r.op == opAskRenewal {
+			s.renewNow()
+		} else if h.kind == kindPush && r.slot == noRequestSlot {
+			pass(nil, r)
+		} else if c := s.callOf(r, sent.calls, i); c != nil && s.take(c, r, h.timeNs) {
+			pass(c, r)
+		}
+	}
+}
+
+func (s *session) callOf(r reply, asked []*call, index int) (c *call) {
+	if int(r.slot) < len(s.slots) {
+		c = s.slots[r.slot]
+	} else if index < len(asked) {
+		c = asked[index]
+	}
+	if c == nil || !c.isInFlight || c.slot != r.slot || c.sequence != r.sequence {
+		return nil
+	}
+	return c
+}
+
+// take returns false if the call's owner is not to hear of this answer.
+func (s *session) take(c *call, r reply, nodeNs int64) bool {
+	if r.mapVersion > s.mapVersion {
+		s.mapVersion = r.mapVersion
+	}
+	outOfStep := r.status >= statusStaleSequence && r.status <= statusFalseRepeat && c.op != opCancel
+	switch {
+	case r.status == statusQueued:
+		c.queuedNs = firstOf(c.queuedNs, nodeNs)
+		return true
+	case c.op == opClose || r.status == statusNoSession || r.status == statusSessionEnded || outOfStep:
+		s.lease.untilNs = 0
+		return false
+	case r.status == statusOK && (c.op == opRenew || c.op == opReclaim || mayWait(c.op)):
+		s.lease.extend(r.leaseEndNs)
+	case c.op == opAcquireGroup && r.status == statusWrongOwner && r.holders != 0 && !c.isCancelled:
+		s.cancel(c, 0) // the group was granted, and a part has moved: a cancel frees the rest
+	}
+	if c.noteGrants(r); c.op == opRenew {
+		s.takeRenewal(r)
+	}
+	if !c.awaitsCancel {
+		s.finish(c)
+	}
+	return !c.awaitsCancel
+}
+
+func (s *session) takeRenewal(r reply) {
+	s.termNs = firstOf(r.termNs, s.termNs)
+	switch {
+	case r.status != statusOK:
+		s.renewNs = least(s.renewNs, s.nextRenewal(10))
+	case r.token != 0 && r.token != s.heardLoss: // the node tells one lost hold at a time
+		s.heardLoss, s.renewNs = r.token, 0
+	default:
+		s.renewNs = least(s.renewNs, s.nextRenewal(3))
+	}
+}
+
+func (s *session) nextRenewal(part int64) int64 {
+	return s.env.nowNs + greater(least(s.termNs, s.lease.untilNs-s.env.nowNs)/part, pauseNs)
+}
+
+func (s *session) renewNow() {
+	if s.renewNs = 0; s.slots[ownSlot] != nil {
+		s.slots[ownSlot].dueNs = 0
+	}
+}
