@@ -7,10 +7,8 @@ usage: check_leases.py docs/lease-vectors.json, with the library on PYTHONPATH
 import json
 import sys
 
-from unittest import mock
-
-from driftlock import clocks
-from driftlock.held import Lease
+from driftlock import clocks, wire
+from driftlock.core.lease import Lease
 
 with open(sys.argv[1], encoding="utf-8") as file:
     vectors = json.load(file)
@@ -20,17 +18,14 @@ assert len(vectors["cases"]) >= 10
 
 def left_ns(case, at_ns):
     """What is left of the case's lease then."""
-    bound, lease = clocks.NodeBound(), None
+    lease = None
     for seen in case["exchanges"]:
-        with mock.patch.object(clocks, "local_ns", return_value=seen["received_local_ns"]):
-            bound.learn(seen["sent_local_ns"], seen["received_local_ns"], seen["time_ns"], seen["error_ns"],
-                        seen["residence_ns"])
-            if lease is None:
-                lease = Lease(bound, seen["lease_end_ns"])
-            elif seen["lease_end_ns"]:
-                lease.extend(seen["lease_end_ns"])
-    with mock.patch.object(clocks, "local_ns", return_value=at_ns):
-        return lease.left_ns()
+        exchange = (wire.Header(1, 0, 0, seen["time_ns"], seen["residence_ns"], seen["error_ns"], 1, 0, 0),
+                    seen["sent_local_ns"], seen["received_local_ns"])
+        lease = lease or Lease(clocks.RATE_ERROR, *exchange)
+        lease.learn_clock(*exchange)
+        lease.extend(seen["lease_end_ns"])
+    return max(lease.until_ns - at_ns, 0)
 
 
 for each in vectors["cases"]:

@@ -40,11 +40,6 @@ class ServerNames:
         """In the order of the names; of one name IPv4 first."""
         return list(dict.fromkeys(each for found in self._addresses.values() for each in found))
 
-    def after(self, endpoint: Endpoint) -> Endpoint:
-        """The next one to try."""
-        known = self.endpoints()
-        return known[(known.index(endpoint) + 1) % len(known)] if endpoint in known else known[0]
-
     def resolve_again(self) -> None:
         """In the background. A name that cannot be resolved keeps its addresses."""
         if self._resolving.locked() or all(_is_literal(host) for host, _ in self._addresses):
@@ -92,10 +87,6 @@ class OwnerAddresses:
         elif ipv6 or word not in self._mapped:
             self._mapped[word] = wire.endpoint_of(word)
         return self._mapped[word]
-
-    def endpoint(self, word: int) -> Endpoint | None:
-        """None where the map must be read first."""
-        return self._mapped.get(word, None if self._wants_ipv6(word) else wire.endpoint_of(word))
 
     def word(self, owner: Endpoint) -> int:
         """0 where no map has named the owner."""

@@ -9,7 +9,7 @@ from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void
 from types import SimpleNamespace
 from typing import Any
 
-from .calls import Answered
+from .answered import Answered
 from .errors import DriftlockError, NodeSilent, Refused
 from .wire import Status
 

@@ -2,24 +2,21 @@
 
 import math
 import time
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
 
 from .errors import DriftlockError, NodeSilent, Refused
+from .locks import Lock
 from .state import LockState, lock_state
 from .wire import Op, Reply, Status
-
-if TYPE_CHECKING:
-    from .client import Client, Lock
 
 _PAUSE_S = 0.25
 _FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST
 
 
-def lead(client: "Client", key: str) -> Iterator["Lock"]:
+def lead(take: Callable[..., Lock], key: str) -> Iterator[Lock]:
     while True:
         try:
-            lock = client.lock(key, wait=math.inf, reentrant=False)
+            lock = take(key, wait=math.inf, reentrant=False)
         except (NodeSilent, Refused) as error:
             if isinstance(error, Refused) and error.status in _FINAL:
                 raise
@@ -37,18 +34,18 @@ def lead(client: "Client", key: str) -> Iterator["Lock"]:
             return
 
 
-def watch(client: "Client", key: str) -> Iterator[LockState]:
+def watch(query: Callable[[str], LockState], key: str) -> Iterator[LockState]:
     last = None
     while True:
-        state = _ask(client, key)
+        state = _ask(query, key)
         if (state.status, state.token) != last:
             last = state.status, state.token
             yield state
         time.sleep(_PAUSE_S)
 
 
-def _ask(client: "Client", key: str) -> LockState:
+def _ask(query: Callable[[str], LockState], key: str) -> LockState:
     try:
-        return client.query(key)
+        return query(key)
     except NodeSilent:
         return lock_state(Reply(Op.QUERY, Status.UNKNOWN, *([0] * 16)), b"")

@@ -4,11 +4,8 @@ system thread, so none of them may block in a call that is not patched."""
 import select
 import socket
 import sys
-import time
 from _queue import Empty, SimpleQueue  # type: ignore[import]  # gevent replaces queue.SimpleQueue
 from typing import Any
-
-_POLL_S = 0.025
 
 
 def is_patched() -> bool:
@@ -37,11 +34,8 @@ class Mailbox:
         self._queue: SimpleQueue[Any] = SimpleQueue()
         self.put = self._queue.put
 
-    def take_all(self, wait: bool) -> list[Any]:
-        """With `wait`, at least one."""
-        while wait and self._queue.empty() and is_patched():
-            time.sleep(_POLL_S)
-        taken = [self._queue.get()] if wait else []
+    def take_all(self) -> list[Any]:
+        taken = []
         try:
             while True:
                 taken.append(self._queue.get_nowait())

@@ -2,23 +2,21 @@
 
 import functools
 import inspect
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from .blocks import ExitMethod, Reusable
 from .errors import WrongArgument
 from .locks import Lock
 
-if TYPE_CHECKING:
-    from .client import Client
-
 
 class Locked(Reusable):
     """`with`, `async with`, or a decorator of functions of either kind. Each use asks for the lock anew."""
 
-    def __init__(self, client: "Client", key: str, wait: float, options: dict[str, Any]) -> None:
+    def __init__(self, lock: Callable[..., Lock], lock_async: Callable[..., Awaitable[Lock]], key: str, wait: float,
+                 options: dict[str, Any]) -> None:
         super().__init__()
-        self._client, self._key = client, key
+        self._lock, self._lock_async, self._key = lock, lock_async, key
         self._options: dict[str, Any] = {**options, "wait": wait}
 
     def __call__(self, function: Callable[..., Any]) -> Callable[..., Any]:
@@ -40,7 +38,7 @@ class Locked(Reusable):
         return run
 
     def __enter__(self) -> Lock:
-        return self._keep(self._statement(), self._client.lock(self._key, **self._options))
+        return self._keep(self._statement(), self._lock(self._key, **self._options))
 
     @ExitMethod
     def __exit__(self, *error: Any, lock: Lock | None = None) -> None:
@@ -48,4 +46,4 @@ class Locked(Reusable):
             each.__exit__(*error)
 
     async def _take_async(self) -> Lock:
-        return await self._client.lock_async(self._key, **self._options)
+        return await self._lock_async(self._key, **self._options)

@@ -67,7 +67,7 @@ class Lock:
         try:
             if mode == Mode.SHARED and grant.mode == Mode.EXCLUSIVE:
                 grant.mode = mode  # the node lets readers in before its answer is here
-            self._client._convert(self.key, grant.hold, mode, wait_ns)
+            self._client._backend.convert(self.key, grant.hold, mode, wait_ns)
             grant.mode = mode
         except Refused:
             raise
@@ -80,7 +80,9 @@ class Lock:
         """Gives it back, by any thread; Residuals. Raises LockLost where it was not held any more."""
         try:
             grant = self._usable_grant()
-            return self._client._release(self, grant.hold) if self._leave(grant) else Residuals(0, 0)
+            if not self._leave(grant):
+                return Residuals(0, 0)
+            return self._client._backend.release(self.key, grant.hold, clocks.local_ns() - self._since_ns)
         finally:
             self._give_up()
 
@@ -88,7 +90,9 @@ class Lock:
         """The same, for an event loop."""
         try:
             grant = self._usable_grant()
-            return await self._client._release_async(self, grant.hold) if self._leave(grant) else Residuals(0, 0)
+            if not self._leave(grant):
+                return Residuals(0, 0)
+            return await self._client._backend.release_async(self.key, grant.hold, clocks.local_ns() - self._since_ns)
         finally:
             self._give_up()
 

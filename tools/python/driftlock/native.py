@@ -1,19 +1,16 @@
-"""Client over libdriftlock. Errors are translated here; the protocol is the library's."""
+"""The backend over libdriftlock. Errors are translated here; the protocol is the library's."""
 
 import os
 import struct
-import weakref
 from typing import Any
 
 from . import wire
 from .arguments import LockRequest, key_bytes, name_bytes
-from .asker import Runner
+from .backend import Options, Wrap
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
-from .client import Client
 from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
 from .grants import Grant
 from .locks import Lock, Locks, Residuals
-from .opening import Wishes
 from .state import LockState, lock_state
 from .wire import Mode, Op, Status
 
@@ -69,21 +66,19 @@ def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
     return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
 
 
-class NativeClient(Client):
-    native = True
-
-    def _connect(self, servers: str, wishes: Wishes, description: bytes) -> None:
-        key, _, term_ns, delay_ms, early_grants = wishes
+class NativeBackend:
+    def __init__(self, options: Options) -> None:
+        key = options.key
         self._connection = Connection(Settings(
-            servers.encode(), bytes(key.key), os.fsencode(key.path or ""), description, key.client_id, term_ns,
-            min(int(self._patience_s * 1e9), 1 << 62), delay_ms, self._namespace, key.encrypt, early_grants))
-        self._end = weakref.finalize(self, self._connection.end)
-        self._end.atexit = False
+            options.servers.encode(), bytes(key.key), os.fsencode(key.path or ""), options.description, key.client_id,
+            options.term_ns, min(options.patience_ns, 1 << 62), options.lock_delay_ms, options.namespace, key.encrypt,
+            options.early_grants))
 
-    def _disconnect(self, timeout_s: float) -> None:
-        if not self._is_forked():
-            self._connection.end()
-            self._connection.thread.join(timeout_s)
+    def end(self) -> None:
+        self._connection.end()
+
+    def join(self, timeout_s: float) -> None:
+        self._connection.thread.join(timeout_s)
 
     def _ask(self, call: Call, asked: bytes, granted_by: Call | None = None) -> int:
         """The outcome."""
@@ -94,28 +89,28 @@ class NativeClient(Client):
         outcome = library.ask(self._connection.pointer, call, asked, granted_by)
         return await self._connection.wait_async(call) if outcome == PENDING else outcome
 
-    def _lock_of(self, request: LockRequest, runner: Runner | None, call: Call, outcome: int) -> Lock:
+    def _lock_of(self, request: LockRequest, wrap: Wrap, call: Call, outcome: int) -> Lock:
         if outcome:
             raise _error(call, outcome, repr(request.key))
-        return self._new_lock(Grant(_Hold(call, 0), request.name, request.mode), request.key, runner)
+        return wrap(Grant(_Hold(call, 0), request.name, request.mode), request.key)
 
-    def _lock(self, request: LockRequest, runner: Runner | None) -> Lock:
+    def lock(self, request: LockRequest, wrap: Wrap) -> Lock:
         call = Call()
         try:
-            return self._lock_of(request, runner, call, self._ask(call, _acquire(request, True)))
+            return self._lock_of(request, wrap, call, self._ask(call, _acquire(request, True)))
         except BaseException:
             library.free(call)  # now: the traceback refers to it
             raise
 
-    async def _lock_async(self, request: LockRequest) -> Lock:
+    async def lock_async(self, request: LockRequest, wrap: Wrap) -> Lock:
         call = Call()
         try:
-            return self._lock_of(request, None, call, await self._ask_async(call, _acquire(request, False)))
+            return self._lock_of(request, wrap, call, await self._ask_async(call, _acquire(request, False)))
         except BaseException:
             library.free(call)
             raise
 
-    def _lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int, runner: Runner) -> Locks:
+    def lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int, wrap: Wrap) -> Locks:
         call, what = Call(), repr(list(modes))
         members = b"".join(bytes([mode, len(key_bytes(key))]) + key_bytes(key) for key, mode in modes.items())
         try:
@@ -124,13 +119,13 @@ class NativeClient(Client):
                 raise Refused(what, Status.WRONG_OWNER, "no one node serves them all: see name_beside()")
             if outcome:
                 raise _error(call, outcome, what)
-            return Locks([self._new_lock(Grant(_Member(call, index), name_bytes(key), mode), key, runner)
+            return Locks([wrap(Grant(_Member(call, index), name_bytes(key), mode), key)
                           for index, (key, mode) in enumerate(modes.items())])
         except BaseException:
             library.free(call)
             raise
 
-    def _convert(self, key: str | bytes, hold: Any, mode: Mode, wait_ns: int) -> None:
+    def convert(self, key: str | bytes, hold: Any, mode: Mode, wait_ns: int) -> None:
         call = Call()
         try:
             outcome = self._ask(call, hold.question(Op.CONVERT, True, mode, wait_ns), hold.call)
@@ -141,13 +136,13 @@ class NativeClient(Client):
         finally:
             library.free(call)
 
-    def _release(self, lock: Lock, hold: Any) -> Residuals:
+    def release(self, key: str | bytes, hold: Any, _: int) -> Residuals:
         call = Call()
-        return _residuals(lock.key, call, self._ask(call, hold.question(Op.RELEASE, True), hold.call))
+        return _residuals(key, call, self._ask(call, hold.question(Op.RELEASE, True), hold.call))
 
-    async def _release_async(self, lock: Lock, hold: Any) -> Residuals:
+    async def release_async(self, key: str | bytes, hold: Any, _: int) -> Residuals:
         call = Call()
-        return _residuals(lock.key, call, await self._ask_async(call, hold.question(Op.RELEASE, False), hold.call))
+        return _residuals(key, call, await self._ask_async(call, hold.question(Op.RELEASE, False), hold.call))
 
     def query(self, key: str | bytes) -> LockState:
         call = Call()
@@ -158,12 +153,10 @@ class NativeClient(Client):
         return _state(key, call, await self._ask_async(call, self._who(key, False)))
 
     def _who(self, key: str | bytes, blocks: bool) -> bytes:
-        self._check_usable()
         name = key_bytes(key)
         return question(Op.QUERY, 0, blocks, 0, 0, 0, 0, 0, len(name)) + name
 
     def held(self) -> list[wire.HeldLock]:
-        self._check_usable()
         call = Call()
         if outcome := library.held(self._connection.pointer, call):
             raise _error(call, outcome, "held")

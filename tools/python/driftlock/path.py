@@ -1,14 +1,15 @@
-"""Path: a session's connected UDP socket. Such a socket keeps its source address and port for good, so after a
+"""Path: the connected UDP socket for one node. Such a socket keeps its source address and port for good, so after a
 send error or silence it is replaced: the machine may have another address by now, or the node."""
 
 import errno
 import socket
 from collections.abc import Iterator
 
-from . import clocks, green
+from . import clocks
 from .addresses import Endpoint
 
 _UNANSWERED_MIN = 3  # fewer are ordinary losses
+_DATAGRAMS_A_TURN = 64  # a flood must not keep the lease from being renewed
 _ANSWER_NS = 50_000_000
 _PATIENCE_MIN_NS = 300_000_000
 _PATIENCE_MAX_NS = 1_200_000_000
@@ -22,7 +23,7 @@ class Path:
     def __init__(self, node: Endpoint) -> None:
         self.node = node
         self.trouble = ""
-        self._sockets: list[socket.socket] = []  # the last one sends; the one before gets late answers
+        self.sockets: list[socket.socket] = []  # the last one sends; the one before gets late answers
         self._unanswered = 0
         self._silent_at_ns = 0
         self._patience_ns = _PATIENCE_MIN_NS
@@ -31,9 +32,10 @@ class Path:
     def is_silent(self) -> bool:
         return clocks.local_ns() >= self._silent_at_ns and self._unanswered >= _UNANSWERED_MIN
 
-    def move_to(self, node: Endpoint) -> None:
-        """After silence: goes on from a new socket, to the same address or another."""
-        self.node = node
+    def is_answered(self) -> bool:
+        return self._unanswered == 0
+
+    def change_socket(self) -> None:
         self._unanswered = 0
         self._patience_ns = min(2 * self._patience_ns, _PATIENCE_MAX_NS)  # the path may only be slow
         self._reconnect()
@@ -47,34 +49,29 @@ class Path:
         if not self._send(datagram) and self._reconnect():
             self._send(datagram)
 
-    def wait(self, timeout_ns: int, waker: socket.socket | None = None) -> bool:
-        """Until something has come, or `waker` can be read; whether it can."""
-        return waker in green.readable([*self._sockets, *([waker] if waker else [])], timeout_ns / 1e9)
-
-    def received(self) -> Iterator[bytes]:
-        for each in list(self._sockets):
-            try:
-                while True:
-                    datagram = each.recv(2048)
-                    self._unanswered, self.trouble = 0, ""
-                    if each is self._sockets[-1]:
-                        self._patience_ns = _PATIENCE_MIN_NS
-                    yield datagram
-            except BlockingIOError:
-                pass
-            except OSError as error:  # what a host or a router says of a datagram sent before
-                self.trouble = error.strerror or str(error)
+    def received(self, ready: socket.socket) -> Iterator[bytes]:
+        try:
+            for _ in range(_DATAGRAMS_A_TURN):
+                datagram = ready.recv(2048)
+                self._unanswered, self.trouble = 0, ""
+                if ready is self.sockets[-1]:
+                    self._patience_ns = _PATIENCE_MIN_NS
+                yield datagram
+        except BlockingIOError:
+            pass
+        except OSError as error:  # an ICMP error about an earlier datagram
+            self.trouble = error.strerror or str(error)
 
     def close(self) -> None:
-        for each in self._sockets:
+        for each in self.sockets:
             each.close()
 
     def _send(self, datagram: bytes) -> bool:
         """False where a new socket may help."""
-        if not self._sockets:
+        if not self.sockets:
             return False
         try:
-            self._sockets[-1].send(datagram)
+            self.sockets[-1].send(datagram)
         except OSError as error:
             self.trouble = error.strerror or str(error)
             return error.errno not in _STALE
@@ -85,11 +82,11 @@ class Path:
             family, kind, _, _, address = socket.getaddrinfo(*self.node, 0, socket.SOCK_DGRAM)[0]
             with socket.socket(family, kind) as fresh:
                 fresh.connect(address)
-                self._sockets.append(fresh.dup())
-                self._sockets[-1].setblocking(False)
+                self.sockets.append(fresh.dup())
+                self.sockets[-1].setblocking(False)
         except OSError as error:
             self.trouble = error.strerror or str(error)
             return False
-        if len(self._sockets) > 2:
-            self._sockets.pop(0).close()
+        if len(self.sockets) > 2:
+            self.sockets.pop(0).close()
         return True

@@ -71,27 +71,3 @@ def _avalanche(word):
     word &= _MASK
     word = (word ^ word >> 37) * _MIX[0] & _MASK
     return word ^ word >> 32
-
-
-class SlotMap:
-    """Who serves each slot, in one version of the map. `text` as in docs/protocol.md."""
-
-    def __init__(self, version, text, addresses):
-        self.version = version
-        count, slots = struct.unpack_from("<HH", text)
-        words = struct.unpack_from(f"<{count}Q", text, 4)
-        ipv6 = text[4 + 8 * count + 6 * slots:]
-        self.endpoints = [addresses.learn(word, ipv6[16 * i:16 * i + 16]) for i, word in enumerate(words)]
-        self._served_by = struct.unpack_from(f"<{slots}H", text, 4 + 8 * count)
-        self._epochs = struct.unpack_from(f"<{slots}I", text, 4 + 8 * count + 2 * slots)
-
-    def owner_of(self, slot):
-        """(address, port), or None: nobody."""
-        return self.endpoints[self._served_by[slot]]
-
-    def serving(self):
-        """Who has any slot."""
-        return {self.endpoints[number] for number in set(self._served_by)}
-
-    def epoch_of(self, slot):
-        return self._epochs[slot]

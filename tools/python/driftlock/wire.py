@@ -32,6 +32,7 @@ NAMES_IN_KEY = 32  # flag of a group: its names begin in its own record
 HELD_NO_MORE = 4   # flags of a release
 GRANT_AGAIN = 64
 WITH_IPV6 = 1      # flag of a request for the slot map
+IN_RUNS = 2
 SEPARATE_HOLDS = 1  # features of a node
 NAMES_CLIENTS = 2   # it takes descriptions, and tells them to who asks about a lock
 PACKS_GROUPS = 4    # it takes NAMES_IN_KEY
@@ -272,7 +273,7 @@ def parse_grants(more):
 def page_request(op, start=0, silent_owner=0):
     """Asks for a part of something long: the slot map, from that byte on."""
     more = RECORDS_MAX - 1
-    flags = WITH_IPV6 if op == Op.SLOT_MAP else 0
+    flags = WITH_IPV6 | IN_RUNS if op == Op.SLOT_MAP else 0
     return request(op, flags=flags, other_slot=more, argument=start, predicted_release_ns=silent_owner) + \
         (bytes([Op.MORE]) + bytes(RECORD_BYTES - 1)) * more
 

@@ -1,0 +1,73 @@
+"""The cores of the Python client, for `driftlock-sim --core`. tests/sim/simulator/piped_core.hpp has the protocol."""
+import random
+import sys
+
+from driftlock import wire
+from driftlock.core.context import Context, Settings
+from driftlock.core.core import Core
+from driftlock.core.holds import Claim
+from driftlock.core.operation import Operation
+from driftlock.keys import ClientKey
+from driftlock.slots import slot_of
+
+
+def claim_of(text):
+    key, *numbers = text.split(",")
+    namespace, mode, permits, permits_max = map(int, numbers)
+    name = namespace, bytes.fromhex(key)
+    return Claim(name, slot_of(*name), wire.Mode(mode), permits, permits_max)
+
+
+class Program:
+    def __init__(self, key, *numbers):
+        client_id, seed, slots, term_ns, delay_ms, early, drift_ppm, *servers = map(int, numbers)
+        own, draw = ClientKey(client_id, bytes.fromhex(key)), random.Random(seed).randbytes
+        self.core = Core(Context(Settings(term_ns, delay_ms, bool(early), b"", slots, drift_ppm / 1e6),
+                                 [wire.endpoint_of(each) for each in servers], lambda: own, draw, draw(8)))
+        self.operations, self.holds, self.lines = {}, {}, []
+
+    def submit(self, *words):
+        number, op, wait_ns, patience_ns, handle = map(int, words[:5])
+        acquire, hold = self.holds.get(handle, (None, None))
+        operation = self.operations[number] = Operation(
+            wire.Op(op), tuple(map(claim_of, words[5:])), hold, wait_ns, patience_ns,
+            on_done=lambda done: self.done(number, done))
+        if op == wire.Op.RELEASE or (op == wire.Op.CONVERT and hold is None):
+            self.core.release(acquire, operation)
+        else:
+            self.core.submit(operation)
+
+    def done(self, number, operation):
+        del self.operations[number]
+        self.holds.update((hold.token, (operation, hold)) for hold in operation.holds)
+        reply = operation.reply
+        tokens = " ".join(str(hold.token) for hold in operation.holds or [operation.hold] if hold)
+        outcome = f"{reply.status:d} {reply.op == 0:d}" if reply else "-1 1"
+        self.lines.append(f"done {number} {outcome} {operation.sendings} {tokens}")
+
+    def turn(self, now_ns, tai_ns, verb, words):
+        core = self.core
+        core.set_time(now_ns, tai_ns)
+        if verb == "submit":
+            self.submit(*words)
+        elif verb == "receive":
+            core.receive(bytes.fromhex("".join(words)))
+        elif verb == "cancel" and int(words[0]) in self.operations:
+            core.cancel(self.operations[int(words[0])])
+        elif verb == "close":
+            core.close()
+        wake_ns, lines, self.lines = core.step(), self.lines, []
+        lines += [f"send {wire.word_of(node)} {data.hex()}" for node, data in core.context.datagrams]
+        core.context.datagrams.clear()
+        lines += [f"hold {handle} {hold.deadline.until_ns}" for handle, (_, hold) in self.holds.items()]
+        self.holds = {handle: each for handle, each in self.holds.items() if not each[1].has_ended}
+        return "\n".join([*lines, f"wake {wake_ns} {core.is_open():d} {core.is_closed():d} {core.is_idle():d}\n"])
+
+
+programs = {}
+for line in sys.stdin:
+    client, now, tai, command, *rest = line.split()
+    if command == "open":
+        programs[client] = Program(*rest)
+    sys.stdout.write(programs[client].turn(int(now), int(tai), command, rest))
+    sys.stdout.flush()

@@ -1,0 +1,215 @@
+"""The Python client's core against scripted nodes: the order of its requests, and whom it asks."""
+
+import random
+import struct
+import unittest
+
+from driftlock import highway, wire
+from driftlock.core.context import MS, NEVER, Context, Settings
+from driftlock.core.core import Core
+from driftlock.core.holds import Claim
+from driftlock.core.lease import Lease
+from driftlock.core.opening import Opened
+from driftlock.core.operation import Operation
+from driftlock.core.slot_map import SlotMap
+from driftlock.keys import ClientKey
+from driftlock.wire import Kind, Mode, Op, Status
+
+FIRST, SECOND = ("127.0.0.1", 1), ("127.0.0.2", 2)  # a session's id is its node's port
+KEY, SLOTS, TERM_NS, TOKEN = bytes(32), 16, 9000 * MS, (1 << 40) + 1
+
+
+class Scripted(unittest.TestCase):
+    def setUp(self):
+        self.core = Core(Context(Settings(), [FIRST], lambda: ClientKey(1, KEY), random.Random(1).randbytes, bytes(8)))
+        self.now_ns, self.nonces = 0, {}
+        self.open(FIRST)
+        self.open(SECOND)
+        self.move(FIRST)
+
+    def open(self, node, epoch=1):
+        lease = Lease(0, wire.Header(Kind.REPLY, 0, 0, self.now_ns, 0, 0, 1, 0, epoch), self.now_ns, self.now_ns)
+        lease.extend(self.now_ns + TERM_NS)
+        reply = wire.OpenReply(Status.OK, SLOTS, node[1], b"", b"", TERM_NS, 0, wire.SEPARATE_HOLDS)
+        self.core.router.link_to(node)._take_opening(Opened(reply, KEY, epoch, lease))
+
+    def move(self, owner):
+        version, self.core.router.wants_map = self.core.router.map.version + 1, False
+        self.core.router._take_map(SlotMap(version, [owner] * 1024, [version] * 1024))
+
+    def ask(self, key=b"a", wait_ns=0, mode=Mode.EXCLUSIVE):
+        operation = Operation(Op.ACQUIRE, (Claim((0, key), 0, mode),), wait_ns=wait_ns, on_done=lambda _: None)
+        self.core.submit(operation)
+        return operation
+
+    def sent(self, node=FIRST, after_ns=0):
+        """The new requests to a node."""
+        self.now_ns += after_ns
+        self.core.set_time(self.now_ns, 0)
+        self.core.step()
+        new = []
+        for to, data in self.core.context.datagrams:
+            for request in (wire.parse_request(record) for record, _ in wire.replies(data[48:-16])):
+                if to == node and request.op not in (Op.OPEN, Op.SLOT_MAP) and (node, request) not in self.nonces:
+                    self.nonces[node, request] = wire.HEADER.unpack_from(data)[5]
+                    new.append(request)
+        return new
+
+    def answer(self, request, status=Status.OK, node=FIRST, token=TOKEN, version=None, holders=0):
+        signed = wire.HEADER.pack(b"DLK1", 1, Kind.PUSH, 256, node[1], 0, self.now_ns, 0, 0, 1, 0, 2, 0, 1)
+        signed += struct.pack("<BBBxIQqqI56xI", request.op, status, request.slot, request.sequence, token,
+                              self.now_ns + TERM_NS, TERM_NS, holders, version or self.core.router.map.version)
+        signed += struct.pack("<BQ87x", Op.MORE, token)
+        self.core.receive(signed + highway.mac(KEY, signed))
+
+    def hold(self, key=b"a", token=TOKEN, mode=Mode.EXCLUSIVE):
+        operation = self.ask(key, mode=mode)
+        self.answer(*self.sent(), token=token)
+        return operation
+
+    def release(self, acquire):
+        self.core.release(acquire, Operation(Op.RELEASE, hold=acquire.holds[0]))
+
+    def queue_all(self):
+        """The keys of the waits that have reached the node."""
+        keys = []
+        while requests := self.sent(after_ns=1):
+            for request in requests:
+                self.answer(request, Status.QUEUED if request.argument else Status.BUSY)
+            keys += [request.key for request in requests if request.argument]
+        return keys
+
+
+class Waits(Scripted):
+    def test_releases_go_first_and_a_wait_has_what_is_left_of_it(self):
+        held = self.hold(b"held")
+        self.ask(b"timed", 100)
+        self.ask(b"endless", NEVER)
+        self.ask(b"try")
+        self.release(held)
+        self.assertEqual([(each.key, each.argument) for each in self.sent(after_ns=30)],
+                         [(b"held", TOKEN), (b"try", 0), (b"timed", 70), (b"endless", NEVER)])
+
+    def test_a_crowd_at_one_lock_holds_up_no_other(self):
+        for _ in range(1000):
+            self.ask(b"hot", NEVER)
+        self.assertEqual(self.queue_all(), [b"hot"] * (SLOTS // 2))
+        self.ask(b"other", NEVER)
+        self.assertEqual(self.queue_all(), [b"other"])
+
+    def test_waits_without_a_request_slot_take_turns_to_poll(self):
+        keys = [b"%d" % number for number in range(40)]
+        for key in keys:
+            self.ask(key, NEVER)
+        polled = set(self.queue_all())
+        self.assertEqual(len(polled), SLOTS - 2)
+        for _ in keys:
+            request, = self.sent(after_ns=25 * MS)
+            polled.add(request.key)
+            self.answer(request, Status.BUSY)
+        self.assertEqual(polled, set(keys))
+
+    def test_a_wait_that_ends_without_a_request_slot_gets_a_try(self):
+        for _ in range(SLOTS):
+            self.ask(b"hot", NEVER)
+        self.core.cancel(self.ask(b"hot", MS))
+        timed = self.ask(b"hot", MS)
+        self.queue_all()
+        request, = self.sent(after_ns=MS)
+        self.answer(request, Status.BUSY)
+        self.assertEqual((request.argument, timed.reply.status), (0, Status.TIMEOUT))
+
+    def test_ten_thousand_are_served_in_order(self):
+        for number, operation in enumerate([self.ask(b"hot", NEVER) for _ in range(10_000)]):
+            self.answer(*self.sent(), token=TOKEN + number)
+            self.core.context.datagrams.clear()
+            self.assertEqual(operation.holds[0].token, TOKEN + number)
+
+
+class Moves(Scripted):
+    def test_no_more_reclaims_are_sent_than_there_are_request_slots(self):
+        for number in range(40):
+            self.hold(b"%d" % number, TOKEN + number)
+        self.move(SECOND)
+        self.assertEqual([each.op for each in self.sent(SECOND)], [Op.RECLAIM] * (SLOTS - 1))
+
+    def test_a_silent_owner_is_asked_as_soon_as_it_has_the_slot_again(self):
+        self.hold()
+        self.ask(b"unanswered")
+        self.sent()
+        self.sent(after_ns=1000 * MS)
+        self.move(SECOND)
+        self.move(FIRST)
+        self.assertIn(Op.RECLAIM, [each.op for each in self.sent()])
+
+    def test_an_unsigned_error_ends_a_session_only_if_the_node_has_restarted(self):
+        hold, = self.hold().holds
+        self.core.receive(wire.HEADER.pack(b"DLK1", 1, Kind.ERROR, 48, 1, *self.nonces.values(), *[0] * 6, 6, 0))
+        self.assertFalse(self.core.router.links[FIRST].answers())
+        self.open(FIRST)
+        self.assertEqual(self.sent(), [])
+        self.open(FIRST, epoch=2)
+        self.assertEqual([each.op for each in self.sent()], [Op.RECLAIM])
+        self.assertFalse(hold.has_ended)
+
+    def test_a_late_grant_of_a_former_owner_is_released(self):
+        acquire = self.ask()
+        request, = self.sent()
+        self.move(FIRST)  # the slot has been away
+        self.answer(request, version=1)
+        self.assertEqual(acquire.holds, [])
+        self.assertEqual([(each.op, each.argument) for each in self.sent()], [(Op.RELEASE, TOKEN)])
+
+    def test_a_late_conversion_does_not_change_a_hold_that_has_moved(self):
+        hold, = self.hold().holds
+        self.core.submit(Operation(Op.CONVERT, (hold.claim,), hold))
+        request, = self.sent()
+        self.move(FIRST)
+        self.answer(request, token=TOKEN + 1, version=1)
+        self.assertEqual(hold.token, TOKEN)
+
+    def test_the_late_grant_of_a_divided_group_is_not_believed(self):
+        self.core.submit(group := Operation(Op.ACQUIRE_GROUP, (Claim((0, b"a"), 0),)))
+        request, = self.sent()
+        self.answer(request, Status.WRONG_OWNER, holders=1)
+        self.answer(*self.sent())
+        self.answer(request)
+        self.assertEqual(group.holds, [])
+
+    def test_a_renewal_under_an_unknown_map_extends_no_hold(self):
+        hold, = self.hold().holds
+        self.answer(*self.sent(after_ns=TERM_NS // 2), token=0, version=2)
+        self.assertLess(hold.deadline.until_ns, TERM_NS)
+        self.move(SECOND)
+        self.sent()
+        self.assertLess(hold.deadline.until_ns, TERM_NS)
+
+    def test_a_release_waits_for_the_reclaim(self):
+        acquire = self.hold()
+        self.move(FIRST)
+        reclaim, = self.sent()
+        self.release(acquire)
+        self.assertEqual(self.sent(), [])
+        self.answer(reclaim)
+        self.assertEqual([each.op for each in self.sent()], [Op.RELEASE])
+
+    def test_a_successor_is_told_after_the_last_reclaim(self):
+        self.hold()
+        self.move(SECOND)
+        self.answer(*self.sent(SECOND), node=SECOND)
+        self.assertEqual([each.op for each in self.sent(SECOND)], [Op.RECLAIM_COMPLETE])
+
+
+class NodeWithoutSeparateHolds(Scripted):
+    def test_readers_share_one_hold_and_a_writer_is_refused(self):
+        self.core.context.separate_holds = False
+        first, second = self.hold(mode=Mode.SHARED), self.ask(mode=Mode.SHARED)
+        self.assertEqual((second.holds, self.ask().reply.status), (first.holds, Status.BUSY))
+        self.release(first)
+        self.assertEqual(self.sent(), [])
+        self.release(second)
+        self.assertEqual([each.op for each in self.sent()], [Op.RELEASE])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,127 @@
+"""Core: the interface of the state machine. One thread at a time; each turn starts with set_time() and ends with
+step(), after which the caller sends `context.datagrams`."""
+
+from .. import wire
+from ..addresses import Endpoint
+from ..wire import Op, Status
+from .call import local_reply
+from .context import MS, NEVER, Context
+from .link import Link
+from .locking import Locking
+from .operation import Operation
+from .router import Router
+from .session import Session
+from .slot_map import SlotMap
+
+_TELLING_NS = 1500 * MS  # if a successor does not hear the client by then, it waits for the lease
+
+
+class Core:
+    def __init__(self, context: Context) -> None:
+        self.context = context
+        self.router = Router(context, self)
+        self._locking = Locking(context, self.router)
+        self._holds, self._operations = self._locking.holds, self._locking.operations
+        self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims
+        self._is_closing = False
+
+    def set_time(self, now_ns: int, tai_ns: int) -> None:
+        self.context.now_ns, self.context.tai_ns = now_ns, tai_ns
+        for link in list(self.router.links.values()):
+            link.check_lease()
+        self._holds.follow_leases()
+
+    def submit(self, operation: Operation) -> None:
+        """If a conversion ends without an answer, the mode of its hold is unknown: the caller must release it."""
+        if self._is_closing:
+            return operation.tell(local_reply(Status.SESSION_ENDED))
+        self._locking.submit(operation)
+
+    def cancel(self, operation: Operation) -> None:
+        """Ends an operation without an answer. What it is granted later is released."""
+        self._operations.finish(operation, None)
+
+    def release(self, acquire: Operation, operation: Operation) -> None:
+        """Releases `operation.hold`, which `acquire` was granted."""
+        hold = operation.hold
+        if hold is None or hold.has_ended or acquire not in hold.users:
+            return operation.tell(local_reply(Status.NOT_HELD))
+        hold.users.remove(acquire)
+        if hold.users:
+            return operation.tell(local_reply(Status.OK))
+        operation.claims = (hold.claim,)
+        self._locking.release(operation)
+
+    def close(self) -> None:
+        self._is_closing = True
+        for hold in list(self._holds.by_token.values()):
+            self._holds.end(hold)
+        for operation in list(self._operations.active):
+            self._operations.finish(operation, local_reply(Status.SESSION_ENDED))
+        for link in self.router.links.values():
+            link.close()
+
+    def receive(self, data: bytes) -> None:
+        if len(data) >= wire.HEADER.size:
+            session_id, nonce = wire.HEADER.unpack_from(data)[4:6]
+            for link in list(self.router.links.values()):
+                link.receive(session_id, nonce, data)
+            self._holds.follow_leases()
+
+    def step(self) -> int:
+        """Does what is due. Returns the local time of the next step."""
+        if self._is_closing:
+            return min((link.send() for link in self.router.links.values() if link.session), default=NEVER)
+        self._holds.step()
+        self._operations.step()
+        self._tell_successors()
+        return min(self._locking.early.step(), self.router.step(),
+                   *(link.send() for link in list(self.router.links.values())),
+                   self._holds.due_ns, self._operations.due_ns())
+
+    def is_open(self) -> bool:
+        return bool(self.router.map.serving) and not self._is_closing
+
+    def is_closed(self) -> bool:
+        return self._is_closing and not any(link.session for link in self.router.links.values())
+
+    def is_idle(self) -> bool:
+        return not (self._operations.active or self._holds.loose or
+                    any(link.is_busy() for link in self.router.links.values()))
+
+    def _tell_successors(self) -> None:
+        """docs/protocol.md, "Reclaim complete"."""
+        if not self._successors or self._holds.loose:
+            return
+        successors, self._successors = self._successors, {}
+        if self.context.settings.lock_delay_ms and self._locking.has_lost_locks:
+            return  # a lost lock is to stay taken for its delay
+        for node in successors:
+            self._locking.submit(Operation(Op.RECLAIM_COMPLETE, node=node, argument=self.router.map.version,
+                                           patience_ns=_TELLING_NS))
+
+    # -- router.MapListener
+
+    def holds_locks(self) -> bool:
+        return bool(self._holds.by_token)
+
+    def map_changed(self, former: SlotMap) -> None:
+        slot_map = self.router.map
+        self._holds.map_changed()
+        self._locking.follow_holds()
+        self._operations.map_changed()
+        if slot_map.version and any(node in self.router.links for node in former.serving
+                                    if node not in slot_map.serving):
+            slots = zip(slot_map.owners, slot_map.epochs, former.epochs, strict=True)
+            self._successors.update((owner, None) for owner, epoch, before in slots if owner and epoch != before)
+
+    def session_ended(self, session: Session) -> None:
+        self._holds.session_ended(session)
+        self._locking.follow_holds()
+
+    def lock_revoked(self, token: int) -> None:
+        self._holds.revoke(token)
+
+    def grant_recalled(self, link: Link, token: int, body: bytes) -> None:
+        if len(body) >= 4:
+            self._locking.early.recalled(link, token, (int.from_bytes(body[:2], "little"), body[4:4 + body[3]]))

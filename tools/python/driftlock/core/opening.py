@@ -1,0 +1,70 @@
+"""Opening: the handshake by which a session begins. docs/protocol.md, "Opening a session"."""
+
+from typing import NamedTuple
+
+from .. import wire
+from ..addresses import Endpoint
+from ..seal import KeyShare, Seal
+from ..wire import Kind, Status
+from .context import MS, Context
+from .lease import Lease
+
+_RETRY_NS = 100 * MS
+_NONCES_KEPT = 30
+
+
+class Opened(NamedTuple):
+    reply: wire.OpenReply
+    key: bytes | Seal
+    epoch: int
+    lease: Lease
+
+
+class Opening:
+    def __init__(self, context: Context) -> None:
+        self._context, self._key = context, context.key()
+        self._nonce, self._cookie = context.identity + context.random(8), bytes(16)
+        self._share = KeyShare(context.random(32)) if self._key.encrypt else None
+        self._sent_ns: dict[int, int] = {}  # by the datagram's nonce
+        self.due_ns = context.now_ns
+
+    def is_spent(self) -> bool:
+        """Then a new opening follows, with the key that the client has by now."""
+        return len(self._sent_ns) >= _NONCES_KEPT
+
+    def send(self, address: Endpoint) -> None:
+        context, settings, nonce = self._context, self._context.settings, self._context.nonce()
+        record = wire.open_request(settings.request_slots, self._nonce, self._cookie, settings.term_ns,
+                                   settings.lock_delay_ms)
+        if self._share:
+            record = wire.with_public_key(record, self._share.public_key)
+        context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
+                                                         nonce=nonce, time_ns=context.tai_ns)))
+        self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + _RETRY_NS
+
+    def receive(self, nonce: int, data: bytes) -> Opened | Status | None:
+        """A Status is a refusal. None: the handshake goes on."""
+        parsed = wire.parse(data, self._key.key) if nonce in self._sent_ns else None
+        if not parsed or parsed[0].kind != Kind.REPLY:
+            return None
+        header, reply, sent_ns = parsed[0], wire.parse_open_reply(parsed[1]), self._sent_ns[nonce]
+        if reply.status == Status.COOKIE:
+            if reply.cookie != self._cookie:
+                self._cookie, self.due_ns = reply.cookie, self._context.now_ns
+            return None
+        if refusal := self._refusal(header, reply):
+            return refusal
+        key = wire.session_key(self._key.key, self._nonce, reply.node_nonce, reply.session_id)
+        lease = Lease(self._context.settings.drift, header, sent_ns, self._context.now_ns)
+        lease.extend(reply.lease_end_ns)
+        return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1])) if self._share else key,
+                      header.epoch, lease)
+
+    def _refusal(self, header: wire.Header, reply: wire.OpenReply) -> Status:
+        if reply.status != Status.OK:
+            return reply.status
+        if header.error_ns == wire.UNKNOWN_ERROR:
+            return Status.CLOCK_LOST
+        if reply.slots < 2:  # one is kept for renewals
+            return Status.BAD_REQUEST
+        return Status.BAD_VERSION if self._share and not reply.features & wire.ENCRYPTS else Status.OK

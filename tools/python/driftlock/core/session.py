@@ -1,0 +1,176 @@
+"""Session: the request slots and the lease that a client has at one node. docs/protocol.md, "Exactly once".
+
+Invariant: a request slot has at most one call, which is repeated as the same bytes until its final answer."""
+
+from collections import deque
+from collections.abc import Iterator
+
+from .. import wire
+from ..addresses import Endpoint
+from ..wire import NO_SLOT, Kind, Op, Reply, Status
+from .call import MAY_WAIT, Call, Fields
+from .context import MS, NEVER, Context
+from .opening import Opened
+
+_OWN_SLOT = 0  # for renewals, cancels and the close, which must never wait for other calls
+_FIRST_RETRY_NS = 50 * MS
+_LAST_RETRY_NS = 500 * MS
+_PAUSE_NS = 20 * MS
+_NONCES_KEPT = 256
+_OUT_OF_STEP = Status.STALE_SEQUENCE, Status.MISORDERED, Status.FALSE_REPEAT
+
+Answer = tuple[Call | None, Reply, bytes]  # without a call: a notice
+
+
+class Session:
+    def __init__(self, context: Context, opened: Opened) -> None:
+        self._context, self._key = context, opened.key
+        self.id, self.features, self.term_ns = opened.reply.session_id, opened.reply.features, opened.reply.term_ns
+        self.epoch, self.lease = opened.epoch, opened.lease
+        self.map_version = 0  # the newest that the node has told
+        self.calls: dict[Call, None] = {}  # in flight
+        self.slots: list[Call | None] = [None] * opened.reply.slots
+        self.is_doubted = False  # an unsigned error says that the node does not know the session
+        self.asked_ns = NEVER  # of the first datagram since the last answer
+        self._sequences = [0] * opened.reply.slots
+        self._sent: dict[int, tuple[int, list[Call]]] = {}  # by nonce
+        self._own_calls: deque[Call] = deque()
+        self._heard_loss = 0  # a token; the next renewal acknowledges it
+        self._renew_ns = self._next_renewal(3)
+
+    def free_slot(self) -> int | None:
+        return next((slot for slot in range(1, len(self.slots)) if self.slots[slot] is None), None)
+
+    def start(self, call: Call, fields: Fields, slot: int) -> None:
+        call.slot, call.retry_ns, self.calls[call] = slot, _FIRST_RETRY_NS, None
+        if slot != NO_SLOT:
+            call.sequence = self._sequences[slot] = (self._sequences[slot] + 1) % (1 << 32)
+            self.slots[slot] = call
+        call.records = call.encode(fields, self.features & wire.PACKS_GROUPS != 0)
+
+    def finish(self, call: Call) -> None:
+        del self.calls[call]
+        if call.slot is not None and call.slot != NO_SLOT:
+            self.slots[call.slot] = None
+        call.slot, call.due_ns = None, 0
+
+    def cancel(self, call: Call, due_ns: int = 0) -> None:
+        def answered(_: Call, reply: Reply) -> None:
+            if reply.status == Status.MOVING:  # the hand-over may fail, and then this node keeps the grant
+                self.cancel(call, self._context.now_ns + _PAUSE_NS)
+            else:
+                call.awaits_cancel, call.due_ns = False, 0
+
+        call.awaits_cancel, call.due_ns = True, NEVER
+        self._own_calls.append(Call(Op.CANCEL, lambda: {"other_slot": call.slot, "argument": call.sequence}, answered,
+                                    due_ns=due_ns))
+
+    def close(self) -> None:
+        self._own_calls.appendleft(Call(Op.CLOSE, dict))
+
+    def send(self, address: Endpoint) -> int:
+        """Sends what is due. Returns when to call again."""
+        now_ns, batch, size = self._context.now_ns, list[Call](), 0
+        if self.slots[_OWN_SLOT] is None:
+            self._fill_own_slot()
+        for call in self.calls:
+            if call.due_ns <= now_ns:
+                if batch and size + len(call.records) > wire.RECORDS_MAX * wire.RECORD_BYTES:
+                    self._transmit(address, batch)
+                    batch, size = [], 0
+                batch.append(call)
+                size += len(call.records)
+        if batch:
+            self._transmit(address, batch)
+        return min(self.lease.until_ns, NEVER if self.slots[_OWN_SLOT] else self._renew_ns,
+                   *(call.due_ns for call in self.calls))
+
+    def _fill_own_slot(self) -> None:
+        if self._renew_ns <= self._context.now_ns:
+            self._renew_ns = NEVER
+            self.start(Call(Op.RENEW, dict), {"predicted_release_ns": wire.signed(self._heard_loss)}, _OWN_SLOT)
+        elif self._own_calls:
+            call = self._own_calls.popleft()
+            self.start(call, call.prepare() or {}, _OWN_SLOT)
+
+    def _transmit(self, address: Endpoint, calls: list[Call]) -> None:
+        context, nonce = self._context, self._context.nonce()
+        longest_ns = min(_LAST_RETRY_NS, max(self.term_ns // 10, _PAUSE_NS))
+        for call in calls:
+            call.due_ns = context.now_ns + min(call.retry_ns, longest_ns) * (384 + nonce % 256) // 512
+            call.retry_ns = min(2 * call.retry_ns, _LAST_RETRY_NS)
+        self._sent[nonce], self.asked_ns = (context.now_ns, calls), min(self.asked_ns, context.now_ns)
+        if len(self._sent) > _NONCES_KEPT:
+            del self._sent[next(iter(self._sent))]
+        context.datagrams.append((address, wire.datagram(
+            self._key, b"".join(call.records for call in calls), session_id=self.id, nonce=nonce,
+            time_ns=context.tai_ns, epoch=self.epoch)))
+
+    def receive(self, data: bytes) -> Iterator[Answer]:
+        """Yields notices, final answers and QUEUED. If the node has ended the session, the lease ends."""
+        header, records = wire.parse(data, self._key) or (None, b"")
+        if header is None or (header.kind != Kind.PUSH and header.nonce not in self._sent):
+            return
+        self.is_doubted = header.kind == Kind.ERROR
+        now_ns, asked = self._context.now_ns, list[Call]()
+        if header.kind == Kind.REPLY:
+            (sent_ns, asked), self.asked_ns = self._sent.pop(header.nonce), NEVER
+            self.lease.learn_clock(header, sent_ns, now_ns)
+        elif self.lease.was_set_ahead(header, now_ns):
+            return  # the answer to the next repeat tells by how much
+        for index, (record, more) in enumerate(wire.replies(records)):
+            reply = wire.parse_reply(record)
+            if self.lease.until_ns <= now_ns:
+                return
+            if header.kind == Kind.PUSH and reply.slot == NO_SLOT:
+                if reply.op == Op.ASK_RENEWAL:
+                    self._renew_now()
+                yield None, reply, more
+            elif (call := self._call_of(reply, asked[index:])) and self._take(call, reply, more, header.time_ns):
+                yield call, reply, more
+
+    def _call_of(self, reply: Reply, asked: list[Call]) -> Call | None:
+        if reply.slot == NO_SLOT:
+            return asked[0] if asked and asked[0].slot == NO_SLOT else None
+        call = self.slots[reply.slot] if reply.slot < len(self.slots) else None
+        return call if call and call.sequence == reply.sequence else None
+
+    def _take(self, call: Call, reply: Reply, more: bytes, node_ns: int) -> bool:
+        """False if the call's owner is not to hear of this answer."""
+        status, self.map_version = reply.status, max(self.map_version, reply.map_version)
+        if status == Status.QUEUED:
+            call.queued_ns = call.queued_ns or node_ns
+            return True
+        if call.op == Op.CLOSE or status in (Status.NO_SESSION, Status.SESSION_ENDED) or (
+                status in _OUT_OF_STEP and call.op != Op.CANCEL):
+            self.lease.until_ns = 0
+            return False
+        if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, *MAY_WAIT):
+            self.lease.extend(reply.lease_end_ns)
+        call.more = more
+        call.note_grants(reply)
+        if call.op == Op.RENEW:
+            self._take_renewal(reply)
+        elif call.op == Op.ACQUIRE_GROUP and status == Status.WRONG_OWNER and reply.holders and not call.is_cancelled:
+            call.is_cancelled = True  # the group was granted, and a part has moved: a cancel frees the rest
+            self.cancel(call)
+        if call.awaits_cancel:
+            return False
+        self.finish(call)
+        return True
+
+    def _take_renewal(self, reply: Reply) -> None:
+        is_renewed = reply.status == Status.OK
+        self.term_ns = reply.term_ns or self.term_ns
+        self._renew_ns = min(self._renew_ns, self._next_renewal(3 if is_renewed else 10))
+        if is_renewed and reply.token not in (0, self._heard_loss):  # the node tells one lost hold at a time
+            self._heard_loss, self._renew_ns = reply.token, 0
+
+    def _next_renewal(self, part: int) -> int:
+        now_ns = self._context.now_ns
+        return now_ns + max(min(self.term_ns, self.lease.until_ns - now_ns) // part, _PAUSE_NS)
+
+    def _renew_now(self) -> None:
+        self._renew_ns = 0
+        if call := self.slots[_OWN_SLOT]:
+            call.due_ns = 0

@@ -1,0 +1,165 @@
+"""Driver: gives a Core its thread, sockets and clock.
+
+Only that thread touches the core. Other threads post work to it, so a signal handler's exception cannot interrupt a
+change of the core's state."""
+
+import contextlib
+import logging
+import os
+import socket
+import threading
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from . import clocks, green
+from .addresses import Endpoint, ServerNames, text_of
+from .answered import Answered
+from .core.context import MS, NEVER, Context, Settings
+from .core.core import Core
+from .core.operation import Operation
+from .keys import ClientKey
+from .path import Path
+from .wire import Op, Status
+
+_LOG = logging.getLogger("driftlock")
+_POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
+_IDLE_NS = 1000 * MS
+_REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
+             Status.DENIED: "it takes only encrypted sessions: add `encrypt = true` to the key file",
+             Status.BAD_VERSION: "it is too old to encrypt"}
+
+
+class Share(weakref.ref[Any]):
+    """One lock of an acquire; implements grants.Held. It is a weak reference to the lock's Grant, and goes into the
+    driver's mailbox when that is freed."""
+    __slots__ = "driver", "acquire", "index", "is_over"
+    __hash__, __eq__ = object.__hash__, object.__eq__
+    driver: "Driver"
+    acquire: Operation
+    index: int
+    is_over: bool
+
+    @property
+    def token(self) -> int:
+        return self.acquire.holds[self.index].token
+
+    def left_ns(self) -> int:
+        return 0 if self.is_over else max(self.acquire.holds[self.index].deadline.until_ns - clocks.local_ns(), 0)
+
+    def give_up(self) -> None:
+        self.is_over = True
+        self.driver.post(self)
+
+
+class Driver:
+    def __init__(self, servers: str, key: ClientKey, settings: Settings) -> None:
+        self._names = ServerNames(servers)
+        self.core = Core(Context(settings, self._names.endpoints(), key.current, os.urandom, os.urandom(8)))
+        self.opened = Answered()
+        self.has_ended = False
+        self._paths: dict[Endpoint, Path] = {}
+        self._mailbox = green.Mailbox()
+        self._shares: set[Share] = set()  # a weak reference calls back only while it lives
+        self._end_ns = NEVER
+        self._process = os.getpid()
+        self._wake_read, self._wake_write = socket.socketpair()
+        self._wake_write.setblocking(False)
+        self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
+        self.thread.start()
+
+    def share(self, grant: object, acquire: Operation, index: int) -> Share:
+        share = Share(grant, self._mailbox.put)
+        share.driver, share.acquire, share.index, share.is_over = self, acquire, index, False
+        self._shares.add(share)
+        return share
+
+    def post(self, work: Share | Callable[[], None]) -> None:
+        self._mailbox.put(work)
+        with contextlib.suppress(OSError):  # it is full, or closed
+            self._wake_write.send(b"w")
+
+    def close(self, timeout_s: float) -> None:
+        """Does not block. In a forked child it only closes the child's descriptors."""
+        if os.getpid() != self._process:
+            return self._close_sockets()
+        self._end_ns = clocks.local_ns() + int(timeout_s * 1e9)
+        self.post(self.core.close)
+
+    def trouble(self) -> str:
+        """For people: which node does not answer, and why."""
+        links = sorted(list(self.core.router.links.values()), key=lambda link: (not link.refusal, link.silent_from()))
+        if not links:
+            return "no node was asked yet"
+        node, refusal, path = text_of(links[0].address), links[0].refusal, self._paths.get(links[0].address)
+        if links[0].session:
+            return f"{node} did not answer"
+        if refusal:
+            why = _REFUSALS.get(refusal, f"it says {refusal.name.lower().replace('_', ' ')}")
+        else:
+            why = (path and path.trouble) or "is the node up, and is the key one it knows?"
+        return f"{node} opened no session: {why}"
+
+    def _run(self) -> None:
+        try:
+            while not self.core.is_closed() and clocks.local_ns() < self._end_ns:
+                self._turn()
+        finally:
+            self.has_ended = True
+            self.core.close()
+            self._take_work()
+            self._close_sockets()
+
+    def _turn(self) -> None:
+        core, context = self.core, self.core.context
+        core.set_time(clocks.local_ns(), clocks.tai_ns())
+        self._take_work()
+        wake_ns = min(core.step(), self._end_ns, context.now_ns + (_POLL_NS if self._shares else _IDLE_NS))
+        for address, datagram in context.datagrams:
+            self._path_to(address).send(datagram)
+        context.datagrams.clear()
+        while context.warnings:
+            _LOG.warning("%s", context.warnings.pop())
+        if core.is_open():
+            self.opened.set()
+        if not core.is_closed():
+            self._receive(max(wake_ns - clocks.local_ns(), 0))
+
+    def _take_work(self) -> None:
+        for work in self._mailbox.take_all():
+            if not isinstance(work, Share):
+                work()
+            elif work in self._shares:
+                self._shares.remove(work)
+                self.core.cancel(work.acquire)
+                if work.acquire.holds:
+                    self.core.release(work.acquire, Operation(Op.RELEASE, hold=work.acquire.holds[work.index]))
+
+    def _path_to(self, address: Endpoint) -> Path:
+        if address not in self._paths:
+            for former in self._paths.keys() - self.core.router.links.keys() - set(self.core.context.servers):
+                self._paths.pop(former).close()
+            self._paths[address] = Path(address)
+        path = self._paths[address]
+        if path.is_silent():
+            path.change_socket()
+            self._names.resolve_again()
+        if not path.is_answered():
+            self.core.context.servers = self._names.endpoints()
+        return path
+
+    def _receive(self, timeout_ns: int) -> None:
+        paths = {each: path for path in self._paths.values() for each in path.sockets}
+        for ready in green.readable([self._wake_read, *paths], timeout_ns / 1e9):
+            if ready is self._wake_read:
+                ready.recv(4096)
+                continue
+            for datagram in paths[ready].received(ready):
+                self.core.set_time(clocks.local_ns(), self.core.context.tai_ns)
+                self.core.receive(datagram)
+
+    def _close_sockets(self) -> None:
+        for path in list(self._paths.values()):
+            path.close()
+        self._wake_read.close()
+        self._wake_write.close()

@@ -1,0 +1,179 @@
+"""The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
+
+import functools
+from collections.abc import Callable
+from typing import Any
+
+from . import clocks, wire
+from .answered import Answered
+from .arguments import LockRequest, key_bytes, name_bytes
+from .backend import Options, Wrap
+from .core.context import Settings
+from .core.holds import Claim
+from .core.operation import Operation
+from .driver import Driver
+from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
+from .grants import Grant
+from .locks import Lock, Locks, Residuals
+from .names import key_of_name
+from .seal import KeyShare
+from .slots import slot_of
+from .state import LockState, lock_state
+from .wire import Mode, Op, Reply, Status
+
+_LEARN = 0.25
+_HOLDS_KNOWN = 4096
+
+
+class PureBackend:
+    def __init__(self, options: Options) -> None:
+        self._namespace, self._patience_ns = options.namespace, options.patience_ns
+        self._holds_ns: dict[bytes, int] = {}  # the mean length of holds, by key
+        if options.key.encrypt:
+            KeyShare(bytes(32))  # raises here if the package `cryptography` is missing
+        self._driver = Driver(options.servers, options.key, Settings(
+            options.term_ns, options.lock_delay_ms, options.early_grants, options.description, drift=clocks.RATE_ERROR))
+        try:
+            if not self._driver.opened.wait(options.patience_ns / 1e9):
+                raise NodeSilent(f"{self._driver.trouble()} (waited {options.patience_ns / 1e9:g} s)")
+        except BaseException:
+            self._driver.close(0)
+            raise
+
+    def end(self) -> None:
+        self._driver.close(min(self._patience_ns / 1e9, 2))
+
+    def join(self, timeout_s: float) -> None:
+        self._driver.thread.join(timeout_s)
+
+    def lock(self, request: LockRequest, wrap: Wrap) -> Lock:
+        operation, grant = self._acquire(request)
+        try:
+            self._start(operation).wait()
+            self._check(operation, repr(request.key))
+            return wrap(grant, request.key)
+        except BaseException:  # an interrupt, too
+            grant.hold.give_up()
+            raise
+
+    async def lock_async(self, request: LockRequest, wrap: Wrap) -> Lock:
+        operation, grant = self._acquire(request)
+        try:
+            await self._start(operation).wait_async()
+            self._check(operation, repr(request.key))
+            return wrap(grant, request.key)
+        except BaseException:
+            grant.hold.give_up()
+            raise
+
+    def lock_all(self, modes: dict[str | bytes, Mode], wait_ns: int, wrap: Wrap) -> Locks:
+        claims = tuple(self._claim(key_bytes(key), mode) for key, mode in modes.items())
+        operation = Operation(Op.ACQUIRE_GROUP, claims, wait_ns=wait_ns)
+        grants = [self._grant(name_bytes(key), operation, index) for index, key in enumerate(modes)]
+        try:
+            self._start(operation).wait()
+            if self._reply(operation).status == Status.WRONG_OWNER:
+                raise Refused(repr(list(modes)), Status.WRONG_OWNER,
+                              "they are on several nodes; driftlock.name_beside() gives names that stay together")
+            self._check(operation, repr(list(modes)))
+            return Locks(list(map(wrap, grants, modes)))
+        except BaseException:
+            for grant in grants:
+                grant.hold.give_up()
+            raise
+
+    def convert(self, key: str | bytes, share: Any, mode: Mode, wait_ns: int) -> None:
+        hold = share.acquire.holds[share.index]
+        operation = Operation(Op.CONVERT, (hold.claim._replace(mode=mode),), hold, wait_ns)
+        self._start(operation).wait()
+        if self._reply(operation).status == Status.NOT_HELD:
+            raise LockLost(f"{key!r} is not held any more")
+        self._check(operation, repr(key))
+
+    def release(self, key: str | bytes, share: Any, held_ns: int) -> Residuals:
+        operation, done = self._start_release(share, held_ns)
+        done.wait()
+        return self._residuals(operation, key)
+
+    async def release_async(self, key: str | bytes, share: Any, held_ns: int) -> Residuals:
+        operation, done = self._start_release(share, held_ns)
+        await done.wait_async()
+        return self._residuals(operation, key)
+
+    def query(self, key: str | bytes) -> LockState:
+        operation = Operation(Op.QUERY, (self._claim(key_bytes(key)),))
+        self._start(operation).wait()
+        return self._state(operation, key)
+
+    async def query_async(self, key: str | bytes) -> LockState:
+        operation = Operation(Op.QUERY, (self._claim(key_bytes(key)),))
+        await self._start(operation).wait_async()
+        return self._state(operation, key)
+
+    def held(self) -> list[wire.HeldLock]:
+        locks = []
+        for node in self._driver.core.router.map.serving:
+            start = None
+            while start != 0:
+                operation = Operation(Op.HELD, argument=start or 0, node=node)
+                self._start(operation).wait()
+                start = self._check(operation, "held").token
+                locks += wire.parse_held(operation.more)
+        return locks
+
+    def _claim(self, key: bytes, mode: Mode = Mode.EXCLUSIVE, permits: int = 0, permits_max: int = 0) -> Claim:
+        return Claim((self._namespace, key), slot_of(self._namespace, key), mode, permits, permits_max)
+
+    def _grant(self, name: bytes, acquire: Operation, index: int) -> Grant:
+        grant = Grant(None, name, acquire.claims[index].mode)
+        grant.hold = self._driver.share(grant, acquire, index)
+        return grant
+
+    def _acquire(self, request: LockRequest) -> tuple[Operation, Grant]:
+        key = key_of_name(request.name)
+        operation = Operation(Op.ACQUIRE, (self._claim(key, request.mode, request.permits, request.permits_max),),
+                              wait_ns=request.wait_ns, full_name=b"" if key == request.name else request.name,
+                              hold_ns=self._holds_ns.get(key, 0) if request.hold_ns is None else request.hold_ns)
+        return operation, self._grant(request.name, operation, 0)
+
+    def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None) -> Answered:
+        done = Answered()
+        operation.patience_ns, operation.on_done = self._patience_ns, lambda _: done.set()
+        self._driver.post(functools.partial(submit or self._driver.core.submit, operation))
+        if self._driver.has_ended:
+            raise DriftlockError("this client is closed")
+        return done
+
+    def _start_release(self, share: Any, held_ns: int) -> tuple[Operation, Answered]:
+        hold = share.acquire.holds[share.index]
+        if len(self._holds_ns) >= _HOLDS_KNOWN:
+            self._holds_ns.clear()
+        mean_ns = self._holds_ns.get(hold.claim.name[1], held_ns)
+        self._holds_ns[hold.claim.name[1]] = int(mean_ns + _LEARN * (held_ns - mean_ns))
+        operation = Operation(Op.RELEASE, hold=hold)
+        return operation, self._start(operation, functools.partial(self._driver.core.release, share.acquire))
+
+    def _reply(self, operation: Operation) -> Reply:
+        if operation.reply is None:
+            raise NodeSilent(self._driver.trouble())
+        if operation.reply.status == Status.SESSION_ENDED:
+            raise DriftlockError("this client is closed")
+        return operation.reply
+
+    def _check(self, operation: Operation, what: str) -> Reply:
+        reply = self._reply(operation)
+        if reply.status != Status.OK:
+            raise refusal(what, reply.status, operation.is_deadlocked)
+        return reply
+
+    def _residuals(self, operation: Operation, key: str | bytes) -> Residuals:
+        reply = self._reply(operation)
+        if reply.status != Status.OK:
+            raise LockLost(f"{key!r}: {reply.status.name.lower().replace('_', ' ')}")
+        return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
+
+    def _state(self, operation: Operation, key: str | bytes) -> LockState:
+        reply = self._reply(operation)
+        if reply.status in (Status.WRONG_OWNER, Status.MOVING):
+            raise Refused(repr(key), reply.status)
+        return lock_state(reply, wire.bodies(operation.more))
