@@ -32,7 +32,8 @@ def prepare(language, folder, cache, change=None):
             [*python, TOP / "tests/protocol/check_leases.py", TOP / "docs/lease-vectors.json"],
             [*python, TOP / "tests/unit/python/python_core_test.py", "Moves"]]
     subprocess.run(["go", "test", "-c", "-vet=off", "-o", "tests"], cwd=package, check=True, env={
-        **os.environ, "PATH": "/usr/bin", "GO111MODULE": "off", "GOPATH": f"{folder}:/usr/share/gocode", "GOCACHE": cache})
+        **os.environ, "PATH": "/usr/bin", "GO111MODULE": "off", "GOPATH": f"{folder}:/usr/share/gocode",
+        "GOCACHE": cache})
     return [f"{package}/tests", "core"], [["env", "-C", package, "./tests"]]
 
 

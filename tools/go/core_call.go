@@ -51,7 +51,7 @@ func (c *call) noteGrants(r reply) {
 // excludes tells whether a later call must wait for this one's answer. Datagrams overtake each other: a late reclaim
 // would bring a released hold back, and an early try would meet the client's own former hold.
 func (c *call) excludes(later *call) bool {
-	changesAHold := c.isCancelled || !(acquires(c.op) || c.queuedNs != 0)
+	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || c.queuedNs != 0)
 	for _, name := range later.names {
 		if changesAHold && among(name, c.names...) {
 			return true

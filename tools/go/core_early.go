@@ -83,7 +83,7 @@ func (e *earlyGrants) makeWay(claims []claim) bool {
 	for _, c := range claims {
 		if g := e.grants[c.name()]; g != nil {
 			e.settle(g)
-			isFree = false
+			isFree = isFree && e.grants[c.name()] == nil
 		}
 	}
 	return isFree
@@ -97,7 +97,7 @@ func (e *earlyGrants) recalled(l *link, token uint64, name lockName) {
 		e.settle(g)
 	} else if e.holds.byToken[token] == nil {
 		unused := request{claim: name.claim(), argument: token}
-		l.outbox.add(&call{op: opRecall, names: []lockName{name}, prepare: fixed(unused)})
+		l.outbox.add(&call{op: opRecall, prepare: fixed(unused)})
 	}
 }
 
@@ -135,6 +135,8 @@ func (e *earlyGrants) settle(g *earlyGrant) {
 	o := &operation{op: opRecall, claims: []claim{g.claim}, hold: g.hold}
 	if g.isTelling = true; g.isUsed {
 		o.op = opKeep
+	} else {
+		e.forget(g.hold) // an acquire may overtake a recall, which frees only what is unused
 	}
 	e.submit(o)
 }

@@ -12,11 +12,12 @@ type locking struct {
 	operations   operations
 	early        earlyGrants
 	changing     map[*hold][]*operation // only the first of each is sent
+	recalls      map[uint64]*operation  // by token
 	hasLostLocks bool
 }
 
 func newLocking(env *environment, r *router) *locking {
-	k := &locking{router: r, changing: map[*hold][]*operation{}}
+	k := &locking{router: r, changing: map[*hold][]*operation{}, recalls: map[uint64]*operation{}}
 	k.holds = holds{env: env, router: r, onLost: k.lost, byToken: map[uint64]*hold{}}
 	k.operations = operations{env: env, router: r, rules: k}
 	k.early = earlyGrants{env: env, holds: &k.holds, submit: k.submit, grants: map[lockName]*earlyGrant{},
@@ -32,7 +33,10 @@ func (k *locking) submit(o *operation) {
 		k.changing[o.hold] = append([]*operation{o}, k.changing[o.hold]...)
 	case o.op == opConvert:
 		k.changing[o.hold] = append(k.changing[o.hold], o)
-	case o.hold != nil: // a release or a recall
+	case o.op == opRecall:
+		k.recalls[o.hold.token] = o
+		k.holds.end(o.hold)
+	case o.hold != nil: // a release
 		o.claims = []claim{o.hold.claim}
 		k.holds.end(o.hold)
 		k.endChanges(o.hold)
@@ -79,8 +83,8 @@ func (k *locking) maySend(o *operation) bool {
 		return k.early.makeWay(o.claims)
 	case changesHold(o.op):
 		return o.hold.attachment != nil && (o.op == opKeep || k.early.makeWay(o.claims)) && k.changing[o.hold][0] == o
-	case o.op == opRecall && (o.sendings > 0 || !k.holds.hasStayed(o.hold)):
-		o.op = opRelease
+	case o.op == opRecall && !k.holds.hasStayed(o.hold):
+		o.op = opRelease // its new owner takes it for an ordinary hold
 	}
 	return true
 }
@@ -157,7 +161,9 @@ func (k *locking) takeGrants(o *operation, l *link, r reply) {
 		}
 	}
 	for _, h := range granted {
-		k.holds.add(h)
+		if k.holds.add(h); k.recalls[h.token] != nil { // the node has answered with its early grant
+			k.operations.finish(k.recalls[h.token], nil)
+		}
 	}
 	l.describe(o.claims[0].name(), o.fullName)
 	k.handOut(o, granted)
@@ -190,5 +196,7 @@ func (k *locking) finished(o *operation) {
 		if k.changing[o.hold] = without(k.changing[o.hold], o); k.changing[o.hold] == nil {
 			delete(k.changing, o.hold)
 		}
+	} else if o.hold != nil {
+		delete(k.recalls, o.hold.token)
 	}
 }

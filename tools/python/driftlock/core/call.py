@@ -70,5 +70,5 @@ class Call:
     def excludes(self, later: "Call") -> bool:
         """Whether `later` must wait for this call's answer. Datagrams overtake each other: a late reclaim would bring
         a released hold back, and an early try would meet the client's own former hold."""
-        changes_a_hold = self.is_cancelled or not (self.op in ACQUIRES or self.queued_ns)
+        changes_a_hold = self.is_cancelled or not (self.op in (Op.RECALL, *ACQUIRES) or self.queued_ns)
         return changes_a_hold and any(name in self.names for name in later.names)

@@ -65,10 +65,10 @@ class EarlyGrants:
 
     def make_way(self, claims: tuple[Claim, ...]) -> bool:
         """Whether these locks may be asked for now."""
-        grants = [self._grants[claim.name] for claim in claims if claim.name in self._grants]
-        for grant in grants:
-            self._settle(grant)
-        return not grants
+        for claim in claims:
+            if claim.name in self._grants:
+                self._settle(self._grants[claim.name])
+        return not any(claim.name in self._grants for claim in claims)
 
     def recalled(self, link: Link, token: int, name: Name) -> None:
         if self._expected.get(name, token) < token:  # the recall has overtaken the grant
@@ -76,7 +76,7 @@ class EarlyGrants:
         if name in self._grants and self._grants[name].token == token:
             self._settle(self._grants[name])
         elif token not in self._holds.by_token:
-            link.ask(Call(Op.RECALL, lambda: {**named(name), "argument": token}, names=(name,)))
+            link.ask(Call(Op.RECALL, lambda: {**named(name), "argument": token}))
 
     def drop_loose(self) -> None:
         """A new owner cannot recall a grant that has moved to it."""
@@ -102,4 +102,5 @@ class EarlyGrants:
 
     def _give_back(self, grant: Hold) -> None:
         self._holds.end(grant)
+        self.forget(grant)  # an acquire may overtake a recall, which frees only what is unused
         self._submit(Operation(Op.RECALL, (grant.claim,), grant))

@@ -24,6 +24,7 @@ class Locking:
         self.early = EarlyGrants(context, self.holds, self.submit)
         self.has_lost_locks = False
         self._changing: dict[Hold, list[Operation]] = {}  # only the first of each list is sent
+        self._recalls: dict[int, Operation] = {}  # by token
 
     def submit(self, operation: Operation) -> None:
         if operation.op in ACQUIRES:
@@ -31,6 +32,8 @@ class Locking:
         elif operation.op in _CHANGES and operation.hold:
             changes = self._changing.setdefault(operation.hold, [])
             changes.insert(0 if operation.op == Op.ADVANCE else len(changes), operation)
+        elif operation.op == Op.RECALL and operation.hold:
+            self._recalls[operation.hold.token] = operation
         self.operations.submit(operation)
 
     def release(self, operation: Operation) -> None:
@@ -70,8 +73,8 @@ class Locking:
                 self._end_changes(hold)
             return (self.holds.is_attached(hold) and (op == Op.ADVANCE or self.early.make_way(operation.claims)) and
                     self._changing[hold][0] is operation)
-        if op == Op.RECALL and hold and (operation.sendings or not self.holds.has_stayed(hold)):
-            operation.op = Op.RELEASE
+        if op == Op.RECALL and hold and not self.holds.has_stayed(hold):
+            operation.op = Op.RELEASE  # its new owner takes it for an ordinary hold
         return True
 
     def _has_turn(self, operation: Operation) -> bool:
@@ -145,6 +148,8 @@ class Locking:
             return
         for hold in holds:
             self.holds.add(hold)
+            if hold.token in self._recalls:  # the node has answered with its early grant
+                self.operations.finish(self._recalls[hold.token], None)
         link.describe({**named(operation.claims[0].name), "text": operation.full_name})
         self._hand_out(operation, holds)
 
@@ -169,3 +174,5 @@ class Locking:
             self._changing[operation.hold].remove(operation)
             if not self._changing[operation.hold]:
                 del self._changing[operation.hold]
+        elif operation.hold:
+            self._recalls.pop(operation.hold.token, None)
