@@ -7,14 +7,14 @@
 #include <ctime>
 
 #if defined(__x86_64__)
-#include <x86intrin.h>
+#include <emmintrin.h>
 #endif
 
 namespace driftlock {
 
 [[nodiscard]] inline std::uint64_t read_ticks() {
 #if defined(__x86_64__)
-  return __rdtsc();
+  return __builtin_ia32_rdtsc();
 #else
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC_RAW, &now);

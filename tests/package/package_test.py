@@ -182,7 +182,7 @@ def main():
             check_upgrade(root, newer, keys)
             check_programs(root, "package")
             check_purge(root)
-            check_first_release(root, first_packages(top, build / "first-packages"), newer)
+            check_first_release(root, first_packages(top, pathlib.Path(f"{build}-first")), newer)
             check_purge(root)
             install_by_meson(build, root)
             check_programs(root, "git", units="/usr/local/lib")

@@ -25,7 +25,7 @@ def build_first_release(source, folder):
     if not os.path.exists(f"{folder}/build/build.ninja"):
         os.makedirs(folder, exist_ok=True)
         run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, FIRST_RELEASE, folder])
-        run(["meson", "setup", "-Ddebug=false", f"{folder}/build", folder], timeout_s=600)
+        run(["meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder], timeout_s=600)
     run(["ninja", "-C", f"{folder}/build", *PROGRAMS], timeout_s=3000)
     return [f"{folder}/build/{name}" for name in PROGRAMS]
 
