@@ -54,6 +54,17 @@ def tokens(path):
     return [int(line.split()[0]) for line in path.read_text(encoding="utf-8").splitlines() if line.endswith("leads")]
 
 
+def stops_asleep(process):
+    """A program that is stopped between its check and its write writes once more, whatever its library does."""
+    sleeps = {"x86_64": ("35", "219", "230"), "aarch64": ("101", "115", "128")}[os.uname().machine]
+    process.send_signal(signal.SIGSTOP)
+    os.waitpid(process.pid, os.WUNTRACED)
+    if pathlib.Path(f"/proc/{process.pid}/syscall").read_text(encoding="ascii").split()[0] in sleeps:
+        return True
+    process.send_signal(signal.SIGCONT)
+    return False
+
+
 def change_leader(bench, language, command, fault):
     path = pathlib.Path(bench.folder) / f"{language}-{fault}"
     ways = [Way(bench.port), Way(bench.port)]
@@ -71,7 +82,7 @@ def change_leader(bench, language, command, fault):
         if fault == "killed":
             running[0].kill()
         elif fault == "paused":
-            running[0].send_signal(signal.SIGSTOP)
+            until("it is stopped in its sleep", lambda: stops_asleep(running[0]))
         else:
             ways[0].is_cut = True
         began = time.monotonic()
