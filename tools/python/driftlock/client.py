@@ -14,7 +14,7 @@ from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
 from .description import describe_program
-from .errors import DriftlockError, Refused
+from .errors import DriftlockError, Refused, WrongArgument
 from .grants import Grant, Grants
 from .keys import ClientKey, load_key
 from .locked import Locked
@@ -60,6 +60,8 @@ class Client:
                 key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or "/etc/driftlock/client.key"
             if namespace is None:
                 namespace = int(os.environ.get("DRIFTLOCK_NAMESPACE") or 0)
+        elif not isinstance(servers, str):
+            raise WrongArgument(f"servers is text, with commas between several, not {servers!r}")
         elif key_file is None and key is None:
             key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or None
         if key_file is not None:
@@ -132,6 +134,8 @@ class Client:
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode.
         In a cluster one node must serve them all: see name_beside()."""
         self._check_usable()
+        if isinstance(keys, (str, bytes)):
+            raise WrongArgument(f"a group is a list of names: for one lock, [{keys!r}]")
         modes = {key: lock_mode(each) for key, each in
                  (dict(keys) if isinstance(keys, dict) else dict.fromkeys(keys, mode)).items()}
         wait_ns = duration_ns(wait, "wait")

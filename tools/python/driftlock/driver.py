@@ -92,7 +92,7 @@ class Driver:
         if not links:
             return "no node was asked yet"
         node, refusal, path = text_of(links[0].address), links[0].refusal, self._paths.get(links[0].address)
-        if links[0].session:
+        if self.opened.is_set() and not refusal:
             return f"{node} did not answer"
         if refusal:
             why = _REFUSALS.get(refusal, f"it says {refusal.name.lower().replace('_', ' ')}")
