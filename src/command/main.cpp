@@ -227,6 +227,7 @@ void add_machine_commands(CLI::App& app, const std::shared_ptr<doctor::DoctorSet
     sub->add_option("--etcd", machine->etcd, "HOST:PORT of the cluster's etcd");
     sub->parse_complete_callback([&chosen, machine, command] {
       chosen = [machine, command](const Settings& given, const Report&) {
+        if (given.admin != Settings().admin) machine->admin = given.admin;
         return command(*machine, given.json);
       };
     });

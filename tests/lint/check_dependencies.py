@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-# Who may include whom (docs/design: the rooms), beside the room itself.
+# Who may include whom (docs/architecture.md), beside the room itself.
 MAY_INCLUDE = {
     "base": (),
     "clock": ("base",),

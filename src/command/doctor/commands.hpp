@@ -8,6 +8,7 @@ namespace driftlock::doctor {
 struct DoctorSettings {
   std::string config = "/etc/driftlock/driftlockd.toml";
   std::string interface;  // empty: the configuration's
+  std::string admin;      // the node's socket; empty: the configuration's
   std::string etcd;
   std::string only;       // one check
   bool selftest = false;  // doctor: tries the clocks instead

@@ -252,6 +252,10 @@ class Report(Case):
     def test_no_verdict_without_evidence(self) -> None:
         self.assertIsNone(self.report(logs.ptp4l(k, 0) for k in range(50))["good_enough"])
         self.assertIsNone(self.report(map(str, VALUES))["good_enough"])
+        good = ["time,offset_ns", *(f"{k},{k * 7 % 13}" for k in range(100))]
+        self.assertTrue(self.report(good)["good_enough"])
+        for rest in ([f"{k},NaN" for k in range(100, 900)], [f"{k},5" for k in range(100, 900)], ["900,1", "901,2"]):
+            self.assertIsNone(self.report(good + rest)["good_enough"], rest[0])
 
     def test_the_error_before_chronyd_synchronized_does_not_count(self) -> None:
         first = logs.tracking(-1, 2000).replace("1.200e-04", "1.500e+00")

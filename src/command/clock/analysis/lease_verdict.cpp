@@ -9,23 +9,25 @@ namespace {
 
 constexpr double kLeasePerError = 20.0;
 
-// Asymmetry can hide as much as the one-way delay.
+// Asymmetry can hide as much as the one-way delay. A negative delay shows stamps that are as wrong.
 double measured_error(const Reading& reading) {
-  return std::fabs(reading.value) + std::fmax(reading.delay_ns, 0.0);
+  return std::fabs(reading.value) + std::fmax(std::fabs(reading.delay_ns), 0.0);
 }
 
 std::string limited_by(const Assessment& clock, const Reading& worst, double error_ns,
                        double usual_ns) {
   const ClockRecord& record = clock.record;
   if (error_ns > 4 * usual_ns) {
+    const bool is_early = &worst < record.readings.data() + kReadingsMin;
     return "a short excursion, at " + moment_text(worst.time_s, record.calendar) +
            ". For 95% of the values the error is within " + time_text(usual_ns) +
-           ", enough for leases of " + time_text(kLeasePerError * usual_ns);
+           ", enough for leases of " + time_text(kLeasePerError * usual_ns) +
+           (is_early ? ". --skip leaves a start-up out" : "");
   }
   if (record.holds == ClockRecord::Holds::kOscillator || error_ns > 2 * measured_error(worst)) {
     return "the error that is stated or assumed of its source, more than what is measured here";
   }
-  if (worst.delay_ns > std::fabs(worst.value)) {
+  if (std::fabs(worst.delay_ns) > std::fabs(worst.value)) {
     return "the path delay of " + time_text(worst.delay_ns) +
            ", which an asymmetric path can turn into an error that no offset shows";
   }
@@ -108,14 +110,28 @@ std::string missing_evidence(const Assessment& clock) {
   return "";
 }
 
+// Why the values that are there do not show a good clock, however small; empty if they do.
+std::string unobserved(const ClockRecord& record, double error_ns, double lease_ns) {
+  const std::vector<Reading>& readings = record.readings;
+  const auto differs = [&](const Reading& each) { return each.value != readings.back().value; };
+  const auto stuck = static_cast<std::size_t>(
+      std::find_if(readings.rbegin(), readings.rend(), differs) - readings.rbegin());
+  if (2 * stuck > readings.size() && !has_any(record, &Reading::bound_ns))
+    return "The last " + counted(stuck, "value") + " are equal: the measurement may have stopped.";
+  const double gap_s = std::max(record.longest_gap_s,
+                                static_cast<double>(record.missing_at_end) * record.interval_s);
+  const double grown_ns = gap_s * ClockModelOptions().worst_case_drift_ppb;
+  if ((error_ns + grown_ns) * kLeasePerError <= lease_ns) return "";
+  return "It has no value for " + time_text(gap_s * 1e9) +
+         ". In that time a node's bound would grow by " + time_text(grown_ns) +
+         ", too much for such leases.";
+}
+
 void add_caveats(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
   const ClockModelOptions node;
-  const double grown_ns = record.longest_gap_s * node.worst_case_drift_ppb;
-  if (*verdict.good && (verdict.error_ns + grown_ns) * kLeasePerError > lease_ns) {
-    verdict.reasons.push_back(
-        "Gaps are not judged: in the longest, of " + time_text(record.longest_gap_s * 1e9) +
-        ", a node's bound would grow by " + time_text(grown_ns) + ", too much for such leases.");
-  }
+  const double span_s = record.readings.back().time_s - record.readings.front().time_s;
+  if (span_s < 60.0)
+    verdict.reasons.push_back("The record covers only " + time_text(span_s * 1e9) + ".");
   if (verdict.error_ns > static_cast<double>(node.lost_half_width_ns)) {
     verdict.reasons.emplace_back(
         "With such an error a node is LOST by default (clock.lost_half_width_ns).");
@@ -167,6 +183,12 @@ LeaseVerdict judge_for_leases(const Assessment& clock, double lease_ns) {
   verdict.headline =
       (*verdict.good ? "Good enough for leases of " : "Not good enough for leases of ") +
       time_text(lease_ns);
+  if (const std::string why = *verdict.good ? unobserved(record, *largest, lease_ns) : "";
+      !why.empty()) {
+    verdict.good.reset();
+    verdict.headline = "No verdict";
+    verdict.reasons.insert(verdict.reasons.begin(), why);
+  }
   return verdict;
 }
 

@@ -165,6 +165,7 @@ void drop_missing(ClockRecord& record) {
     restarts = restarts || readings[k].restarts;
     unreferenced = unreferenced || readings[k].unreferenced;
     if (std::isnan(readings[k].value)) continue;
+    record.missing_at_end = readings.size() - 1 - k;
     readings[kept] = readings[k];
     readings[kept].unreferenced = std::exchange(unreferenced, false);
     readings[kept++].restarts = std::exchange(restarts, false);

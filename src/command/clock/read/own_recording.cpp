@@ -116,6 +116,7 @@ class NodeEvents {
       record.add_event(suspect ? EntryKind::kOutlier : EntryKind::kState, "node: " + change);
     }
     record.times_lost += decision.state == ClockState::kLost && !change.empty() ? 1 : 0;
+    record.ends_unreferenced = decision.state == ClockState::kHoldover;
     before_ = decision;
   }
 
@@ -208,10 +209,10 @@ Result<ClockRecords> read_samples(table::TextFile& file) {
 Result<ClockRecords> read_recording(std::string_view bytes) {
   const Census census = census_of(bytes);
   if (census.samples < kReadingsMin) {
-    return Error{
-        formatted("fewer than 8 samples of a synchronized source are recorded (%zu bytes are "
-                  "damaged, or of a later format)",
-                  census.damaged_bytes)};
+    const std::string damage =
+        formatted(" (%zu bytes are damaged, or of a later format)", census.damaged_bytes);
+    return Error{"fewer than 8 samples of a synchronized source are recorded" +
+                 (census.damaged_bytes != 0 ? damage : "")};
   }
   ClockRecords records(census.offsets >= kReadingsMin ? 2 : 1,
                        oscillator_record("driftlock recording"));
