@@ -3,7 +3,7 @@
 
 The checks are in .clang-tidy. Folders named after BUILD (hw, src/node) replace the pure rooms; --new
 takes every file that old_files.txt does not name, without the static analyzer, which takes three
-quarters of the time, and those of one family as one; --new-deep takes each alone, with it.
+quarters of the time, and those of one family as one; --new-deep takes those of one unity file as one, with it.
 A file is checked again only when it, the configuration or a header that it includes has changed
 since it passed: what passed is remembered in BUILD. Python 3, standard library only.
 """
@@ -116,8 +116,8 @@ def main():
     states = {path: digest([top / ".clang-tidy", *included_by(path, command, build)]) + command
               for path, command in chosen.items()}
     todo = [path for path in chosen if passed.get(str(path)) != states[path]]
-    groups = [{path: chosen[path] for path in group}
-              for group in groups_of(todo, lambda path: family_of(path, top) if more else path)]
+    key = (lambda path: family_of(path, top)) if more else chosen.get
+    groups = [{path: chosen[path] for path in group} for group in groups_of(todo, key)]
     failures = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         checked = pool.map(lambda some: run_joined(tidy, top, build, some, more), groups)
