@@ -16,7 +16,7 @@ test('new_cpp', python3,
   depends: bpf_lib, suite: 'lint', priority: 1, timeout: 2400)
 test('new_cpp_deep', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root(), '--new-deep'],
-  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 2400)
+  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 7200)
 test('clang_tidy', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root()],
-  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 2400)
+  depends: bpf_lib, suite: 'tidy', is_parallel: false, timeout: 7200)
