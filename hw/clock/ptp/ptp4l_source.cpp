@@ -97,6 +97,8 @@ Ptp4lSource::Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions&
 
 void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   const bool first = state_.port_state == PtpPortState::kUnknown;
+  if (!first && (!follows(state_, options_) || is_starved(state_, now_ns - fed_at_ns_)))
+    offsets_.interrupt();
   if (told.ingress_ns == 0 || told.ingress_ns != state_.ingress_ns) {
     fed_at_ns_ = now_ns;
     if (!options_.free_running) {
@@ -120,6 +122,8 @@ Result<ClockSample> Ptp4lSource::sample() {
   if (!error.ok()) return error.error();
   if (follows(state_, options_) && is_starved(state_, silence_ns))
     return Error{"ptp4l hears no Sync from its master any more"};
+  if (follows(state_, options_) && !offsets_.are_fresh())
+    return Error{"ptp4l has only just found its master: the bound needs 8 Syncs"};
   trend_.add(to_string(state_.grandmaster), static_cast<double>(state_.ingress_ns) * 1e-9,
              state_.offset_ns);
   Result<ClockSample> sample = clock_->sample();

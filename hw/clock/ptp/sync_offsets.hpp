@@ -17,6 +17,11 @@ class SyncOffsets {
   // Call once per Sync, however often ptp4l reports it.
   void add(double offset_ns) { offsets_ns_[next_++ % kKept] = std::fabs(offset_ns); }
 
+  // The clock drifts while no Sync comes, so the offsets from before say nothing about it.
+  void interrupt() { fresh_from_ = next_ + kKept; }
+  // False from interrupt() until all kept offsets are newer.
+  [[nodiscard]] bool are_fresh() const { return next_ >= fresh_from_; }
+
   // The servo corrects up to the largest of them in one interval, and keeps that rate until the
   // next Sync comes.
   [[nodiscard]] double worst_ns(Nanoseconds since_sync_ns, double interval_ns) const {
@@ -27,6 +32,7 @@ class SyncOffsets {
  private:
   std::array<double, kKept> offsets_ns_{};
   std::size_t next_ = 0;
+  std::size_t fresh_from_ = 0;
 };
 
 }  // namespace driftlock
