@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint32_t kUnansweredMin = 3;  // fewer are ordinary losses
 constexpr Nanoseconds kPatienceMaxNs = 2 * kSecond;
 
-// What the kernel says if a socket's source address or interface is gone.
+// These errors mean that a socket's source address or interface is gone.
 bool is_stale(int error) {
   return error == ENETUNREACH || error == EINVAL || error == EADDRNOTAVAIL || error == ENODEV ||
          error == ENETDOWN;

@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-# Who may include whom (docs/architecture.md), beside the room itself.
+# The other modules that each module may include (docs/architecture.md).
 MAY_INCLUDE = {
     "base": (),
     "clock": ("base",),
@@ -39,6 +39,7 @@ FORBIDDEN_INCLUDE = re.compile(
 ROOM_INCLUDE = re.compile(r"^\s*#\s*include\s*\"src/([a-z]+)/")
 FORBIDDEN_CALL = re.compile(
     r"\b(?:std::chrono::|std::random_device|std::thread|std::mutex|std::getenv|getenv|__rdtscp?|_rdtsc|"
+    r"__builtin_ia32_rdtscp?|"
     r"clock_gettime|gettimeofday|timespec_get|nanosleep|usleep|syscall|ioctl|setsockopt|recvfrom|recvmsg|"
     r"sendto|sendmsg|std::time|std::clock|std::system|popen|fork|execv[pe]*)\b\s*[({:]?"
 )

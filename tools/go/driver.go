@@ -1,6 +1,6 @@
 package driftlock
 
-// What gives a Client's core its clock, timer and sockets.
+// The driver gives a Client's core its clock, timer and sockets.
 
 import (
 	"context"

@@ -17,7 +17,7 @@ namespace driftlock {
 // etcd's own explanation, for people.
 [[nodiscard]] std::string etcd_refusal(long http_status, const std::string& body);
 [[nodiscard]] std::optional<std::string> etcd_take_line(std::string& stream);
-// What etcd said to `request`; reached is false, with trouble, if it is no answer to it.
+// Parses etcd's answer to `request`. If it is invalid, `reached` is false and `trouble` says why.
 [[nodiscard]] cluster::CoordinatorAnswer etcd_answer(const cluster::CoordinatorRequest& request,
                                                      long http_status, const std::string& body);
 // One line of a watch: keys that have changed. False if the watch is over.

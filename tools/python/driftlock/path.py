@@ -13,7 +13,7 @@ _DATAGRAMS_A_TURN = 64  # a flood must not keep the lease from being renewed
 _ANSWER_NS = 50_000_000
 _PATIENCE_MIN_NS = 300_000_000
 _PATIENCE_MAX_NS = 1_200_000_000
-# What the kernel says where a socket's source address or interface is gone.
+# These errors mean that a socket's source address or interface is gone.
 _STALE = errno.ENETUNREACH, errno.EINVAL, errno.EADDRNOTAVAIL, errno.ENODEV, errno.ENETDOWN
 
 
