@@ -75,7 +75,9 @@ def step(node, ptp4l):
     # One that was missed, because ptp4l was late to answer, says nothing.
     while now["accepted"] == stepped["accepted"] and now["suspicious"] == before["suspicious"]:
         now = clock(node)
-    assert now["suspicious"] > before["suspicious"], ("believed", before, stepped, now)
+    # If a Sync came first, the sample states the step as its own error, and contradicts nothing.
+    stated = now["reference"]["offset_ns"] > STEP_S * 1e9 / 2 > now["half_width_ns"]
+    assert stated or now["suspicious"] > before["suspicious"], ("believed", before, stepped, now)
     print(f"PHC stepped by {STEP_S} s: the next sample is not believed, {now['state']}, half width "
           f"{now['half_width_ns']} ns", flush=True)
     taken = node.run(f"{CLIENT} --timeout 120s run b --wait 120s --term 60s -- witness now", timeout_s=400)

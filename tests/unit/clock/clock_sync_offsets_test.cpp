@@ -5,8 +5,6 @@
 namespace driftlock {
 namespace clock_sync_offsets_test {
 
-// ptp4l with software stamps in the lab, while it settled. The last Sync was held up: the clock was
-// still 4 ms off. Then the link was cut.
 TEST(SyncOffsets, NoneFromBeforeAnOutageCounts) {
   SyncOffsets offsets;
   offsets.add(10.0);
@@ -18,6 +16,8 @@ TEST(SyncOffsets, NoneFromBeforeAnOutageCounts) {
   EXPECT_TRUE(offsets.are_fresh());
 }
 
+// ptp4l with software stamps in the lab, while it settled. The last Sync was held up: the clock was
+// still 4 ms off. Then the link was cut.
 TEST(SyncOffsets, ASyncThatWasHeldUpDoesNotStandAlone) {
   SyncOffsets offsets;
   for (const double each : {-6'900'922, -5'772'057, -3'598'008, -4'327'701, -987'394})
