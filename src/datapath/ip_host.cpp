@@ -57,13 +57,14 @@ Endpoint IpHost::routed(Endpoint peer) const {
 
 bool IpHost::hear(const frame::NeighbourMessage& message) {
   const Endpoint& claim = message.claim;
-  if (claim.mac == alone_.mac) return false;
-  if (!exists(claim)) return true;
+  // The MAC address alone does not mark a frame as ours: both ends of a TAP device have the same.
+  const bool has_our_mac = claim.mac == alone_.mac;
+  if (!exists(claim)) return !has_our_mac;
   Family& family = families_[claim.is_ipv6() ? 1 : 0];
   if (claim.same_host(family.gateway))
     family.gateway_mac.store(word_of(claim.mac), std::memory_order_relaxed);
   if (!claim.same_host(family.address)) return true;
-  family.rival_mac.store(word_of(claim.mac), std::memory_order_relaxed);
+  if (!has_our_mac) family.rival_mac.store(word_of(claim.mac), std::memory_order_relaxed);
   return false;
 }
 

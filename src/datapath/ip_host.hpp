@@ -34,7 +34,7 @@ class IpHost {
   // Returns `peer` with the next hop's MAC address, or unchanged until a gateway has answered.
   // Called by lcores.
   [[nodiscard]] Endpoint routed(Endpoint peer) const;
-  // False if the message comes with our own MAC address or IP address, and gets no answer.
+  // False if the message is our own or claims our IP address. It then gets no answer.
   [[nodiscard]] bool hear(const frame::NeighbourMessage& message);
 
   // The frames to send at `second` after the link came up. A control thread calls it once a second.

@@ -25,6 +25,7 @@ def case_woken(site):
         for command in ("addr add 10.99.2.2/24 dev drifttap", "link set drifttap up"):
             run(["ip", *command.split()], site.namespace)
         for _ in range(20):
+            run(["ip", "neigh", "flush", "dev", "drifttap"], site.namespace)  # the node must answer ARP
             ended, said = site.run_client("run", "key", "--wait", "30s", "--", "true")
             assert ended == 0, (said, daemon.output)
         assert "no receive interrupts" not in daemon.output, daemon.output

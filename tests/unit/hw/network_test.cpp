@@ -82,6 +82,14 @@ TEST(IpHost, TakesNeitherItsOwnFramesNorASharedAddressForAConflict) {
   EXPECT_TRUE(self.take_conflicts().empty());
 }
 
+TEST(IpHost, AnswersTheOtherEndOfATapDevice) {
+  IpHost self(station(1), {});
+  frame::Interface kernel = station(2);
+  kernel.mac = station(1).mac;
+  EXPECT_TRUE(self.hear(read(frame::solicitation(kernel, host("10.0.0.1"))).value()));
+  EXPECT_FALSE(self.hear(read(frame::solicitation(station(1), host("10.0.0.1"))).value()));
+}
+
 TEST(OwnerAddresses, KeepToTheFamilyThatAnswered) {
   const std::uint64_t both = wire::endpoint_word(0x0A000001, 4780);
   const std::uint64_t ipv6_alone = wire::endpoint_word(wire::kStandInNetwork + 2, 4780);
