@@ -187,6 +187,7 @@ class Engine {
   void note_deadlock(const LockKey& name, std::uint64_t running_client) {
     claims_.waits.note_deadlock(name, running_client);
   }
+  [[nodiscard]] const SlotOwnership& ownership() const { return authority_.ownership; }
   [[nodiscard]] Roster& roster() { return authority_.roster; }
   [[nodiscard]] const Unreachable& unreachable() const {
     return authority_.ownership.unreachable();

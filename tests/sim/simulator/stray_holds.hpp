@@ -17,6 +17,8 @@ class StrayHolds {
              Events& events) {
     const LockTable& locks = engine.locks();
     static_cast<void>(engine.visit_locks(0, locks.locks_max(), [&](std::uint32_t lock) {
+      // A former owner keeps a frozen copy of what it has handed over, until it sees the new map.
+      if (engine.ownership().duty_of_lock(lock).state != DutyState::kServed) return;
       for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
         const Claim& claim = locks.claim(i);
         const Session& session = engine.sessions().at(claim.session);
