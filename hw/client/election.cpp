@@ -4,6 +4,8 @@
 #include <thread>
 
 #include "src/base/printable.hpp"
+#include "src/client/blocking/answer_pages.hpp"
+#include "src/client/refusal.hpp"
 
 namespace driftlock {
 namespace {
@@ -17,6 +19,34 @@ bool is_final(wire::Status status) {
   return status == wire::Status::kDenied || status == wire::Status::kBadRequest ||
          status == wire::Status::kModeConflict;
 }
+
+// Turns answers into what a watcher is told.
+class ChangeFilter {
+ public:
+  [[nodiscard]] std::uint64_t number() const { return number_; }
+  // Whether it is news that the holder is unknown.
+  bool take_failure() { return !std::exchange(is_unknown_, true); }
+  // Whether `claims` is news. Notes a gap in it.
+  bool take(const wire::Reply& reply, LockClaims& claims) {
+    const bool is_same = last_ == std::pair(claims.token, claims.holders);
+    const bool was_unknown = std::exchange(is_unknown_, false);
+    const bool is_polled = reply.ticket == 0;
+    const bool skips =
+        is_polled ? !is_same || was_unknown : reply.sigma_ns != number_ || number_ == 0;
+    const bool was_kept = is_same && claims.holders != 0 && claims.mode == wire::Mode::kExclusive;
+    claims.follows_gap = last_.has_value() && skips && !was_kept;
+    number_ = reply.ticket;
+    last_.emplace(claims.token, claims.holders);
+    return !is_same || was_unknown || claims.follows_gap;
+  }
+  // Whether it is news that nothing has changed.
+  bool take_silence() { return std::exchange(is_unknown_, false); }
+
+ private:
+  std::uint64_t number_ = 0;
+  std::optional<std::pair<std::uint64_t, std::uint32_t>> last_;  // token and holders
+  bool is_unknown_ = false;
+};
 
 }  // namespace
 
@@ -46,15 +76,27 @@ std::uint64_t holder_of(const Result<LockClaims>& claims) {
 }
 
 void watch(Client& client, std::string_view key,
-           const std::function<bool(const Result<LockClaims>&)>& told) {
-  std::optional<std::uint64_t> last;
-  while (client.usable().ok()) {
-    const Result<LockClaims> claims = client.who(key);
-    if (last != holder_of(claims)) {
-      last = holder_of(claims);
-      if (!told(claims)) return;
+           const std::function<bool(const Result<LockClaims>&)>& told,
+           const std::stop_token& stop) {
+  ChangeFilter filter;
+  LockClaims claims;
+  for (bool goes_on = true; goes_on && client.usable().ok();) {
+    const auto answer = client.next_change(key, filter.number(), stop);
+    if (stop.stop_requested()) return;
+    if (answer.ok() && answer->reply.status == wire::Status::kTimeout) {
+      claims.follows_gap = false;
+      goes_on = !filter.take_silence() || told(claims);
+      continue;
     }
-    pause(kWatchIntervalNs);
+    const bool is_known = answer.ok() && answer->reply.status == wire::Status::kOk;
+    if (is_known) {
+      claims = claims_in(answer.value());
+      goes_on = !filter.take(answer->reply, claims) || told(claims);
+    } else if (filter.take_failure()) {
+      goes_on = told(answer.ok() ? Error{"unknown: " + client::explain_refusal(answer->reply)}
+                                 : answer.error());
+    }
+    if (goes_on && (!is_known || filter.number() == 0)) pause(kWatchIntervalNs);
   }
 }
 

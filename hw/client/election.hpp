@@ -17,12 +17,14 @@ namespace driftlock {
                           const std::function<void(const Lock&)>& lead);
 
 // Calls told(claims) at once and whenever the holder changes or becomes unknown (an Error), until
-// it returns false. Does not compete for the lock.
+// it returns false or `stop` is requested. It is told every change in order, or that there is a
+// gap.
 void watch(Client& client, std::string_view key,
-           const std::function<bool(const Result<LockClaims>&)>& told);
+           const std::function<bool(const Result<LockClaims>&)>& told,
+           const std::stop_token& stop = {});
 
 // The value that watch() compares to detect a change.
 [[nodiscard]] std::uint64_t holder_of(const Result<LockClaims>& claims);
-inline constexpr Nanoseconds kWatchIntervalNs = 250 * kMillisecond;
+inline constexpr Nanoseconds kWatchIntervalNs = 250 * kMillisecond;  // if the node pushes nothing
 
 }  // namespace driftlock

@@ -335,6 +335,7 @@ int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,
                      std::string who;
                      std::string address;
                      holder.known = claims.ok() ? 1 : 0;
+                     holder.follows_gap = claims.ok() && claims->follows_gap ? 1 : 0;
                      if (claims.ok()) describe(claims.value(), holder, who, address);
                      holder.who = who.c_str();
                      holder.address = address.c_str();

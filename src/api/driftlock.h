@@ -179,9 +179,10 @@ typedef struct driftlock_holder {
   uint64_t client_id;
   const char* who;     /* as it describes itself; "" if it does not */
   const char* address; /* "192.0.2.7:40000" */
+  int follows_gap;     /* 1: changes before this one may have been missed */
 } driftlock_holder;
-/* Calls told() at once, and whenever the holder changes, until it returns 0. The argument is valid
- * until told() returns. Needs the right to read in the namespace. */
+/* Calls told() at once, and for every change of holder in order, until it returns 0. The argument
+ * is valid until told() returns. Needs the right to read in the namespace. */
 int driftlock_watch(driftlock_client* client, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user);
 

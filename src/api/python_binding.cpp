@@ -23,7 +23,7 @@ struct [[gnu::packed]] Question {
   std::uint16_t permits;
   std::uint16_t permits_max;
   std::int64_t wait_ns;
-  std::int64_t hold_ns;
+  std::int64_t hold_ns;  // query: the number of the last change seen
   std::uint16_t name_length;
 };
 
@@ -137,6 +137,7 @@ void read_question(const Question& asked, const PythonConnection& connection,
   operation.hold_ns = asked.hold_ns;
   operation.patience_ns = connection.patience_ns;
   operation.asks_who = asked.op == wire::Op::kQuery;
+  if (operation.asks_who) operation.page_from = static_cast<std::uint64_t>(asked.hold_ns);
   const bool group = asked.op == wire::Op::kAcquireGroup;
   operation.passes_release = asked.op == wire::Op::kAcquire && asked.mode != wire::Mode::kSemaphore;
   operation.own_hold = group || operation.passes_release;

@@ -77,7 +77,8 @@ struct Operation {
   wire::Mode mode = wire::Mode::kExclusive;
   std::uint16_t permits = 0;  // semaphore: how many of permits_max
   std::uint16_t permits_max = 0;
-  Nanoseconds wait_ns = 0;  // acquire: 0 = try
+  // Acquire: 0 = try. Query: how long to wait for the change after number `page_from`.
+  Nanoseconds wait_ns = 0;
   std::uint64_t token = 0;  // release, convert
   bool take_over = false;   // acquire, in a namespace whose policy is `fence`
   // Acquire, group: take a separate hold. The session's other holds of the lock exclude it, as

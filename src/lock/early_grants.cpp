@@ -89,6 +89,7 @@ void EarlyGrants::forget(std::uint32_t claim) {
   grants_[index].next_free = free_;
   free_ = index;
   holder.is_early = 0;
+  holder.depth = 0;  // not in use
   holder.predicted_release_us = 0;
   out_.gauges.advances.set(out_.gauges.advances.read() - 1);
 }
@@ -113,6 +114,8 @@ void EarlyGrants::become_ordinary(std::uint32_t claim, LockEvent::Kind kind, Nan
   const std::uint64_t key_hash = ledger_.locks.hash_of(ledger_.locks.lock_of(claim));
   forget(claim);
   holder.since_us = wrapped_us(since_ns);
+  holder.depth = 1;
+  ledger_.begin_use(claim);
   out_.gauges.advances_used.add();
   release_runs_.used(holder.session);
   out_.events.add(kind, key_hash, holder.session, now, {.span_ns = span_ns});

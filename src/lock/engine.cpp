@@ -87,6 +87,11 @@ void Engine::advance(const ClockReading& now, bool saturated) {
   queues_.resume(now);
   authority_.roster.turn(
       now, [&](std::uint16_t slot) { return authority_.ownership.is_settled(now, slot); });
+  if (now.state != ClockState::kLost) {
+    ledger_.changes.turn(now.tai.earliest, [this](std::uint32_t session, std::uint64_t place) {
+      out_.pushes.call(session, place);
+    });
+  }
   update_gauges(now);
 }
 
@@ -173,6 +178,15 @@ void Engine::tell_more(std::uint32_t session, const Request& request, std::span<
     if (reply.status != Status::kOk || hash == 0) return;
     const std::uint32_t lock = ledger_.locks.find(hash, lock_named_by(request));
     if (lock != kNil) write_claimants(ledger_, lock, context.now.tai.middle(), more);
+    if ((request.flags & wire::kNextChange) == 0) return;
+    const LockKey name = lock_named_by(request);
+    if (reply.holders == 0 &&
+        authority_.ownership.may_grant(context.now, name) == Status::kNotReady) {
+      reply.status = Status::kNotReady;  // its holder may not have reclaimed it yet
+      return;
+    }
+    write_next_change(ledger_, session, wire::as<wire::PageRequest>(request),
+                      authority_.ownership.duty_of(name).epoch, more, reply);
   } else {
     write_page(session, wire::as<wire::PageRequest>(request), more, reply);
   }
@@ -193,8 +207,7 @@ void Engine::write_page(std::uint32_t session, const wire::PageRequest& request,
       if (authority_.ownership.duties() != nullptr)
         reply.map_version = authority_.ownership.duties()->version;
       if (more.empty()) break;
-      return write_held_page(ledger_, ledger_.sessions.at(session).client_id, request.from, more,
-                             reply);
+      return write_held_page(ledger_, authority_.ownership, session, request, more, reply);
     default:
       break;
   }
@@ -235,6 +248,8 @@ void Engine::serve(std::uint32_t session, const Request& request, std::uint64_t 
       return sessions_.renew(session, wire::as<wire::RenewRequest>(request), slot, now);
     case Op::kCancel:
       return locking_.cancel(session, wire::as<wire::CancelRequest>(request), slot, now);
+    case Op::kPlace:
+      return locking_.leave(session, wire::as<wire::LeaveRequest>(request));
     case Op::kAdvance:
       return locking_.keep(session, wire::as<wire::KeepRequest>(request), key_hash, slot, now);
     case Op::kRecall:
@@ -271,7 +286,9 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     GroupLocks members;
     const auto& group = wire::as<wire::AcquireGroupRequest>(request);
     const bool fits = more.size() >= wire::more_records(group.lock_count);
-    if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
+    if (request.op == Op::kReclaimMany) {
+      reclaim_many(session, {names.data(), names_bytes}, slot, context.now);
+    } else if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
       acquire_group(session, group, {members.data(), group.lock_count}, slot, context.now);
       queues_.serve(context.now);
     } else {
@@ -284,6 +301,30 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
                           reply.status == Status::kCancelled;
   if (has_tokens && reply.op == Op::kAcquireGroup)
     claims_.groups.write_grants(ledger_.sessions.slot(session, request.slot), more);
+}
+
+// Stops at the first refusal. The answer is the number of reclaimed holds, or that refusal if there
+// is none.
+void Engine::reclaim_many(std::uint32_t session, std::span<const std::uint8_t> entries,
+                          RequestSlot& slot, const ClockReading& now) {
+  std::uint64_t count = 0;
+  slot.status = Status::kBadRequest;
+  for (wire::ReclaimRequest each; wire::next_reclaim(entries, each); ++count) {
+    const LockKey name = lock_named_by(each);
+    slot.status = Status::kDenied;
+    if (rights_.may(session, wire::as<Request>(each)) &&
+        authority_.ownership.serves(name, now, slot)) {
+      locking_.reclaim(session, each, ledger_.locks.hash(name), slot, now);
+      queues_.serve(now);
+    }
+    // Only the answer to a single reclaim has room for a new ticket.
+    if (slot.status == Status::kOk && slot.granted.ticket != each.ticket)
+      slot.status = Status::kDenied;
+    if (slot.status != Status::kOk) break;
+  }
+  if (count == 0) return;
+  slot.status = Status::kOk;
+  slot.granted = {count, 0};
 }
 
 void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,

@@ -221,6 +221,8 @@ class Engine {
   void acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,
                      std::span<const GroupLock> members, RequestSlot& slot,
                      const ClockReading& now);
+  void reclaim_many(std::uint32_t session, std::span<const std::uint8_t> entries, RequestSlot& slot,
+                    const ClockReading& now);
   void update_gauges(const ClockReading& now);
 
   Ledger ledger_;

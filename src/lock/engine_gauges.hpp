@@ -24,6 +24,7 @@ struct EngineGauges {
   Counter answers_arrived;
   Counter grants_pushed;       // total: grants to waiters
   Counter reclaims;            // total: locks reclaimed after a restart
+  Counter holds_repaired;      // total: holds on which a client and this node disagreed
   Counter take_overs;          // total: locks taken from their holders under the policy `fence`
   Counter revocations;         // of these, by the predictor's order
   Counter passed_over;         // total: waiters of suspect sessions that were overtaken

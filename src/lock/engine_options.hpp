@@ -28,6 +28,7 @@ struct EngineOptions {
   SessionTable::Limits sessions;
   LockTable::Limits locks;
   std::uint32_t described_max = 256;          // sessions whose description is stored
+  std::uint32_t changes_max = 16;             // the size of the ChangeLog
   std::uint32_t groups_max = 1024;            // group acquires whose answer is remembered
   std::uint32_t sessions_per_client_max = 0;  // 0: no limit
   std::uint32_t advances_max = 1024;          // early grants not known to be used

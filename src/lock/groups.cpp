@@ -100,7 +100,10 @@ void Groups::acquire(std::uint32_t session, const wire::AcquireGroupRequest& req
 }
 
 void Groups::complete(const LockGroup& group) {
-  for (const std::uint32_t claim : group.members()) ledger_.locks.claim(claim).depth = 1;
+  for (const std::uint32_t claim : group.members()) {
+    ledger_.locks.claim(claim).depth = 1;
+    ledger_.begin_use(claim);
+  }
   RequestSlot& slot = ledger_.sessions.slot(group.session, group.slot);
   slot.state = SlotState::kAnswered;
   slot.status = Status::kOk;

@@ -56,7 +56,7 @@ void Holds::revoke(std::uint32_t claim) {
 std::uint32_t Holds::reissue(std::uint32_t claim) {
   Claim& holder = ledger_.locks.claim(claim);
   const std::uint64_t before = holder.token;
-  holder.token = authority_.ownership.new_token(ledger_.locks.lock_of(claim));
+  ledger_.change_token(claim, authority_.ownership.new_token(ledger_.locks.lock_of(claim)));
   for (std::uint8_t i = 0; i < ledger_.sessions.at(holder.session).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(holder.session, i);
     if (slot.state != SlotState::kAnswered || slot.status != wire::Status::kOk) continue;

@@ -25,6 +25,7 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
         !authority_.leases.covers_waiter(locks.claim(head).session, lock, now)) {
       return ledger_.vacancies.put_off(lock);
     }
+    if (locks.claim(head).wait_kind == WaitKind::kParked) return claims_.waits.call(head, now);
     grant(vacancy, head, now);
   }
   if (vacancy.released && locks.idle(lock)) out_.events.add_freed(lock, now, vacancy.after_early);
@@ -54,8 +55,8 @@ bool Queues::lets_others_go_first(std::uint32_t head) {
   if (ledger_.suspects.none()) return false;
   LockTable& locks = ledger_.locks;
   const Claim& first = locks.claim(head);
-  if (!ledger_.suspects.contains(first.session) || first.wait_kind != WaitKind::kPlain)
-    return false;
+  const bool is_plain = first.wait_kind == WaitKind::kPlain || first.wait_kind == WaitKind::kParked;
+  if (!ledger_.suspects.contains(first.session) || !is_plain) return false;
   std::uint32_t budget = kBehindMax;
   for (std::uint32_t i = locks.next_waiter(head); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
@@ -71,6 +72,11 @@ std::uint32_t Queues::upgraded(std::uint32_t head) const {
   const Claim& waiter = ledger_.locks.claim(head);
   const RequestSlot& asked = ledger_.sessions.slot(waiter.session, waiter.request_slot);
   return ledger_.holder_of(ledger_.locks.lock_of(head), waiter.session, asked.granted.token);
+}
+
+bool Queues::has_turn(std::uint32_t waiter) const {
+  const std::uint32_t lock = ledger_.locks.lock_of(waiter);
+  return ledger_.locks.first_waiter(lock) == waiter && fits(lock, waiter);
 }
 
 bool Queues::fits(std::uint32_t lock, std::uint32_t head) const {
@@ -101,6 +107,7 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
     claim = claims_.holds.grant(lock, waiter.session, waiter.permits, waiter.predicted_release_us,
                                 now, waited_us);
     DRIFTLOCK_ASSERT(claim != kNil);  // the waiter's own claim was freed just now
+    if (waiter.wait_kind != WaitKind::kGroup) ledger_.begin_use(claim);
   }
   out_.gauges.grants_pushed.add();
   // A long waiter must renew to show that it is alive. A recent one is alive and gets a full term,

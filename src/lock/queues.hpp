@@ -27,6 +27,7 @@ class Queues {
     while (!ledger_.vacancies.empty()) settle(ledger_.vacancies.take(), now);
   }
 
+  [[nodiscard]] bool has_turn(std::uint32_t waiter) const;
   // Ends a wait with `status`. Ending a group member's wait ends the whole group.
   void end(std::uint32_t claim, wire::Status status, bool push);
   // Ends all waits for the lock, and those of incomplete groups that hold it.

@@ -65,7 +65,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.node_nonce = node_nonce(session, request.client_nonce);
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
-  reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups;
+  reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
+                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany;
   if (ledger_.options.clustered) {
     reply.features |= wire::kGivesPasses;
     reply.pass = gate_.pass_for({client_id, request, context});
@@ -144,6 +145,8 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   }
   Session& session = ledger_.sessions.at(index);
   slot.granted.token = out_.losses.next(index, request.heard_loss);
+  slot.evictions = claims_.waits.tell_evictions(index);
+  out_.gauges.holds_repaired.add(request.repairs);
   authority_.leases.want_term(index, request.term_ns);
   session.term_us = authority_.roster.allow_term(index, authority_.leases.wanted_us(index));
   authority_.leases.extend(session, now, session.term_us);

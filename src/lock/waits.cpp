@@ -1,11 +1,14 @@
 #include "src/lock/waits.hpp"
 
+#include <utility>
+
 namespace driftlock {
 namespace {
 
 // How long after a start waiters regain their places.
 constexpr Nanoseconds kComebackNs = 60 * kSecond;
 constexpr std::uint32_t kPassedMax = 1024;  // the most waiters that a returning one may overtake
+constexpr Nanoseconds kCallAgainNs = 20 * kMillisecond;  // a push may be lost
 
 }  // namespace
 
@@ -17,9 +20,12 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   waiter.request_slot = wanted.request_slot;
   waiter.since_us = wrapped_us(now.tai.middle());
   waiter.predicted_release_us = wanted.predicted_release_us;
-  const std::uint32_t timer = timer_of(claim);
-  deadlines_[timer] = saturating_add(authority_.leases.steady(now.tai.latest), wanted.wait_ns);
-  timers_.schedule(timer, deadlines_[timer]);
+  if (wanted.kind == WaitKind::kParked) {
+    waiter.parked_as = ++parked_;
+    waiter.is_deadlocked = 0;
+  } else {
+    set_deadline(claim, wanted.wait_ns, now);
+  }
   // A restart loses the queues. For a while, returning waiters regain their places.
   if (wanted.since_ns < began_ns_ && now.tai.earliest < saturating_add(began_ns_, kComebackNs)) {
     waiter.since_us = wrapped_us(wanted.since_ns);
@@ -27,6 +33,48 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   }
   early_.want_back(lock, now);
   return claim;
+}
+
+void Waits::set_deadline(std::uint32_t claim, Nanoseconds wait_ns, const ClockReading& now) {
+  const std::uint32_t timer = timer_of(claim);
+  deadlines_[timer] = saturating_add(authority_.leases.steady(now.tai.latest), wait_ns);
+  timers_.schedule(timer, deadlines_[timer]);
+}
+
+std::uint32_t Waits::parked_at(std::uint32_t session, std::uint64_t place) const {
+  const auto claim = static_cast<std::uint32_t>(place >> 32U);
+  if (claim >= ledger_.locks.claim_index_end()) return kNil;
+  const Claim& waiter = ledger_.locks.claim(claim);
+  const bool is_parked = !waiter.holds() && waiter.wait_kind == WaitKind::kParked;
+  return waiter.session == session && is_parked && place_of(claim) == place ? claim : kNil;
+}
+
+void Waits::answer_parked(std::uint32_t claim, RequestSlot& slot) {
+  const Claim& waiter = ledger_.locks.claim(claim);
+  timers_.cancel(timer_of(claim));
+  deadlines_[timer_of(claim)] = kNever;  // not called
+  slot.status = wire::Status::kParked;
+  slot.parked = {place_of(claim), evictions_[waiter.session].count, waiter.is_deadlocked};
+}
+
+void Waits::call(std::uint32_t claim, const ClockReading& now) {
+  if (deadlines_[timer_of(claim)] != kNever) return;
+  set_deadline(claim, ledger_.sessions.at(ledger_.locks.claim(claim).session).term_ns(), now);
+  push_call(claim, now);
+}
+
+void Waits::push_call(std::uint32_t claim, const ClockReading& now) {
+  out_.pushes.call(ledger_.locks.claim(claim).session, place_of(claim));
+  timers_.schedule(timer_of(claim), authority_.leases.steady(now.tai.earliest) + kCallAgainNs);
+}
+
+void Waits::unpark(std::uint32_t claim, std::uint8_t request_slot, Nanoseconds wait_ns,
+                   const ClockReading& now) {
+  Claim& waiter = ledger_.locks.claim(claim);
+  waiter.wait_kind = WaitKind::kPlain;
+  waiter.request_slot = request_slot;
+  waiter.predicted_release_us = 0;
+  set_deadline(claim, wait_ns, now);
 }
 
 // The others keep their order, whatever their times say: the clock may have been set between them.
@@ -53,13 +101,26 @@ void Waits::note_deadlock(const LockKey& name, std::uint64_t running_client) {
     const Session& session = ledger_.sessions.at(waiter.session);
     if (ledger_.sessions.origin(session).client_life + session.client_id != running_client)
       continue;
-    ledger_.sessions.slot(waiter.session, waiter.request_slot).status = wire::Status::kDeadlock;
+    if (waiter.wait_kind != WaitKind::kParked) {
+      ledger_.sessions.slot(waiter.session, waiter.request_slot).status = wire::Status::kDeadlock;
+    } else {
+      ledger_.locks.claim(i).is_deadlocked = 1;
+      out_.pushes.call(waiter.session, place_of(i));
+    }
   }
 }
 
 void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
   const Claim waiter = ledger_.locks.claim(claim);
   DRIFTLOCK_ASSERT(waiter.wait_kind != WaitKind::kGroup);
+  if (waiter.wait_kind == WaitKind::kParked) {
+    remove(claim);
+    if (!push) return;
+    Evictions& evictions = evictions_[waiter.session];
+    ++evictions.count;
+    if (std::exchange(evictions.is_told, false)) out_.pushes.ask_renewal(waiter.session, 0);
+    return;
+  }
   RequestSlot& slot = ledger_.sessions.slot(waiter.session, waiter.request_slot);
   const bool tried = waiter.wait_kind == WaitKind::kTry && status == wire::Status::kTimeout;
   remove(claim);

@@ -1,5 +1,8 @@
 // Waits: requests that wait in a lock's queue, with their deadlines, and the answers that end them.
 // Who is served next is decided by Queues. Owned by one lcore.
+//
+// A parked wait has a place in the queue, and neither request slot nor deadline. At its turn it is
+// called, and its client asks again. So every grant goes through a request slot.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +26,8 @@ class Waits {
         authority_(authority),
         early_(early),
         timers_(ledger.options.locks.claims_max, memory),
-        deadlines_(ledger.options.locks.claims_max, memory) {}
+        deadlines_(ledger.options.locks.claims_max, memory),
+        evictions_(ledger.options.sessions.sessions_max, memory) {}
 
   struct Wanted {
     std::uint16_t permits = 0;
@@ -46,14 +50,31 @@ class Waits {
   // Marks one running client's waits for the lock. `running_client`: its id plus its incarnation.
   void note_deadlock(const LockKey& name, std::uint64_t running_client);
 
+  // The session's parked wait at `place`, or kNil.
+  [[nodiscard]] std::uint32_t parked_at(std::uint32_t session, std::uint64_t place) const;
+  void answer_parked(std::uint32_t claim, RequestSlot& slot);
+  // Tells the client of a parked wait that its turn has come; repeats that for one term.
+  void call(std::uint32_t claim, const ClockReading& now);
+  // Turns a parked wait into a plain one, at the same place.
+  void unpark(std::uint32_t claim, std::uint8_t request_slot, Nanoseconds wait_ns,
+              const ClockReading& now);
+  // For the answer to a renewal. If it changes, the node has ended parked waits of the session.
+  [[nodiscard]] std::uint32_t tell_evictions(std::uint32_t session) {
+    evictions_[session].is_told = true;
+    return evictions_[session].count;
+  }
+
   // Calls passed(claim) for each wait whose deadline is over.
   template <typename Passed>
   void turn(const ClockReading& now, std::uint32_t budget, Passed&& passed) {
     if (began_ns_ == kNever && now.state != ClockState::kLost) began_ns_ = now.tai.latest;
     const Nanoseconds earliest_ns = authority_.leases.steady(now.tai.earliest);
     timers_.advance(earliest_ns, budget, [&](std::uint32_t timer) {
+      const std::uint32_t claim = timer + ledger_.locks.locks_max();
       if (deadlines_[timer] < earliest_ns) {
-        passed(timer + ledger_.locks.locks_max());
+        passed(claim);
+      } else if (ledger_.locks.claim(claim).wait_kind == WaitKind::kParked) {
+        push_call(claim, now);
       } else {
         timers_.schedule(timer, deadlines_[timer]);
       }
@@ -66,7 +87,17 @@ class Waits {
     return claim - ledger_.locks.locks_max();
   }
 
+  [[nodiscard]] std::uint64_t place_of(std::uint32_t claim) const {
+    return std::uint64_t{claim} << 32U | ledger_.locks.claim(claim).parked_as;
+  }
+  void set_deadline(std::uint32_t claim, Nanoseconds wait_ns, const ClockReading& now);
+  void push_call(std::uint32_t claim, const ClockReading& now);
   void put_before_later(std::uint32_t claim);
+
+  struct Evictions {
+    std::uint32_t count = 0;
+    bool is_told = true;
+  };
 
   Ledger& ledger_;
   Outputs& out_;
@@ -74,6 +105,8 @@ class Waits {
   EarlyGrants& early_;
   TimerWheel timers_;
   std::pmr::vector<Nanoseconds> deadlines_;  // steady: see LeaseClock
+  std::pmr::vector<Evictions> evictions_;    // by session
+  std::uint32_t parked_ = 0;                 // a running number
   Nanoseconds began_ns_ = kNever;            // start of this incarnation
 };
 

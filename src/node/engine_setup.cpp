@@ -20,6 +20,7 @@ EngineOptions Node::engine_options() const {
   engine.locks.long_keys_max = u32(limits.long_keys_max);
   engine.groups_max = u32(limits.groups_max);
   engine.advances_max = std::min(engine.locks.locks_max, 1U << 14U);
+  engine.changes_max = 1U << 13U;
   engine.described_max = kDescribedMax;
   engine.sessions_per_client_max = u32(limits.sessions_per_client_max);
   Result<std::vector<NamespaceOptions>> spaces = parse_namespace_rules(options_.namespaces.rules);

@@ -34,8 +34,11 @@ enum class Op : std::uint8_t {
   kHeld = 18,         // the locks that the client's key holds (HeldRecord); needs no request slot
   kDescribe = 19,     // who the client is, or a lock's full name, for people; needs no request slot
   kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no request slot
+  // Push: a parked request is to be asked again. Request: its place is given up.
+  kPlace = 21,
+  kReclaimMany = 22,  // several reclaims, in the records that follow (ReclaimEntry)
 };
-inline constexpr std::size_t kOpCount = 21;
+inline constexpr std::size_t kOpCount = 23;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
@@ -143,6 +146,17 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .name = "reclaim_complete",
      .is_upkeep = true,
      .right = Right::kNone},
+    {.op = Op::kPlace,
+     .name = "place",
+     .uses_slot = true,
+     .is_upkeep = true,
+     .right = Right::kNone},
+    {.op = Op::kReclaimMany,
+     .name = "reclaim_many",
+     .uses_slot = true,
+     .is_upkeep = true,
+     .takes_more = true,
+     .right = Right::kByMember},
 }};
 
 static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::right) == 0,

@@ -58,7 +58,7 @@ struct [[gnu::packed, gnu::may_alias]] AcquireFields {
   std::uint16_t permits_max = 0;  // semaphore: its size N
   std::uint64_t wait_ns = 0;      // 0 = try
   // The expected release time by the client's clock; 0 = not stated. With kWaitedBefore: when the
-  // wait began.
+  // wait began. With kFromPlace: the place.
   std::int64_t predicted_release_ns = 0;
 };
 struct [[gnu::packed, gnu::may_alias]] AcquireGroupFields {
@@ -88,7 +88,8 @@ struct [[gnu::packed, gnu::may_alias]] ReclaimFields {
   std::uint64_t ticket = 0;
 };
 struct [[gnu::packed, gnu::may_alias]] RenewFields {
-  std::array<std::uint8_t, 5> reserved{};
+  std::uint8_t repairs = 0;  // holds that the client has repaired since its last renewal
+  std::array<std::uint8_t, 4> reserved{};
   std::uint64_t term_ns = 0;     // wanted; 0 = as it was
   std::uint64_t heard_loss = 0;  // the token that the last renewal answered; see kHearsLosses
 };
@@ -121,7 +122,8 @@ using RenewRequest = RequestFor<Op::kRenew, RenewFields>;
 using CancelRequest = RequestFor<Op::kCancel, CancelFields>;
 using KeepRequest = RequestFor<Op::kAdvance, HoldFields>;
 using GiveBackRequest = RequestFor<Op::kRecall, HoldFields>;
-using PageRequest = RequestFor<Op::kNone, PageFields>;  // slot map, held, query, describe
+using LeaveRequest = RequestFor<Op::kPlace, HoldFields>;  // `token` is the place
+using PageRequest = RequestFor<Op::kNone, PageFields>;    // slot map, held, query, describe
 static_assert(sizeof(Request) == kRecordBytes && std::is_trivially_copyable_v<Request>);
 static_assert(sizeof(AcquireRequest) == kRecordBytes && alignof(AcquireRequest) == 1);
 
@@ -158,6 +160,37 @@ struct [[gnu::packed, gnu::may_alias]] HeldRecord {
   std::array<std::uint8_t, kKeyBytesMax> key{};
 };
 static_assert(sizeof(HeldRecord) == sizeof(More::body));
+
+// One hold of kReclaimMany; its key follows.
+struct [[gnu::packed]] ReclaimEntry {
+  std::uint64_t token = 0;
+  std::uint64_t ticket = 0;
+  std::uint16_t namespace_id = 0;
+  std::uint16_t permits = 0;
+  std::uint16_t permits_max = 0;
+  Mode mode = Mode::kExclusive;
+  std::uint8_t key_length = 0;  // 0: the list ends here
+};
+
+// Takes the next hold from the bodies of a kReclaimMany. False at their end.
+inline bool next_reclaim(std::span<const std::uint8_t>& bodies, ReclaimRequest& reclaim) {
+  if (bodies.size() < sizeof(ReclaimEntry)) return false;
+  const auto entry = load<ReclaimEntry>(bodies.data());
+  bodies = bodies.subspan(sizeof(entry));
+  if (entry.key_length == 0 || entry.key_length > std::min(kKeyBytesMax, bodies.size()))
+    return false;
+  reclaim = {};
+  reclaim.token = entry.token;
+  reclaim.ticket = entry.ticket;
+  reclaim.namespace_id = entry.namespace_id;
+  reclaim.permits = entry.permits;
+  reclaim.permits_max = entry.permits_max;
+  reclaim.mode = entry.mode;
+  reclaim.key_length = entry.key_length;
+  std::copy_n(bodies.begin(), entry.key_length, reclaim.key.begin());
+  bodies = bodies.subspan(entry.key_length);
+  return true;
+}
 
 // Who has a claim on a lock, in the answer to a query with room for it; its description follows.
 enum class ClaimantKind : std::uint8_t {
@@ -202,6 +235,14 @@ inline constexpr std::uint8_t kWaitedBefore = 16;
 inline constexpr std::uint8_t kNamesInKey = 32;
 // Release: the client takes an early grant of this lock, in the answer's token and ticket.
 inline constexpr std::uint8_t kGrantAgain = 64;
+// Acquire: if it has to wait, it is answered kParked. The node must offer kParksWaits.
+inline constexpr std::uint8_t kMayPark = 128;
+// Acquire, with kMayPark: it was parked before, at the place in `predicted_release_ns`.
+inline constexpr std::uint8_t kFromPlace = 2;
+// Query: the state after the change that follows number `from`; kParked if there is none yet.
+inline constexpr std::uint8_t kNextChange = 1;
+// Held: only the holds of this session, in slots that are not moving.
+inline constexpr std::uint8_t kOfThisSession = 1;
 // Slot map: with the IPv6 addresses of the owners at its end.
 inline constexpr std::uint8_t kWithIpv6 = 1;
 

@@ -61,6 +61,8 @@ const char* to_string(Status status) {
       return "wrong_owner";
     case Status::kMoving:
       return "moving";
+    case Status::kParked:
+      return "parked";
   }
   return "unknown";
 }

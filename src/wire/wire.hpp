@@ -75,8 +75,9 @@ enum class Status : std::uint8_t {
   kQuota = 22,       // the namespace's or the client's share is used up
   kWrongOwner = 23,  // in a cluster: another node serves this lock's slot, or nobody does just now
   kMoving = 24,      // in a cluster: the slot is being handed over; retry at once
+  kParked = 25,      // the request has a place, and no request slot; a push says when to ask again
 };
-inline constexpr std::size_t kStatusCount = 25;
+inline constexpr std::size_t kStatusCount = 26;
 
 // Header of every datagram, 48 bytes.
 struct [[gnu::packed, gnu::may_alias]] Header {
@@ -184,6 +185,9 @@ inline constexpr std::uint32_t kNamesClients = 2;
 inline constexpr std::uint32_t kPacksGroups = 4;   // takes kNamesInKey
 inline constexpr std::uint32_t kEncrypts = 8;      // this session; the record has a public key
 inline constexpr std::uint32_t kGivesPasses = 16;  // issues and accepts passes; the record has one
+inline constexpr std::uint32_t kParksWaits = 32;   // takes kMayPark
+inline constexpr std::uint32_t kTellsHolds = 64;   // a renewal's answer has a HoldDigest
+inline constexpr std::uint32_t kReclaimsMany = 128;
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.

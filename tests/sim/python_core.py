@@ -5,7 +5,7 @@ import sys
 from driftlock import wire
 from driftlock.core.context import Context, Settings
 from driftlock.core.core import Core
-from driftlock.core.holds import Claim
+from driftlock.core.hold import Claim
 from driftlock.core.operation import Operation
 from driftlock.keys import ClientKey
 from driftlock.slots import slot_of

@@ -93,7 +93,7 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 			locks, h.onEnd = append(locks, &Lock{c, names[i], held, h}), end
 		}
 	})
-	return locks, err
+	return locks, withSize(err, o.reply)
 }
 
 func (c *Client) claimOf(name string, options []Option) (wanted claim, err error) {

@@ -174,6 +174,16 @@ func (c *core) sessionEnded(s *session) {
 	c.locking.followHolds()
 }
 
+func (c *core) renewed(s *session, r reply) {
+	if r.token != 0 {
+		c.lockRevoked(r.token)
+	}
+	if s.features&featureTellsHolds != 0 && !c.isClosing {
+		s.audit.session, s.audit.locking = s, c.locking
+		s.audit.compare(r, r.token == 0 && r.mapVersion == c.router.slots.version)
+	}
+}
+
 func (c *core) lockRevoked(token uint64) { c.locking.holds.revoke(token) }
 
 func (c *core) grantRecalled(l *link, r reply) {

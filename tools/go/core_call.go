@@ -18,11 +18,17 @@ type call struct {
 	records        []byte
 	dueNs, retryNs int64
 	isPoll         bool // a wait that was sent as a try, for lack of request slots
+	mayPark        bool
+	place          uint64 // where the node has parked it
+	evictions      uint32 // the node's count at that time
+	startedNs      int64
 	isCancelled    bool
 	awaitsCancel   bool     // its final answer counts only after that of its cancel
 	queuedNs       int64    // when the node queued it, by the node's clock
 	granted        []uint64 // for each name, the token that an answer has revealed, or 0
 }
+
+func (c *call) standsInLine() bool { return c.waits && c.place == 0 }
 
 func fixed(r request) func() *request { return func() *request { return &r } }
 

@@ -36,6 +36,17 @@ type attachment struct {
 	session *session
 	untilNs int64
 	holds   ordered[*hold]
+	digest  uint64
+}
+
+func (a *attachment) add(h *hold) {
+	a.holds.add(h)
+	a.digest += digestOfHold(h.token)
+}
+
+func (a *attachment) remove(h *hold) {
+	a.holds.remove(h)
+	a.digest -= digestOfHold(h.token)
 }
 
 // holds are the locks that a client holds. An attached hold shares its session's deadline, and costs nothing. A hold
@@ -81,6 +92,9 @@ func (s *holds) hasStayed(h *hold) bool {
 
 func (s *holds) converted(h *hold, mode uint8, g grant) {
 	delete(s.byToken, h.token)
+	if h.attachment != nil {
+		h.attachment.digest += digestOfHold(g.token) - digestOfHold(h.token)
+	}
 	h.grant, h.claim.mode, s.byToken[g.token] = g, mode, h
 	if s.revoked.has(g.token) {
 		s.lose(h)
@@ -92,7 +106,7 @@ func (s *holds) end(h *hold) {
 		return
 	}
 	if !s.loose.remove(h) {
-		h.attachment.holds.remove(h)
+		h.attachment.remove(h)
 	}
 	delete(s.byToken, h.token)
 	h.hasEnded, h.attachment, h.looseNs = true, nil, 0
@@ -193,7 +207,7 @@ func (s *holds) attachmentOf(of *session) *attachment {
 }
 
 func (s *holds) detach(h *hold) {
-	h.attachment.holds.remove(h)
+	h.attachment.remove(h)
 	h.looseNs, h.attachment = h.attachment.untilNs, nil
 	s.loose.add(h)
 }
@@ -202,7 +216,7 @@ func (s *holds) attach(h *hold) {
 	a := s.attachmentOf(h.place.session)
 	s.followLeases()
 	s.loose.remove(h)
-	a.holds.add(h)
+	a.add(h)
 	h.attachment, h.place.epoch = a, s.router.slots.epochs[h.slot]
 }
 

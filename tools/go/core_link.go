@@ -1,6 +1,9 @@
 package driftlock
 
-import "net/netip"
+import (
+	"net/netip"
+	"sort"
+)
 
 const (
 	silenceNs    = 400 * ms // without an answer: the node may be gone
@@ -12,6 +15,7 @@ const (
 type listener interface {
 	sessionEnded(*session) // its lease says how long its locks are still held
 	lockRevoked(token uint64)
+	renewed(*session, reply)
 	grantRecalled(*link, reply)
 	mapChanged(former *slotMap)
 	holdsLocks() bool
@@ -62,6 +66,8 @@ func (l *link) withdraw(c *call) {
 		l.session.finish(c)
 	} else if c.isInFlight && mayWait(c.op) && !c.isCancelled {
 		l.session.cancel(c, 0)
+	} else if !c.isInFlight && l.session != nil {
+		l.outbox.leavePlace(c)
 	}
 }
 
@@ -84,6 +90,10 @@ func (l *link) endSession() {
 		s.finish(c)
 		l.outbox.remove(c)
 	}
+	calls = append(calls, l.outbox.forgetPlaces()...)
+	sort.SliceStable(calls, func(i, j int) bool {
+		return firstOf(calls[i].queuedNs, never) < firstOf(calls[j].queuedNs, never)
+	})
 	l.listener.sessionEnded(s)
 	for _, c := range calls {
 		if c.onAnswer != nil {
@@ -159,20 +169,38 @@ func (l *link) take(c *call, r reply) {
 	switch {
 	case c == nil && r.op == opRecall:
 		l.listener.grantRecalled(l, r)
-	case c == nil && r.status == statusRevoked, r.op == opRenew && r.status == statusOK && r.token != 0:
+	case c == nil && r.status == statusRevoked:
 		l.listener.lockRevoked(r.token)
+	case c == nil && r.op == opPlace:
+		l.outbox.call(r.token)
+	case r.op == opRenew && r.status == statusOK:
+		l.outbox.noteEvictions(r.waiters)
+		l.listener.renewed(l.session, r)
 	case c == nil, c.isPoll && r.status == statusQueued:
 	case c.isPoll && !c.isCancelled && (r.status == ErrBusy || r.status == ErrNotReady):
 		l.outbox.rest(c)
 	case r.status == statusQueued:
 		l.outbox.remove(c)
 	default:
-		if l.outbox.remove(c); c.waits && !c.isPoll {
-			l.outbox.waitHasEnded(c)
+		l.takeFinal(c, r)
+	}
+}
+
+func (l *link) takeFinal(c *call, r reply) {
+	if l.outbox.remove(c); r.status == statusParked {
+		if c.place, c.evictions = r.token, r.waiters; !c.isCancelled {
+			l.outbox.park(c)
+			return
 		}
-		if c.onAnswer != nil {
-			c.onAnswer(r)
-		}
+	}
+	if r.status != statusOK {
+		l.outbox.leavePlace(c)
+	}
+	if c.standsInLine() && !c.isPoll {
+		l.outbox.waitHasEnded(c)
+	}
+	if c.onAnswer != nil {
+		c.onAnswer(r)
 	}
 }
 

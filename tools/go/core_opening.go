@@ -12,6 +12,8 @@ const (
 	openEncrypted        = 1 << 3 // in flags and in features
 	featureSeparateHolds = 1 << 0
 	featurePacksGroups   = 1 << 2
+	featureParksWaits    = 1 << 5
+	featureTellsHolds    = 1 << 6
 	openRetryNs          = 100 * ms
 	opensMax             = 30 // then a new opening follows, with the key that the client has by now
 )

@@ -130,7 +130,7 @@ func (s *operations) check(o *operation) {
 		s.send(o)
 	case c.waits && !c.isInFlight: // its wait is over, and it has no request slot: it gets one last try
 		s.sendAgain(o)
-	case c.isPoll:
+	case c.isPoll || c.mayPark: // it has no deadline at the node
 		s.wake(o, s.env.nowNs+pauseMinNs)
 	default:
 		s.wake(o, never)
@@ -166,13 +166,20 @@ func (s *operations) prepare(o *operation) *request {
 	if o.attempt.call.records == nil { // a poll that was refused has had no effect
 		o.sendings++
 	}
-	switch {
-	case o.attempt.call.isPoll:
-		return s.rules.request(o, 0)
-	case o.waitUntilNs == never:
-		return s.rules.request(o, never)
+	c, leftNs := o.attempt.call, never
+	if c.isPoll {
+		leftNs = 0
+	} else if o.waitUntilNs != never {
+		leftNs = greater(o.waitUntilNs-s.env.nowNs, 0)
 	}
-	return s.rules.request(o, greater(o.waitUntilNs-s.env.nowNs, 0))
+	if !c.mayPark {
+		return s.rules.request(o, leftNs)
+	}
+	r := s.rules.request(o, greater(leftNs, 1))
+	if r.flags |= flagMayPark; c.place != 0 {
+		r.flags, r.detail = r.flags&^flagWaitedBefore|flagFromPlace, c.place
+	}
+	return r
 }
 
 func (s *operations) answered(o *operation, a attempt, r reply) {

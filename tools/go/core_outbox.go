@@ -16,12 +16,15 @@ func lineOf(c *call) lineName { return lineName{c.names[0], c.op == opConvert} }
 // An outbox has the calls for one node that have no request slot yet. No step takes longer with more calls.
 //
 // Waits stand in one line for each lock. A wait leaves its line once the node has queued or answered it, so waits reach
-// the node's queue in order. If waits fill their share of the request slots, the other lines take turns to poll.
+// the node's queue in order. If waits fill their share of the request slots, further acquires are parked at the
+// node. Groups, upgrades and waits at older nodes cannot be parked: their lines take turns to poll.
 type outbox struct {
 	unnumbered, upkeep, tries ordered[*call]
 	lines                     map[lineName]*ordered[*call] // none is empty
 	ready                     ordered[lineName]            // lines whose first call is to be sent
 	resting                   ordered[lineName]            // lines that wait for a request slot, or a turn to poll
+	parked                    ordered[*call]
+	byPlace                   map[uint64]*call
 	pollNs                    int64
 }
 
@@ -30,7 +33,7 @@ func (o *outbox) isEmpty() bool {
 }
 
 func (o *outbox) add(c *call) {
-	if c.waits && o.lines[lineOf(c)] == nil {
+	if c.standsInLine() && o.lines[lineOf(c)] == nil {
 		o.lines[lineOf(c)] = &ordered[*call]{}
 		o.ready.add(lineOf(c))
 	}
@@ -38,8 +41,11 @@ func (o *outbox) add(c *call) {
 }
 
 func (o *outbox) remove(c *call) {
+	if o.parked.remove(c) {
+		delete(o.byPlace, c.place)
+	}
 	line := o.queueOf(c)
-	if line == nil || !line.remove(c) || !c.waits {
+	if line == nil || !line.remove(c) || !c.standsInLine() {
 		return
 	}
 	if name := lineOf(c); line.size() == 0 {
@@ -49,6 +55,47 @@ func (o *outbox) remove(c *call) {
 	} else if !line.first().isInFlight {
 		o.wake(name)
 	}
+}
+
+func (o *outbox) park(c *call) {
+	if o.byPlace == nil {
+		o.byPlace = map[uint64]*call{}
+	}
+	o.parked.add(c)
+	o.byPlace[c.place] = c
+}
+
+// call queues the wait that is parked at a place, if there is one.
+func (o *outbox) call(place uint64) {
+	if c := o.byPlace[place]; c != nil {
+		o.add(c)
+	}
+}
+
+// noteEvictions queues the waits that were parked under another count: the node may have ended them.
+func (o *outbox) noteEvictions(evictions uint32) {
+	for _, c := range o.parked.all() {
+		if c.evictions != evictions {
+			o.add(c)
+		}
+	}
+}
+
+func (o *outbox) leavePlace(c *call) {
+	if c.place != 0 {
+		o.add(&call{op: opPlace, prepare: fixed(request{argument: c.place})})
+	}
+}
+
+// forgetPlaces returns the parked waits. A place means nothing in another session.
+func (o *outbox) forgetPlaces() []*call {
+	parked := o.parked.all()
+	for _, c := range append(o.tries.all(), parked...) {
+		if c.place != 0 || c.op == opPlace {
+			o.remove(c)
+		}
+	}
+	return parked
 }
 
 // rest is called if a poll has found the lock taken.
@@ -76,7 +123,7 @@ func (o *outbox) fill(s *session, nowNs int64) int64 {
 		}
 	}
 	for c := o.next(); c != nil && s.freeSlot() != ownSlot && !isExcluded(c, s); c = o.next() {
-		if !c.waits || o.admitWait(c, s) {
+		if !c.standsInLine() || o.admitWait(c, s) {
 			o.start(c, s, s.freeSlot())
 		}
 	}
@@ -111,11 +158,15 @@ func (o *outbox) next() *call {
 func (o *outbox) admitWait(c *call, s *session) bool {
 	waiting, isBehind := 0, false
 	for _, other := range s.calls {
-		if other.waits && !other.isPoll {
+		if other.standsInLine() && !other.isPoll {
 			waiting, isBehind = waiting+1, isBehind || lineOf(other) == lineOf(c)
 		}
 	}
 	o.ready.remove(lineOf(c))
+	if c.op == opAcquire && s.features&featureParksWaits != 0 {
+		c.isPoll, c.mayPark = false, waiting >= len(s.slots)-2 || waiting >= len(s.slots)/2
+		return true
+	}
 	c.isPoll = waiting >= len(s.slots)-2 || (isBehind && waiting >= len(s.slots)/2)
 	if c.isPoll && isBehind {
 		o.rest(c)
@@ -126,7 +177,7 @@ func (o *outbox) admitWait(c *call, s *session) bool {
 
 func (o *outbox) start(c *call, s *session, slot uint8) {
 	r := c.prepare()
-	if r == nil || !c.waits {
+	if r == nil || !c.standsInLine() {
 		o.remove(c)
 	}
 	if r != nil {
@@ -141,11 +192,11 @@ func (o *outbox) wake(name lineName) {
 
 func (o *outbox) queueOf(c *call) *ordered[*call] {
 	switch {
-	case c.waits:
+	case c.standsInLine():
 		return o.lines[lineOf(c)]
 	case isUnnumbered(c.op):
 		return &o.unnumbered
-	case acquires(c.op):
+	case acquires(c.op) || c.op == opPlace:
 		return &o.tries
 	}
 	return &o.upkeep

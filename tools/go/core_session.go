@@ -36,6 +36,7 @@ type session struct {
 	ownCalls        []*call
 	heardLoss       uint64 // a token; the next renewal acknowledges it
 	renewNs         int64
+	audit           audit
 }
 
 // freeSlot returns ownSlot if there is none.
@@ -47,7 +48,7 @@ func (s *session) start(c *call, r *request, slot uint8) {
 		s.sequences[slot]++
 		c.sequence, s.slots[slot] = s.sequences[slot], c
 	}
-	r.op, r.slot, r.sequence = c.op, slot, c.sequence
+	r.op, r.slot, r.sequence, c.startedNs = c.op, slot, c.sequence, s.env.nowNs
 	c.records = r.encode()
 }
 
@@ -103,7 +104,7 @@ func (s *session) fillOwnSlot() int64 {
 	case s.slots[ownSlot] != nil:
 	case s.renewNs <= s.env.nowNs:
 		s.renewNs = never
-		s.start(&call{op: opRenew}, &request{detail: s.heardLoss}, ownSlot)
+		s.start(&call{op: opRenew}, &request{detail: s.heardLoss, otherSlot: s.audit.takeRepairs()}, ownSlot)
 	case len(s.ownCalls) > 0:
 		s.start(s.ownCalls[0], s.ownCalls[0].prepare(), ownSlot)
 		s.ownCalls = s.ownCalls[1:]
@@ -177,6 +178,8 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 	case r.status == statusQueued:
 		c.queuedNs = firstOf(c.queuedNs, nodeNs)
 		return true
+	case r.status == statusParked:
+		c.queuedNs = firstOf(c.queuedNs, nodeNs)
 	case c.op == opClose || r.status == statusNoSession || r.status == statusSessionEnded || outOfStep:
 		s.lease.untilNs = 0
 		return false

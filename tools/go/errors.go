@@ -3,6 +3,7 @@ package driftlock
 import (
 	"errors"
 	"fmt"
+	"math"
 )
 
 // A Status is a node's answer. Test for one with errors.Is.
@@ -34,6 +35,7 @@ const (
 	statusRevoked       Status = 20
 	statusWrongOwner    Status = 23
 	statusMoving        Status = 24
+	statusParked        Status = 25
 )
 
 var (
@@ -78,6 +80,17 @@ func (s Status) asError() error {
 		return ErrSeveralNodes
 	}
 	return s
+}
+
+// withSize adds to a mode conflict how the others use the name.
+func withSize(err error, r *reply) error {
+	switch {
+	case !errors.Is(err, ErrModeConflict) || r.waiters == 0:
+		return err
+	case r.waiters == math.MaxUint16:
+		return fmt.Errorf("%w: others use this name as a lock, not as a semaphore", err)
+	}
+	return fmt.Errorf("%w: others use this name as a semaphore of size %d", err, r.waiters)
 }
 
 // askAgain tells whether the request belongs in another session.

@@ -39,16 +39,21 @@ const (
 	opKeep            = 14
 	opRecall          = 15
 	opSlotMap         = 17
+	opHeld            = 18
 	opDescribe        = 19
 	opReclaimComplete = 20
+	opPlace           = 21
 
-	flagWithIPv6     = 1 << 0
-	flagInRuns       = 1 << 1
-	flagHeldNoMore   = 1 << 2
-	flagOwnHold      = 1 << 3
-	flagWaitedBefore = 1 << 4
-	flagNamesInKey   = 1 << 5
-	flagGrantAgain   = 1 << 6
+	flagWithIPv6      = 1 << 0
+	flagOfThisSession = 1 << 0
+	flagFromPlace     = 1 << 1
+	flagInRuns        = 1 << 1
+	flagHeldNoMore    = 1 << 2
+	flagOwnHold       = 1 << 3
+	flagWaitedBefore  = 1 << 4
+	flagNamesInKey    = 1 << 5
+	flagGrantAgain    = 1 << 6
+	flagMayPark       = 1 << 7
 )
 
 type header struct {
@@ -157,6 +162,8 @@ type reply struct {
 	op, slot                      uint8
 	status                        Status
 	sequence, holders, mapVersion uint32
+	waiters                       uint32 // renewal, parked: the count of evictions. Mode conflict: the size of the lock
+	waitingSlots                  uint64 // renewal
 	leaseEndNs, termNs            int64
 	body                          []byte
 }
@@ -182,6 +189,7 @@ func parseReplies(in []byte) []reply {
 			op: in[0], status: Status(in[1]), slot: in[2], sequence: le.Uint32(in[4:]),
 			leaseEndNs: int64(le.Uint64(in[16:])), termNs: int64(le.Uint64(in[24:])), holders: le.Uint32(in[32:]),
 			grant: grant{le.Uint64(in[8:]), le.Uint64(in[80:])}, mapVersion: le.Uint32(in[92:]),
+			waiters: le.Uint32(in[36:]), waitingSlots: le.Uint64(in[56:]),
 		})
 	}
 	return all

@@ -347,6 +347,16 @@ Result<LockClaims> Client::who(std::string_view key) {
   return claims_in(*completion);
 }
 
+Result<Completion> Client::next_change(std::string_view key, std::uint64_t after,
+                                       const std::stop_token& stop) {
+  if (const Status name = check_lock_name(key); !name.ok()) return name.error();
+  Operation operation = named(wire::Op::kQuery, key);
+  operation.asks_who = true;
+  operation.page_from = after;
+  operation.wait_ns = kSecond;  // then the caller asks again, in case a push was lost
+  return call(operation, stop);
+}
+
 Result<std::vector<OwnLock>> Client::held() {
   Operation operation;
   operation.op = wire::Op::kHeld;

@@ -128,6 +128,7 @@ struct LockClaims {
   std::uint64_t token = 0;  // the newest holder's; 0 while nobody has it
   // Holders, then waiters in order, as many as fit one datagram. Empty from an older node.
   std::vector<Claimant> claimants;
+  bool follows_gap = false;  // in a watch: changes before this one may have been missed
 };
 
 struct PingAnswer {
@@ -171,6 +172,9 @@ class Client {
   [[nodiscard]] Result<wire::Reply> query(std::string_view key);
   // Who holds the lock and who waits for it. Takes the right to read in the namespace.
   [[nodiscard]] Result<LockClaims> who(std::string_view key);
+  // Waits up to a second for the lock's change after number `after`; see watch() in election.hpp.
+  [[nodiscard]] Result<Completion> next_change(std::string_view key, std::uint64_t after,
+                                               const std::stop_token& stop);
   // All locks held under this client's key, by any program, at every node of a cluster.
   [[nodiscard]] Result<std::vector<OwnLock>> held();
   [[nodiscard]] Result<wire::Reply> time();

@@ -48,7 +48,7 @@ ClusterCore::ClusterCore(const SessionOptions& options, const SecretKey& seed,
   DRIFTLOCK_ASSERT(!servers_.empty());
 }
 
-ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTime& now) {
+Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTime& now) {
   for (const auto& link : links_) {
     if (link->endpoint == endpoint) return *link;
   }
@@ -67,15 +67,12 @@ ClusterCore::Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTim
 
 void ClusterCore::close(const LocalTime& now) {
   closing_ = true;
-  for (const Routed& routed : routed_) {
-    if (routed.link != nullptr) continue;
+  routed_.for_each_due(kNever, [this](Route routed) {
     Completion completion;
-    completion.op = routed.operation.op;
+    completion.op = routed->operation.op;
     completion.verdict = Verdict::kSessionLost;
-    completion.id = routed.id;
-    completions_.push_back(completion);
-  }
-  std::erase_if(routed_, [](const Routed& each) { return each.link == nullptr; });
+    finish(routed, std::move(completion));
+  });
   // What was on its way to another owner is given up like the rest.
   for (const MovingLock& lock : homeless_) lock.view->lose();
   homeless_.clear();
@@ -137,9 +134,7 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
     return answer(std::move(completion));
   }
   const OperationId id = ++last_id_;
-  const auto routed = routed_.emplace(routed_.end(), id, operation);
-  routed->submitted_ns = now.local_ns;
-  dispatch(routed, now, sending);
+  dispatch(routed_.add(id, operation, now.local_ns), now, sending);
   return id;
 }
 
@@ -150,7 +145,7 @@ bool ClusterCore::has_completion() const {
 }
 
 void ClusterCore::cancel(OperationId id, const LocalTime& now) {
-  const auto routed = std::ranges::find(routed_, id, &Routed::id);
+  const auto routed = routed_.find(id);
   if (routed == routed_.end()) return;
   if (routed->link == nullptr) return finish_cancelled(routed, now);
   routed->operation.passes_release = false;  // nor is it asked again
@@ -175,7 +170,7 @@ Endpoint ClusterCore::owner_endpoint(std::uint16_t namespace_id,
   return map_version_ == 0 ? Endpoint{} : owners_[slot_of({namespace_id, key})];
 }
 
-ClusterCore::Link& ClusterCore::open_link() {
+Link& ClusterCore::open_link() {
   for (const auto& link : links_) {
     if (link->core().is_open()) return *link;
   }
@@ -183,7 +178,7 @@ ClusterCore::Link& ClusterCore::open_link() {
 }
 
 // Null where nobody is known to serve it.
-ClusterCore::Link* ClusterCore::owner_of(const Operation& operation, const LocalTime& now) {
+Link* ClusterCore::owner_of(const Operation& operation, const LocalTime& now) {
   const std::span<const std::uint8_t> key = key_of(operation);
   if (operation.at.udp_port == 0 && (map_version_ == 0 || key.empty())) return &open_link();
   // What is held is spoken of where it is held: its owner may be later than the map.
@@ -202,16 +197,16 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   if (routed->operation.op == wire::Op::kRelease && release_homeless(routed)) return;
   const bool homeless_lock = routed->operation.op == wire::Op::kConvert &&
                              homeless(routed->operation.token) != homeless_.end();
-  if (homeless_lock || is_behind_a_conversion(*routed)) {
+  if (homeless_lock || routed_.is_behind_a_conversion(routed->operation)) {
     routed->link = nullptr;
-    retry_at(*routed, now.local_ns + kMovingNs);
+    routed_.retry_at(*routed, now.local_ns + kMovingNs);
     return;
   }
   routed->link = owner_of(routed->operation, now);
   if (routed->link == nullptr) {
     const bool must_be_heard = routed->operation.op == wire::Op::kRelease;
     if (!must_be_heard && now.local_ns >= routed->give_up_ns()) return give_up(routed, now);
-    retry_at(*routed, now.local_ns + kNobodyNs);
+    routed_.retry_at(*routed, now.local_ns + kNobodyNs);
     // Who told the map may not have known the owner yet: the same map may say more by now.
     map_due_ns_ = std::min(map_due_ns_, routed->retry_at_ns);
     return;
@@ -220,22 +215,14 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   const Nanoseconds spent_ns = now.local_ns - routed->submitted_ns;
   const Nanoseconds wait_ns = operation.wait_ns;
   if (routed->asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
-  if (wait_ns != kNever) operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, 0);
+  const bool watches = operation.op == wire::Op::kQuery && wait_ns > 0;  // it must stay one
+  if (wait_ns != kNever)
+    operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, watches ? 1 : 0);
   routed->sessions_lost = routed->link->core().counters().sessions_lost;
   routed->there = routed->link->touch().submit(operation, now, sending);
   operation.wait_ns = wait_ns;  // the session has what is left of it
   routed->link->ours.set(routed->there, routed);
   if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;
-}
-
-// As a session has it: an acquire does not go before a conversion of its lock that is to be asked
-// for again, or it would take what that is about to change.
-bool ClusterCore::is_behind_a_conversion(const Routed& routed) const {
-  if (routed.operation.op != wire::Op::kAcquire || retry_at_ns_ == kNever) return false;
-  return std::any_of(routed_.begin(), routed_.end(), [&routed](const Routed& other) {
-    return other.operation.op == wire::Op::kConvert && other.link == nullptr &&
-           other.retry_at_ns != kNever && other.operation.name == routed.operation.name;
-  });
 }
 
 // What waits in the session behind a conversion would go first, now that this is asked for again.
@@ -246,7 +233,7 @@ void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const Loc
     if (!follows || !link.touch().withdraw(routed.there)) continue;
     link.ours.erase(routed.there);
     routed.link = nullptr;
-    retry_at(routed, now.local_ns);
+    routed_.retry_at(routed, now.local_ns);
   }
 }
 
@@ -374,7 +361,8 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
     return true;
   }
   routed->redirects = 0;
-  retry_at(*routed, now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
+  routed_.retry_at(*routed,
+                   now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
   map_due_ns_ = std::min(map_due_ns_, now.local_ns + kMovingNs);
   return true;
 }
@@ -416,15 +404,7 @@ void ClusterCore::turn(const LocalTime& now) {
   if (closing_) return;
   forget_unopened();
   keep_map(now);
-  if (now.local_ns >= retry_at_ns_) {
-    for (auto it = routed_.begin(); it != routed_.end();) {
-      const auto next = std::next(it);
-      if (it->link == nullptr && now.local_ns >= it->retry_at_ns) dispatch(it, now);
-      it = next;
-    }
-    retry_at_ns_ = kNever;
-    for (const Routed& routed : routed_) retry_at_ns_ = std::min(retry_at_ns_, routed.retry_at_ns);
-  }
+  routed_.for_each_due(now.local_ns, [&](Route routed) { dispatch(routed, now); });
   if (now.local_ns >= homeless_at_ns_) {
     homeless_at_ns_ = kNever;
     std::deque<MovingLock> homeless;
@@ -449,7 +429,7 @@ Nanoseconds ClusterCore::wake_at() const {
   if (closing_) return at;  // nothing else is looked after any more
   at = std::min({at, next_server_at_ns_, homeless_at_ns_});
   if (map_from_ == nullptr) at = std::min(at, map_due_ns_);  // else its answer comes first
-  at = std::min(at, retry_at_ns_);
+  at = std::min(at, routed_.due_ns());
   if (map_version_ == 0 || links_.size() < 2) return at;
   for (const auto& link : links_) {
     // Later looks at who is silent are map_due_ns_.

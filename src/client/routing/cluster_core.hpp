@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/base/id_index.hpp"
+#include "src/client/routing/link.hpp"
 #include "src/client/routing/owner_addresses.hpp"
 #include "src/client/session/session_core.hpp"
 #include "src/wire/endpoint.hpp"
@@ -89,66 +89,6 @@ class ClusterCore {
 
   static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // delay before a retry
 
-  struct Routed;
-  using Route = CachedList<Routed>::iterator;
-
-  // A session with one node. Every change goes through touch(), so an untouched link needs no check
-  // before its core's wake_at(). A program may have many clients, each with many links.
-  class Link {
-   public:
-    Link(const Endpoint& to, std::unique_ptr<SessionCore> core)
-        : endpoint(to), core_(std::move(core)) {}
-
-    Endpoint endpoint;
-    IdIndex<Route> ours;               // keyed by the session's operation id
-    bool was_owner = false;            // in the last map
-    bool was_asked_for_locks = false;  // so its roster may list this client
-
-    [[nodiscard]] const SessionCore& core() const { return *core_; }
-    SessionCore& touch() {
-      settled_ = false;
-      silent_since_ns_.reset();
-      return *core_;
-    }
-    // Draining output does not change the next deadline.
-    SessionCore& drain() { return *core_; }
-    [[nodiscard]] bool settled() const { return settled_; }
-    // Call when the core has no datagram to send.
-    void settle() { settled_ = true; }
-    [[nodiscard]] Nanoseconds wake_at() const {
-      return settled_ ? core_->promised_wake_at() : core_->wake_at();
-    }
-    [[nodiscard]] Nanoseconds silent_since() const {
-      if (!settled_) return core_->silent_since();
-      if (!silent_since_ns_) silent_since_ns_ = core_->silent_since();
-      return *silent_since_ns_;
-    }
-    [[nodiscard]] bool is_mute(const LocalTime& now) const {
-      return saturating_add(silent_since(), kSilenceNs) <= now.local_ns;
-    }
-
-   private:
-    std::unique_ptr<SessionCore> core_;
-    bool settled_ = false;
-    mutable std::optional<Nanoseconds> silent_since_ns_;  // cached from the core while settled
-  };
-  struct Routed {
-    Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
-    [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
-
-    OperationId id;
-    Operation operation;
-    Link* link = nullptr;  // null: waits until retry_at_ns
-    OperationId there = 0;
-    Nanoseconds submitted_ns = 0;
-    Nanoseconds retry_at_ns = kNever;
-    std::uint64_t sessions_lost = 0;  // the link's count when the operation was submitted
-    std::uint32_t redirects = 0;
-    std::uint32_t asked_anew = 0;
-    std::uint32_t tries = 1;
-    bool is_cancelled = false;
-  };
-
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
   // The link to `endpoint`. Opens its session if it is closed.
   Link& reach(const Endpoint& endpoint, const LocalTime& now);
@@ -157,10 +97,6 @@ class ClusterCore {
   [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,
                                         std::span<const std::uint8_t> key) const;
   void dispatch(Route routed, const LocalTime& now, Sending sending = Sending::kLater);
-  void retry_at(Routed& routed, Nanoseconds at_ns) {
-    routed.retry_at_ns = at_ns;
-    retry_at_ns_ = std::min(retry_at_ns_, at_ns);
-  }
   void collect(const LocalTime& now);
   void collect_locks(Link& link, const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
@@ -171,7 +107,6 @@ class ClusterCore {
   void finish(Route routed, Completion&& completion);
   void finish_cancelled(Route routed, const LocalTime& now);
   [[nodiscard]] std::deque<MovingLock>::iterator homeless(std::uint64_t token);
-  [[nodiscard]] bool is_behind_a_conversion(const Routed& routed) const;
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
@@ -203,9 +138,8 @@ class ClusterCore {
   std::size_t servers_tried_ = 0;
   Nanoseconds next_server_at_ns_ = kNever;
   BlockCache memory_;
-  std::vector<std::unique_ptr<Link>> links_;
-  CachedList<Routed> routed_{memory_};  // oldest first
-  Nanoseconds retry_at_ns_ = kNever;    // no retry is due earlier
+  Links links_;
+  Routes routed_{memory_};
   OperationId last_id_ = 0;
   CachedList<Completion> completions_{memory_};
   std::deque<Event> events_;

@@ -40,7 +40,8 @@ void ClusterCore::leave_former_owners(const LocalTime& now) {
     if (link == nullptr || (successors_.empty() && !link->is_mute(now))) continue;
     const Operation& operation = routed.operation;
     const auto has_left = [&](const LockName& name) { return owner_of(name) != link->endpoint; };
-    const bool is_misplaced = (operation.op == wire::Op::kAcquire && has_left(operation.name)) ||
+    const bool names_one = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kQuery;
+    const bool is_misplaced = (names_one && has_left(operation.name)) ||
                               (operation.op == wire::Op::kAcquireGroup &&
                                std::ranges::any_of(operation.group, has_left, &GroupMember::name));
     if (!is_misplaced) continue;
@@ -48,7 +49,7 @@ void ClusterCore::leave_former_owners(const LocalTime& now) {
     ++routed.asked_anew;  // the old one may have granted it
     link->ours.erase(routed.there);
     routed.link = nullptr;
-    retry_at(routed, now.local_ns);
+    routed_.retry_at(routed, now.local_ns);
   }
 }
 

@@ -30,7 +30,7 @@ void ClusterCore::open_servers(const LocalTime& now) {
   next_server_at_ns_ = servers_tried_ < servers_.size() ? now.local_ns + kNextServerNs : kNever;
 }
 
-ClusterCore::Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
+Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   Link& link = link_to(endpoint, now);
   // A session opened now would never be closed.
   if (closing_ || !link.core().is_closed()) return link;

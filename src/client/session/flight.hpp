@@ -75,6 +75,7 @@ struct PlainFlight {
   Nanoseconds give_up_ns = kNever;
   std::uint32_t times_sent = 0;
   std::uint32_t tries = 0;  // counted since the node was last heard after a silence
+  std::uint64_t place = 0;  // where it was parked before; 0 = nowhere
   bool is_counted = false;  // release: already subtracted from the depth of the moved lock
 };
 
@@ -87,6 +88,7 @@ struct Flight : PlainFlight {
   // Holds that have moved to another owner meanwhile, and that this operation may have re-entered
   // or converted.
   std::vector<std::uint64_t> moved_tokens;
+  Operation parkable;  // set only if the node may park it
 
   // Resets the flight but keeps its allocations.
   void clear() {

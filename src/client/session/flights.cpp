@@ -18,8 +18,8 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   const auto found = static_cast<std::size_t>(std::countr_zero(others));  // none: kNoSlot
   if (!wire::may_wait(op)) return others == 0 && !renewing && !is_busy(0) ? 0 : found;
   if (operation.wait_ns == 0 || others == 0) return found;
+  if (!is_crowded() || must_park(operation)) return found;
   const auto count = static_cast<std::size_t>(std::popcount(others));
-  if (count >= std::max<std::size_t>(slots_.size() / 2, 2)) return found;
   const bool same = any([&operation](const Flight& flight) {
     return flight.wait_ns > 0 && flight.record.op == wire::Op::kAcquire &&
            name_in(flight.record) == operation.name;
@@ -45,7 +45,8 @@ bool Flights::has_room(Need need, bool renewing) const {
     case Need::kSlotToTry:
       return free_others() != 0;
     case Need::kSlotToWait:
-      return static_cast<std::size_t>(std::popcount(free_others())) >= free_to_wait();
+      return static_cast<std::size_t>(std::popcount(free_others())) >=
+             (has_parking_ ? 1 : free_to_wait());
     case Need::kOwnRule:
       break;
   }
@@ -121,6 +122,12 @@ bool Flights::must_end_before(const Operation& operation, bool passes_release) c
 
 bool Flights::ask_for(const wire::AcquireRequest& named) const {
   return any([name = name_in(named)](const Flight& flight) { return flight.asks_for(name); });
+}
+
+bool Flights::is_queueing(const LockName& name) const {
+  return any_in(busy_, [&name](const Flight& flight) {
+    return flight.state == FlightState::kAsked && flight.wait_ns > 0 && flight.asks_for(name);
+  });
 }
 
 bool Flights::may_take_again(const LockName& name) const {

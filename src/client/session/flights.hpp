@@ -42,6 +42,14 @@ class Flights {
   // Shrinks to the number of request slots that the node has granted. The removed ones must be
   // unused.
   void limit_slots(std::size_t slots) { slots_.resize(slots); }
+  void set_parking(bool is_offered) { has_parking_ = is_offered; }
+  // Whether a wait that is sent now must leave its request slot again. Waits keep half at most.
+  [[nodiscard]] bool must_park(const Operation& operation) const {
+    return has_parking_ && operation.op == wire::Op::kAcquire && operation.wait_ns > 0 &&
+           is_crowded();
+  }
+  // Whether a wait for the lock is on its way to the node's queue.
+  [[nodiscard]] bool is_queueing(const LockName& name) const;
   [[nodiscard]] bool empty() const {
     return !any([](const Flight&) { return true; });
   }
@@ -156,6 +164,10 @@ class Flights {
   [[nodiscard]] std::uint64_t free_others() const {
     return ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
   }
+  [[nodiscard]] bool is_crowded() const {
+    return static_cast<std::size_t>(std::popcount(free_others())) <
+           std::max<std::size_t>(slots_.size() / 2, 2);
+  }
   // The number of request slots that must be free before a wait gets one.
   [[nodiscard]] std::size_t free_to_wait() const {
     return std::min<std::size_t>(2, slots_.size() - 1);
@@ -187,6 +199,7 @@ class Flights {
   std::uint64_t taking_again_ = 0;   // acquires that re-enter an existing hold
   Nanoseconds give_up_ns_ = kNever;  // no flight is overdue earlier
   Nanoseconds due_ns_ = kNever;      // no flight is due earlier, except those in unsent_
+  bool has_parking_ = false;
   std::vector<Flight> beside_;
   Flight draft_;  // for a flight without a request slot
 };

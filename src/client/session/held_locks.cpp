@@ -30,6 +30,15 @@ bool have_a_lock_in_common(const Operation& a, const Operation& b) {
                      [&](const GroupMember& each) { return is_named_by_b(each.name); });
 }
 
+HoldDigest HeldLocks::digest() const {
+  HoldDigest digest = digest_;
+  if (!any_early()) return digest;
+  for (const auto& [token, held] : held_) {
+    if (held.early != EarlyUse::kNone) digest -= digest_of_hold(token);
+  }
+  return digest;
+}
+
 bool HeldLocks::keeps_out(const Operation& operation) const {
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     const wire::AcquireRequest& record = each.second.record;
@@ -48,6 +57,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
     return held->view;
   }
   HeldLock& held = held_[grant.token];
+  digest_ += digest_of_hold(grant.token);
   held.record = record;
   if (!ended_exclusive_.empty() && std::erase(ended_exclusive_, grant.token) != 0)
     held.record.mode = wire::Mode::kExclusive;
@@ -88,6 +98,7 @@ void HeldLocks::expect_again(std::uint64_t token) {
 
 HeldLock& HeldLocks::add(const MovingLock& lock) {
   HeldLock& held = held_[lock.token];
+  digest_ += digest_of_hold(lock.token);
   held.record = lock.record;
   held.ticket = lock.ticket;
   held.depth = lock.depth;
@@ -100,6 +111,7 @@ HeldLock& HeldLocks::add(const MovingLock& lock) {
 void HeldLocks::lose_all() {
   for (auto& [token, held] : held_) held.view->lose();
   held_.clear();
+  digest_ = 0;
   reissued_.clear();
   revoked_before_grant_.clear();
   early_ = 0;
@@ -116,6 +128,7 @@ std::shared_ptr<LockView> HeldLocks::convert(std::uint64_t token, wire::Mode mod
   auto node = held_.extract(token);
   if (node.empty()) return nullptr;
   node.key() = to.token;
+  digest_ += digest_of_hold(to.token) - digest_of_hold(token);
   note_reissued(token, to.token);
   HeldLock& held = node.mapped();
   held.record.mode = mode;

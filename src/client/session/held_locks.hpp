@@ -18,6 +18,7 @@
 #include "src/client/operation.hpp"
 #include "src/client/session/hold_times.hpp"
 #include "src/client/session/outcomes.hpp"
+#include "src/wire/hold_digest.hpp"
 
 namespace driftlock::client {
 
@@ -74,6 +75,7 @@ class HeldLocks {
   [[nodiscard]] bool contains(std::uint64_t token) const { return held_.contains(token); }
   [[nodiscard]] std::size_t size() const { return held_.size(); }
   [[nodiscard]] bool empty() const { return held_.empty(); }
+  [[nodiscard]] HoldDigest digest() const;  // without early grants that the node takes for unused
   [[nodiscard]] Map::iterator begin() { return held_.begin(); }
   [[nodiscard]] Map::iterator end() { return held_.end(); }
   [[nodiscard]] Map::const_iterator begin() const { return held_.begin(); }
@@ -89,6 +91,7 @@ class HeldLocks {
   }
   Map::iterator erase(Map::iterator at) {
     if (at->second.early != EarlyUse::kNone) --early_;
+    digest_ -= digest_of_hold(at->first);
     return held_.erase(at);
   }
   // Removes a hold after its last release.
@@ -161,6 +164,7 @@ class HeldLocks {
   BlockCache memory_;
   Map held_{memory_};
   CachedList<std::shared_ptr<LockView>> spare_views_{memory_};  // of released locks, oldest first
+  HoldDigest digest_ = 0;
   std::size_t early_ = 0;  // the number of holds with an EarlyUse
   // Old token to new token, oldest first.
   std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;

@@ -123,7 +123,7 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
 // The lock's slot has moved again, so this node's answer to the reclaim is ignored.
 void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
   --adopting_;
-  outbox_.erase_reclaim(reclaim);
+  outbox_.erase(reclaim);
   flights_.for_each([&](Flight& flight) {
     if (flight.record.op == wire::Op::kReclaim && wire::token_of(flight.record) == token) {
       flight.asker = Asker::kNobody;

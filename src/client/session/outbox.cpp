@@ -69,6 +69,7 @@ PendingOperation& Outbox::add(const Submission& submission, const Operation& ope
   const Rank rank = submission.rank();
   const auto pending =
       pending_.emplace(last ? pending_.end() : pending_.begin(), submission, operation);
+  by_id_.set(pending->id, pending);
   plan(pending, kLongAgo);
   if (const std::optional<Group> group = group_of(pending->operation)) {
     const auto member = groups_.emplace(std::pair(*group, rank), pending).first;
@@ -78,6 +79,33 @@ PendingOperation& Outbox::add(const Submission& submission, const Operation& ope
   Line& line = line_of(operation);
   line.emplace_hint(last ? line.end() : line.begin(), rank, pending);
   return *pending;
+}
+
+void Outbox::park(const Submission& submission, const Operation& operation,
+                  std::uint32_t evictions) {
+  const auto pending = pending_.emplace(pending_.end(), submission, operation);
+  pending->evictions = evictions;
+  by_id_.set(pending->id, pending);
+  by_place_.set(pending->place, pending);
+  plan(pending, kLongAgo);
+}
+
+void Outbox::call(std::uint64_t place) {
+  const List::iterator* pending = by_place_.find(place);
+  if (pending != nullptr) line_of((*pending)->operation).emplace((*pending)->rank(), *pending);
+}
+
+void Outbox::note_evictions(std::uint32_t evictions) {
+  if (by_place_.empty()) return;
+  for (const PendingOperation& each : pending_) {
+    if (each.operation.op == wire::Op::kAcquire && each.evictions != evictions) call(each.place);
+  }
+}
+
+void Outbox::leave(std::uint64_t place) {
+  wire::LeaveRequest record;
+  record.token = place;
+  add_own_last(wire::Op::kPlace, {}).ready = wire::as<wire::Request>(record);
 }
 
 void Outbox::plan(List::iterator pending, Nanoseconds after_ns) {
@@ -96,10 +124,18 @@ void Outbox::plan(List::iterator pending, Nanoseconds after_ns) {
 }
 
 Outbox::List::const_iterator Outbox::erase(List::const_iterator pending) {
+  if (pending->place != 0 && pending->operation.op == wire::Op::kAcquire) leave(pending->place);
+  return remove(pending);
+}
+
+Outbox::List::const_iterator Outbox::remove(List::const_iterator pending) {
+  by_id_.erase(pending->id);
   by_due_.erase({pending->due_ns, pending->rank()});
   Line& line = line_of(pending->operation);
   const bool stood_in_line = line.erase(pending->rank()) != 0;
-  if (const std::optional<Group> group = group_of(pending->operation)) {
+  if (pending->place != 0) {
+    by_place_.erase(pending->place);
+  } else if (const std::optional<Group> group = group_of(pending->operation)) {
     const auto next = groups_.erase(groups_.find({*group, pending->rank()}));
     const bool led_waits = stood_in_line && pending->operation.op == wire::Op::kAcquire;
     if (led_waits && next != groups_.end() && next->first.first == *group) {
@@ -109,14 +145,16 @@ Outbox::List::const_iterator Outbox::erase(List::const_iterator pending) {
   return pending_.erase(pending);
 }
 
-void Outbox::erase_reclaim(OperationId id) {
-  const Line& line = line_of(plain(wire::Op::kReclaim));
-  const auto found = line.find(Submission{.id = id}.rank());
-  if (found != line.end()) erase(found->second);
+bool Outbox::erase(OperationId id) {
+  const auto pending = find(id);
+  if (pending == pending_.end()) return false;
+  erase(pending);
+  return true;
 }
 
 void Outbox::clear() {
   by_due_.clear();
+  by_id_ = by_place_ = {};
   groups_.clear();
   for (Line& line : lines_) line.clear();
   pending_.clear();

@@ -1,6 +1,7 @@
 // Outbox: the queue of operations, the program's and the library's, that wait for a request slot.
 // It can be very long, for example one reclaim per held lock. So it is also indexed by Need, by
-// lock and by deadline, and blocked operations are not visited. Owned by one thread.
+// lock and by deadline, and blocked operations are not visited. Operations that a node has parked
+// are here too, outside the queue until it calls them. Owned by one thread.
 #pragma once
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <utility>
 
 #include "src/base/block_cache.hpp"
+#include "src/base/id_index.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
 #include "src/client/session/flight.hpp"
@@ -27,6 +29,8 @@ struct Submission {
   OperationId cancels = 0;
   Nanoseconds not_before_ns = kLongAgo;
   bool is_urgent = false;  // queued at the front
+  bool is_deadlocked = false;
+  std::uint64_t place = 0;  // where the node has parked it; 0 = nowhere
 
   // The sort key within the outbox.
   [[nodiscard]] std::int64_t rank() const {
@@ -47,6 +51,7 @@ struct PendingOperation : Submission {
   Operation operation;
   std::optional<wire::Request> ready;  // a record made beforehand
   Nanoseconds due_ns = kNever;         // see Outbox::due_ns()
+  std::uint32_t evictions = 0;         // parked: the node's count at that time
 };
 
 class Outbox {
@@ -72,13 +77,21 @@ class Outbox {
                          const LocalTime& now, Nanoseconds delay_ns = 0);
   void close(Nanoseconds patience_ns, const LocalTime& now);
 
+  void park(const Submission& submission, const Operation& operation, std::uint32_t evictions);
+  // Queues the operation that is parked at `place`, if there is one.
+  void call(std::uint64_t place);
+  // Queues the waits that were parked under another count: the node may have ended them.
+  void note_evictions(std::uint32_t evictions);
+  void leave(std::uint64_t place);
+
   [[nodiscard]] const List& pending() const { return pending_; }
   [[nodiscard]] bool empty() const { return pending_.empty(); }
-  // Linear search; end() if not found.
+  // end() if not found.
   [[nodiscard]] List::const_iterator find(OperationId id) const {
-    return std::ranges::find(pending_, id, &PendingOperation::id);
+    const List::iterator* found = by_id_.find(id);
+    return found == nullptr ? pending_.end() : List::const_iterator(*found);
   }
-  // Returns the iterator after the erased operation.
+  // Returns the iterator after the erased operation. A parked wait leaves its place.
   List::const_iterator erase(List::const_iterator pending);
   template <typename Leaves>
   void erase_if(Leaves&& leaves) {
@@ -94,8 +107,8 @@ class Outbox {
       if (const List::iterator pending = (it++)->second; leaves(*pending)) erase(pending);
     }
   }
-  // Erases an operation queued by add_own_last(), if it is still queued.
-  void erase_reclaim(OperationId id);
+  // False if it is not here.
+  bool erase(OperationId id);
   void clear();
 
   // Calls offer(pending) in order for each operation whose Need passes has_room(). Removes it if
@@ -112,7 +125,7 @@ class Outbox {
       }
       if (next == nullptr) return;
       after = next->first;
-      if (const List::iterator pending = next->second; offer(*pending)) erase(pending);
+      if (const List::iterator pending = next->second; offer(*pending)) remove(pending);
     }
   }
   // Whether a release or conversion of the lock must leave first: see goes_first().
@@ -157,6 +170,7 @@ class Outbox {
   }
   [[nodiscard]] Submission own_submission(const LocalTime& now, bool is_urgent,
                                           Nanoseconds delay_ns = 0);
+  List::const_iterator remove(List::const_iterator pending);
   void plan(List::iterator pending, Nanoseconds after_ns);
 
   BlockCache memory_;
@@ -166,6 +180,8 @@ class Outbox {
                                   Line(memory_)};
   Groups groups_{memory_};
   CachedOrderedMap<std::pair<Nanoseconds, Rank>, List::iterator> by_due_{memory_};
+  IdIndex<List::iterator> by_id_;
+  IdIndex<List::iterator> by_place_;
   OperationId last_id_ = 0;
 };
 

@@ -72,6 +72,8 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
         if (operation.op == wire::Op::kQuery && !operation.asks_who) break;
         auto& page = wire::as<wire::PageRequest>(record);
         if (operation.op == wire::Op::kSlotMap) page.flags = wire::kWithIpv6 | wire::kInRuns;
+        if (operation.op == wire::Op::kQuery && operation.wait_ns > 0)
+          page.flags = wire::kNextChange;
         page.from = operation.page_from;
         page.unreachable = operation.unreachable;
         page.more_count = static_cast<std::uint8_t>(wire::kOpsSentMax - 1);

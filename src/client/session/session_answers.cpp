@@ -195,7 +195,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
                          flight->state != FlightState::kAsked &&
                          flight->state != FlightState::kQueued;
   if (flight->record.op != reply.op && !cancelled) return;
-  early_.note_token(reply.token);
+  if (reply.status != wire::Status::kParked) early_.note_token(reply.token);
   if (reply.op == wire::Op::kAcquireGroup && reply.status == wire::Status::kOk) {
     if (records < 1 + wire::more_records(flight->group.size())) return;
     read_grants(record, *flight, early_);
@@ -220,6 +220,7 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
     return held_.hear_revoked(reply.token);
   }
   if (reply.op == wire::Op::kAskRenewal) return renew_at_once(now);
+  if (reply.op == wire::Op::kPlace) return outbox_.call(reply.token);
   const bool granted = reply.op == wire::Op::kAdvance;
   if ((!granted && reply.op != wire::Op::kRecall) || records < 2) return;
   const auto more = wire::load<wire::More>(record + wire::kRecordBytes);
@@ -261,13 +262,14 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
       break;
   }
   lease_.note_map(reply.map_version);
+  if (reply.status == wire::Status::kParked) return park(flight, reply, now);
   if (op == wire::Op::kAdvance) return settle_keep(flight, reply, now);
   if (op == wire::Op::kReclaim) return settle_reclaim(flight, reply, now);
   const bool extends = wire::may_wait(op) || op == wire::Op::kRenew;
   if (reply.status == wire::Status::kOk && extends) {
     lease_.learn(reply);
     extend_lease(now);
-    if (op == wire::Op::kRenew && reply.token != 0) hear_loss(reply.token, now);
+    if (op == wire::Op::kRenew) take_renewal(reply, now);
   }
   if (op == wire::Op::kClose) return lose(now);
   flight.state = after(before, news);
@@ -293,13 +295,38 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   finish(flight, Verdict::kAnswered, reply, now);
 }
 
-// A renewal reports a revoked hold, whose push may have been lost. The next renewal acknowledges it
-// and fetches the next loss.
-void SessionCore::hear_loss(std::uint64_t token, const LocalTime& now) {
-  if (token == heard_loss_) return;
+void SessionCore::park(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
+  const bool acquires = flight.record.op == wire::Op::kAcquire;
+  const bool may_park = acquires ? (flight.record.flags & wire::kMayPark) != 0
+                                 : flight.record.op == wire::Op::kQuery && flight.wait_ns > 0;
+  if (!may_park || reply.token == 0) return;
+  if (acquires) flight.place = reply.token;
+  if (flight.state != FlightState::kAsked || flight.asker != Asker::kProgram ||
+      phase_ != Phase::kOpen) {
+    return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
+  }
+  DRIFTLOCK_MARK("parked-again", (flight.record.flags & wire::kFromPlace) != 0);
+  const bool is_deadlocked = acquires && reply.holders != 0;
+  if (is_deadlocked && !flight.deadlocked) outcomes_.tell({.kind = EventKind::kDeadlock});
+  outbox_.park({.id = flights_.end(flight),
+                .submitted_ns = flight.submitted_ns,
+                .is_deadlocked = is_deadlocked,
+                .place = reply.token},
+               flight.parkable, reply.waiters);
+}
+
+void SessionCore::take_renewal(const wire::Reply& reply, const LocalTime& now) {
+  outbox_.note_evictions(reply.waiters);
+  const std::uint64_t token = reply.token;
+  const bool has_same_map = lease_.knows(reply.map_version) && lease_.is_current(reply.map_version);
+  audit_.compare(reply, has_same_map && reclaiming_ == 0 && token == 0, now);
+  // A revoked hold, whose push may have been lost. The next renewal acknowledges it and fetches the
+  // next loss.
+  if (token == 0 || token == heard_loss_) return;
   heard_loss_ = token;
   early_.forget(token);
-  held_.revoke(held_.newest(token));
+  DRIFTLOCK_MARK("loss-told-before-its-grant", !holds(token));
+  held_.hear_revoked(held_.newest(token));
   renew_at_ns_ = now.local_ns;
 }
 
@@ -361,6 +388,9 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     renew_at_ns_ = done.first_sent_ns +
                    nonces_.jittered(lease_.renewal_gap(done.first_sent_ns, part), kRenewalSpread);
   }
+  if (answered && done.place != 0 && reply.status != wire::Status::kOk) outbox_.leave(done.place);
+  if (answered && op == wire::Op::kHeld && done.asker == Asker::kLibrary)
+    audit_.take_page(reply, done.page, now);
   Completion* const told = done.asker == Asker::kProgram
                                ? &outcomes_.add(id, op, verdict, now.local_ns - done.submitted_ns)
                                : nullptr;

@@ -23,6 +23,7 @@ void SessionCore::cancel(OperationId id, const LocalTime& now) {
   }
   Flight* flight = id == 0 ? nullptr : flights_.find(id);
   if (flight == nullptr) return;
+  if (flight->record.op == wire::Op::kQuery && flight->wait_ns > 0) return give_up(*flight, now);
   start_cancel(*flight, now);
   // A conversion that crossed its cancel stands, so its program must hear the answer.
   if (flight->record.op == wire::Op::kAcquire || flight->record.op == wire::Op::kAcquireGroup)
@@ -58,21 +59,26 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   finish(*given_up, Verdict::kAnswered, last, now);
 }
 
-// Answers an acquire locally if its wait ended before it got a request slot, while the node is
+// Answers an acquire locally if its wait ended without a request slot, while the node is
 // responding.
 bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& now) {
   const Operation& operation = pending.operation;
   const bool acquires =
       operation.op == wire::Op::kAcquire || operation.op == wire::Op::kAcquireGroup;
-  if (!acquires || pending.asker != Asker::kProgram || phase_ != Phase::kOpen ||
+  if ((!acquires && pending.place == 0) || pending.asker != Asker::kProgram ||
+      phase_ != Phase::kOpen ||
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
   if (operation.wait_ns == 0 && !is_kept_out(pending.id, operation))
     return false;  // it gets a request slot shortly
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
-  outcomes_.add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
-      .reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;
+  wire::Reply& reply =
+      outcomes_
+          .add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
+          .reply;
+  reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;
+  reply.holders = pending.is_deadlocked ? 1 : 0;
   return true;
 }
 

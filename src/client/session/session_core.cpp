@@ -15,6 +15,7 @@ SessionCore::SessionCore(const SessionOptions& options, const SecretKey& seed, B
       held_(outcomes_),
       early_(held_, outbox_, lease_),
       moves_(held_, flights_, outbox_, outcomes_),
+      audit_(held_, flights_, outbox_, moves_),
       introductions_(options.description, outbox_) {
   DRIFTLOCK_ASSERT(options.slots >= 2 && options.slots <= wire::kSlotsMax);
   DRIFTLOCK_ASSERT(options.drift_bound >= 0.0 && options.drift_bound < 0.5);
@@ -198,13 +199,6 @@ bool SessionCore::idle() const {
   return outbox_.empty() && !flights_.any([](const Flight& flight) {
     return flight.asker == Asker::kProgram || flight.asker == Asker::kNobody;
   });
-}
-
-bool SessionCore::withdraw(OperationId id) {
-  const auto pending = outbox_.find(id);
-  if (pending == outbox_.pending().end()) return false;
-  outbox_.erase(pending);
-  return true;
 }
 
 void SessionCore::abandon(OperationId id, const LocalTime& now) {

@@ -8,8 +8,8 @@
 // before the end of the lease; what was said to be lost is never said to be held again.
 //
 // Its parts: SessionLease (the lease's end), HeldLocks (holds), EarlyLocks (early grants),
-// LockMoves (locks that change owner), Outbox and Flights (requests), Outcomes (answers and
-// events).
+// LockMoves (locks that change owner), HoldAudit (the same holds as the node), Outbox and Flights
+// (requests), Outcomes (answers and events).
 #pragma once
 
 #include <algorithm>
@@ -26,6 +26,7 @@
 #include "src/client/session/early_locks.hpp"
 #include "src/client/session/flights.hpp"
 #include "src/client/session/held_locks.hpp"
+#include "src/client/session/hold_audit.hpp"
 #include "src/client/session/introductions.hpp"
 #include "src/client/session/lock_moves.hpp"
 #include "src/client/session/nonce_source.hpp"
@@ -191,7 +192,7 @@ class SessionCore {
     outbox_.release(name, token, delay_ns, now);
   }
   // Takes an operation back without an answer. False if it may have been sent.
-  [[nodiscard]] bool withdraw(OperationId id);
+  [[nodiscard]] bool withdraw(OperationId id) { return outbox_.erase(id); }
   // Nobody waits for this operation here any more.
   void abandon(OperationId id, const LocalTime& now);
   [[nodiscard]] std::uint32_t map_version_seen() const { return lease_.map_version_seen(); }
@@ -299,7 +300,8 @@ class SessionCore {
     if (phase_ == Phase::kOpen && reclaiming_ == 0) lease_.extend_view(now, afresh);
   }
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
-  void hear_loss(std::uint64_t token, const LocalTime& now);
+  void park(Flight& flight, const wire::Reply& reply, const LocalTime& now);
+  void take_renewal(const wire::Reply& reply, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
@@ -319,6 +321,7 @@ class SessionCore {
   HeldLocks held_;
   EarlyLocks early_;
   LockMoves moves_;
+  HoldAudit audit_;
   Introductions introductions_;
   OpeningPace pace_;
 

@@ -147,6 +147,8 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   hints_ = 0;
   unproven_ = false;
   features_ = reply.features;
+  flights_.set_parking((features_ & wire::kParksWaits) != 0);
+  audit_.begin_session((features_ & wire::kTellsHolds) != 0);
   heard_loss_ = 0;
   lease_.begin();
   early_.begin_session();

@@ -67,6 +67,9 @@ bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
     DRIFTLOCK_MARK("release-crosses-reclaim", flights_.may_change(name));
     if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
   }
+  // Parked waits for one lock go one at a time, so that a lost datagram cannot change their order.
+  if (asked.place == 0 && flights_.must_park(operation) && flights_.is_queueing(operation.name))
+    return true;
   if (!outbox_.empty() && outbox_.has_earlier_change(asked, operation)) return true;
   if (moves_.adopting() > 0) {
     const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
@@ -89,6 +92,37 @@ void bound_by_term(const HeldLock* moving, const SessionLease& lease, double dri
   const double term_ns = static_cast<double>(lease.term_ns()) / (1.0 + drift_bound);
   const Nanoseconds until_ns = saturating_add(now.local_ns, static_cast<Nanoseconds>(term_ns));
   if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
+}
+
+void allow_parking(const Submission& asked, const Operation& operation, Flight& flight,
+                   const LocalTime& now) {
+  flight.parkable = operation;
+  flight.record.flags |= wire::kMayPark;
+  if (asked.place == 0) return;
+  flight.place = asked.place;
+  flight.deadlocked = asked.is_deadlocked;
+  flight.wait_ns =
+      std::max<Nanoseconds>(operation.wait_ns - (now.local_ns - asked.submitted_ns), 1);
+  auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
+  acquire.flags |= wire::kFromPlace;
+  acquire.wait_ns = static_cast<std::uint64_t>(flight.wait_ns);
+  acquire.predicted_release_ns = static_cast<std::int64_t>(asked.place);
+}
+
+// Completes an operation that needs no request slot. False if there is no room.
+bool place_beside(const Operation& operation, std::uint32_t features, Flight& flight,
+                  Flights& flights) {
+  // An older node would parse the following records as requests.
+  const bool names_clients = (features & wire::kNamesClients) != 0;
+  if (operation.op == wire::Op::kDescribe) {
+    if (!names_clients) return true;
+    fill_text(operation.text, flight);
+  } else if (operation.op == wire::Op::kQuery && !names_clients) {
+    wire::as<wire::PageRequest>(flight.record).more_count = 0;
+  }
+  if (operation.wait_ns > 0) flight.parkable = operation;
+  flight.more.resize(wire::more_count(flight.record));
+  return flights.place_beside(flight);
 }
 
 }  // namespace
@@ -130,18 +164,7 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
     finish(flight, Verdict::kAnswered, released, now);
     return true;
   }
-  if (!wire::uses_slot(operation.op)) {
-    // An older node would parse the following records as requests.
-    const bool names_clients = (features_ & wire::kNamesClients) != 0;
-    if (operation.op == wire::Op::kDescribe) {
-      if (!names_clients) return true;
-      fill_text(operation.text, flight);
-    } else if (operation.op == wire::Op::kQuery && !names_clients) {
-      wire::as<wire::PageRequest>(flight.record).more_count = 0;
-    }
-    flight.more.resize(wire::more_count(flight.record));
-    return flights_.place_beside(flight);
-  }
+  if (!wire::uses_slot(operation.op)) return place_beside(operation, features_, flight, flights_);
   if (operation.own_hold && (features_ & wire::kSeparateHolds) != 0) {
     flight.record.flags |= wire::kOwnHold;
   }
@@ -150,6 +173,8 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
     bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
+  if (asked.place != 0 || flights_.must_park(operation))
+    allow_parking(asked, operation, flight, now);
   flights_.place(slot);
   return true;
 }
@@ -160,7 +185,9 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
     ++counters_.repeated;
   } else {
     flight.first_sent_ns = now.local_ns;
-    if (flight.record.op == wire::Op::kAcquire || flight.record.op == wire::Op::kAcquireGroup) {
+    const bool acquires =
+        flight.record.op == wire::Op::kAcquire || flight.record.op == wire::Op::kAcquireGroup;
+    if (acquires && flight.place == 0) {
       const Nanoseconds hold =
           flight.hold_ns > 0 ? flight.hold_ns : held_.predicted_hold(flight.record);
       // A group acquire has this field at the same offset.
@@ -173,6 +200,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
       }
     } else if (flight.record.op == wire::Op::kRenew) {
       wire::as<wire::RenewRequest>(flight.record).heard_loss = heard_loss_;
+      wire::as<wire::RenewRequest>(flight.record).repairs = audit_.take_repairs();
     } else if (flight.record.op == wire::Op::kConvert) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {

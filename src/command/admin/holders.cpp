@@ -1,6 +1,7 @@
 // `driftlock holders` and `driftlock watch`: who has which lock, and who waits for it. The first
 // asks at the node's admin socket, or with --mine by the protocol; the second works for any client.
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "hw/client/election.hpp"
 #include "hw/client/udp_transport.hpp"
@@ -105,6 +106,7 @@ std::string nothing_found(const Settings& settings) {
 json change_of(const std::string& key, const Result<LockClaims>& claims) {
   json change{{"key", key}, {"known", claims.ok()}};
   if (!claims.ok()) return change;
+  change["follows_gap"] = claims->follows_gap;
   change["holders"] = claims->holders;
   change["waiters"] = claims->waiters;
   change["token"] = claims->token;
@@ -169,23 +171,24 @@ int watch_command(const Settings& settings, const Report& report) {
   if (!connection.client) {
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
-  std::optional<std::uint64_t> last;
-  for (;;) {
+  const auto show = [&](const Result<LockClaims>& claims) {
+    const bool gap = claims.ok() && claims->follows_gap;
+    report.result(change_of(settings.key, claims),
+                  describe_change(settings.key, claims) +
+                      (gap ? "  (earlier changes may have been missed)" : ""));
+    return true;
+  };
+  if (settings.once) {
     const Result<LockClaims> claims = connection.client->who(settings.key);
-    if (settings.once && !claims.ok()) {
-      return report.fail(kExitUnreachable, "no_answer", claims.error().message);
-    }
-    if (last != holder_of(claims)) {
-      last = holder_of(claims);
-      report.result(change_of(settings.key, claims), describe_change(settings.key, claims));
-    }
-    if (settings.once) return kExitOk;
-    const Nanoseconds until_ns = connection.client->local_ns() + kWatchIntervalNs;
-    for (Nanoseconds left = kWatchIntervalNs; left > 0;
-         left = until_ns - connection.client->local_ns()) {
-      const auto signal = signals.wait(left);
-      if (signal && ends_program(signal->number)) return kExitOk;
-    }
+    if (!claims.ok()) return report.fail(kExitUnreachable, "no_answer", claims.error().message);
+    show(claims);
+    return kExitOk;
+  }
+  const std::jthread watcher(
+      [&](const std::stop_token& stop) { watch(*connection.client, settings.key, show, stop); });
+  for (;;) {
+    const auto signal = signals.wait(kSecond);
+    if (signal && ends_program(signal->number)) return kExitOk;
   }
 }
 

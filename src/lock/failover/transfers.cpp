@@ -72,6 +72,7 @@ bool Transfers::take_in(const HandedClaim& claim) {
   } else {
     former_tokens_.note(claim.former_token, claim.token);
   }
+  if (ledger_.locks.claim(holder).is_in_use()) ledger_.begin_use(holder);
   return true;
 }
 
@@ -133,8 +134,10 @@ void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
     }
     if (slot.status != Status::kOk) continue;
     const bool acquires = slot.op == wire::Op::kAcquire;
-    if (!acquires && slot.op != wire::Op::kConvert && slot.op != wire::Op::kReclaim) continue;
-    if (slot.granted.token != token && Holds::held_under(slot) != token) continue;
+    const bool grants = acquires || slot.op == wire::Op::kConvert || slot.op == wire::Op::kReclaim;
+    const bool names_it =
+        grants && (slot.granted.token == token || Holds::held_under(slot) == token);
+    if (!names_it && slot.op != wire::Op::kReclaimMany) continue;
     slot.status = Status::kWrongOwner;
     slot.elsewhere = {0, acquires ? Holds::held_under(slot) : 0};
     slot.reissued_low = kNil;

@@ -9,6 +9,18 @@ using wire::Status;
 // Backstop, longer than any early grant: a try-lock wakes when the early grant ends.
 constexpr Nanoseconds kTryWaitNs = 60 * kSecond;
 
+void note_size(const LockTable& locks, std::uint64_t key_hash, const LockKey& name,
+               RequestSlot& slot) {
+  if (slot.status == Status::kModeConflict)
+    slot.lock_size = locks.lock(locks.find(key_hash, name)).permits_max;
+}
+
+// 0 if the field has another meaning in this request.
+std::uint32_t predicted_release_of(const wire::AcquireRequest& request) {
+  const bool states_it = (request.flags & (wire::kWaitedBefore | wire::kFromPlace)) == 0;
+  return states_it ? predicted_us(request.predicted_release_ns) : 0;
+}
+
 }  // namespace
 
 PermitsWanted permits_of(wire::Mode mode, std::uint16_t permits, std::uint16_t permits_max) {
@@ -71,10 +83,11 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     slot.status = asked.granting;
     return;
   }
+  if ((request.flags & wire::kFromPlace) != 0 && return_to_place(asked, slot, now)) return;
   slot.status = admit(asked, now);
   if (slot.status != Status::kOk) return;
   std::uint32_t lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
-  if (lock == kNil) return;
+  if (lock == kNil) return note_size(ledger_.locks, key_hash, name, slot);
   const std::uint32_t held = permits.size == kRwPermits ? taken_before(lock, asked) : kNil;
   if (held != kNil) {
     take_again(held, asked, slot, now);
@@ -107,7 +120,7 @@ void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestS
   if (holder.granted_early()) {
     const std::uint32_t lock = ledger_.locks.lock_of(held);
     claims_.early.cross(held, now);
-    holder.predicted_release_us = predicted_us(asked.request.predicted_release_ns);
+    holder.predicted_release_us = predicted_release_of(asked.request);
     if (asked.wanted != kRwPermits) {
       ledger_.locks.change_permits(held, asked.wanted);
       ledger_.vacancies.add(lock);  // a waiting try-lock may fit beside this hold
@@ -142,12 +155,13 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
   const bool free = state.permits_used + asked.wanted <= state.permits_max &&
                     (!ledger_.locks.has_waiters(lock) || takes_over);
   if (free && asked.granting == Status::kOk && asked.covered) {
-    const std::uint32_t claim = claims_.holds.grant(
-        lock, asked.session, asked.wanted, predicted_us(asked.request.predicted_release_ns), now);
+    const std::uint32_t claim = claims_.holds.grant(lock, asked.session, asked.wanted,
+                                                    predicted_release_of(asked.request), now);
     if (claim == kNil) {
       slot.status = Status::kFull;
       return;
     }
+    ledger_.begin_use(claim);
     slot.granted = claims_.holds.answer_for(claim, asked.key_hash);
     out_.events.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
   } else if (asked.request.wait_ns == 0 && !free &&
@@ -167,6 +181,7 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   // A try-lock waits only for the recall of an early grant, or for the horizon to reach the disk.
   const bool tries = asked.request.wait_ns == 0;
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
+  const bool parks = !tries && (asked.request.flags & wire::kMayPark) != 0;
   const bool for_early = tries && claims_.early.on(lock) != kNil;
   const Nanoseconds wait_ns = !tries      ? duration_of(asked.request.wait_ns)
                               : for_early ? kTryWaitNs
@@ -174,18 +189,47 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   const std::uint32_t claim = claims_.waits.add(
       lock, asked.session,
       {.permits = asked.wanted,
-       .kind = for_early ? WaitKind::kTry : WaitKind::kPlain,
+       .kind = parks       ? WaitKind::kParked
+               : for_early ? WaitKind::kTry
+                           : WaitKind::kPlain,
        .request_slot = asked.request.slot,
        .wait_ns = wait_ns,
-       .predicted_release_us = waited ? 0 : predicted_us(asked.request.predicted_release_ns),
+       .predicted_release_us = predicted_release_of(asked.request),
        .since_ns = waited ? Nanoseconds{asked.request.predicted_release_ns} : kNever},
       now);
   if (claim == kNil) {
     slot.status = Status::kFull;
     return;
   }
+  if (parks) return claims_.waits.answer_parked(claim, slot);
   slot.waiter = claim;
   slot.state = SlotState::kWaiting;
+}
+
+// False if the place is gone: the acquire is then a fresh one.
+[[gnu::noinline]] bool LockOperations::return_to_place(const Asked& asked, RequestSlot& slot,
+                                                       const ClockReading& now) {
+  const std::uint32_t claim = claims_.waits.parked_at(
+      asked.session, static_cast<std::uint64_t>(asked.request.predicted_release_ns));
+  if (claim == kNil) return false;
+  const std::uint32_t lock = ledger_.locks.lock_of(claim);
+  if (ledger_.locks.find(asked.key_hash, lock_named_by(asked.request)) != lock ||
+      ledger_.locks.claim(claim).permits != asked.wanted) {
+    slot.status = Status::kBadRequest;
+  } else if (queues_.has_turn(claim) && asked.granting == Status::kOk) {
+    claims_.waits.unpark(claim, asked.request.slot, duration_of(asked.request.wait_ns), now);
+    slot.waiter = claim;
+    slot.state = SlotState::kWaiting;
+  } else {
+    claims_.waits.answer_parked(claim, slot);
+  }
+  ledger_.vacancies.add(lock);
+  return true;
+}
+
+void LockOperations::leave(std::uint32_t session, const wire::LeaveRequest& request) {
+  const std::uint32_t claim = claims_.waits.parked_at(session, request.token);
+  if (claim != kNil) queues_.end(claim, Status::kCancelled, false);
 }
 
 }  // namespace driftlock

@@ -7,6 +7,33 @@ namespace driftlock {
 using wire::Op;
 using wire::Status;
 
+namespace {
+
+void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
+  if (slot.status == Status::kNotReady) {
+    reply.ticket = slot.granted.ticket;  // when the earlier leases are over
+  } else if (slot.status == Status::kModeConflict && slot.lock_size != kNil) {
+    reply.waiters = slot.lock_size;
+  } else if (slot.status == Status::kParked) {
+    reply.token = slot.parked.place;
+    reply.waiters = slot.parked.evictions;
+    reply.holders = slot.parked.is_deadlocked;
+  }
+}
+
+// What the client compares with its own state. Holds and waits are read at each repeat.
+[[gnu::noinline]] void write_session_state(const Ledger& ledger, std::uint32_t session,
+                                           const RequestSlot& renewal, wire::Reply& reply) {
+  reply.waiters = renewal.evictions;
+  reply.ticket = ledger.digest_of(session);
+  for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count; ++i) {
+    if (ledger.sessions.slot(session, i).state == SlotState::kWaiting)
+      reply.sigma_ns |= std::uint64_t{1} << i;
+  }
+}
+
+}  // namespace
+
 void Answers::write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
                     wire::Reply& reply) const {
   reply.op = slot.op;
@@ -29,6 +56,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
     case Op::kAcquireGroup:
     case Op::kConvert:
     case Op::kReclaim:
+    case Op::kReclaimMany:
     case Op::kRenew:
     case Op::kAdvance:
       reply.term_ns = ledger_.sessions.at(session).term_ns();
@@ -39,8 +67,8 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
           reply.waiters = ledger_.locks.waiters_before(slot.waiter);
         }
         if (slot.op == Op::kAcquire) reply.ticket = slot.granted.ticket;
-      } else if (slot.status == Status::kNotReady && slot.op == Op::kAcquire) {
-        reply.ticket = slot.granted.ticket;  // when the earlier leases are over
+      } else if (slot.status != Status::kOk && slot.op == Op::kAcquire) {
+        write_not_granted(slot, reply);
       } else if (slot.status == Status::kOk) {
         reply.token = slot.granted.token;
         reply.ticket = slot.granted.ticket;
@@ -49,6 +77,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
         // The horizon on disk may have fallen below the lease of a session that holds nothing.
         if (told.claims.empty())
           reply.lease_end_ns = std::min(told.lease_end_ns, authority_.leases.horizon());
+        if (slot.op == Op::kRenew) write_session_state(ledger_, session, slot, reply);
       }
       break;
     case Op::kCancel:
@@ -84,6 +113,11 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       push.reply.lease_end_ns = session.lease_end_ns;
       push.reply.term_ns = session.term_ns();
       return session.state == SessionState::kActive;
+    case PushRef::What::kPlace:
+      push.reply = wire::Reply{};
+      push.reply.op = Op::kPlace;
+      push.reply.token = ref.token;
+      return true;
     case PushRef::What::kEarlyGrant:
     case PushRef::What::kEarlyWanted:
       return claims_.early.write(ref, push);

@@ -36,23 +36,10 @@ class Bodies {
 
 bool append_claimant(const Ledger& ledger, const Claim& claim, std::uint32_t now_us,
                      Bodies& bodies) {
-  const Session& session = ledger.sessions.at(claim.session);
-  const std::string_view text = ledger.descriptions.of_session(claim.session, session.id);
-  wire::ClaimantRecord entry;
+  const std::string_view text = ledger.description_of(claim);
+  wire::ClaimantRecord entry = ledger.claimant(claim);
   if (!bodies.has_room(sizeof(entry) + text.size())) return false;
-  entry.kind = kind_of(claim);
-  entry.text_length = static_cast<std::uint8_t>(text.size());
-  entry.permits = claim.permits;
-  entry.client_id = session.client_id;
-  entry.session_id = session.has_client() ? session.id : 0;
-  if (claim.holds()) {
-    entry.token = claim.token;
-    entry.lease_end_ns = session.lease_end_ns;
-  }
   entry.since_ms = (now_us - claim.since_us) / 1000;
-  entry.ipv4 = session.peer.ipv4;
-  entry.ipv6 = session.peer.ipv6;
-  entry.udp_port = session.peer.udp_port;
   bodies.append(&entry, sizeof(entry));
   bodies.append(text.data(), text.size());
   return true;
@@ -76,6 +63,39 @@ void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_n
     --budget;
     if (!append_claimant(ledger, locks.claim(i), now_us, bodies)) return;
   }
+}
+
+void write_next_change(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
+                       std::uint32_t epoch, std::span<wire::More> more, wire::Reply& reply) {
+  const LockKey name{request.namespace_id, request.key_bytes()};
+  const std::uint64_t key_hash = ledger.locks.hash(name);
+  ChangeLog::Watched* watched = ledger.changes.watch(key_hash, epoch);
+  if (watched == nullptr) return;
+  reply.ticket = watched->last_change;
+  if (request.from == watched->last_change) {
+    reply.status = wire::Status::kParked;
+    reply.token = ledger.changes.park(*watched, session);
+    return;
+  }
+  HolderChange state{.number = watched->last_change, .newest = {}};
+  if (const HolderChange* next = ledger.changes.change_after(*watched, request.from)) {
+    state = *next;
+  } else if (const std::uint32_t lock = ledger.locks.find(key_hash, name); lock != kNil) {
+    ledger.read_holders(lock, state);
+  }
+  reply.ticket = state.number;
+  reply.sigma_ns = state.previous;
+  reply.holders = state.holders;
+  reply.token = state.newest.token;
+  if (state.number == watched->last_change) return;  // the rest of `reply` is still true
+  reply.waiters = state.waiters;
+  reply.mode = state.mode;
+  reply.lease_end_ns = state.newest.lease_end_ns;
+  std::ranges::fill(more, wire::More{});
+  Bodies bodies(more);
+  if (!bodies.has_room(sizeof(state.newest) + state.newest.text_length)) return;
+  bodies.append(&state.newest, sizeof(state.newest));
+  bodies.append(state.description.data(), state.newest.text_length);
 }
 
 void take_description(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,

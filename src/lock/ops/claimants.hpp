@@ -11,16 +11,13 @@
 
 namespace driftlock {
 
-// The claim's kind on the wire.
-[[nodiscard]] inline wire::ClaimantKind kind_of(const Claim& claim) {
-  if (!claim.holds()) return wire::ClaimantKind::kWaits;
-  if (claim.granted_early()) return wire::ClaimantKind::kGrantedEarly;
-  return claim.depth == 0 ? wire::ClaimantKind::kKeptForGroup : wire::ClaimantKind::kHolds;
-}
-
 // Writes holders, then waiters in order of arrival, as many as fit.
 void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_ns,
                      std::span<wire::More> more);
+
+// Answers a query with kNextChange. `reply` has the lock's present state; `epoch` is its slot's.
+void write_next_change(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
+                       std::uint32_t epoch, std::span<wire::More> more, wire::Reply& reply);
 
 // Stores a client's description, or a lock's full name.
 void take_description(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,

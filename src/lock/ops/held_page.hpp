@@ -5,20 +5,24 @@
 #include <cstdint>
 #include <span>
 
+#include "src/lock/failover/slot_ownership.hpp"
 #include "src/lock/tables/ledger.hpp"
 #include "src/wire/requests.hpp"
 
 namespace driftlock {
 
-// Writes the page that begins at `from`, and the next page's start (0: none) into the reply's
-// token. A lock that is held throughout is listed exactly once. Work is bounded: a page may be
-// empty, and checks a limited number of each lock's holders.
-inline void write_held_page(const Ledger& ledger, std::uint64_t client_id, std::uint64_t from,
+// Writes the page that begins at `request.from`, and the next page's start (0: none) into the
+// reply's token. A lock that is held throughout is listed exactly once. Work is bounded: a page may
+// be empty, and checks a limited number of each lock's holders.
+inline void write_held_page(const Ledger& ledger, const SlotOwnership& ownership,
+                            std::uint32_t asker, const wire::PageRequest& request,
                             std::span<wire::More> more, wire::Reply& reply) {
   constexpr std::uint32_t kLocksScanned = 2048;
   constexpr std::uint32_t kHoldersScanned = 1024;
   constexpr int kHolderShift = 32;  // the cursor's bits above the lock's index name the next holder
   const LockTable& locks = ledger.locks;
+  const std::uint64_t client_id = ledger.sessions.at(asker).client_id;
+  const std::uint64_t from = request.from;
   auto lock = static_cast<std::uint32_t>(std::min<std::uint64_t>(from & kNil, locks.locks_max()));
   auto first = static_cast<std::uint32_t>(from >> kHolderShift);
   const std::uint32_t end = lock + std::min(kLocksScanned, locks.locks_max() - lock);
@@ -29,7 +33,10 @@ inline void write_held_page(const Ledger& ledger, std::uint64_t client_id, std::
          i = locks.next_holder(i), ++place) {
       const Claim& holder = locks.claim(i);
       const Session& session = ledger.sessions.at(holder.session);
-      const bool told = holder.depth != 0 && !holder.granted_early();
+      const bool told =
+          holder.is_in_use() &&
+          ((request.flags & wire::kOfThisSession) == 0 ||
+           (holder.session == asker && ownership.duty_of_lock(lock).state == DutyState::kServed));
       if (place < first || !told || session.client_id != client_id) continue;
       if (reply.holders == more.size()) {
         reply.token = (std::uint64_t{place} << kHolderShift) + lock;

@@ -41,6 +41,8 @@ class LockOperations {
                RequestSlot& slot, const ClockReading& now);
   void cancel(std::uint32_t session, const wire::CancelRequest& request, RequestSlot& slot,
               const ClockReading& now);
+  // Gives up a parked wait.
+  void leave(std::uint32_t session, const wire::LeaveRequest& request);
   void reclaim(std::uint32_t session, const wire::ReclaimRequest& request, std::uint64_t key_hash,
                RequestSlot& slot, const ClockReading& now);
   // An early grant is in use: an ordinary hold from now on.
@@ -68,6 +70,8 @@ class LockOperations {
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,
                     const ClockReading& now);
   void wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot, const ClockReading& now);
+  [[nodiscard]] bool return_to_place(const Asked& asked, RequestSlot& slot,
+                                     const ClockReading& now);
   // The session's claim that this acquire re-enters; kNil for a separate hold.
   [[nodiscard]] std::uint32_t taken_before(std::uint32_t lock, const Asked& asked) const;
   [[nodiscard]] wire::Status reenter(std::uint32_t claim, std::uint16_t permits);

@@ -149,6 +149,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
+  ledger_.begin_use(claim);
   out_.gauges.reclaims.add();
   queues_.end_try(lock);
   slot.granted = {token,

@@ -91,10 +91,9 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
   }
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, lock_named_by(request));
-  if (lock == kNil) return;                        // free: no holders, no waiters
-  constexpr std::uint32_t kHoldersCounted = 1024;  // a reader crowd must not make a query slow
-  for (std::uint32_t i = locks.first_holder(lock); i != kNil && reply.holders < kHoldersCounted;
-       i = locks.next_holder(i)) {
+  if (lock == kNil) return;  // free: no holders, no waiters
+  for (std::uint32_t i = locks.first_holder(lock);
+       i != kNil && reply.holders < Ledger::kHoldersCounted; i = locks.next_holder(i)) {
     const Claim& holder = locks.claim(i);
     if (holder.granted_early()) continue;  // not known to be in use
     ++reply.holders;
@@ -102,9 +101,7 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
     reply.lease_end_ns = std::max(std::int64_t{reply.lease_end_ns},
                                   ledger_.sessions.at(holder.session).lease_end_ns);
     reply.token = std::max(std::uint64_t{reply.token}, std::uint64_t{holder.token});
-    reply.mode = locks.lock(lock).permits_max != kRwPermits ? wire::Mode::kSemaphore
-                 : holder.permits == kRwPermits             ? wire::Mode::kExclusive
-                                                            : wire::Mode::kShared;
+    reply.mode = ledger_.mode_of(i);
   }
   reply.waiters = locks.waiters(lock);
 }

@@ -9,6 +9,7 @@
 
 #include "src/lock/engine_options.hpp"
 #include "src/lock/namespaces.hpp"
+#include "src/lock/tables/change_log.hpp"
 #include "src/lock/tables/client_use.hpp"
 #include "src/lock/tables/descriptions.hpp"
 #include "src/lock/tables/group_table.hpp"
@@ -16,6 +17,7 @@
 #include "src/lock/tables/session_table.hpp"
 #include "src/lock/tables/suspect_set.hpp"
 #include "src/lock/tables/vacancies.hpp"
+#include "src/wire/hold_digest.hpp"
 #include "src/wire/keyring.hpp"
 #include "src/wire/slots.hpp"
 
@@ -24,8 +26,17 @@ namespace driftlock {
 // A hold that another node or incarnation granted is accepted whatever a quota says.
 enum class LockRight : std::uint8_t { kAsked, kPromised };
 
+// The claim's kind on the wire.
+[[nodiscard]] inline wire::ClaimantKind kind_of(const Claim& claim) {
+  if (!claim.holds()) return wire::ClaimantKind::kWaits;
+  if (claim.granted_early()) return wire::ClaimantKind::kGrantedEarly;
+  return claim.depth == 0 ? wire::ClaimantKind::kKeptForGroup : wire::ClaimantKind::kHolds;
+}
+
 class Ledger {
  public:
+  static constexpr std::uint32_t kHoldersCounted = 1024;  // many readers must not slow a query down
+
   Ledger(const EngineOptions& given, const Keyring& keys, std::pmr::memory_resource* memory)
       : options(given),
         keyring(keys),
@@ -37,7 +48,10 @@ class Ledger {
                      options.locks.locks_max, memory),
         groups(options.groups_max, memory),
         suspects(options.sessions.sessions_max, memory),
-        vacancies(options.locks, memory) {}
+        vacancies(options.locks, memory),
+        changes(options.changes_max,
+                derive_key(options.node_secret, "driftlock v1 changes").words[0], memory),
+        digests_(options.sessions.sessions_max, memory) {}
 
   const EngineOptions options;
   const Keyring& keyring;
@@ -49,6 +63,7 @@ class Ledger {
   GroupTable groups;
   SuspectSet suspects;
   Vacancies vacancies;
+  ChangeLog changes;
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
   // kNil, with `why_not` set, if the lock is of another size or there is no room.
@@ -87,9 +102,25 @@ class Ledger {
     clients.claimed(session);
     return claim;
   }
+  // Call once when a holder's claim comes into use; see Claim::is_in_use().
+  void begin_use(std::uint32_t claim) {
+    digests_[locks.claim(claim).session] += digest_of_hold(locks.claim(claim).token);
+    if (changes.any()) log_change(locks.lock_of(claim), true);
+  }
+  void change_token(std::uint32_t claim, std::uint64_t token) {
+    digests_[locks.claim(claim).session] -= digest_of_hold(locks.claim(claim).token);
+    locks.claim(claim).token = token;
+    begin_use(claim);
+  }
   // The lock stays in the table even if it becomes idle; see forget_if_idle().
   void remove_holder(std::uint32_t claim) {
     --holders_;
+    Claim& holder = locks.claim(claim);
+    if (holder.is_in_use()) {
+      holder.depth = 0;
+      digests_[holder.session] -= digest_of_hold(holder.token);
+      if (changes.any()) log_change(locks.lock_of(claim), false);
+    }
     remove(claim);
   }
   void remove_waiter(std::uint32_t claim) {
@@ -114,6 +145,15 @@ class Ledger {
   [[nodiscard]] std::uint16_t slot_of_lock(std::uint32_t lock) const {
     return slot_of(print_of_lock(lock));
   }
+
+  [[nodiscard]] HoldDigest digest_of(std::uint32_t session) const { return digests_[session]; }
+  [[nodiscard]] wire::Mode mode_of(std::uint32_t holder) const;
+  [[nodiscard]] wire::ClaimantRecord claimant(const Claim& claim) const;  // without since_ms
+  [[nodiscard]] std::string_view description_of(const Claim& claim) const {
+    return descriptions.of_session(claim.session, sessions.at(claim.session).id);
+  }
+  // Fills in an empty `state`, apart from its numbers.
+  void read_holders(std::uint32_t lock, HolderChange& state) const;
 
   [[nodiscard]] std::uint32_t holders() const { return holders_; }
   [[nodiscard]] std::uint32_t waiters() const { return waiters_; }
@@ -149,7 +189,9 @@ class Ledger {
     locks.remove_claim(claim, sessions.at(session).claims);
     clients.unclaimed(session);
   }
+  void log_change(std::uint32_t lock, bool begins);
 
+  std::pmr::vector<HoldDigest> digests_;  // by session, of its holds in use
   std::uint32_t holders_ = 0;
   std::uint32_t waiters_ = 0;
 };

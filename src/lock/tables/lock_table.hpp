@@ -31,6 +31,7 @@ enum class WaitKind : std::uint8_t {
   kUpgrade,  // the rest of a lock that its session holds shared
   kGroup,    // the lock, as one of several
   kTry,      // the lock, if its early grant turns out unused
+  kParked,   // its turn; its client then asks again. It has no request slot, and is never granted
 };
 
 struct [[gnu::packed, gnu::aligned(4)]] Claim {
@@ -39,12 +40,14 @@ struct [[gnu::packed, gnu::aligned(4)]] Claim {
   std::uint32_t place = kNil;    // in its session's list
   union [[gnu::packed]] {
     std::uint32_t predicted_release_us = 0;  // client's clock, modulo 2^32 us; 0 = not stated
-    std::uint32_t early_grant;               // its number, if is_early
+    std::uint32_t parked_as;    // kParked: tells this wait from earlier ones in the same claim
+    std::uint32_t early_grant;  // its number, if is_early
   };
   std::uint32_t since_us = 0;  // node's clock at grant or arrival, modulo 2^32 us
   std::uint16_t permits = 0;
   union [[gnu::packed]] {
     std::uint8_t request_slot = 0;  // waiter: of its session, to be answered
+    std::uint8_t is_deadlocked;     // kParked: it was seen in a cycle of waits
     std::uint8_t is_early;          // holder: 1 while granted early and not known to be used
   };
   union [[gnu::packed]] {
@@ -60,6 +63,10 @@ struct [[gnu::packed, gnu::aligned(4)]] Claim {
   }
   [[nodiscard]] bool granted_early() const {
     return is_early != 0 && holds();
+  }
+  // Of a holder: it is neither an unused early grant nor part of an incomplete group.
+  [[nodiscard]] bool is_in_use() const {
+    return is_early == 0 && depth != 0;
   }
 
   // Clears field by field: `*this = Claim{}` copies a temporary, which stalls store forwarding.

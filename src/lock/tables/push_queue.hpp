@@ -20,6 +20,7 @@ struct PushRef {
     kAskRenewal,   // renew now
     kEarlyGrant,   // the early grant number `sequence`, while its token is `token`
     kEarlyWanted,  // a recall of that early grant
+    kPlace,        // the request that is parked at place `token` is to be asked again
   };
   What what = What::kAnswer;
   std::uint8_t slot = wire::kNoSlot;
@@ -42,6 +43,9 @@ class PushQueue {
   }
   void revoked(std::uint32_t session, std::uint64_t token) {
     add({.what = PushRef::What::kRevoked, .session = session, .token = token});
+  }
+  void call(std::uint32_t session, std::uint64_t place) {
+    add({.what = PushRef::What::kPlace, .session = session, .token = place});
   }
   void ask_renewal(std::uint32_t session, std::uint8_t traffic_class) {
     add({.what = PushRef::What::kAskRenewal, .traffic_class = traffic_class, .session = session});

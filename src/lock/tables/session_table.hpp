@@ -39,6 +39,11 @@ struct ReleaseAnswer {
   Nanoseconds clock_residual_ns;
   Nanoseconds behaviour_residual_ns;
 };
+struct ParkedAnswer {
+  std::uint64_t place;
+  std::uint32_t evictions;  // see Waits::tell_evictions()
+  std::uint32_t is_deadlocked;
+};
 struct ElsewhereAnswer {   // kWrongOwner
   std::uint64_t endpoint;  // wire::endpoint_word() of the owner; 0 = not known
   // The epoch of the lock's slot. If `endpoint` is 0: the token under which the new owner keeps
@@ -53,10 +58,13 @@ struct RequestSlot {
     GrantAnswer granted{};
     ReleaseAnswer released;
     ElsewhereAnswer elsewhere;
+    ParkedAnswer parked;
   };
   union {
     std::uint32_t waiter = kNil;  // the claim, while an acquire or a convert waits
     std::uint32_t group;          // of a group acquire, at any time
+    std::uint32_t evictions;      // renewal: see Waits::tell_evictions()
+    std::uint32_t lock_size;      // acquire, kModeConflict: the permits of the lock as it is in use
     std::uint32_t reissued_low;   // acquire, granted: low half of the token it has by now
     std::uint32_t former_low;     // convert, granted: low half of the token before
   };

@@ -25,7 +25,8 @@ inline void answered(const Session& session, std::span<const std::uint8_t> name,
   if (acquires && reply.status == wire::Status::kOk) {
     DTRACE_PROBE6(driftlock, grant, session.client_id, session.id, key, key_length, token,
                   lease_end_ns);
-  } else if (acquires && reply.status != wire::Status::kQueued) {
+  } else if (acquires && reply.status != wire::Status::kQueued &&
+             reply.status != wire::Status::kParked) {
     DTRACE_PROBE5(driftlock, refuse, session.client_id, session.id, key, key_length, status);
   } else if (reply.op == wire::Op::kRelease && reply.status == wire::Status::kOk) {
     DTRACE_PROBE4(driftlock, release, session.client_id, session.id, key, key_length);

@@ -38,7 +38,9 @@ History::Totals History::totals(const NodeView& view) {
     sum.grants += count(op, wire::Status::kOk);
     for (std::size_t status = 0; status < wire::kStatusCount; ++status) {
       const auto result = static_cast<wire::Status>(status);
-      if (result == wire::Status::kOk || result == wire::Status::kQueued) continue;
+      if (result == wire::Status::kOk || result == wire::Status::kQueued ||
+          result == wire::Status::kParked)
+        continue;
       sum.refusals += count(op, result);
     }
   }

@@ -126,6 +126,9 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               sum_of(lcores, &EngineGauges::grants_pushed));
   out.counter("driftlock_reclaims_total", "Locks taken up again by their holders after a restart.",
               sum_of(lcores, &EngineGauges::reclaims));
+  out.counter("driftlock_holds_repaired_total",
+              "Holds on which client and node disagreed until a renewal. Each is a bug.",
+              sum_of(lcores, &EngineGauges::holds_repaired));
   out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
               sum_of(lcores, &EngineGauges::take_overs));
   out.counter("driftlock_revocations_total", "Of these, from holders that prediction found silent.",

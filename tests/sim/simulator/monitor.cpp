@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/lock/ops/lock_operations.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "tests/sim/simulator/keys.hpp"
 
@@ -96,7 +97,12 @@ void Monitor::note_members(Asked& asked, std::span<const std::uint8_t> records) 
   const auto permits = [](wire::Mode mode) {
     return mode == wire::Mode::kExclusive ? kRwPermits : std::uint16_t{1};
   };
-  if (request.op != Op::kAcquireGroup) {
+  if (request.op == Op::kAcquire && (request.flags & wire::kFromPlace) != 0) {
+    asked.parked =
+        places_[{asked.session, static_cast<std::uint64_t>(
+                                    wire::as<wire::AcquireRequest>(request).predicted_release_ns)}];
+  }
+  if (!wire::takes_more(request.op)) {
     const bool semaphore = request.mode == wire::Mode::kSemaphore;
     asked.members.push_back(
         {&key_of({request.key.data(), request.key_length}, request.namespace_id),
@@ -111,6 +117,17 @@ void Monitor::note_members(Asked& asked, std::span<const std::uint8_t> records) 
   for (std::size_t i = 1; i <= wire::more_count(request); ++i) {
     const auto more = wire::load<wire::More>(records.data() + i * wire::kRecordBytes);
     names.insert(names.end(), more.body.begin(), more.body.end());
+  }
+  if (request.op == Op::kReclaimMany) {
+    std::span<const std::uint8_t> entries = names;
+    for (wire::ReclaimRequest each; wire::next_reclaim(entries, each);) {
+      const PermitsWanted wanted = permits_of(each.mode, each.permits, each.permits_max);
+      asked.members.push_back({&key_of(each.key_bytes(), each.namespace_id),
+                               wanted.wanted,
+                               wanted.size,
+                               {each.token, each.ticket}});
+    }
+    return;
   }
   const std::uint8_t* at = names.data();
   for (std::uint16_t i = 0; i < wire::as<wire::AcquireGroupRequest>(request).lock_count; ++i) {
@@ -252,7 +269,7 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
       asked.members[i].grant = wire::load<wire::Grant>(
           more.body.data() + i % wire::kGrantsPerRecord * sizeof(wire::Grant));
     }
-  } else if (!asked.members.empty()) {
+  } else if (!asked.members.empty() && asked.request.op != Op::kReclaimMany) {
     asked.members.front().grant = {reply.token, reply.ticket};
   }
   see_final(session, asked, reply);
@@ -265,6 +282,10 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
   check_timeout(session, asked);
   if (asked.queued && request.op == Op::kAcquire) {
     asked.members.front().key->waiting.erase(asked.arrival);
+  }
+  if (reply.status == Status::kParked) {
+    asked.queued_ns = events_.now_ns();
+    places_.try_emplace({session, std::uint64_t{reply.token}}, &asked);
   }
   if (reply.status != Status::kOk) return;
   const std::uint64_t token = wire::token_of(request);
@@ -282,7 +303,10 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
     case Op::kConvert:
       return see_converted(session, asked);
     case Op::kReclaim:
-      return see_reclaimed(session, asked);
+      return see_reclaimed(session, asked.members.front());
+    case Op::kReclaimMany:
+      for (std::size_t i = 0; i < reply.token; ++i) see_reclaimed(session, asked.members.at(i));
+      return;
     case Op::kRelease:
       return give_back(*asked.members.front().key, token);
     case Op::kClose:
@@ -313,8 +337,7 @@ void Monitor::see_converted(std::uint64_t session, Asked& asked) {
   }
 }
 
-void Monitor::see_reclaimed(std::uint64_t session, Asked& asked) {
-  const Member& member = asked.members.front();
+void Monitor::see_reclaimed(std::uint64_t session, const Member& member) {
   Key& key = *member.key;
   key.session_of_token[member.grant.token] = session;
   std::uint32_t used = member.permits;

@@ -108,6 +108,7 @@ class Monitor {
     bool cancelled = false;     // a cancel named it
     std::uint64_t arrival = 0;  // at the node, from 1
     Nanoseconds queued_ns = 0;
+    const Asked* parked = nullptr;  // the request that has got the place to which this one returns
   };
   // What the node has given to whom, as far as its answers tell.
   struct Stake {
@@ -151,7 +152,7 @@ class Monitor {
   void see_cancel(std::uint64_t session, const wire::Request& request);
   void see_granted(std::uint64_t session, Asked& asked);
   void see_converted(std::uint64_t session, Asked& asked);
-  void see_reclaimed(std::uint64_t session, Asked& asked);
+  void see_reclaimed(std::uint64_t session, const Member& member);
   void note_members(Asked& asked, std::span<const std::uint8_t> records);
   [[nodiscard]] std::vector<Holder> holders_of(const Key& key) const;
   void give_back(Key& key, std::uint64_t token);
@@ -172,6 +173,7 @@ class Monitor {
   Events& events_;
   SimTotals& totals_;
   std::unordered_map<Name, Asked, Hash> asked_;
+  std::map<std::pair<std::uint64_t, std::uint64_t>, const Asked*> places_;  // by session and place
   std::map<std::string, Key> keys_;
   std::unordered_map<std::uint64_t, Life> lives_;  // by session
   Grants grants_ = [](std::uint32_t, std::uint64_t) {};

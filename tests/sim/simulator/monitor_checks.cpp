@@ -191,17 +191,18 @@ Nanoseconds Monitor::waits_since(const Asked& asked) {
 
 // Whoever came before and is waiting still has been passed over.
 void Monitor::check_order(const Granted& granted) {
-  const Request& request = granted.asked->request;
+  const Asked& arrived = granted.asked->parked != nullptr ? *granted.asked->parked : *granted.asked;
+  const Request& request = arrived.request;
   const bool out_of_turn = request.op == Op::kConvert || (request.flags & wire::kTakeOver) != 0;
   const auto& waiting = granted.member->key->waiting;
   if (out_of_turn) return;
   for (const auto& [arrival, first] : waiting) {
-    if (arrival > granted.asked->arrival) return;
+    if (arrival > arrived.arrival) return;
     if (gives_way_.contains(first->session)) continue;
     // Who stood in the queue before a restart has its place again.
     const bool back = (request.flags & wire::kWaitedBefore) != 0;
     if (back && (clock_set_ ||  // then what its client says of the time before is anything
-                 waits_since(*granted.asked) < waits_since(*first) + kSinceSlackNs)) {
+                 waits_since(arrived) < waits_since(*first) + kSinceSlackNs)) {
       continue;
     }
     events_.violate("order", "granted " + describe(granted.session, request) + " before " +

@@ -1,5 +1,6 @@
 // StrayHolds: the check that no node keeps a lock for a live session whose program does not hold
-// it. A hold is stray if its client has nothing left to send, and goes on renewing it.
+// it. A hold is stray if its client has nothing left to send, and goes on renewing it. A repair by
+// the client counts too, so that its audit hides no bug.
 #pragma once
 
 #include <map>
@@ -15,6 +16,8 @@ class StrayHolds {
  public:
   void check(const Engine& engine, std::span<const std::unique_ptr<SimClient>> clients,
              Events& events) {
+    if (engine.gauges().holds_repaired.read() != 0)
+      events.violate("repair", "a client and its node disagreed about a hold");
     const LockTable& locks = engine.locks();
     static_cast<void>(engine.visit_locks(0, locks.locks_max(), [&](std::uint32_t lock) {
       // A former owner keeps a frozen copy of what it has handed over, until it sees the new map.

@@ -7,7 +7,7 @@ import unittest
 from driftlock import highway, wire
 from driftlock.core.context import MS, NEVER, Context, Settings
 from driftlock.core.core import Core
-from driftlock.core.holds import Claim
+from driftlock.core.hold import Claim
 from driftlock.core.lease import Lease
 from driftlock.core.opening import Opened
 from driftlock.core.operation import Operation

@@ -122,8 +122,12 @@ class Client:
 
     def watch(self, key: str) -> Iterator[LockState]:
         """Who has a lock, at once and whenever that changes, without standing for it. `status` is not OK while no node
-        can say it."""
-        return election.watch(self.query, text_name(key))
+        can say it. Every change comes in order; `follows_gap` says if some may have been missed."""
+        return election.watch(self._next_change, text_name(key))
+
+    def _next_change(self, key: str, after: int, wait_ns: int) -> LockState:
+        self._check_usable()
+        return self._backend.next_change(key, after, wait_ns)
 
     def _new_lock(self, runner: Runner | None, grant: Grant, key: str | bytes) -> Lock:
         lock = Lock(self, grant, key)

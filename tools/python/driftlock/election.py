@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterator
 from .errors import DriftlockError, NodeSilent, Refused
 from .locks import Lock
 from .state import LockState, lock_state
-from .wire import Op, Reply, Status
+from .wire import Mode, Op, Reply, Status
 
 _PAUSE_S = 0.25
+_WATCH_NS = 1_000_000_000  # then a watch asks again, in case a push was lost
 _FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST
 
 
@@ -34,18 +35,40 @@ def lead(take: Callable[..., Lock], key: str) -> Iterator[Lock]:
             return
 
 
-def watch(query: Callable[[str], LockState], key: str) -> Iterator[LockState]:
-    last = None
+def watch(next_change: Callable[[str, int, int], LockState], key: str) -> Iterator[LockState]:
+    """docs/protocol.md, "Watching"."""
+    last: LockState | None = None
+    unknown: Status | None = None  # why the holder is not known now
     while True:
-        state = _ask(query, key)
-        if (state.status, state.token) != last:
-            last = state.status, state.token
+        state = _ask(next_change, key, last.ticket if last else 0)
+        if last and state.status in (Status.TIMEOUT, Status.PARKED):  # no change
+            state = last._replace(sigma_ns=last.ticket)
+        if state.status == Status.OK:
+            follows_gap = last is not None and _has_gap(last, state, unknown is not None)
+            if last is None or unknown or follows_gap or not _is_same(last, state):
+                yield state._replace(follows_gap=follows_gap)
+            last, unknown = state, None
+        elif state.status != unknown:
+            unknown = state.status
             yield state
-        time.sleep(_PAUSE_S)
+        if unknown or not state.ticket:  # an older node pushes nothing
+            time.sleep(_PAUSE_S)
 
 
-def _ask(query: Callable[[str], LockState], key: str) -> LockState:
+def _is_same(last: LockState, state: LockState) -> bool:
+    return (last.token, last.holders) == (state.token, state.holders)
+
+
+def _has_gap(last: LockState, state: LockState, was_unknown: bool) -> bool:
+    if _is_same(last, state) and state.holders and state.mode == Mode.EXCLUSIVE:
+        return False
+    if not state.ticket:
+        return was_unknown or not _is_same(last, state)
+    return not last.ticket or state.sigma_ns != last.ticket
+
+
+def _ask(next_change: Callable[[str, int, int], LockState], key: str, after: int) -> LockState:
     try:
-        return query(key)
-    except NodeSilent:
+        return next_change(key, after, _WATCH_NS)
+    except (NodeSilent, Refused):
         return lock_state(Reply(Op.QUERY, Status.UNKNOWN, *([0] * 16)), b"")

@@ -20,8 +20,10 @@ _HELD = struct.Struct("=QQqQQQQ")
 def _error(call: Call, outcome: int, what: str) -> DriftlockError:
     if outcome == NO_ANSWER:
         return NodeSilent(call.text().decode(errors="replace"))
-    deadlocked = outcome == Status.TIMEOUT and wire.parse_reply(call.text()[:wire.RECORD_BYTES]).holders != 0
-    return refusal(what, Status(outcome), deadlocked)
+    if outcome not in (Status.TIMEOUT, Status.MODE_CONFLICT):
+        return refusal(what, Status(outcome))
+    reply = wire.parse_reply(call.text())
+    return refusal(what, reply.status, reply.holders != 0, reply.waiters)
 
 
 class _Hold:
@@ -147,6 +149,11 @@ class NativeBackend:
     def query(self, key: str | bytes) -> LockState:
         call = Call()
         return _state(key, call, self._ask(call, self._who(key, True)))
+
+    def next_change(self, key: str, after: int, wait_ns: int) -> LockState:
+        call, name = Call(), key_bytes(key)
+        asked = question(Op.QUERY, 0, True, 0, 0, 0, wait_ns, after, len(name)) + name
+        return _state(key, call, self._ask(call, asked))
 
     async def query_async(self, key: str | bytes) -> LockState:
         call = Call()

@@ -9,7 +9,7 @@ from .answered import Answered
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
 from .core.context import Settings
-from .core.holds import Claim
+from .core.hold import Claim
 from .core.operation import Operation
 from .driver import Driver
 from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
@@ -105,6 +105,11 @@ class PureBackend:
         self._start(operation).wait()
         return self._state(operation, key)
 
+    def next_change(self, key: str, after: int, wait_ns: int) -> LockState:
+        operation = Operation(Op.QUERY, (self._claim(key_bytes(key)),), wait_ns=wait_ns, argument=after)
+        self._start(operation).wait()
+        return self._state(operation, key)
+
     async def query_async(self, key: str | bytes) -> LockState:
         operation = Operation(Op.QUERY, (self._claim(key_bytes(key)),))
         await self._start(operation).wait_async()
@@ -163,7 +168,7 @@ class PureBackend:
     def _check(self, operation: Operation, what: str) -> Reply:
         reply = self._reply(operation)
         if reply.status != Status.OK:
-            raise refusal(what, reply.status, operation.is_deadlocked)
+            raise refusal(what, reply.status, operation.is_deadlocked, reply.waiters)
         return reply
 
     def _residuals(self, operation: Operation, key: str | bytes) -> Residuals:

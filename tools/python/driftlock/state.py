@@ -57,6 +57,7 @@ class LockState(NamedTuple):
     who: str = ""
     address: str = ""
     claimants: tuple[Claimant, ...] = ()
+    follows_gap: bool = False  # in a watch: changes before this one may have been missed
 
 
 def lock_state(reply: wire.Reply, page: bytes) -> LockState:

@@ -23,11 +23,16 @@ _REPLY = struct.Struct("<BBBBIQqqIIqqQqqQII")
 _GRANT = struct.Struct("<QQ")
 _GRANTS_A_RECORD = 5
 _HELD = struct.Struct("<QQqHHHB64s")
+RECLAIM_ENTRY = struct.Struct("<QQHHHBB")
 _OPEN_REQUEST = struct.Struct("<BBBBI16s16sq48x")
 _OPEN_REPLY = struct.Struct("<BBBBIQ16s16sqqI28x")
 TAKE_OVER = 1     # flags of an acquire
 OWN_HOLD = 8      # nobody else of the session has it with this one
 WAITED_ON = 16    # predicted_release_ns is since when it has waited: see docs/protocol.md
+MAY_PARK = 128
+FROM_PLACE = 2    # predicted_release_ns is where it was parked
+NEXT_CHANGE = 1   # flag of a query
+OF_THIS_SESSION = 1  # flag of HELD
 NAMES_IN_KEY = 32  # flag of a group: its names begin in its own record
 HELD_NO_MORE = 4   # flags of a release
 GRANT_AGAIN = 64
@@ -37,6 +42,9 @@ SEPARATE_HOLDS = 1  # features of a node
 NAMES_CLIENTS = 2   # it takes descriptions, and tells them to who asks about a lock
 PACKS_GROUPS = 4    # it takes NAMES_IN_KEY
 ENCRYPTS = 8        # this session
+PARKS_WAITS = 32
+TELLS_HOLDS = 64
+RECLAIMS_MANY = 128
 HEARS_LOSSES = 4    # flags of an open
 ENCRYPTED = 8
 
@@ -69,6 +77,8 @@ class Op(enum.IntEnum):
     HELD = 18
     DESCRIBE = 19
     RECLAIM_COMPLETE = 20
+    PLACE = 21
+    RECLAIM_MANY = 22
 
 
 PAGED = Op.SLOT_MAP, Op.HELD
@@ -106,6 +116,7 @@ class Status(enum.IntEnum):
     QUOTA = 22
     WRONG_OWNER = 23
     MOVING = 24
+    PARKED = 25
     UNKNOWN = 255
 
     @classmethod
@@ -229,6 +240,12 @@ def signed(number):
     return number - (1 << 64) if number >> 63 else number
 
 
+def digest_of_hold(token: int) -> int:
+    """The digest of a session's holds is the sum of these, modulo 2**64."""
+    mixed = token * 0x9E3779B97F4A7C15 % (1 << 64)
+    return ((mixed ^ mixed >> 32) << 24) + 1
+
+
 def replies(records):
     """(record, the `more` records after it) of each answer in a datagram."""
     at = 0
@@ -270,10 +287,10 @@ def parse_grants(more):
             for i in range(0, len(more), RECORD_BYTES) for j in range(_GRANTS_A_RECORD)]
 
 
-def page_request(op, start=0, silent_owner=0):
+def page_request(op, start=0, silent_owner=0, flags=0):
     """Asks for a part of something long: the slot map, from that byte on."""
     more = RECORDS_MAX - 1
-    flags = WITH_IPV6 | IN_RUNS if op == Op.SLOT_MAP else 0
+    flags = WITH_IPV6 | IN_RUNS if op == Op.SLOT_MAP else flags
     return request(op, flags=flags, other_slot=more, argument=start, predicted_release_ns=silent_owner) + \
         (bytes([Op.MORE]) + bytes(RECORD_BYTES - 1)) * more
 

@@ -32,13 +32,18 @@ class Call:
     on_answer: Callable[["Call", Reply], None] | None = None  # called with the final answer
     names: tuple[Name, ...] = ()
     waits: bool = False
+    touches: set[Name] = field(init=False)  # `names`, or the locks of a reclaim
 
     slot: int | None = None  # None unless it is in flight
     sequence: int = 0
     records: bytes = b""
+    started_ns: int = 0
     due_ns: int = 0
     retry_ns: int = 0
     is_poll: bool = False  # a wait that was sent as a try, for lack of request slots
+    may_park: bool = False
+    place: int = 0  # where the node has parked it
+    evictions: int = 0  # the node's count at that time
     is_cancelled: bool = False
     awaits_cancel: bool = False  # its final answer counts only after that of its cancel
     queued_ns: int = 0  # when the node queued it, by the node's clock
@@ -46,11 +51,19 @@ class Call:
     more: bytes = b""  # the records that followed its answer
     granted: dict[Name, int] = field(default_factory=dict)  # every token that an answer has revealed
 
+    def __post_init__(self) -> None:
+        self.touches = set(self.names)
+
+    def stands_in_line(self) -> bool:
+        return self.waits and not self.place and self.op != Op.QUERY
+
     def encode(self, fields: Fields, may_pack: bool) -> bytes:
         if self.op in wire.PAGED:
             return wire.page_request(self.op, **fields)
         if self.op == Op.DESCRIBE:
             return wire.text_request(self.op, **fields)
+        if self.op == Op.RECLAIM_MANY:
+            return wire.text_request(self.op, slot=self.slot, sequence=self.sequence, **fields)
         if self.op == Op.QUERY:
             return wire.query_request(**fields)
         if self.op == Op.ACQUIRE_GROUP:
@@ -71,4 +84,4 @@ class Call:
         """Whether `later` must wait for this call's answer. Datagrams overtake each other: a late reclaim would bring
         a released hold back, and an early try would meet the client's own former hold."""
         changes_a_hold = self.is_cancelled or not (self.op in (Op.RECALL, *ACQUIRES) or self.queued_ns)
-        return changes_a_hold and any(name in self.names for name in later.names)
+        return changes_a_hold and not self.touches.isdisjoint(later.touches)

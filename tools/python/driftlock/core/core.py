@@ -3,7 +3,8 @@ step(), after which the caller sends `context.datagrams`."""
 
 from .. import wire
 from ..addresses import Endpoint
-from ..wire import Op, Status
+from ..wire import Op, Reply, Status
+from .audit import Audit
 from .call import local_reply
 from .context import MS, NEVER, Context
 from .link import Link
@@ -23,6 +24,7 @@ class Core:
         self._locking = Locking(context, self.router)
         self._holds, self._operations = self._locking.holds, self._locking.operations
         self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims
+        self._audits: dict[Session, Audit] = {}
         self._is_closing = False
 
     def set_time(self, now_ns: int, tai_ns: int) -> None:
@@ -116,8 +118,16 @@ class Core:
             self._successors.update((owner, None) for owner, epoch, before in slots if owner and epoch != before)
 
     def session_ended(self, session: Session) -> None:
+        self._audits.pop(session, None)
         self._holds.session_ended(session)
         self._locking.follow_holds()
+
+    def renewed(self, link: Link, reply: Reply) -> None:
+        if reply.token:
+            self.lock_revoked(reply.token)
+        if (session := link.session) and session.features & wire.TELLS_HOLDS and not self._is_closing:
+            audit = self._audits.setdefault(session, Audit(session, self._locking))
+            audit.compare(reply, not reply.token and reply.map_version == self.router.map.version, self.context.now_ns)
 
     def lock_revoked(self, token: int) -> None:
         self._holds.revoke(token)

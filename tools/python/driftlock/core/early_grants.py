@@ -8,7 +8,8 @@ from collections.abc import Callable
 from ..wire import Mode, Op, Reply, Status
 from .call import Call, Name, named
 from .context import MS, NEVER, Context
-from .holds import Claim, Hold, Holds
+from .hold import Claim, Hold
+from .holds import Holds
 from .link import Link
 from .operation import Operation
 
@@ -55,6 +56,9 @@ class EarlyGrants:
         self._telling.discard(hold)
         if self._grants.get(hold.claim.name) is hold:
             del self._grants[hold.claim.name]
+
+    def untold(self) -> list[Hold]:
+        return list(self._grants.values())
 
     def take(self, claim: Claim) -> Hold | None:
         grant = self._grants.get(claim.name)

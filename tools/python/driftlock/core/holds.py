@@ -7,54 +7,19 @@ Invariant: no answer extends a hold unless the client has a map at least as new,
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import NamedTuple
 
-from .. import wire
-from ..wire import Mode, Op, Reply, Status
-from .call import ASK_AGAIN, Call, Fields, Name, named
+from ..wire import Mode, Op, Reply, digest_of_hold
 from .context import MS, NEVER, Context
+from .hold import Attachment, Claim, Hold, Place
 from .lease import Deadline
 from .link import Link
+from .reclaims import Reclaims
 from .router import Router
 from .session import Session
 
 EPOCH_SHIFT = 40  # of a token
 _RETRY_NS = 20 * MS
 _REVOKED_KEPT = 256
-
-
-class Claim(NamedTuple):
-    name: Name
-    slot: int
-    mode: Mode = Mode.EXCLUSIVE
-    permits: int = 0
-    permits_max: int = 0
-
-    def fields(self) -> Fields:
-        return {**named(self.name), "mode": self.mode, "permits": self.permits, "permits_max": self.permits_max}
-
-
-class Place(NamedTuple):
-    """Where a node last confirmed a hold. If the slot's epoch is another by now, the slot has been away."""
-    link: Link
-    session: Session
-    map_version: int
-    epoch: int
-
-
-@dataclass(slots=True, eq=False)
-class Hold:
-    """Any thread may read `token` and `deadline`."""
-    claim: Claim
-    token: int
-    ticket: int
-    place: Place
-    deadline: Deadline
-    users: set[object] = field(default_factory=set)  # several only at a node without separate holds
-    reclaim: tuple[Link, Call] | None = None
-    was_shown: bool = False  # a reclaim was sent, so a node other than that of `place` may have it
-    has_ended: bool = False
 
 
 class Holds:
@@ -64,7 +29,8 @@ class Holds:
         self.by_token: dict[int, Hold] = {}
         self.loose: dict[Hold, None] = {}
         self.due_ns = NEVER
-        self._attached: dict[Session, tuple[Deadline, dict[Hold, None]]] = {}
+        self._attached: dict[Session, Attachment] = {}
+        self._reclaims = Reclaims(context, router, self)
         self._revoked: deque[int] = deque(maxlen=_REVOKED_KEPT)  # a notice may overtake its grant
 
     def granted(self, claim: Claim, grant: tuple[int, int], link: Link, reply: Reply) -> Hold | None:
@@ -84,6 +50,11 @@ class Holds:
         self.by_token[hold.token], self.loose[hold] = hold, None
         self._settle(hold)
 
+    def attachment_of(self, session: Session) -> Attachment:
+        if session not in self._attached:
+            self._attached[session] = Attachment()
+        return self._attached[session]
+
     def is_attached(self, hold: Hold) -> bool:
         return not hold.has_ended and hold not in self.loose
 
@@ -95,6 +66,8 @@ class Holds:
     def converted(self, hold: Hold, mode: Mode, reply: Reply) -> None:
         if not hold.has_ended:
             self.by_token[reply.token] = self.by_token.pop(hold.token)
+        if self.is_attached(hold):
+            self._attached[hold.place.session].digest += digest_of_hold(reply.token) - digest_of_hold(hold.token)
         hold.claim, hold.token, hold.ticket = hold.claim._replace(mode=mode), reply.token, reply.ticket
         if hold.token in self._revoked:
             self.lose(hold)
@@ -103,9 +76,12 @@ class Holds:
         if hold.has_ended:
             return
         del self.by_token[hold.token]
-        del (self.loose if hold in self.loose else self._attached[hold.place.session][1])[hold]
+        if hold in self.loose:
+            del self.loose[hold]
+        else:
+            self._attached[hold.place.session].remove(hold)
         hold.has_ended, hold.deadline = True, Deadline(0)
-        self._withdraw_reclaim(hold)
+        self._reclaims.withdraw(hold)
 
     def lose(self, hold: Hold) -> None:
         if not hold.has_ended:
@@ -122,7 +98,7 @@ class Holds:
             self._follow_lease(session)
 
     def _follow_lease(self, session: Session) -> None:
-        deadline, holds = self._attached[session]
+        deadline, holds = self._attached[session].deadline, self._attached[session].holds
         deadline.until_ns = min(deadline.until_ns, session.lease.until_ns)
         if deadline.until_ns <= self._context.now_ns:
             for hold in list(holds):
@@ -131,17 +107,17 @@ class Holds:
             deadline.until_ns = session.lease.until_ns
 
     def session_ended(self, session: Session) -> None:
-        if session in self._attached:
-            for hold in list(self._attached[session][1]):
-                self._detach(hold)
-            del self._attached[session]
+        attachment = self._attached.pop(session, Attachment())
         for hold in self.loose:
             if hold.place.session is session:
-                hold.deadline, self.due_ns = Deadline(min(hold.deadline.until_ns, session.lease.until_ns)), 0
+                hold.deadline = Deadline(min(hold.deadline.until_ns, session.lease.until_ns))
+        attachment.deadline.until_ns = min(attachment.deadline.until_ns, session.lease.until_ns)  # final from now on
+        self.loose.update(attachment.holds)
+        self.due_ns = 0
 
     def map_changed(self) -> None:
-        for _, holds in self._attached.values():
-            for hold in [each for each in holds if self._has_moved(each.claim.slot, each.place)]:
+        for attachment in self._attached.values():
+            for hold in [each for each in attachment.holds if self._has_moved(each.claim.slot, each.place)]:
                 self._detach(hold)
         self.due_ns = 0
 
@@ -160,17 +136,17 @@ class Holds:
             place.map_version != slot_map.version and slot_map.epochs[slot] != place.epoch)
 
     def _detach(self, hold: Hold) -> None:
-        del self._attached[hold.place.session][1][hold]
+        self._attached[hold.place.session].remove(hold)
         self.loose[hold], hold.deadline = None, Deadline(hold.deadline.until_ns)
 
     def _attach(self, hold: Hold) -> None:
-        session = hold.place.session
-        deadline, holds = self._attached.setdefault(session, (Deadline(0), {}))
+        link, session, map_version, _ = hold.place
+        attachment = self.attachment_of(session)
         self._follow_lease(session)
-        self._withdraw_reclaim(hold)
+        self._reclaims.withdraw(hold)
         del self.loose[hold]
-        hold.place = hold.place._replace(epoch=self._router.map.epochs[hold.claim.slot])
-        holds[hold], hold.deadline, hold.was_shown = None, deadline, False
+        hold.place = Place(link, session, map_version, self._router.map.epochs[hold.claim.slot])
+        attachment.add(hold)
 
     def _settle(self, hold: Hold) -> None:
         """Takes the next step for a loose hold."""
@@ -181,50 +157,22 @@ class Holds:
         if has_stayed and place.session.map_version <= self._router.map.version:
             return self._attach(hold)
         self.due_ns = min(self.due_ns, hold.deadline.until_ns)
-        owner = None if has_stayed else self._router.owner_of(slot)
-        if hold.reclaim is None or hold.reclaim[0] is not owner:
-            self._withdraw_reclaim(hold)
-            if owner:
-                self._reclaim(hold, owner)
+        self._reclaims.send_to(None if has_stayed else self._router.owner_of(slot), hold)
 
-    def _withdraw_reclaim(self, hold: Hold) -> None:
-        if hold.reclaim:
-            hold.reclaim[0].withdraw(hold.reclaim[1])
-            hold.reclaim = None
+    # -- reclaims.Outcomes
 
-    def _reclaim(self, hold: Hold, link: Link) -> None:
-        slot_map = self._router.map
+    def check_by(self, at_ns: int) -> None:
+        self.due_ns = min(self.due_ns, at_ns)
 
-        def prepare() -> Fields | None:
-            assert link.session
-            now_ns = self._context.now_ns
-            if hold.deadline.until_ns <= now_ns:
-                return None
-            # If its answer is lost, the node keeps the hold for one term. The former lease may be longer.
-            kept_until_ns = now_ns + int(link.session.term_ns / (1 + self._context.settings.drift))
-            hold.deadline, hold.was_shown = Deadline(min(hold.deadline.until_ns, kept_until_ns)), True
-            self.due_ns = min(self.due_ns, kept_until_ns)
-            return {**hold.claim.fields(), "argument": hold.token, "predicted_release_ns": wire.signed(hold.ticket)}
+    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline) -> None:
+        if hold.has_ended:
+            self._on_lost(hold, True)
+        elif hold.deadline.until_ns > self._context.now_ns and not self._has_moved(hold.claim.slot, place):
+            hold.place, hold.was_shown, hold.deadline = place, False, deadline
+            self._settle(hold)
+        else:
+            self.retry()
 
-        def answered(call: Call, reply: Reply) -> None:
-            if hold.reclaim and hold.reclaim[1] is call:
-                hold.reclaim = None
-                epoch = slot_map.epochs[hold.claim.slot] if reply.map_version >= slot_map.version else 0
-                self._take_reclaim(hold, link, reply, epoch)
-            elif hold.has_ended and reply.status == Status.OK:
-                self._on_lost(hold, True)
-
-        hold.reclaim = link, Call(Op.RECLAIM, prepare, answered, (hold.claim.name,))
-        link.ask(hold.reclaim[1])
-
-    def _take_reclaim(self, hold: Hold, link: Link, reply: Reply, epoch: int) -> None:
-        if reply.status not in (Status.OK, Status.FULL, Status.CLOCK_LOST, *ASK_AGAIN):
-            return self.lose(hold)
-        if reply.status == Status.OK and link.session and hold.deadline.until_ns > self._context.now_ns:
-            hold.ticket, place = reply.ticket, Place(link, link.session, reply.map_version, epoch)
-            if not self._has_moved(hold.claim.slot, place):
-                hold.place, hold.was_shown = place, False
-                hold.deadline = Deadline(link.session.lease.local_time_of(reply.lease_end_ns))
-                return self._settle(hold)
+    def retry(self) -> None:
         self._router.wants_map = True
-        self.due_ns = min(self.due_ns, self._context.now_ns + _RETRY_NS)
+        self.check_by(self._context.now_ns + _RETRY_NS)

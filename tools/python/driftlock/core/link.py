@@ -23,6 +23,9 @@ class Listener(Protocol):
     def lock_revoked(self, token: int) -> None:
         """The node has taken a hold away."""
 
+    def renewed(self, link: "Link", reply: Reply) -> None:
+        """The reply says what the node holds for the session."""
+
     def grant_recalled(self, link: "Link", token: int, body: bytes) -> None:
         """The node wants an early grant back."""
 
@@ -61,6 +64,8 @@ class Link:
         self._outbox.remove(call)
         if self.session and call.slot == NO_SLOT:
             self.session.finish(call)
+        elif self.session and call.slot is None:
+            self._outbox.leave_place(call)
         elif self.session and call.slot is not None and call.op in MAY_WAIT and not call.is_cancelled:
             call.is_cancelled = True
             self.session.cancel(call)
@@ -80,6 +85,8 @@ class Link:
         for call in calls:
             session.finish(call)
             self._outbox.remove(call)
+        calls = sorted([*calls, *self._outbox.parked.values()], key=lambda each: each.queued_ns or NEVER)
+        self._outbox.forget_places()
         self._listener.session_ended(session)
         for call in calls:
             if call.on_answer:
@@ -117,6 +124,8 @@ class Link:
             for call, reply, more in self.session.receive(data):
                 if call is not None:
                     self._take_answer(call, reply)
+                elif reply.op == Op.PLACE:
+                    self._outbox.call(reply.token)
                 elif reply.op == Op.RECALL:
                     self._listener.grant_recalled(self, reply.token, wire.bodies(more))
                 elif reply.op == Op.NOTICE and reply.status == Status.REVOKED:
@@ -144,14 +153,25 @@ class Link:
                 self._outbox.rest(call)
             return
         self._outbox.remove(call)
-        if reply.status == Status.QUEUED:
-            if reply.holders and not call.is_deadlocked:
-                call.is_deadlocked = True
-                self._context.warnings.append(f"a wait at {text_of(self.address)} is part of a deadlock")
+        if reply.status in (Status.QUEUED, Status.PARKED) and self._goes_on_waiting(call, reply):
             return
-        if call.waits and not call.is_poll:
+        if reply.status != Status.OK:
+            self._outbox.leave_place(call)
+        if call.stands_in_line() and not call.is_poll:
             self._outbox.wait_has_ended(call)
-        if call.op == Op.RENEW and reply.status == Status.OK and reply.token:
-            self._listener.lock_revoked(reply.token)
+        if call.op == Op.RENEW and reply.status == Status.OK:
+            self._outbox.note_evictions(reply.waiters)
+            self._listener.renewed(self, reply)
         if call.on_answer:
             call.on_answer(call, reply)
+
+    def _goes_on_waiting(self, call: Call, reply: Reply) -> bool:
+        if reply.holders and call.op != Op.QUERY and not call.is_deadlocked:
+            call.is_deadlocked = True
+            self._context.warnings.append(f"a wait at {text_of(self.address)} is part of a deadlock")
+        if reply.status == Status.PARKED:
+            call.place, call.evictions = reply.token, reply.waiters
+            if call.is_cancelled or not call.waits:
+                return False
+            self._outbox.parked[call.place] = call
+        return True

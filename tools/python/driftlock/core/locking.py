@@ -7,7 +7,8 @@ from ..wire import Mode, Op, Reply, Status
 from .call import ACQUIRES, Call, Fields, local_reply, named
 from .context import NEVER, Context
 from .early_grants import EarlyGrants
-from .holds import Hold, Holds
+from .hold import Hold
+from .holds import Holds
 from .link import Link
 from .operation import Operation
 from .operations import Operations
@@ -101,7 +102,8 @@ class Locking:
             return self._acquire_fields(operation, wait_ns)
         claim = operation.claims[0]
         if op == Op.QUERY:
-            return {**named(claim.name), "who": link.session and link.session.features & wire.NAMES_CLIENTS}
+            return {**named(claim.name), "who": link.session and link.session.features & wire.NAMES_CLIENTS,
+                    "flags": wire.NEXT_CHANGE if operation.wait_ns else 0, "argument": operation.argument}
         fields = {**named(claim.name), "argument": hold.token if hold else operation.argument}
         if op == Op.CONVERT and hold:
             if claim.mode == Mode.SHARED and hold.claim.mode == Mode.EXCLUSIVE:

@@ -7,7 +7,7 @@ from ..addresses import Endpoint
 from ..wire import Op, Reply
 from .call import Call
 from .context import NEVER
-from .holds import Claim, Hold
+from .hold import Claim, Hold
 from .link import Link
 
 
@@ -20,7 +20,7 @@ class Operation:
     patience_ns: int = NEVER  # how long to go on without an answer, after the wait
     hold_ns: int = 0  # acquire: the expected length of the hold
     full_name: bytes = b""  # acquire: a name that is longer than its key
-    argument: int = 0  # a token without a hold, or the start of a page
+    argument: int = 0  # a token without a hold, the start of a page, or the last change that a watch has seen
     node: Endpoint | None = None  # whom to ask, if no lock is named
     on_done: Callable[["Operation"], None] | None = None
 

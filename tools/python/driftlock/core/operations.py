@@ -7,7 +7,7 @@ import heapq
 import itertools
 from typing import Protocol
 
-from ..wire import Op, Reply, Status
+from ..wire import FROM_PLACE, MAY_PARK, WAITED_ON, Op, Reply, Status
 from .call import ASK_AGAIN, MAY_WAIT, UNNUMBERED, Call, Fields, local_reply
 from .context import MS, NEVER, Context
 from .link import Link
@@ -91,8 +91,9 @@ class Operations:
         if operation.attempt is None:
             self._send(operation)
         else:
-            is_poll = operation.attempt[1].is_poll
-            self._wake(operation, self._context.now_ns + _PAUSE_MIN_NS if is_poll else NEVER)
+            call = operation.attempt[1]
+            has_no_deadline = call.is_poll or call.may_park or (call.waits and call.op == Op.QUERY)  # at the node
+            self._wake(operation, self._context.now_ns + _PAUSE_MIN_NS if has_no_deadline else NEVER)
 
     def _link_for(self, operation: Operation) -> Link | None:
         if operation.node:
@@ -114,7 +115,13 @@ class Operations:
         (link, call), until_ns = operation.attempt, operation.wait_until_ns
         operation.sendings += not call.records  # a poll that was refused has had no effect
         left_ns = NEVER if until_ns == NEVER else max(until_ns - self._context.now_ns, 0)
-        return self._rules.fields(operation, link, 0 if call.is_poll else left_ns)
+        if not call.may_park:
+            return self._rules.fields(operation, link, 0 if call.is_poll else left_ns)
+        fields = self._rules.fields(operation, link, max(left_ns, 1))
+        fields["flags"] |= MAY_PARK
+        if call.place:
+            fields.update(flags=fields["flags"] & ~WAITED_ON | FROM_PLACE, predicted_release_ns=call.place)
+        return fields
 
     def _answered(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
         if operation.attempt and operation.attempt[1] is call:
@@ -137,13 +144,14 @@ class Operations:
                 self.finish(operation, reply)
         elif status == Status.BUSY and operation.wait_ns and operation.op in MAY_WAIT:
             self.finish(operation, local_reply(Status.TIMEOUT))
-        elif status != Status.NOT_READY or self._context.now_ns >= operation.wait_until_ns:
+        elif status != Status.NOT_READY or call.op == Op.QUERY or self._context.now_ns >= operation.wait_until_ns:
             self._rules.answered(operation, link, call, reply)
 
     def _withdraw(self, operation: Operation) -> None:
         if operation.attempt:
             (link, call), operation.attempt = operation.attempt, None
             operation.queued_ns = operation.queued_ns or call.queued_ns
+            operation.is_deadlocked |= call.is_deadlocked
             link.withdraw(call)
 
     def _pause(self, operation: Operation) -> None:

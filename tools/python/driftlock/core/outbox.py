@@ -1,11 +1,12 @@
 """Outbox: the calls for one node that have no request slot yet. No step takes longer with more calls.
 
 Waits stand in one line for each lock. A wait leaves its line once the node has queued or answered it, so waits reach
-the node's queue in order. If waits fill their share of the request slots, the other lines take turns to poll."""
+the node's queue in order. If waits fill their share of the request slots, further acquires are parked at the
+node. Groups, upgrades and waits at older nodes cannot be parked: their lines take turns to poll."""
 
 from collections import OrderedDict
 
-from ..wire import NO_SLOT, Op
+from ..wire import NO_SLOT, PARKS_WAITS, Op
 from .call import ACQUIRES, UNNUMBERED, Call, Name
 from .context import MS, NEVER
 from .session import Session
@@ -23,12 +24,13 @@ class Outbox:
         self._ready = OrderedDict[Name, None]()  # lines whose first call is to be sent
         self._resting = OrderedDict[Name, None]()  # lines that wait for a request slot, or for their turn to poll
         self._poll_ns = 0
+        self.parked: dict[int, Call] = {}  # by place
 
     def __bool__(self) -> bool:
         return bool(self._unnumbered or self._upkeep or self._tries or self._lines)
 
     def add(self, call: Call) -> None:
-        if not call.waits:
+        if not call.stands_in_line():
             self._queue_of(call)[call] = None
             return
         name = _line_of(call)
@@ -37,7 +39,8 @@ class Outbox:
         self._lines[name][call] = None
 
     def remove(self, call: Call) -> None:
-        if not call.waits:
+        if not call.stands_in_line():
+            self.parked.pop(call.place, None)
             self._queue_of(call).pop(call, None)
             return
         name = _line_of(call)
@@ -51,6 +54,26 @@ class Outbox:
             self._resting.pop(name, None)
         elif next(iter(line)).slot is None:
             self._wake(name)
+
+    def call(self, place: int) -> None:
+        """The request that is parked there is to be asked again."""
+        if place in self.parked:
+            self.add(self.parked[place])
+
+    def note_evictions(self, evictions: int) -> None:
+        """The node may have ended the waits that were parked under another count."""
+        for call in self.parked.values():
+            if call.op == Op.ACQUIRE and call.evictions != evictions:
+                self.add(call)
+
+    def leave_place(self, call: Call) -> None:
+        if call.place and call.op == Op.ACQUIRE:
+            self.add(Call(Op.PLACE, lambda: {"argument": call.place}))
+
+    def forget_places(self) -> None:
+        """A place means nothing in another session."""
+        for call in [*self.parked.values(), *(each for each in self._tries if each.op == Op.PLACE)]:
+            self.remove(call)
 
     def rest(self, call: Call) -> None:
         """Its poll has found the lock taken."""
@@ -74,7 +97,7 @@ class Outbox:
         while (call := self._next()) and (slot := session.free_slot()):
             if any(other.excludes(call) for other in session.calls):
                 break
-            if not call.waits or self._admit_wait(call, session):
+            if not call.stands_in_line() or self._admit_wait(call, session):
                 self._start(call, session, slot)
         return max(self._poll_ns, now_ns + MS) if self._resting else NEVER
 
@@ -87,7 +110,10 @@ class Outbox:
         """Waits leave one request slot to other calls, and those for one lock leave half."""
         name, slots = _line_of(call), len(session.slots)
         del self._ready[name]
-        waiting = [_line_of(other) for other in session.calls if other.waits and not other.is_poll]
+        waiting = [_line_of(other) for other in session.calls if other.stands_in_line() and not other.is_poll]
+        if call.op == Op.ACQUIRE and session.features & PARKS_WAITS:
+            call.is_poll, call.may_park = False, len(waiting) >= min(slots - 2, slots // 2)
+            return True
         call.is_poll = len(waiting) >= min(slots - 2, slots // 2 if name in waiting else slots)
         if call.is_poll and name in waiting:
             self.rest(call)
@@ -96,7 +122,7 @@ class Outbox:
 
     def _start(self, call: Call, session: Session, slot: int) -> None:
         fields = call.prepare()
-        if fields is None or not call.waits:
+        if fields is None or not call.stands_in_line():
             self.remove(call)
         if fields is not None:
             session.start(call, fields, slot)
@@ -108,7 +134,7 @@ class Outbox:
     def _queue_of(self, call: Call) -> _Calls:
         if call.op in UNNUMBERED:
             return self._unnumbered
-        return self._tries if call.op in ACQUIRES else self._upkeep
+        return self._tries if call.op in (Op.PLACE, *ACQUIRES) else self._upkeep
 
 
 def _line_of(call: Call) -> Name:

@@ -32,6 +32,7 @@ class Session:
         self.slots: list[Call | None] = [None] * opened.reply.slots
         self.is_doubted = False  # an unsigned error says that the node does not know the session
         self.asked_ns = NEVER  # of the first datagram since the last answer
+        self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
         self._sent: dict[int, tuple[int, list[Call]]] = {}  # by nonce
         self._own_calls: deque[Call] = deque()
@@ -43,6 +44,7 @@ class Session:
 
     def start(self, call: Call, fields: Fields, slot: int) -> None:
         call.slot, call.retry_ns, self.calls[call] = slot, _FIRST_RETRY_NS, None
+        call.started_ns = self._context.now_ns
         if slot != NO_SLOT:
             call.sequence = self._sequences[slot] = (self._sequences[slot] + 1) % (1 << 32)
             self.slots[slot] = call
@@ -87,8 +89,9 @@ class Session:
 
     def _fill_own_slot(self) -> None:
         if self._renew_ns <= self._context.now_ns:
-            self._renew_ns = NEVER
-            self.start(Call(Op.RENEW, dict), {"predicted_release_ns": wire.signed(self._heard_loss)}, _OWN_SLOT)
+            fields = {"predicted_release_ns": wire.signed(self._heard_loss), "other_slot": min(self.repairs, 255)}
+            self._renew_ns, self.repairs = NEVER, self.repairs - fields["other_slot"]
+            self.start(Call(Op.RENEW, dict), fields, _OWN_SLOT)
         elif self._own_calls:
             call = self._own_calls.popleft()
             self.start(call, call.prepare() or {}, _OWN_SLOT)
@@ -138,14 +141,15 @@ class Session:
     def _take(self, call: Call, reply: Reply, more: bytes, node_ns: int) -> bool:
         """False if the call's owner is not to hear of this answer."""
         status, self.map_version = reply.status, max(self.map_version, reply.map_version)
-        if status == Status.QUEUED:
+        if status in (Status.QUEUED, Status.PARKED):
             call.queued_ns = call.queued_ns or node_ns
+        if status == Status.QUEUED:
             return True
         if call.op == Op.CLOSE or status in (Status.NO_SESSION, Status.SESSION_ENDED) or (
                 status in _OUT_OF_STEP and call.op != Op.CANCEL):
             self.lease.until_ns = 0
             return False
-        if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, *MAY_WAIT):
+        if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, Op.RECLAIM_MANY, *MAY_WAIT):
             self.lease.extend(reply.lease_end_ns)
         call.more = more
         call.note_grants(reply)

@@ -1,0 +1,46 @@
+// A node's refusal in words, for people.
+#pragma once
+
+#include <string>
+
+#include "src/wire/lock_key.hpp"
+#include "src/wire/wire.hpp"
+
+namespace driftlock::client {
+
+// `size`: of the lock as others use it; 0 if the node has not said it.
+inline std::string explain_mode_conflict(std::uint32_t size) {
+  if (size == 0) return "the lock is in use in another mode or size";
+  if (size == kRwPermits) return "others use this name as a lock, not as a semaphore";
+  return "others use this name as a semaphore of size " + std::to_string(size);
+}
+
+inline std::string explain_refusal(const wire::Reply& reply) {
+  using enum wire::Status;
+  switch (reply.status) {
+    case kBusy:
+      return "it is held";
+    case kTimeout:
+      return reply.holders == 0 ? "it was not free in time" : "the wait was part of a deadlock";
+    case kModeConflict:
+      return explain_mode_conflict(reply.waiters);
+    case kFull:
+      return "a table of the node is full";
+    case kClockLost:
+      return "the node has lost its clock and grants nothing";
+    case kDenied:
+      return "this client's entry in the node's key file does not allow it";
+    case kNotReady:
+      return "leases from before a restart or failover may still run";
+    case kDeadlock:
+      return "another holder waits for the same upgrade";
+    case kQuota:
+      return "the quota of this client or namespace is used up";
+    case kWrongOwner:
+      return "no single node is known to serve it";
+    default:
+      return wire::to_string(reply.status);
+  }
+}
+
+}  // namespace driftlock::client

@@ -1,0 +1,90 @@
+// Routes: the program's operations that have no answer yet, oldest first. Each is in a session, or
+// waits to be sent again.
+#pragma once
+
+#include <algorithm>
+
+#include "src/base/id_index.hpp"
+#include "src/client/session/outbox.hpp"
+
+namespace driftlock::client {
+
+class Link;
+
+struct Routed {
+  Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
+  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+
+  OperationId id;
+  Operation operation;
+  Link* link = nullptr;  // null: waits until retry_at_ns
+  OperationId there = 0;
+  Nanoseconds submitted_ns = 0;
+  Nanoseconds retry_at_ns = kNever;
+  std::uint64_t sessions_lost = 0;  // the link's count when the operation was submitted
+  std::uint32_t redirects = 0;
+  std::uint32_t asked_anew = 0;
+  std::uint32_t tries = 1;
+  bool is_cancelled = false;
+};
+using Route = CachedList<Routed>::iterator;
+
+class Routes {
+ public:
+  explicit Routes(BlockCache& memory) : all_(memory) {}
+
+  [[nodiscard]] bool empty() const { return all_.empty(); }
+  [[nodiscard]] Route begin() { return all_.begin(); }
+  [[nodiscard]] Route end() { return all_.end(); }
+  [[nodiscard]] Route find(OperationId id) {
+    const Route* found = by_id_.find(id);
+    return found == nullptr ? end() : *found;
+  }
+
+  Route add(OperationId id, const Operation& operation, Nanoseconds now_ns) {
+    const auto routed = all_.emplace(end(), id, operation);
+    routed->submitted_ns = now_ns;
+    by_id_.set(id, routed);
+    if (operation.op == wire::Op::kConvert) ++conversions_;
+    return routed;
+  }
+  void erase(Route routed) {
+    if (routed->operation.op == wire::Op::kConvert) --conversions_;
+    by_id_.erase(routed->id);
+    all_.erase(routed);
+  }
+
+  void retry_at(Routed& routed, Nanoseconds at_ns) {
+    routed.retry_at_ns = at_ns;
+    due_ns_ = std::min(due_ns_, at_ns);
+  }
+  [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
+  // Calls retry(route), which may erase that route, for each whose retry is due.
+  template <typename Retry>
+  void for_each_due(Nanoseconds now_ns, Retry&& retry) {
+    if (now_ns < due_ns_) return;
+    for (auto next = begin(); next != end();) {
+      const auto each = next++;
+      if (each->link == nullptr && now_ns >= each->retry_at_ns) retry(each);
+    }
+    due_ns_ = kNever;
+    for (const Routed& routed : all_) due_ns_ = std::min(due_ns_, routed.retry_at_ns);
+  }
+  // An acquire must not overtake a conversion of its lock that waits for a retry: it would take the
+  // hold that the conversion is about to change.
+  [[nodiscard]] bool is_behind_a_conversion(const Operation& operation) const {
+    if (operation.op != wire::Op::kAcquire || conversions_ == 0 || due_ns_ == kNever) return false;
+    return std::ranges::any_of(all_, [&operation](const Routed& other) {
+      return other.operation.op == wire::Op::kConvert && other.link == nullptr &&
+             other.retry_at_ns != kNever && other.operation.name == operation.name;
+    });
+  }
+
+ private:
+  CachedList<Routed> all_;
+  IdIndex<Route> by_id_;
+  std::size_t conversions_ = 0;
+  Nanoseconds due_ns_ = kNever;  // no retry is due earlier
+};
+
+}  // namespace driftlock::client

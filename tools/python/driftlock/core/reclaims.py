@@ -1,0 +1,125 @@
+"""Reclaims: shows the tickets of loose holds to their owners, a datagram full in each request."""
+
+from typing import Protocol
+
+from .. import wire
+from ..wire import RECLAIM_ENTRY, Op, Reply, Status
+from .call import ASK_AGAIN, Call, Fields
+from .context import Context
+from .hold import Hold, Place
+from .lease import Deadline
+from .link import Link
+from .router import Router
+from .slot_map import SlotMap
+
+_BATCH_BYTES = (wire.RECORDS_MAX - 1) * (wire.RECORD_BYTES - 1)
+_MAY_SUCCEED_LATER = Status.OK, Status.FULL, Status.CLOCK_LOST, *ASK_AGAIN
+
+
+class Outcomes(Protocol):
+    def check_by(self, at_ns: int) -> None:
+        """The deadline of some holds was lowered."""
+
+    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline) -> None:
+        """A node has the hold, which may have ended meanwhile."""
+
+    def retry(self) -> None:
+        """Some loose holds have no reclaim any more."""
+
+    def lose(self, hold: Hold) -> None:
+        """Its owner has refused it."""
+
+
+class _Batch:
+    def __init__(self, link: Link) -> None:
+        self.link, self.call = link, Call(Op.RECLAIM, dict)
+        self.holds: dict[Hold, None] = {}  # not withdrawn
+        self.sent: list[Hold] = []
+        self.room = _BATCH_BYTES
+
+
+class Reclaims:
+    def __init__(self, context: Context, router: Router, outcomes: Outcomes) -> None:
+        self._context, self._router, self._outcomes = context, router, outcomes
+        self._batches: dict[Hold, _Batch] = {}
+        self._filling: dict[Link, _Batch] = {}
+
+    def send_to(self, link: Link | None, hold: Hold) -> None:
+        """Does nothing if the hold is on its way there already."""
+        if hold in self._batches:
+            if self._batches[hold].link is link:
+                return
+            self.withdraw(hold)
+        if link:
+            size, batch = RECLAIM_ENTRY.size + len(hold.claim.name[1]), self._filling.get(link)
+            if batch is None or batch.room < size:
+                batch = self._filling[link] = self._new_batch(link)
+            batch.room -= size
+            self._add(batch, hold)
+
+    def withdraw(self, hold: Hold) -> None:
+        if batch := self._batches.pop(hold, None):
+            del batch.holds[hold]
+            if not batch.holds:
+                batch.room = 0
+                batch.link.withdraw(batch.call)
+
+    def _new_batch(self, link: Link) -> _Batch:
+        batch = _Batch(link)
+        batch.call.prepare = lambda: self._prepare(batch)
+        link.ask(batch.call)
+        return batch
+
+    def _add(self, batch: _Batch, hold: Hold) -> None:
+        batch.holds[hold], self._batches[hold] = None, batch
+        batch.call.touches.add(hold.claim.name)
+
+    def _split(self, batch: _Batch) -> None:
+        for hold in batch.holds:
+            self._add(self._new_batch(batch.link), hold)
+
+    def _prepare(self, batch: _Batch) -> Fields | None:
+        session, now_ns, slot_map, batch.room = batch.link.session, self._context.now_ns, self._router.map, 0
+        assert session
+        if len(batch.holds) > 1 and not session.features & wire.RECLAIMS_MANY:
+            self._split(batch)
+            return None
+        batch.sent = [hold for hold in batch.holds if hold.deadline.until_ns > now_ns]
+        # If its answer is lost, the node keeps a hold for one term. The former lease may be longer.
+        kept = Deadline(now_ns + int(session.term_ns / (1 + self._context.settings.drift)))
+        self._outcomes.check_by(kept.until_ns)
+        for hold in batch.sent:
+            hold.was_shown = True
+            if hold.deadline.until_ns > kept.until_ns:
+                hold.deadline = kept
+        batch.call.on_answer = lambda _, reply: self._answered(batch, reply, slot_map)
+        if len(batch.sent) == 1:
+            hold = batch.sent[0]
+            return {**hold.claim.fields(), "argument": hold.token, "predicted_release_ns": wire.signed(hold.ticket)}
+        batch.call.op = Op.RECLAIM_MANY
+        return {"text": b"".join(map(_entry, batch.sent))} if batch.sent else None
+
+    def _answered(self, batch: _Batch, reply: Reply, asked_under: SlotMap) -> None:
+        is_single, session = batch.call.op == Op.RECLAIM, batch.link.session
+        for hold in batch.holds:
+            del self._batches[hold]
+        if reply.status == Status.OK and session:
+            deadline = Deadline(session.lease.local_time_of(reply.lease_end_ns))
+            for hold in batch.sent[:1 if is_single else reply.token]:
+                if hold in batch.holds or hold.has_ended:
+                    batch.holds.pop(hold, None)
+                    hold.ticket = reply.ticket if is_single else hold.ticket
+                    epoch = asked_under.epochs[hold.claim.slot] if reply.map_version >= asked_under.version else 0
+                    self._outcomes.reclaimed(hold, Place(batch.link, session, reply.map_version, epoch), deadline)
+        if batch.holds and reply.status in _MAY_SUCCEED_LATER:
+            self._outcomes.retry()
+        elif is_single:
+            for hold in batch.holds:
+                self._outcomes.lose(hold)
+        else:
+            self._split(batch)  # each gets an answer of its own
+
+
+def _entry(hold: Hold) -> bytes:
+    (namespace, key), _, mode, permits, permits_max = hold.claim
+    return RECLAIM_ENTRY.pack(hold.token, hold.ticket, namespace, permits, permits_max, mode, len(key)) + key
