@@ -9,11 +9,9 @@ namespace {
 
 constexpr std::uint32_t kRedirectsAtOnce = 3;
 
-std::span<const std::uint8_t> key_of(const Operation& operation) {
-  const LockName& name = operation.op == wire::Op::kAcquireGroup && !operation.group.empty()
-                             ? operation.group[0].name
-                             : operation.name;
-  return {name.bytes.data(), name.length};
+const LockName& first_lock_of(const Operation& operation) {
+  const bool is_group = operation.op == wire::Op::kAcquireGroup && !operation.group.empty();
+  return is_group ? operation.group[0].name : operation.name;
 }
 
 bool changes_nothing_held(wire::Op op) {
@@ -25,12 +23,6 @@ bool is_in_the_way(wire::Status status) {
   using enum wire::Status;
   return status == kBusy || status == kTimeout || status == kQuota || status == kFull ||
          status == kModeConflict;
-}
-
-std::uint16_t namespace_of(const Operation& operation) {
-  return operation.op == wire::Op::kAcquireGroup && !operation.group.empty()
-             ? operation.group[0].name.namespace_id
-             : operation.name.namespace_id;
 }
 
 // So that a node sees which sessions belong together: who waits in one may hold a lock in another.
@@ -59,8 +51,9 @@ Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTime& now) {
   std::memcpy(seed.words.data() + 2, b.data(), b.size());
   auto link =
       std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed, &memory_));
-  link->touch().know_map(map_version_, now);
-  link->was_owner = map_version_ != 0 && std::ranges::find(owners_, endpoint) != owners_.end();
+  link->touch().know_map(map_.version(), now);
+  link->was_owner =
+      map_.version() != 0 && std::ranges::find(map_.owners(), endpoint) != map_.owners().end();
   links_.push_back(std::move(link));
   return *links_.back();
 }
@@ -74,12 +67,12 @@ void ClusterCore::close(const LocalTime& now) {
     finish(routed, std::move(completion));
   });
   // What was on its way to another owner is given up like the rest.
-  for (const MovingLock& lock : homeless_) lock.view->lose();
-  homeless_.clear();
+  for (const MovingLock& lock : homeless_.take_all()) lock.view->lose();
   undecided_.clear();
   successors_.clear();
   moved_ = false;
-  next_server_at_ns_ = map_due_ns_ = homeless_at_ns_ = kNever;
+  next_server_at_ns_ = kNever;
+  fetch_.stop();
   for (const auto& link : links_) link->touch().close(now);
   collect(now);
 }
@@ -165,11 +158,6 @@ void ClusterCore::finish_cancelled(Route routed, const LocalTime& now) {
   finish(routed, std::move(completion));
 }
 
-Endpoint ClusterCore::owner_endpoint(std::uint16_t namespace_id,
-                                     std::span<const std::uint8_t> key) const {
-  return map_version_ == 0 ? Endpoint{} : owners_[slot_of({namespace_id, key})];
-}
-
 Link& ClusterCore::open_link() {
   for (const auto& link : links_) {
     if (link->core().is_open()) return *link;
@@ -179,14 +167,13 @@ Link& ClusterCore::open_link() {
 
 // Null where nobody is known to serve it.
 Link* ClusterCore::owner_of(const Operation& operation, const LocalTime& now) {
-  const std::span<const std::uint8_t> key = key_of(operation);
-  if (operation.at.udp_port == 0 && (map_version_ == 0 || key.empty())) return &open_link();
+  const LockName& name = first_lock_of(operation);
+  if (operation.at.udp_port == 0 && (map_.version() == 0 || name.length == 0)) return &open_link();
   // What is held is spoken of where it is held: its owner may be later than the map.
   for (const auto& link : links_) {
     if (operation.token != 0 && link->core().holds(operation.token)) return link.get();
   }
-  const Endpoint owner =
-      operation.at.udp_port != 0 ? operation.at : owner_endpoint(namespace_of(operation), key);
+  const Endpoint owner = operation.at.udp_port != 0 ? operation.at : owner_of(name);
   if (owner.udp_port == 0) return nullptr;
   return &reach(owner, now);
 }
@@ -195,8 +182,8 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
   if (routed->operation.op == wire::Op::kRelease && release_homeless(routed)) return;
-  const bool homeless_lock = routed->operation.op == wire::Op::kConvert &&
-                             homeless(routed->operation.token) != homeless_.end();
+  const bool homeless_lock =
+      routed->operation.op == wire::Op::kConvert && homeless_.contains(routed->operation.token);
   if (homeless_lock || routed_.is_behind_a_conversion(routed->operation)) {
     routed->link = nullptr;
     routed_.retry_at(*routed, now.local_ns + kMovingNs);
@@ -208,7 +195,7 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
     if (!must_be_heard && now.local_ns >= routed->give_up_ns()) return give_up(routed, now);
     routed_.retry_at(*routed, now.local_ns + kNobodyNs);
     // Who told the map may not have known the owner yet: the same map may say more by now.
-    map_due_ns_ = std::min(map_due_ns_, routed->retry_at_ns);
+    fetch_.want_by(routed->retry_at_ns);
     return;
   }
   Operation& operation = routed->operation;
@@ -253,8 +240,8 @@ void ClusterCore::finish(Route routed, Completion&& completion) {
 
 // True where it is the program's answer now.
 bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
-  if (&link == map_from_ && completion.id == map_id_) {
-    take_map(link, completion, now);
+  if (fetch_.awaits(link, completion.id)) {
+    if (fetch_.take(completion, now)) apply_map(now);
     return false;
   }
   const Route* ours = link.ours.find(completion.id);
@@ -297,17 +284,6 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   return true;
 }
 
-// No node can grant such a group: asking again would not help.
-bool ClusterCore::has_several_owners(const Operation& operation) const {
-  if (map_version_ == 0 || operation.op != wire::Op::kAcquireGroup) return false;
-  const auto owner = [this](const GroupMember& member) {
-    return owner_endpoint(member.name.namespace_id, {member.name.bytes.data(), member.name.length});
-  };
-  return std::any_of(operation.group.begin(), operation.group.end(), [&](const GroupMember& each) {
-    return owner(each) != owner(operation.group.front());
-  });
-}
-
 // What another owner, or the same one a little later, can answer better.
 bool ClusterCore::try_again(Route routed, const Completion& completion, const LocalTime& now) {
   if (closing_) return false;
@@ -330,7 +306,7 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   DRIFTLOCK_MARK("divided-group", divided);
   const bool acquires = operation.op == wire::Op::kAcquire;
   if (anew || divided || (acquires && completion.repeated)) ++routed->asked_anew;
-  if (status == wire::Status::kWrongOwner && has_several_owners(operation)) return false;
+  if (status == wire::Status::kWrongOwner && map_.splits(operation.group)) return false;
   if (now.local_ns >= routed->give_up_ns()) {
     // Its user is told; the owner, whoever that is, must hear of it all the same.
     Link* owner = operation.op == wire::Op::kRelease ? owner_of(operation, now) : nullptr;
@@ -348,14 +324,11 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   // Who was away knows less than the map that is here; of a group it is not told which lock was
   // meant.
   const bool group = operation.op == wire::Op::kAcquireGroup;
-  const bool knows = status == wire::Status::kWrongOwner && addresses_.knows(word) && !group &&
-                     completion.reply.map_version >= std::max(map_version_, map_version_told_);
+  const bool knows = status == wire::Status::kWrongOwner && map_.addresses().knows(word) &&
+                     !group && !map_.is_newer_than(completion.reply.map_version);
   if (knows && routed->redirects++ < kRedirectsAtOnce) {
-    learn_owner(slot_of({namespace_of(operation), key_of(operation)}), addresses_.endpoint(word),
-                static_cast<std::uint32_t>(completion.reply.ticket));
-    map_version_ = std::max(map_version_, 1U);
-    map_version_told_ = completion.reply.map_version;
-    map_due_ns_ = std::min(map_due_ns_, now.local_ns);
+    map_.take_redirect(operation.name, completion.reply);
+    fetch_.want_by(now.local_ns);
     move_held(now);
     dispatch(routed, now);
     return true;
@@ -363,7 +336,7 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   routed->redirects = 0;
   routed_.retry_at(*routed,
                    now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
-  map_due_ns_ = std::min(map_due_ns_, now.local_ns + kMovingNs);
+  fetch_.want_by(now.local_ns + kMovingNs);
   return true;
 }
 
@@ -390,7 +363,7 @@ void ClusterCore::receive(const Endpoint& from, std::span<const std::uint8_t> da
   for (std::size_t i = 0; i < links_.size(); ++i) {
     if (!(links_[i]->endpoint == from)) continue;
     search_at_ns_ = kNever;
-    if (map_version_ == 0) addresses_.prefer_family_of(from);
+    if (map_.version() == 0) map_.addresses().prefer_family_of(from);
     links_[i]->touch().receive(datagram, now);
     turn(now);
     return;
@@ -398,18 +371,14 @@ void ClusterCore::receive(const Endpoint& from, std::span<const std::uint8_t> da
 }
 
 void ClusterCore::turn(const LocalTime& now) {
-  turned_at_ns_ = now.local_ns;
   open_servers(now);
   collect(now);
   if (closing_) return;
   forget_unopened();
-  keep_map(now);
+  fetch_.turn(now);
   routed_.for_each_due(now.local_ns, [&](Route routed) { dispatch(routed, now); });
-  if (now.local_ns >= homeless_at_ns_) {
-    homeless_at_ns_ = kNever;
-    std::deque<MovingLock> homeless;
-    homeless.swap(homeless_);
-    for (const MovingLock& lock : homeless) rehome(lock, now);
+  if (now.local_ns >= homeless_.due_ns()) {
+    for (const MovingLock& lock : homeless_.take_all()) rehome(lock, now);
   }
   if (!undecided_.empty() && locks_moving() == 0) {
     for (const MovingLock& lock : std::exchange(undecided_, {})) forsake(lock, now);
@@ -427,16 +396,7 @@ Nanoseconds ClusterCore::wake_at() const {
   Nanoseconds at = kNever;
   for (const auto& link : links_) at = std::min(at, link->wake_at());
   if (closing_) return at;  // nothing else is looked after any more
-  at = std::min({at, next_server_at_ns_, homeless_at_ns_});
-  if (map_from_ == nullptr) at = std::min(at, map_due_ns_);  // else its answer comes first
-  at = std::min(at, routed_.due_ns());
-  if (map_version_ == 0 || links_.size() < 2) return at;
-  for (const auto& link : links_) {
-    // Later looks at who is silent are map_due_ns_.
-    const Nanoseconds silent_at_ns = saturating_add(link->silent_since(), kSilenceNs);
-    if (silent_at_ns > turned_at_ns_) at = std::min(at, silent_at_ns);
-  }
-  return at;
+  return std::min({at, next_server_at_ns_, homeless_.due_ns(), routed_.due_ns(), fetch_.wake_at()});
 }
 
 }  // namespace driftlock::client

@@ -2,12 +2,12 @@
 // map of slots, and where every operation and every lock held belongs. A pure state machine, as
 // SessionCore is. With a single node it has one session and fetches no map.
 //
+// Its parts: Links (sessions), Routes (operations), OwnerMap, MapFetch and HomelessLocks.
+//
 // Invariant: a lock is held under one lease at a time. When its slot has another owner it keeps the
 // lease that it had, not extended any more, until the new owner has taken its ticket.
 #pragma once
 
-#include <array>
-#include <bitset>
 #include <deque>
 #include <list>
 #include <memory>
@@ -15,8 +15,9 @@
 #include <utility>
 #include <vector>
 
+#include "src/client/routing/homeless_locks.hpp"
 #include "src/client/routing/link.hpp"
-#include "src/client/routing/owner_addresses.hpp"
+#include "src/client/routing/map_fetch.hpp"
 #include "src/client/session/session_core.hpp"
 #include "src/wire/endpoint.hpp"
 #include "src/wire/slots.hpp"
@@ -70,21 +71,20 @@ class ClusterCore {
   [[nodiscard]] bool is_open() const;
   [[nodiscard]] bool is_closed() const;
   [[nodiscard]] bool idle() const;  // no request is unanswered
-  [[nodiscard]] std::uint32_t map_version() const { return map_version_; }
-  [[nodiscard]] bool lacks_map() const;  // a node uses a newer map
+  [[nodiscard]] std::uint32_t map_version() const { return map_.version(); }
+  [[nodiscard]] bool lacks_map() const { return fetch_.lacks_map(); }  // a node uses a newer map
   [[nodiscard]] std::size_t locks_held() const;
   [[nodiscard]] std::size_t locks_moving() const;  // being reclaimed from a new owner
   [[nodiscard]] std::size_t sessions() const { return links_.size(); }
   // The lock's owner by the known map; port 0 if there is no map yet.
-  [[nodiscard]] Endpoint owner_of(const LockName& name) const;
+  [[nodiscard]] Endpoint owner_of(const LockName& name) const { return map_.owner_of(name); }
   // All endpoints that serve a slot; see Operation::at.
-  [[nodiscard]] std::vector<Endpoint> owners() const;
+  [[nodiscard]] std::vector<Endpoint> owners() const { return map_.endpoints(); }
   // The session that answers for the client: the first that is open.
   [[nodiscard]] const SessionCore& primary() const;
   [[nodiscard]] SessionCounters counters() const;
 
  private:
-  static constexpr Nanoseconds kMapAgainNs = 15 * kMillisecond;
   static constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
 
   static constexpr Nanoseconds kMovingNs = 5 * kMillisecond;  // delay before a retry
@@ -94,19 +94,15 @@ class ClusterCore {
   Link& reach(const Endpoint& endpoint, const LocalTime& now);
   [[nodiscard]] Link& open_link();
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
-  [[nodiscard]] Endpoint owner_endpoint(std::uint16_t namespace_id,
-                                        std::span<const std::uint8_t> key) const;
   void dispatch(Route routed, const LocalTime& now, Sending sending = Sending::kLater);
   void collect(const LocalTime& now);
   void collect_locks(Link& link, const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
   [[nodiscard]] bool settle(Link& link, Completion& completion, const LocalTime& now);
-  [[nodiscard]] bool has_several_owners(const Operation& operation) const;
   [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
   void give_up(Route routed, const LocalTime& now);
   void finish(Route routed, Completion&& completion);
   void finish_cancelled(Route routed, const LocalTime& now);
-  [[nodiscard]] std::deque<MovingLock>::iterator homeless(std::uint64_t token);
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
@@ -114,19 +110,12 @@ class ClusterCore {
   void open_servers(const LocalTime& now);
   void forget_unopened();
   void note_sent(const Link& link, const LocalTime& now);
-  void keep_map(const LocalTime& now);
-  void ask_map(Link& link, std::uint64_t unreachable, std::uint64_t offset, const LocalTime& now);
-  void take_map(Link& link, const Completion& completion, const LocalTime& now);
-  void take_lone_node(const Link& link, const LocalTime& now);
-  [[nodiscard]] bool parse_map();
-  void learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch);
   void apply_map(const LocalTime& now);
   void keep_a_spare(const LocalTime& now);
   void move_held(const LocalTime& now);
   void move_late_grant(Link& link, const LockName& name, std::uint64_t token,
                        const wire::Reply& reply, const LocalTime& now);
   void rehome(const MovingLock& lock, const LocalTime& now);
-  [[nodiscard]] std::uint64_t silent_owner(const LocalTime& now) const;
   void find_successors(const LocalTime& now);
   void leave_former_owners(const LocalTime& now);
   void tell_successors(const LocalTime& now);
@@ -148,24 +137,9 @@ class ClusterCore {
   bool told_closed_ = false;
   bool moved_ = false;  // locks are being reclaimed; kReclaimed follows
 
-  OwnerAddresses addresses_;
-  std::array<Endpoint, kSlotCount> owners_{};       // port 0: nobody is known
-  std::array<std::uint32_t, kSlotCount> epochs_{};  // 0: not known
-  std::bitset<kSlotCount> reowned_;  // slots with a new epoch whose locks have not moved yet
-  std::uint32_t map_version_ = 0;
-  std::uint32_t map_version_told_ = 0;  // the newest version seen in a redirect
-  // The fetch under way.
-  Link* map_from_ = nullptr;
-  OperationId map_id_ = 0;
-  std::uint32_t map_fetched_version_ = 0;
-  std::vector<std::uint8_t> map_bytes_;
-  Nanoseconds map_due_ns_ = kNever;
-  std::size_t map_turn_ = 0;
-  std::uint32_t map_failures_ = 0;  // fetches in a row without an answer
-  std::uint32_t silent_asked_ = 0;  // consecutive fetches caused by a silent owner
-  Nanoseconds turned_at_ns_ = kLongAgo;
-  std::deque<MovingLock> homeless_;  // locks without a known owner
-  Nanoseconds homeless_at_ns_ = kNever;
+  OwnerMap map_;
+  MapFetch fetch_{links_, map_};
+  HomelessLocks homeless_;
   std::vector<MovingLock> undecided_;  // to be released unless they reach their owners
   std::vector<Endpoint> successors_;   // of a failed owner: to be told when all is reclaimed
   bool has_lost_locks_ = false;

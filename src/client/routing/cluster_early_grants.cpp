@@ -8,10 +8,9 @@ namespace driftlock::client {
 std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
                                                     const LocalTime& now) {
   if (links_.empty() || closing_) return std::nullopt;
-  const Endpoint owner = owner_endpoint(operation.name.namespace_id,
-                                        {operation.name.bytes.data(), operation.name.length});
+  const Endpoint owner = owner_of(operation.name);
   const auto link = std::ranges::find_if(links_, [&](const auto& each) {
-    return map_version_ == 0 ? each->core().is_open() : each->endpoint == owner;
+    return map_.version() == 0 ? each->core().is_open() : each->endpoint == owner;
   });
   if (link == links_.end()) return std::nullopt;
   std::optional<Completion> taken = (*link)->touch().take_advance(operation, now);

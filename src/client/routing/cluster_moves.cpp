@@ -40,16 +40,17 @@ void ClusterCore::move_held(const LocalTime& now) {
     const std::vector<MovingLock> out = link->touch().take_out(
         [&](const wire::AcquireRequest& record, std::uint64_t token) {
           const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
-          if (map_version_ == 0 || owners_[slot].udp_port == 0) return false;  // nobody is known
-          if (token >> 40U > epochs_[slot]) return false;  // granted by a later owner than those
+          if (map_.version() == 0 || map_.owners()[slot].udp_port == 0)
+            return false;                                     // nobody is known
+          if (token >> 40U > map_.epoch(slot)) return false;  // granted by a later owner than those
           // An owner that was another's meanwhile has dropped what it had, but for newer grants.
-          return owners_[slot] != link->endpoint ||
-                 (reowned_[slot] && token >> 40U != epochs_[slot]);
+          return map_.owners()[slot] != link->endpoint ||
+                 (map_.has_changed(slot) && token >> 40U != map_.epoch(slot));
         },
         now);
     moving.insert(moving.end(), out.begin(), out.end());
   }
-  reowned_.reset();
+  map_.forget_changes();
   for (const MovingLock& lock : moving) rehome(lock, now);
 }
 
@@ -58,12 +59,11 @@ void ClusterCore::move_held(const LocalTime& now) {
 // reclaimed.
 void ClusterCore::move_late_grant(Link& link, const LockName& name, std::uint64_t token,
                                   const wire::Reply& reply, const LocalTime& now) {
-  if (map_version_ == 0) return;
+  if (map_.version() == 0) return;
   const std::uint32_t slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
-  if (token >> 40U > epochs_[slot]) return;  // granted by a later owner than is known
-  const bool elsewhere = owners_[slot].udp_port != 0 && owners_[slot] != link.endpoint;
-  const bool reowned = token >> 40U < epochs_[slot] &&
-                       reply.map_version < std::max(map_version_, map_version_told_) &&
+  if (token >> 40U > map_.epoch(slot)) return;  // granted by a later owner than is known
+  const bool elsewhere = map_.owners()[slot].udp_port != 0 && map_.owners()[slot] != link.endpoint;
+  const bool reowned = token >> 40U < map_.epoch(slot) && map_.is_newer_than(reply.map_version) &&
                        link.core().holds_once(token);
   if (!elsewhere && !reowned) return;
   const Nanoseconds end_ns = link.core().node_clock().local_when_latest_reaches(reply.lease_end_ns);
@@ -85,13 +85,11 @@ void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
     return;
   }
   // Without a map: one node alone, which could not take it up yet.
-  const Endpoint owner = map_version_ == 0
-                             ? open_link().endpoint
-                             : owner_endpoint(lock.record.namespace_id, lock.record.key_bytes());
+  const Endpoint owner =
+      map_.version() == 0 ? open_link().endpoint : owner_of(name_in(lock.record));
   if (owner.udp_port == 0) {
-    homeless_.push_back(lock);
-    homeless_at_ns_ = std::min(homeless_at_ns_, now.local_ns + kMapAgainNs);
-    map_due_ns_ = std::min(map_due_ns_, now.local_ns + kMapAgainNs);
+    homeless_.add(lock, now.local_ns + kMapAgainNs);
+    fetch_.want_by(now.local_ns + kMapAgainNs);
     return;
   }
   Link& link = reach(owner, now);
@@ -100,19 +98,12 @@ void ClusterCore::rehome(const MovingLock& lock, const LocalTime& now) {
   link.touch().adopt(lock, now);
 }
 
-std::deque<MovingLock>::iterator ClusterCore::homeless(std::uint64_t token) {
-  return std::find_if(homeless_.begin(), homeless_.end(), [token](const MovingLock& lock) {
-    const std::vector<std::uint64_t>& former = lock.former_tokens;
-    return lock.token == token || std::find(former.begin(), former.end(), token) != former.end();
-  });
-}
-
 // Where no owner is known nobody can be told: its lease's end is then the lock's.
 void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
-  const Endpoint owner = owner_endpoint(lock.record.namespace_id, lock.record.key_bytes());
+  const Endpoint owner = owner_of(name_in(lock.record));
   if (closing_ || owner.udp_port == 0) return;
   // Taken once more, unheard, while it was held: the new owner counts it once.
-  const bool held = homeless(lock.token) != homeless_.end() ||
+  const bool held = homeless_.contains(lock.token) ||
                     std::any_of(links_.begin(), links_.end(), [&lock](const auto& link) {
                       return link->core().holds(lock.token);
                     });
@@ -127,12 +118,8 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
 // on to that owner all the same, since the one before may have named its holder. True where it is
 // done.
 bool ClusterCore::release_homeless(Route routed) {
-  if (homeless_.empty()) return false;
-  const auto found = homeless(routed->operation.token);
-  if (found == homeless_.end()) return false;
-  if (--found->depth == 0) {
-    found->view->lose();
-    homeless_.erase(found);
+  if (homeless_.empty() || !homeless_.contains(routed->operation.token)) return false;
+  if (homeless_.release(routed->operation.token)) {
     ++routed->tries;
     return false;
   }

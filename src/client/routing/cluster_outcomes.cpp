@@ -19,9 +19,8 @@ void ClusterCore::collect_locks(Link& link, const LocalTime& now) {
       back.view->lose();
       continue;
     }
-    homeless_.push_back(std::move(back));
-    homeless_at_ns_ = std::min(homeless_at_ns_, now.local_ns + kMovingNs);
-    map_due_ns_ = std::min(map_due_ns_, now.local_ns);
+    homeless_.add(std::move(back), now.local_ns + kMovingNs);
+    fetch_.want_by(now.local_ns);
   }
   MovingLock released;
   while (link.drain().next_forsaken(released)) forsake(released, now);

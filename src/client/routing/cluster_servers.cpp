@@ -9,6 +9,7 @@ namespace {
 constexpr Nanoseconds kNextServerNs = 300 * kMillisecond;
 // Beyond some round trips, and after the transport has tried a new socket.
 constexpr Nanoseconds kSearchAfterNs = 400 * kMillisecond;
+constexpr std::size_t kSpareSessions = 2;  // so that a node can be asked if an owner is dead
 
 }  // namespace
 
@@ -34,12 +35,12 @@ Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   Link& link = link_to(endpoint, now);
   // A session opened now would never be closed.
   if (closing_ || !link.core().is_closed()) return link;
-  const auto slot = std::ranges::find(owners_, endpoint) - owners_.begin();
+  const auto slot = std::ranges::find(map_.owners(), endpoint) - map_.owners().begin();
   // The pass of the latest link is likely the youngest.
   for (auto other = links_.rbegin(); slot < kSlotCount && other != links_.rend(); ++other) {
     if (std::optional<Pass> pass = (*other)->core().pass(now)) {
       pass->slot = static_cast<std::uint16_t>(slot);
-      pass->epoch = epochs_[pass->slot];
+      pass->epoch = map_.epoch(pass->slot);
       link.touch().open(*pass, now);
       return link;
     }
@@ -48,12 +49,25 @@ Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   return link;
 }
 
+void ClusterCore::keep_a_spare(const LocalTime& now) {
+  for (std::size_t i = 0; i < map_.owners().size() && links_.size() < kSpareSessions; ++i) {
+    if (map_.owners()[i].udp_port != 0) reach(map_.owners()[i], now);
+  }
+  // Two ports of one host may be two lcores of one node.
+  const auto is_apart = [host = links_.front()->endpoint](const Endpoint& other) {
+    return other.udp_port != 0 && (other.ipv4 != host.ipv4 || other.ipv6 != host.ipv6);
+  };
+  if (std::ranges::any_of(links_, is_apart, &Link::endpoint)) return;
+  const auto* const spare = std::ranges::find_if(map_.owners(), is_apart);
+  if (spare != map_.owners().end()) reach(*spare, now);
+}
+
 // The first address that opens a session wins. Another may lead to the same node, where a second
 // session would know nothing of what the first holds.
 void ClusterCore::forget_unopened() {
-  if (map_version_ != 0 || links_.size() < 2 || !is_open()) return;
+  if (map_.version() != 0 || links_.size() < 2 || !is_open()) return;
   std::erase_if(links_, [this](const auto& link) {
-    return link->core().session_id() == 0 && link->ours.empty() && link.get() != map_from_;
+    return link->core().session_id() == 0 && link->ours.empty() && !fetch_.asks(*link);
   });
 }
 
@@ -66,7 +80,7 @@ void ClusterCore::search(const std::vector<Endpoint>& servers, const LocalTime& 
   search_at_ns_ = kNever;
   if (servers.empty() || next_server_at_ns_ != kNever) return;
   // With one node the session itself goes on at the next address.
-  if (map_version_ == 0 && links_.size() == 1) {
+  if (map_.version() == 0 && links_.size() == 1) {
     Link& only = *links_.front();
     auto next = std::ranges::find(servers, only.endpoint);
     if (next == servers.end() || ++next == servers.end()) next = servers.begin();

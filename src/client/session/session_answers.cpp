@@ -124,15 +124,10 @@ void SessionCore::receive(std::span<const std::uint8_t> datagram, const LocalTim
 
 void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const wire::Header& header,
                                  const LocalTime& now) {
-  const bool expected =
-      (phase_ == Phase::kOpen || phase_ == Phase::kClosing) && header.session_id == session_id_;
+  const bool expected = (phase_ == Phase::kOpen || phase_ == Phase::kClosing) &&
+                        header.session_id == channel_.session_id();
   std::array<std::uint8_t, wire::kDatagramBytesMax> plain;
-  if (encrypted_) {
-    std::ranges::copy(datagram, plain.begin());
-    datagram = {plain.data(), datagram.size()};
-  }
-  const bool genuine = encrypted_ ? unseal_datagram(session_key_, {plain.data(), datagram.size()})
-                                  : verify_datagram(session_key_, datagram);
+  const bool genuine = channel_.verify(datagram, plain);
   if (!expected || !genuine) {
     ++counters_.rejected;
     return;
@@ -143,7 +138,7 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   heard_local_ns_ = now.local_ns;
   if (phase_ == Phase::kOpen) opening_.active = false;  // the session lives after all
   last_header_ = header;
-  if (!encrypted_) epoch_ = header.epoch;
+  if (!channel_.is_encrypted()) epoch_ = header.epoch;
   last_header_.epoch = epoch_;
   if (header.kind == wire::Kind::kPush && lease_.is_ahead(header, now))
     return flights_.ask_again(now.local_ns);
@@ -219,7 +214,10 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
     early_.forget(reply.token);
     return held_.hear_revoked(reply.token);
   }
-  if (reply.op == wire::Op::kAskRenewal) return renew_at_once(now);
+  if (reply.op == wire::Op::kAskRenewal && phase_ == Phase::kOpen) {
+    ++counters_.renewals_asked;
+    return renewals_.hurry(options_.retry_min_ns, now);
+  }
   if (reply.op == wire::Op::kPlace) return outbox_.call(reply.token);
   const bool granted = reply.op == wire::Op::kAdvance;
   if ((!granted && reply.op != wire::Op::kRecall) || records < 2) return;
@@ -320,14 +318,10 @@ void SessionCore::take_renewal(const wire::Reply& reply, const LocalTime& now) {
   const std::uint64_t token = reply.token;
   const bool has_same_map = lease_.knows(reply.map_version) && lease_.is_current(reply.map_version);
   audit_.compare(reply, has_same_map && reclaiming_ == 0 && token == 0, now);
-  // A revoked hold, whose push may have been lost. The next renewal acknowledges it and fetches the
-  // next loss.
-  if (token == 0 || token == heard_loss_) return;
-  heard_loss_ = token;
+  if (!renewals_.hear_loss(token)) return;
   early_.forget(token);
   DRIFTLOCK_MARK("loss-told-before-its-grant", !holds(token));
   held_.hear_revoked(held_.newest(token));
-  renew_at_ns_ = now.local_ns;
 }
 
 void SessionCore::settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
@@ -382,12 +376,8 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   const Flight& done = flight;
   const wire::Op op = done.record.op;
   const bool answered = verdict == Verdict::kAnswered;
-  if (op == wire::Op::kRenew && answered) {
-    renewing_ = false;
-    const int part = reply.status == wire::Status::kOk ? 3 : 10;
-    renew_at_ns_ = done.first_sent_ns +
-                   nonces_.jittered(lease_.renewal_gap(done.first_sent_ns, part), kRenewalSpread);
-  }
+  if (op == wire::Op::kRenew && answered)
+    renewals_.answered(reply.status == wire::Status::kOk, done.first_sent_ns);
   if (answered && done.place != 0 && reply.status != wire::Status::kOk) outbox_.leave(done.place);
   if (answered && op == wire::Op::kHeld && done.asker == Asker::kLibrary)
     audit_.take_page(reply, done.page, now);

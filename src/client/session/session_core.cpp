@@ -30,19 +30,17 @@ void SessionCore::resume(const SavedSession& saved, const LocalTime& now) {
   DRIFTLOCK_ASSERT(phase_ == Phase::kIdle && !saved.sequences.empty());
   phase_ = Phase::kOpen;
   unproven_ = true;
-  session_id_ = saved.session_id;
-  session_key_ = saved.key;
-  encrypted_ = saved.encrypted;
+  channel_ = {saved.session_id, saved.key, saved.encrypted};
   epoch_ = saved.epoch;
   lease_.begin(saved.lease_end_ns);
   lease_.set_term(saved.term_ns);
   flights_.resume(saved.sequences);
-  renew_at_ns_ = now.local_ns;
+  renewals_.hurry(0, now);
 }
 
 SavedSession SessionCore::save() const {
-  return {session_id_,     session_key_,         epoch_, lease_.term_ns(),
-          lease_.end_ns(), flights_.sequences(), {},     encrypted_};
+  return {channel_.session_id(), channel_.key(),       epoch_, lease_.term_ns(),
+          lease_.end_ns(),       flights_.sequences(), {},     channel_.is_encrypted()};
 }
 
 void SessionCore::close(const LocalTime& now) {
@@ -64,11 +62,10 @@ void SessionCore::close(const LocalTime& now) {
     outcomes_.add(pending.id, pending.operation.op, Verdict::kSessionLost, 0);
   }
   outbox_.clear();
-  // A renewal that was dropped with the rest must not keep slot 0 from the close.
-  const Flight* first = flights_.in_slot(0);
-  DRIFTLOCK_MARK("close-behind-a-dropped-renewal", renewing_ && first == nullptr);
-  renewing_ = first != nullptr && first->record.op == wire::Op::kRenew;
-  flights_.for_each([&](Flight& flight) {  // nor a grant that waits for a cancel dropped as well
+  DRIFTLOCK_MARK("close-behind-a-dropped-renewal",
+                 renewals_.is_under_way() && flights_.in_slot(0) == nullptr);
+  renewals_.forget_queued();
+  flights_.for_each([&](Flight& flight) {  // a grant may wait for a cancel that was dropped
     if (flight.answer) finish(flight, Verdict::kSessionLost, {}, now);
   });
   outbox_.close(kClosePatienceNs, now);
@@ -149,8 +146,9 @@ void SessionCore::observe(const LocalTime& now) {
     }
   }
   give_up(now);
-  plan_renewal(now);
-  if (phase_ == Phase::kOpen) early_.plan_keeps(now);
+  if (phase_ != Phase::kOpen) return;
+  renewals_.turn(now);
+  early_.plan_keeps(now);
 }
 
 void SessionCore::announce(HolderState state) {
@@ -166,10 +164,11 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
   std::size_t bytes = 0;
   if (opening_.active && now.local_ns >= opening_.next_send_ns) bytes = write_open(now, out);
   if (bytes == 0 && (phase_ == Phase::kOpen || phase_ == Phase::kClosing)) {
-    outbox_.offer_room([this](Need need) { return flights_.has_room(need, renewing_); },
-                       [&](const PendingOperation& each) {
-                         return assign(each, each.operation, each.ready, now);
-                       });
+    outbox_.offer_room(
+        [this](Need need) { return flights_.has_room(need, renewals_.is_under_way()); },
+        [&](const PendingOperation& each) {
+          return assign(each, each.operation, each.ready, now);
+        });
     bytes = write_due(now, out);
   }
   if (bytes != 0) {
@@ -189,7 +188,7 @@ Nanoseconds SessionCore::wake_at() const {
   at = std::min(at, outbox_.due_ns());
   if (phase_ != Phase::kOpen) return at;
   at = std::min(at, early_.wake_at());
-  if (!renewing_) at = std::min(at, renew_at_ns_);
+  at = std::min(at, renewals_.wake_at());
   if (unproven_) return at;
   at = std::min(at, lease_.view()->safe_until_ns());
   return announced_ == HolderState::kSafe ? std::min(at, lease_.view()->jeopardy_from_ns()) : at;

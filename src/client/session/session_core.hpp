@@ -7,9 +7,9 @@
 // said to be held only while the node's `latest` (NodeClock), or the synchronized local clock's, is
 // before the end of the lease; what was said to be lost is never said to be held again.
 //
-// Its parts: SessionLease (the lease's end), HeldLocks (holds), EarlyLocks (early grants),
-// LockMoves (locks that change owner), HoldAudit (the same holds as the node), Outbox and Flights
-// (requests), Outcomes (answers and events).
+// Its parts: Handshake and Channel (keys), SessionLease and Renewals (the lease), HeldLocks
+// (holds), EarlyLocks (early grants), LockMoves (locks that change owner), HoldAudit (the same
+// holds as the node), Outbox and Flights (requests), Outcomes (answers and events).
 #pragma once
 
 #include <algorithm>
@@ -25,6 +25,7 @@
 #include "src/client/operation.hpp"
 #include "src/client/session/early_locks.hpp"
 #include "src/client/session/flights.hpp"
+#include "src/client/session/handshake.hpp"
 #include "src/client/session/held_locks.hpp"
 #include "src/client/session/hold_audit.hpp"
 #include "src/client/session/introductions.hpp"
@@ -33,6 +34,7 @@
 #include "src/client/session/opening_pace.hpp"
 #include "src/client/session/outbox.hpp"
 #include "src/client/session/outcomes.hpp"
+#include "src/client/session/renewals.hpp"
 #include "src/client/session/sent_datagrams.hpp"
 #include "src/client/session/session_lease.hpp"
 #include "src/wire/mac.hpp"
@@ -42,52 +44,6 @@ namespace driftlock::client {
 
 // A node counts as silent if a request is unanswered and nothing arrives for this long.
 inline constexpr Nanoseconds kSilenceNs = 40 * kMillisecond;
-
-struct SessionOptions {
-  std::uint64_t client_id = 0;
-  SecretKey client_key;
-  std::uint64_t life = 0;     // nonce prefix of all sessions of one client; 0: one per session
-  std::uint8_t slots = 16;    // 2 to 64: operations under way at once, one kept for renewals
-  Nanoseconds term_ns = 0;    // lease term wanted; 0 = the node's default
-  bool fixed_term = false;    // the node must not adapt the term; requests to renew go unanswered
-  double drift_bound = 1e-3;  // local clock's worst rate error, against the node's clock
-  std::uint32_t lock_delay_ms = 0;  // extra time for which locks stay taken after an expiry
-  std::string description;          // for people who ask who has a lock; see describe_client()
-  bool reopen = true;               // open a new session when one was lost
-  bool take_advances = false;       // locks may be granted before they are asked for
-  Nanoseconds retry_first_ns = 100 * kMillisecond;  // before a round trip has been measured
-  Nanoseconds retry_min_ns = 10 * kMillisecond;
-  Nanoseconds retry_max_ns = 500 * kMillisecond;
-  Nanoseconds queued_repeat_ns = 250 * kMillisecond;  // in case the pushed grant was lost
-  Nanoseconds pause_ns = 250 * kMillisecond;  // waking later than this is reported as a pause
-  bool encrypt = false;                       // refuse unencrypted sessions
-  // Called before each open. It may change client_key and encrypt, so that a running program
-  // follows its key file.
-  std::function<void(SessionOptions&)> refresh_key;
-};
-
-// The state that another process needs to resume a session, for a lock that outlives its program.
-// Secret.
-struct SavedSession {
-  std::uint64_t session_id = 0;
-  SecretKey key;
-  std::uint32_t epoch = 0;
-  Nanoseconds term_ns = 0;
-  Nanoseconds lease_end_ns = 0;
-  std::vector<std::uint32_t> sequences;  // last used, per slot
-  Endpoint owner;                        // the session's node; port 0: the first server
-  bool encrypted = false;
-};
-
-// A credential that opens a session at another node of the cluster without a handshake.
-struct Pass {
-  wire::PassProof proof{};
-  Nanoseconds time_ns = 0;     // node time
-  std::uint32_t features = 0;  // of the node that gave it
-  Nanoseconds until_ns = 0;    // local time at which a session that is still unanswered ends
-  std::uint16_t slot = 0;      // a slot that the other node owns under this epoch
-  std::uint32_t epoch = 0;
-};
 
 struct SessionCounters {
   std::uint64_t sent = 0;
@@ -216,7 +172,7 @@ class SessionCore {
   [[nodiscard]] std::size_t locks_held() const { return held_.size(); }
   [[nodiscard]] bool is_closed() const { return phase_ == Phase::kIdle; }
   [[nodiscard]] bool idle() const;  // no request is unanswered
-  [[nodiscard]] std::uint64_t session_id() const { return session_id_; }
+  [[nodiscard]] std::uint64_t session_id() const { return channel_.session_id(); }
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
   [[nodiscard]] Nanoseconds term_ns() const { return lease_.term_ns(); }
   [[nodiscard]] Nanoseconds lease_end_ns() const { return lease_.end_ns(); }
@@ -233,14 +189,11 @@ class SessionCore {
 
   enum class Phase : std::uint8_t { kIdle, kOpening, kOpen, kClosing };
   static constexpr Nanoseconds kElsewhereNs = 20 * kMillisecond;  // before a release is tried again
-  static constexpr double kRenewalSpread = 0.1;
   static constexpr Nanoseconds kClosePatienceNs = 2 * kSecond;
   static constexpr Nanoseconds kCancelPatienceNs = kSecond;
   struct Opening {
     bool active = false;
-    wire::Bytes16 client_nonce{};
-    wire::Bytes16 cookie{};
-    std::optional<KeyShare> share;  // if the session is to be encrypted
+    Handshake handshake;
     std::optional<Pass> pass;
     Nanoseconds next_send_ns = 0;
     std::uint32_t tries = 0;
@@ -268,8 +221,6 @@ class SessionCore {
   void drop_pass(const LocalTime& now);
 
   // session_sending.cpp: what is sent when.
-  void plan_renewal(const LocalTime& now);
-  void renew_at_once(const LocalTime& now);
   [[nodiscard]] bool assign(const Submission& asked, const Operation& operation,
                             const std::optional<wire::Request>& ready, const LocalTime& now);
   [[nodiscard]] bool must_wait(const Submission& asked, const Flight& flight,
@@ -318,6 +269,7 @@ class SessionCore {
   Flights flights_;
   SentDatagrams sent_;
   SessionLease lease_;
+  Renewals renewals_{lease_, flights_, outbox_, nonces_};
   HeldLocks held_;
   EarlyLocks early_;
   LockMoves moves_;
@@ -328,16 +280,10 @@ class SessionCore {
   Phase phase_ = Phase::kIdle;
   Opening opening_;
   std::optional<wire::Status> open_refusal_;
-  std::uint64_t session_id_ = 0;
-  SecretKey session_key_;
-  bool encrypted_ = false;
-  std::uint64_t sealed_ = 0;  // number of the last encrypted datagram
+  Channel channel_;
   std::uint32_t epoch_ = 0;
   std::uint32_t features_ = 0;  // of the node
   wire::PassProof pass_proof_{};
-  std::uint64_t heard_loss_ = 0;  // the last hold that a renewal reported as revoked
-  Nanoseconds renew_at_ns_ = kNever;
-  bool renewing_ = false;
   bool has_late_waits_ = false;  // waits in the outbox timed out while the node was silent
   std::size_t reclaiming_ = 0;   // the number of unanswered reclaims
   std::uint32_t hints_ = 0;      // "no such session", since the last authentic answer

@@ -10,16 +10,6 @@ namespace {
 
 constexpr std::uint32_t kHintsForReopen = 2;
 
-// Nothing where it was to be encrypted and the node cannot do that.
-std::optional<SecretKey> key_of_session(const SecretKey& client_key, const wire::Bytes16& nonce,
-                                        const std::optional<KeyShare>& share,
-                                        const wire::OpenReply& reply) {
-  const SecretKey key = derive_session_key(client_key, nonce, reply.node_nonce, reply.session_id);
-  if (!share) return key;
-  if ((reply.features & wire::kEncrypts) == 0) return std::nullopt;
-  return share->agree(key, public_key_of(reply));
-}
-
 }  // namespace
 
 void SessionCore::start_opening(const LocalTime& now) {
@@ -31,14 +21,9 @@ void SessionCore::start_opening(const LocalTime& now) {
   if (phase_ == Phase::kIdle) phase_ = Phase::kOpening;
 }
 
-// A late answer to an open of another attempt is not this one's: its session has a key that we
-// could no longer derive.
 void SessionCore::begin_attempt(const LocalTime& now) {
   drop_pass(now);
-  opening_.client_nonce = nonces_.next_bytes();
-  if (options_.life != 0) wire::store(opening_.client_nonce.data(), options_.life);
-  opening_.cookie = {};
-  if (options_.encrypt) opening_.share.emplace(nonces_.next_key());
+  opening_.handshake = Handshake(options_, nonces_);
   sent_.forget_opens();
 }
 
@@ -48,16 +33,7 @@ std::size_t SessionCore::write_open(const LocalTime& now, std::span<std::uint8_t
   const bool is_stale = opening_.pass && now.local_ns >= opening_.pass->until_ns;
   if (is_stale || before != std::pair(options_.client_key, options_.encrypt)) begin_attempt(now);
   const std::uint64_t nonce = nonces_.next();
-  wire::OpenRequest request;
-  request.slots = options_.slots;
-  if (options_.fixed_term) request.flags |= wire::kFixedTerm;
-  request.client_nonce = opening_.client_nonce;
-  request.cookie = opening_.cookie;
-  request.term_ns = options_.term_ns;
-  request.lock_delay_ms = options_.lock_delay_ms;
-  request.flags |= wire::kHearsLosses;
-  if (options_.take_advances) request.flags |= wire::kTakesAdvances;
-  if (opening_.share) set_public_key(request, opening_.share->public_key());
+  wire::OpenRequest request = opening_.handshake.request(options_);
   const std::size_t records = opening_.pass ? show_pass(request, out, now) : 1;
   const std::size_t bytes = wire::datagram_bytes(records);
   write_header(out, options_.client_id, nonce, records, epoch_, now);
@@ -85,7 +61,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   const Moment moment = sent->moment;
   const auto reply = wire::load<wire::OpenReply>(wire::record(datagram.data(), 0));
   if (reply.status == wire::Status::kCookie) {
-    opening_.cookie = reply.cookie;
+    opening_.handshake.take_cookie(reply.cookie);
     opening_.next_send_ns = now.local_ns;
     return;
   }
@@ -95,9 +71,8 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   if (reply.slots < 2 || reply.slots > wire::kSlotsMax || reply.term_ns <= 0) {
     return refuse_open(wire::Status::kBadRequest, now);
   }
-  const std::optional<SecretKey> key =
-      key_of_session(options_.client_key, opening_.client_nonce, opening_.share, reply);
-  if (!key) return refuse_open(wire::Status::kBadVersion, now);
+  const std::optional<Channel> channel = opening_.handshake.finish(options_.client_key, reply);
+  if (!channel) return refuse_open(wire::Status::kBadVersion, now);
   // The node answers, and not to the old session. If it has restarted, tickets prove what it does
   // not remember.
   // Only a later incarnation of the node takes tickets, and only while the lease of before has not
@@ -112,8 +87,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   phase_ = Phase::kOpening;
   epoch_ = header.epoch;
   learn_clock(header, moment, now);
-  session_key_ = *key;
-  encrypted_ = opening_.share.has_value();
+  channel_ = *channel;
   if ((reply.features & wire::kGivesPasses) == 0) drop_pass(now);
   const bool has_acquire = opening_.pass && header.op_count > 1;
   begin_session(reply, reclaims, now);
@@ -135,21 +109,18 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   opening_.active = false;
   pace_.opened(now.local_ns);
   open_refusal_.reset();
-  session_id_ = reply.session_id;
-  opening_.share.reset();
+  opening_.handshake = {};
   if (std::exchange(opening_.pass, std::nullopt) && !flights_.empty()) {
     flights_.limit_slots(std::min(reply.slots, options_.slots));
   } else {
     flights_.begin(std::min(reply.slots, options_.slots));
   }
   pass_proof_ = reply.pass;
-  renewing_ = false;
   hints_ = 0;
   unproven_ = false;
   features_ = reply.features;
   flights_.set_parking((features_ & wire::kParksWaits) != 0);
   audit_.begin_session((features_ & wire::kTellsHolds) != 0);
-  heard_loss_ = 0;
   lease_.begin();
   early_.begin_session();
   phase_ = Phase::kOpen;
@@ -160,8 +131,7 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   }
   lease_.learn(reply.lease_end_ns, reply.term_ns);
   extend_lease(now);
-  renew_at_ns_ =
-      now.local_ns + nonces_.jittered(lease_.renewal_gap(now.local_ns, 3), kRenewalSpread);
+  renewals_.begin_session(now);
   introductions_.begin_session(now);
   if (reclaiming_ > 0) return;
   announced_ = lease_.view()->state(now.local_ns);
@@ -242,7 +212,7 @@ void SessionCore::end_session(const LocalTime& now) {
 void SessionCore::fail_everything(const LocalTime& now) {
   moves_.return_adoptions(now);
   flights_.for_each([&](Flight& flight) { finish(flight, Verdict::kSessionLost, {}, now); });
-  renewing_ = false;
+  renewals_.forget_queued();
   for (const PendingOperation& each : outbox_.pending()) {
     if (each.asker != Asker::kProgram) continue;
     outcomes_.add(each.id, each.operation.op, Verdict::kSessionLost,

@@ -19,29 +19,6 @@ Nanoseconds SessionCore::retry_ns(std::uint32_t tries) {
   return nonces_.jittered(base, kSpread);
 }
 
-void SessionCore::plan_renewal(const LocalTime& now) {
-  if (phase_ != Phase::kOpen || renewing_ || now.local_ns < renew_at_ns_) return;
-  renewing_ = true;
-  outbox_.add_own(wire::Op::kRenew, now);
-}
-
-// The node has asked for a renewal. One in flight is repeated, since it may be lost, but at most
-// once per round trip.
-void SessionCore::renew_at_once(const LocalTime& now) {
-  if (phase_ != Phase::kOpen) return;
-  ++counters_.renewals_asked;
-  if (!renewing_) {
-    renew_at_ns_ = now.local_ns;
-    return plan_renewal(now);
-  }
-  Flight* flight = flights_.in_slot(0);
-  if (flight == nullptr || flight->record.op != wire::Op::kRenew) return;
-  const bool sent_lately =
-      now.local_ns <
-      saturating_add(flight->last_sent_ns, options_.retry_min_ns);  // if it was ever sent
-  if (!sent_lately) flights_.send_at(*flight, now.local_ns);
-}
-
 // Whether the program's own hold blocks the acquire. A node without separate holds would count it
 // as re-entry.
 bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
@@ -132,7 +109,7 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
                          const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;
   const bool plain = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kRelease;
-  const std::size_t slot = flights_.free_slot(operation, renewing_);
+  const std::size_t slot = flights_.free_slot(operation, renewals_.is_under_way());
   if (plain && slot == Flights::kNoSlot) return false;
   Flight& flight = flights_.draft(slot);
   flight.id = asked.id;
@@ -199,7 +176,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
             lease_.node_clock().at(now.local_ns).middle() - flight.waited_ns;
       }
     } else if (flight.record.op == wire::Op::kRenew) {
-      wire::as<wire::RenewRequest>(flight.record).heard_loss = heard_loss_;
+      wire::as<wire::RenewRequest>(flight.record).heard_loss = renewals_.heard_loss();
       wire::as<wire::RenewRequest>(flight.record).repairs = audit_.take_repairs();
     } else if (flight.record.op == wire::Op::kConvert) {
       held_.note_lowered(flight.record, true);
@@ -245,13 +222,8 @@ std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t>
   if (count == 0) return 0;
   const std::size_t bytes = wire::datagram_bytes(count);
   const std::uint64_t nonce = nonces_.next();
-  write_header(out, session_id_, nonce, count, epoch_, now);
-  if (encrypted_) {
-    if (sealed_ == 0) sealed_ = nonces_.next();  // another process may have used this session
-    seal_datagram(session_key_, ++sealed_, out.first(bytes));
-  } else {
-    sign_datagram(session_key_, out.first(bytes));
-  }
+  write_header(out, channel_.session_id(), nonce, count, epoch_, now);
+  channel_.protect(out.first(bytes), nonces_);
   sent_.add(nonce, now).records = ids;
   return bytes;
 }

@@ -1,0 +1,70 @@
+// Renewals: when a session renews its lease. At most one renewal is queued or in flight.
+#pragma once
+
+#include <utility>
+
+#include "src/client/session/nonce_source.hpp"
+#include "src/client/session/outbox.hpp"
+#include "src/client/session/session_lease.hpp"
+
+namespace driftlock::client {
+
+class Renewals {
+ public:
+  Renewals(const SessionLease& lease, Flights& flights, Outbox& outbox, NonceSource& nonces)
+      : lease_(lease), flights_(flights), outbox_(outbox), nonces_(nonces) {}
+
+  void begin_session(const LocalTime& now) {
+    heard_loss_ = 0;
+    answered(true, now.local_ns);
+  }
+  [[nodiscard]] bool is_under_way() const { return is_under_way_; }
+  [[nodiscard]] Nanoseconds wake_at() const { return is_under_way_ ? kNever : due_ns_; }
+  void turn(const LocalTime& now) {
+    if (now.local_ns < wake_at()) return;
+    is_under_way_ = true;
+    outbox_.add_own(wire::Op::kRenew, now);
+  }
+  // Renews at the next turn. A renewal in flight may be lost, so it is repeated if it is older than
+  // `pause_ns`.
+  void hurry(Nanoseconds pause_ns, const LocalTime& now) {
+    due_ns_ = now.local_ns;
+    Flight* flight = in_flight();
+    if (flight != nullptr && now.local_ns >= saturating_add(flight->last_sent_ns, pause_ns))
+      flights_.send_at(*flight, now.local_ns);
+  }
+  void answered(bool is_renewed, Nanoseconds sent_ns) {
+    constexpr double kSpread = 0.1;
+    is_under_way_ = false;
+    due_ns_ = sent_ns;
+    if (!std::exchange(has_new_loss_, false))
+      due_ns_ += nonces_.jittered(lease_.renewal_gap(sent_ns, is_renewed ? 3 : 10), kSpread);
+  }
+  // Call after the outbox was cleared, or a dropped renewal would keep request slot 0 reserved.
+  void forget_queued() { is_under_way_ = in_flight() != nullptr; }
+
+  // An answer reports one revoked hold, whose push may have been lost. The next renewal follows at
+  // once, to acknowledge it and fetch the next. False if `token` is no news.
+  [[nodiscard]] bool hear_loss(std::uint64_t token) {
+    has_new_loss_ = token != 0 && std::exchange(heard_loss_, token) != token;
+    return has_new_loss_;
+  }
+  [[nodiscard]] std::uint64_t heard_loss() const { return heard_loss_; }
+
+ private:
+  [[nodiscard]] Flight* in_flight() {
+    Flight* first = flights_.in_slot(0);
+    return first != nullptr && first->record.op == wire::Op::kRenew ? first : nullptr;
+  }
+
+  const SessionLease& lease_;
+  Flights& flights_;
+  Outbox& outbox_;
+  NonceSource& nonces_;
+  Nanoseconds due_ns_ = kNever;
+  std::uint64_t heard_loss_ = 0;
+  bool has_new_loss_ = false;
+  bool is_under_way_ = false;
+};
+
+}  // namespace driftlock::client
