@@ -103,11 +103,13 @@ Outcome outcome_of(driftlock_client& owner, const client::Operation& operation, 
   Outcome outcome;
   if (!answer.ok()) {
     outcome.outcome = fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
+    outcome.error = last_error;
     return outcome;
   }
   const Client::Completion& completion = answer.value();
   outcome.operation = completion.id;
-  outcome.outcome = static_cast<int>(completion.reply.status);
+  outcome.reply = completion.reply;
+  outcome.outcome = outcome_in(completion.reply);
   if (completion.reply.status == wire::Status::kOk) {
     outcome.lock = new driftlock_lock;
     outcome.lock->owner = &owner;
@@ -191,6 +193,12 @@ extern "C" {
 
 const char* driftlock_last_error(void) {
   return last_error.c_str();
+}
+
+const char* driftlock_last_refusal(void) {
+  thread_local std::string text;
+  text = last_refusal.status == wire::Status::kOk ? "" : client::explain_refusal(last_refusal);
+  return text.c_str();
 }
 
 const char* driftlock_outcome_name(int outcome) {
@@ -383,7 +391,7 @@ int driftlock_next(driftlock_client* owner, uint64_t* operation, driftlock_lock*
   }
   *operation = outcome.operation;
   *lock = outcome.lock;
-  return outcome.outcome;
+  return outcome.outcome < 0 ? fail(outcome.outcome, outcome.error) : outcome_in(outcome.reply);
 }
 
 int driftlock_still_held(const driftlock_lock* lock) {

@@ -34,7 +34,7 @@ int acquire_group(driftlock_client& owner, std::span<const driftlock_group_membe
   }
   Result<client::Completion> answer = owner.client->call(operation);
   if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
-  if (answer->reply.status != wire::Status::kOk) return static_cast<int>(answer->reply.status);
+  if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
   for (std::size_t i = 0; i < members.size(); ++i) {
     operation.name = operation.group[i].name;
     answer->reply.token = answer->group[i].token;
@@ -58,7 +58,7 @@ int convert(driftlock_client& owner, Lock& lock, wire::Mode mode, std::int64_t w
     lock = Lock();  // give the lock up: its mode is unknown
     return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
   }
-  if (answer->reply.status != wire::Status::kOk) return static_cast<int>(answer->reply.status);
+  if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
   if (answer->lock == nullptr) return DRIFTLOCK_NOT_HELD;
   lock.leave_held();
   lock = owner.client->adopt(operation, *answer);

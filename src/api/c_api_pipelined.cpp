@@ -9,7 +9,7 @@ namespace driftlock::c_api {
 namespace {
 
 int outcome_of(const client::Completion& answer) {
-  if (answer.verdict == client::Verdict::kAnswered) return static_cast<int>(answer.reply.status);
+  if (answer.verdict == client::Verdict::kAnswered) return outcome_in(answer.reply);
   return fail(DRIFTLOCK_NO_ANSWER, answer.verdict == client::Verdict::kSessionLost
                                        ? "the session was lost before the node had answered"
                                        : "no answer; whether the node has acted is not known");

@@ -10,6 +10,7 @@
 
 #include "src/api/driftlock.h"
 #include "src/client/blocking/client.hpp"
+#include "src/client/refusal.hpp"
 
 struct driftlock_lock {
   driftlock_client* owner = nullptr;
@@ -42,6 +43,9 @@ struct driftlock_client {
     std::uint64_t operation = 0;
     int outcome = DRIFTLOCK_PENDING;
     driftlock_lock* lock = nullptr;
+    // The cause, for the thread that fetches the outcome.
+    std::string error;
+    driftlock::wire::Reply reply;
   };
 
   std::mutex mutex;  // guards outcomes
@@ -64,6 +68,7 @@ struct driftlock_client {
 namespace driftlock::c_api {
 
 inline thread_local std::string last_error;
+inline thread_local wire::Reply last_refusal;
 inline thread_local const driftlock_client* calling_back =
     nullptr;  // the client whose callback this thread is running
 
@@ -83,6 +88,11 @@ class InCallback {
 inline int fail(int outcome, std::string message) {
   last_error = std::move(message);
   return outcome;
+}
+
+inline int outcome_in(const wire::Reply& reply) {
+  if (reply.status != wire::Status::kOk) last_refusal = reply;
+  return static_cast<int>(reply.status);
 }
 
 inline bool is_ours(const Client& client) {

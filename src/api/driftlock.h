@@ -104,8 +104,11 @@ typedef struct driftlock_lock_options {
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
- * The node's answers, such as DRIFTLOCK_BUSY, leave it as it was: see driftlock_outcome_name(). */
+ * The node's answers, such as DRIFTLOCK_BUSY, leave it as it was. */
 const char* driftlock_last_error(void);
+/* Why the node last refused this thread a lock or a conversion, for people: "others use this name
+ * as a semaphore of size 4". Valid until the next call. */
+const char* driftlock_last_refusal(void);
 const char* driftlock_outcome_name(int outcome);
 const char* driftlock_version(void);
 

@@ -118,12 +118,18 @@ inline std::error_code code(int outcome) {
   return outcome == DRIFTLOCK_OK ? std::error_code() : std::error_code(outcome, error_category());
 }
 
+inline const char* cause_of(const std::error_code& error) {
+  if (error.value() < 0) return driftlock_last_error();
+  return error.value() >= DRIFTLOCK_DENIED ? driftlock_last_refusal() : "";
+}
+
 inline void check(const std::error_code& error, std::string_view subject,
-                  const char* cause = driftlock_last_error()) {
+                  const char* cause = nullptr) {
   if (!error) return;
+  if (cause == nullptr) cause = cause_of(error);
   std::string what = "driftlock: " + std::string(subject);
   if (error.value() == DRIFTLOCK_BAD_REQUEST) what += ": 1 <= permits <= permits_max <= 65534";
-  if (error.value() < 0 && *cause != 0) what.append(": ").append(cause);
+  if (*cause != 0) what.append(": ").append(cause);
 #if defined(__cpp_exceptions)
   throw std::system_error(error, what);
 #else
@@ -265,7 +271,7 @@ class [[nodiscard]] lock_awaiter {
     api_detail::start(owner_, name_, options_,
                       [this, waiter, post = post_](std::error_code error, held_lock lock) {
                         (told_ ? *told_ : error_) = error;
-                        if (error) cause_ = driftlock_last_error();
+                        if (error) cause_ = api_detail::cause_of(error);
                         lock_ = std::move(lock);
                         post ? post(waiter) : waiter.resume();
                       });

@@ -71,7 +71,7 @@ bool parse_plain(const Interface& self, std::span<const std::uint8_t> frame, Ipv
 // Any frame. Apart, since its many variables would have the plain ones save registers too.
 [[gnu::noinline]] Refusal parse_any(const Interface& self, std::span<const std::uint8_t> frame,
                                     Ipv4Checksum checksum, View& view) {
-  Link link;
+  LinkLayer link;
   if (const Refusal refusal = parse_link(self, frame, link); refusal != Refusal::kNone) {
     return refusal;
   }

@@ -81,12 +81,13 @@ inline std::uint16_t folded(std::uint64_t sum) {
 }
 
 // What comes after the Ethernet header, tag included.
-struct Link {
+struct LinkLayer {
   std::uint16_t type = 0;
   std::size_t header_bytes = 0;
 };
 
-inline Refusal parse_link(const Interface& self, std::span<const std::uint8_t> frame, Link& link) {
+inline Refusal parse_link(const Interface& self, std::span<const std::uint8_t> frame,
+                          LinkLayer& link) {
   if (frame.size() < kEthernetBytes) return Refusal::kTruncated;
   link = {big16(&frame[12]), kEthernetBytes};
   std::uint16_t vlan = 0;

@@ -166,7 +166,7 @@ ControlFrame discovery_frame(const Interface& self, const Discovery& message) {
 }  // namespace
 
 Refusal answer_neighbour(const Interface& self, std::span<std::uint8_t> frame) {
-  Link link;
+  LinkLayer link;
   Refusal refusal = parse_link(self, frame, link);
   if (refusal != Refusal::kNone) return refusal;
   const bool to_us = to_own_mac(self, frame.data());
@@ -187,7 +187,7 @@ Refusal answer_neighbour(const Interface& self, std::span<std::uint8_t> frame) {
 
 std::optional<NeighbourMessage> read_neighbour_message(const Interface& self,
                                                        std::span<const std::uint8_t> frame) {
-  Link link;
+  LinkLayer link;
   if (parse_link(self, frame, link) != Refusal::kNone) return std::nullopt;
   std::optional<NeighbourMessage> message;
   const std::uint8_t* arp = frame.data() + link.header_bytes;
@@ -244,7 +244,7 @@ ControlFrame listener_report(const Interface& self) {
 
 ControlFrame port_unreachable(const Interface& self, std::span<const std::uint8_t> frame,
                               const View& view) {
-  Link link;
+  LinkLayer link;
   parse_link(self, frame, link);
   const auto headers = frame.first(view.payload_offset).subspan(link.header_bytes);  // 68 at most
   const std::size_t bytes = kIcmpBytes + headers.size();

@@ -6,9 +6,6 @@
 #include <algorithm>
 #include <array>
 
-#include "src/lock/ops/claimants.hpp"
-#include "src/lock/ops/held_page.hpp"
-
 namespace driftlock {
 namespace {
 
@@ -19,11 +16,6 @@ using wire::Status;
 
 // A bound on what one turn does besides serving packets, so that none takes long.
 constexpr std::uint32_t kTimersPerTurn = 1024;
-
-bool names_lock(const Request& request) {
-  return wire::names_lock(request.op) && request.key_length >= 1 &&
-         request.key_length <= wire::kKeyBytesMax;
-}
 
 std::uint32_t digest_of(const void* bytes, std::size_t size) {
   return static_cast<std::uint32_t>(XXH3_64bits(bytes, size));
@@ -58,6 +50,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       transfers_(ledger_, authority_, claims_, queues_, sessions_, memory),
       rights_(ledger_, out_, claims_, queues_, sessions_),
       locking_(ledger_, out_, authority_, claims_, queues_, suspects_, transfers_),
+      questions_(ledger_, authority_, rights_, locking_),
       answers_(ledger_, authority_, claims_) {
   DRIFTLOCK_ASSERT(options.epoch > 0 && options.epoch < (1U << 23));
   DRIFTLOCK_ASSERT(options.term_min_ns > 0 && options.term_min_ns <= options.term_default_ns &&
@@ -119,7 +112,8 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
                                      std::uint64_t key_hash, const RequestContext& context,
                                      Reply& reply) {
   begin_reply(request, reply);
-  if (!wire::uses_slot(request.op)) return tell(session, request, key_hash, context, reply);
+  if (!wire::uses_slot(request.op))
+    return questions_.tell(session, request, key_hash, context, reply);
   if (wire::takes_more(request.op)) {  // a group without the records that name its locks is none
     reply.status = Status::kBadRequest;
     return;
@@ -137,95 +131,6 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
   answers_.write(session, request.slot, slot, reply);
   if ((request.flags & wire::kGrantAgain) != 0)
     grant_again(session, request, key_hash, context.now, reply);
-}
-
-[[gnu::noinline]] void Engine::tell(std::uint32_t session, const Request& request,
-                                    std::uint64_t key_hash, const RequestContext& context,
-                                    Reply& reply) {
-  switch (request.op) {
-    case Op::kTime:
-      reply.earliest_ns = context.received.tai.earliest;
-      reply.latest_ns = context.received.tai.latest;
-      reply.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
-      reply.holders = static_cast<std::uint32_t>(ledger_.options.time_source);
-      break;
-    case Op::kQuery:
-      query(session, request, key_hash, context.now, reply);
-      break;
-    case Op::kReclaimComplete: {
-      const Session& from = ledger_.sessions.at(session);
-      authority_.windows.take(session,
-                              {from.client_id, ledger_.sessions.origin(from).client_life,
-                               wire::as<wire::ReclaimCompleteRequest>(request).map_version});
-      break;
-    }
-    default:
-      write_page(session, wire::as<wire::PageRequest>(request), {}, reply);
-      break;
-  }
-}
-
-// The same with further records, which are read, and written with what there is to tell.
-void Engine::tell_more(std::uint32_t session, const Request& request, std::span<wire::More> more,
-                       const RequestContext& context, Reply& reply) {
-  if (request.op == Op::kDescribe) {
-    take_description(ledger_, session, wire::as<wire::PageRequest>(request), more, reply);
-    std::ranges::fill(more, wire::More{});
-  } else if (request.op == Op::kQuery) {
-    std::ranges::fill(more, wire::More{});
-    const std::uint64_t hash = names_lock(request) ? ledger_.locks.hash(lock_named_by(request)) : 0;
-    query(session, request, hash, context.now, reply);
-    if (reply.status != Status::kOk || hash == 0) return;
-    const std::uint32_t lock = ledger_.locks.find(hash, lock_named_by(request));
-    if (lock != kNil) write_claimants(ledger_, lock, context.now.tai.middle(), more);
-    if ((request.flags & wire::kNextChange) == 0) return;
-    const LockKey name = lock_named_by(request);
-    if (reply.holders == 0 &&
-        authority_.ownership.may_grant(context.now, name) == Status::kNotReady) {
-      reply.status = Status::kNotReady;  // its holder may not have reclaimed it yet
-      return;
-    }
-    write_next_change(ledger_, session, wire::as<wire::PageRequest>(request),
-                      authority_.ownership.duty_of(name).epoch, more, reply);
-  } else {
-    write_page(session, wire::as<wire::PageRequest>(request), more, reply);
-  }
-}
-
-// A part of something long, in as many records as its client has sent for it.
-void Engine::write_page(std::uint32_t session, const wire::PageRequest& request,
-                        std::span<wire::More> more, Reply& reply) {
-  std::ranges::fill(more, wire::More{});
-  switch (request.op) {
-    case Op::kSlotMap:
-      if (request.unreachable != 0 &&
-          ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
-        authority_.ownership.note_unreachable(request.unreachable);
-      }
-      return authority_.ownership.write_map(request, more, reply);
-    case Op::kHeld:
-      if (authority_.ownership.duties() != nullptr)
-        reply.map_version = authority_.ownership.duties()->version;
-      if (more.empty()) break;
-      return write_held_page(ledger_, authority_.ownership, session, request, more, reply);
-    default:
-      break;
-  }
-  reply.status = Status::kBadRequest;
-}
-
-void Engine::query(std::uint32_t session, const Request& request, std::uint64_t key_hash,
-                   const ClockReading& now, Reply& reply) const {
-  RequestSlot asked;
-  if (!rights_.may(session, request)) {
-    reply.status = Status::kDenied;
-  } else if (key_hash == 0 || authority_.ownership.serves(lock_named_by(request), now, asked)) {
-    locking_.query(request, key_hash, reply);
-  } else {
-    reply.status = asked.status;
-    reply.token = asked.elsewhere.endpoint;
-    reply.ticket = asked.elsewhere.epoch_or_token;
-  }
 }
 
 void Engine::serve(std::uint32_t session, const Request& request, std::uint64_t key_hash,
@@ -269,7 +174,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
                           const RequestContext& context, Reply& reply) {
   begin_reply(request, reply);
   if (!wire::uses_slot(request.op)) {
-    return tell_more(session, request, more, context, reply);
+    return questions_.tell_more(session, request, more, context, reply);
   }
   std::array<std::uint8_t, wire::kOpsMax * sizeof(wire::More::body)> names;
   std::size_t names_bytes = (request.flags & wire::kNamesInKey) != 0 ? request.key.size() : 0;

@@ -33,6 +33,7 @@
 #include "src/lock/ops/answers.hpp"
 #include "src/lock/ops/lock_operations.hpp"
 #include "src/lock/ops/path_reports.hpp"
+#include "src/lock/ops/questions.hpp"
 #include "src/lock/rights.hpp"
 
 namespace driftlock {
@@ -202,15 +203,6 @@ class Engine {
                                           const ClockReading& now) const;
   void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                    const ClockReading& now, wire::Reply& reply);
-  // Handles idempotent requests, which need no request slot.
-  void tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
-            const RequestContext& context, wire::Reply& reply);
-  void query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
-             const ClockReading& now, wire::Reply& reply) const;
-  void tell_more(std::uint32_t session, const wire::Request& request, std::span<wire::More> more,
-                 const RequestContext& context, wire::Reply& reply);
-  void write_page(std::uint32_t session, const wire::PageRequest& request,
-                  std::span<wire::More> more, wire::Reply& reply);
   // Whether the request is fresh; if not, `reply` is its answer.
   [[nodiscard]] bool admit(std::uint32_t session, const wire::Request& request,
                            std::uint32_t digest, const RequestContext& context, wire::Reply& reply);
@@ -237,6 +229,7 @@ class Engine {
   Transfers transfers_;
   Rights rights_;
   LockOperations locking_;
+  Questions questions_;
   Answers answers_;
 };
 

@@ -1,6 +1,6 @@
 // The table of operations: the properties that the engine, fast path, backlog and clients look up.
 // A new operation is a number and a row here, its record in requests.hpp, and its place in
-// Engine::serve(), or in Engine::tell() if it changes nothing.
+// Engine::serve(), or in Questions::tell() if it changes nothing.
 #pragma once
 
 #include <algorithm>

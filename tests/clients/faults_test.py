@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import signal
+import sys
 from collections.abc import Iterator
 
 from netns import Talker
@@ -33,7 +34,8 @@ def holder_program() -> pathlib.Path:
 
 def point_at(service: Service, servers: str = "127.0.0.1:4780") -> None:
     os.environ.update(DRIFTLOCK_SERVER=servers, DRIFTLOCK_KEY_FILE=str(service.folder / "client"),
-                      GORACE="halt_on_error=1")
+                      GORACE="halt_on_error=1",
+                      ADMIN_COMMAND=f"{os.path.abspath(sys.argv[2])} --admin {service.folder}/n1.sock")
 
 
 @contextlib.contextmanager

@@ -12,5 +12,11 @@ foreach client, script : {'cpp': 'api_test.py', 'go': 'faults_test.py', 'rust': 
   test('client_' + client, python, args: [files(script), driftlockd, driftlock_exe], depends: test_api,
     env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
 endforeach
+scale_c = executable('scale_c', 'scale/scale.c', dependencies: libdriftlock_dep)
+scale = [files('scale_test.py'), driftlockd, driftlock_exe]
+test('many_waits', python, args: scale + ['waits'], depends: scale_c, env: client_environment + {'WAITS': '100'},
+  kwargs: long_test, timeout: 300)
+test('scale', python, args: scale, depends: scale_c, env: client_environment, suite: 'scale', kwargs: alone,
+  timeout: 1800)
 test('go_and_rust', python, args: [files('lint.py'), meson.current_build_dir()], env: client_environment,
   depends: libdriftlock, suite: 'lint', timeout: 300)

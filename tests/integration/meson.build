@@ -178,6 +178,7 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
+  test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
   test('python_cluster' + suffix, python,
@@ -240,7 +241,9 @@ foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_pa
     env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)
 endforeach
 
-test('upgrade', python,
-  args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm,
-         '--source', meson.project_source_root(), '--first', meson.project_build_root() + '-first'],
-  suite: 'upgrade', kwargs: alone, timeout: 3600)
+foreach release, folder : {'80076e9': '-first', 'ae50181': '-second'}
+  test('upgrade_from_' + release, python,
+    args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm, '--release', release,
+           '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],
+    suite: 'upgrade', kwargs: alone, timeout: 3600)
+endforeach

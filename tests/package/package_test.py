@@ -38,7 +38,10 @@ def make_release(top, build, root):
     checked = run("sha256sum", "--check", "SHA256SUMS", cwd=output)
     assert checked.count(".deb: OK") == len(PACKAGES) and ".tar.gz: OK" in checked, checked
     run(sys.executable, "-m", "pip", "install", "--no-index", "--target", root.path / "packages/wheel",
-        next(output.glob("*.whl")))
+        "--find-links", output, "driftlock")
+    loaded = run(sys.executable, "-c", "from driftlock.binding import load; load(); print(*open('/proc/self/maps'))",
+                 env={"PYTHONPATH": root.path / "packages/wheel"})
+    assert "wheel/driftlock/lib/libdriftlock" in loaded and "lib/needed/libsodium" in loaded, loaded
     packages = sorted(output.glob("*.deb"))
     print(checked + run("lintian", "--allow-root", "--fail-on", "error", *packages), flush=True)
     return re.search(r"_([\d.]+)-", checked)[1], [f"/packages/release/{path.name}" for path in packages]

@@ -16,7 +16,8 @@ unit_modules = {
        'timer_wheel'],
       [datapath_dep]],
     'client': [
-      ['client_advance', 'client_cluster', 'client_flights', 'client_lost_answers', 'client_moving_locks',
+      ['client_advance', 'client_audit', 'client_parking',
+       'client_cluster', 'client_flights', 'client_lost_answers', 'client_moving_locks',
        'client_opening', 'client_outbox', 'client_parts', 'client_passes', 'client_renewal', 'client_session',
        'engine_who', 'lease_vectors'],
       [client_dep, datapath_dep, json_dep]],

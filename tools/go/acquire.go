@@ -62,7 +62,7 @@ func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []
 	}
 	locks, err := c.acquire(ctx, o, []string{name}, options)
 	if err != nil {
-		return nil, fmt.Errorf("driftlock: lock %q: %w", name, err)
+		return nil, fmt.Errorf("driftlock: lock %q: %w%s", name, err, detailOf(o.reply))
 	}
 	return locks[0], nil
 }
@@ -93,7 +93,7 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 			locks, h.onEnd = append(locks, &Lock{c, names[i], held, h}), end
 		}
 	})
-	return locks, withSize(err, o.reply)
+	return locks, err
 }
 
 func (c *Client) claimOf(name string, options []Option) (wanted claim, err error) {

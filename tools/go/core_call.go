@@ -59,7 +59,7 @@ func (c *call) noteGrants(r reply) {
 func (c *call) excludes(later *call) bool {
 	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || c.queuedNs != 0)
 	for _, name := range later.names {
-		if changesAHold && among(name, c.names...) {
+		if changesAHold && later.op != opPlace && among(name, c.names...) {
 			return true
 		}
 	}

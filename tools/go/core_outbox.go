@@ -83,7 +83,7 @@ func (o *outbox) noteEvictions(evictions uint32) {
 
 func (o *outbox) leavePlace(c *call) {
 	if c.place != 0 {
-		o.add(&call{op: opPlace, prepare: fixed(request{argument: c.place})})
+		o.add(&call{op: opPlace, names: c.names, prepare: fixed(request{argument: c.place})})
 	}
 }
 

@@ -82,15 +82,15 @@ func (s Status) asError() error {
 	return s
 }
 
-// withSize adds to a mode conflict how the others use the name.
-func withSize(err error, r *reply) error {
+// detailOf says after a mode conflict how the others use the name.
+func detailOf(r *reply) string {
 	switch {
-	case !errors.Is(err, ErrModeConflict) || r.waiters == 0:
-		return err
+	case r == nil || r.status != ErrModeConflict || r.waiters == 0:
+		return ""
 	case r.waiters == math.MaxUint16:
-		return fmt.Errorf("%w: others use this name as a lock, not as a semaphore", err)
+		return ": others use this name as a lock, not as a semaphore"
 	}
-	return fmt.Errorf("%w: others use this name as a semaphore of size %d", err, r.waiters)
+	return fmt.Sprintf(": others use this name as a semaphore of size %d", r.waiters)
 }
 
 // askAgain tells whether the request belongs in another session.

@@ -35,6 +35,8 @@ func TestModes(t *testing.T) {
 	must(c.Lock(background, "pool", Permits(2, 3)))
 	equal[error](t, cause(c.TryLock(background, "pool", Permits(2, 3))), ErrBusy)
 	equal[error](t, cause(c.Lock(background, "pool")), ErrModeConflict)
+	_, refusal := c.Lock(background, "pool", Permits(1, 4))
+	equal(t, strings.HasSuffix(refusal.Error(), "a semaphore of size 3"), true)
 	equal(t, cause(c.TryLock(background, "pool", Permits(1, 3))), nil)
 }
 
@@ -215,4 +217,16 @@ func TestConversions(t *testing.T) {
 	equal(t, first.Upgrade(background), nil)
 	equal(t, first.Token() > second.Token(), true)
 	equal[error](t, cause(c.TryLock(background, "convert", Shared())), ErrBusy)
+}
+
+func TestARenewalRepairsWhatABugHasLeft(t *testing.T) {
+	c := connect(t)
+	forgotten, imagined := must(c.Lock(background, "forgotten")), must(c.Lock(background, "imagined"))
+	right := must(c.Lock(background, "right"))
+	c.turn(func() {
+		c.core.locking.holds.end(forgotten.hold)
+		c.core.submit(&operation{op: opRelease, claims: []claim{imagined.hold.claim}, argument: imagined.hold.token})
+	})
+	must(c.Lock(background, "forgotten"))
+	equal(t, []bool{imagined.Held(), right.Held()}, []bool{false, true})
 }

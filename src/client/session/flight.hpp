@@ -63,6 +63,7 @@ struct PlainFlight {
   bool passed_release = false;
   bool is_divided = false;  // a group of which some locks went to another owner, who holds them
   bool deadlocked = false;  // the node has seen it in a cycle of waits
+  wire::Status ends_as = wire::Status::kOk;  // see Outbox::end_wait()
   wire::Request record;
   Nanoseconds wait_ns = 0;
   Nanoseconds hold_ns = 0;

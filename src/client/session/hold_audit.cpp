@@ -56,7 +56,10 @@ void HoldAudit::take_page(const wire::Reply& reply, std::span<const std::uint8_t
 }
 
 void HoldAudit::repair(Listing listing, const LocalTime& now) {
-  std::erase_if(listing.unlisted, [this](std::uint64_t token) { return !held_.contains(token); });
+  std::erase_if(listing.unlisted, [this](std::uint64_t token) {
+    const HeldLock* held = held_.find(token);
+    return held == nullptr || held->releasing != 0;
+  });
   std::erase_if(listing.strays, [this](const auto& each) { return held_.contains(each.token); });
   for (const std::uint64_t token : listing.unlisted) listing.difference += digest_of_hold(token);
   for (const auto& stray : listing.strays) listing.difference -= digest_of_hold(stray.token);

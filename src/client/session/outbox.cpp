@@ -98,14 +98,22 @@ void Outbox::call(std::uint64_t place) {
 void Outbox::note_evictions(std::uint32_t evictions) {
   if (by_place_.empty()) return;
   for (const PendingOperation& each : pending_) {
-    if (each.operation.op == wire::Op::kAcquire && each.evictions != evictions) call(each.place);
+    if (each.has_place_in_queue() && each.evictions != evictions) call(each.place);
   }
 }
 
 void Outbox::leave(std::uint64_t place) {
-  wire::LeaveRequest record;
-  record.token = place;
-  add_own_last(wire::Op::kPlace, {}).ready = wire::as<wire::Request>(record);
+  add_own_last(wire::Op::kPlace, {}).operation.token = place;
+}
+
+void Outbox::end_wait(Submission wait, wire::Status status, Nanoseconds patience_ns,
+                      Nanoseconds now_ns) {
+  if (const auto parked = find(wait.id); parked != pending_.end()) remove(parked);
+  Operation leaving = plain(wire::Op::kPlace);
+  leaving.token = std::exchange(wait.place, 0);
+  leaving.patience_ns = saturating_add(now_ns - wait.submitted_ns, patience_ns);
+  wait.ends_as = status;
+  add(wait, leaving);
 }
 
 void Outbox::plan(List::iterator pending, Nanoseconds after_ns) {
@@ -124,7 +132,8 @@ void Outbox::plan(List::iterator pending, Nanoseconds after_ns) {
 }
 
 Outbox::List::const_iterator Outbox::erase(List::const_iterator pending) {
-  if (pending->place != 0 && pending->operation.op == wire::Op::kAcquire) leave(pending->place);
+  if (pending->has_place_in_queue()) leave(pending->place);
+  if (pending->operation.op == wire::Op::kPlace) leave(pending->operation.token);
   return remove(pending);
 }
 

@@ -30,7 +30,8 @@ struct Submission {
   Nanoseconds not_before_ns = kLongAgo;
   bool is_urgent = false;  // queued at the front
   bool is_deadlocked = false;
-  std::uint64_t place = 0;  // where the node has parked it; 0 = nowhere
+  wire::Status ends_as = wire::Status::kOk;  // see Outbox::end_wait()
+  std::uint64_t place = 0;                   // where the node has parked it; 0 = nowhere
 
   // The sort key within the outbox.
   [[nodiscard]] std::int64_t rank() const {
@@ -47,6 +48,9 @@ struct PendingOperation : Submission {
   PendingOperation(const Submission& submission, const Operation& asked)
       : Submission(submission), operation(asked) {}
   [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+  [[nodiscard]] bool has_place_in_queue() const {
+    return place != 0 && operation.op == wire::Op::kAcquire;
+  }
 
   Operation operation;
   std::optional<wire::Request> ready;  // a record made beforehand
@@ -83,6 +87,9 @@ class Outbox {
   // Queues the waits that were parked under another count: the node may have ended them.
   void note_evictions(std::uint32_t evictions);
   void leave(std::uint64_t place);
+  // Replaces a parked wait by the request that gives its place up. The program gets `status` with
+  // that answer, so that none of its later calls finds the wait still in the queue.
+  void end_wait(Submission wait, wire::Status status, Nanoseconds patience_ns, Nanoseconds now_ns);
 
   [[nodiscard]] const List& pending() const { return pending_; }
   [[nodiscard]] bool empty() const { return pending_.empty(); }
@@ -141,7 +148,9 @@ class Outbox {
   void visit_due(Nanoseconds local_ns, IsOver&& is_over) {
     while (!by_due_.empty() && due_ns() <= local_ns) {
       const List::iterator pending = by_due_.begin()->second;
-      if (is_over(*pending)) {
+      if (pending->has_place_in_queue()) {
+        end_wait(*pending, wire::Status::kTimeout, pending->operation.patience_ns, local_ns);
+      } else if (is_over(*pending)) {
         erase(pending);
       } else {
         by_due_.erase(by_due_.begin());

@@ -17,6 +17,7 @@ class Outcomes {
   void add(Completion&& completion) { completions_.push_back(std::move(completion)); }
   // The caller fills in the rest.
   Completion& add(OperationId id, wire::Op op, Verdict verdict, Nanoseconds took_ns) {
+    if (op == wire::Op::kPlace) op = wire::Op::kAcquire;  // see Outbox::end_wait()
     Completion& completion = completions_.emplace_back();
     completion.id = id;
     completion.op = op;

@@ -65,6 +65,9 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
     case wire::Op::kReclaimComplete:
       wire::as<wire::ReclaimCompleteRequest>(record).map_version = operation.map_version;
       break;
+    case wire::Op::kPlace:
+      wire::as<wire::LeaveRequest>(record).token = operation.token;
+      break;
     case wire::Op::kCancel:
       return fill_cancel(cancels, flights, wire::as<wire::CancelRequest>(record));
     default:

@@ -93,6 +93,23 @@ FlightNews news_of(const Flight& flight, const wire::Reply& reply) {
   return granted && op != wire::Op::kConvert ? FlightNews::kGranted : FlightNews::kAnswered;
 }
 
+void complete(Completion& completion, const Flight& done, const wire::Reply& reply,
+              const HeldLocks& held) {
+  const wire::Op op = done.record.op;
+  completion.reply = reply;
+  if (wire::may_wait(op)) completion.reply.token = held.newest(reply.token);
+  if (op == wire::Op::kPlace) {
+    completion.reply.op = completion.op;
+    completion.reply.status = done.ends_as;
+  }
+  if (done.deadlocked && completion.reply.status == wire::Status::kTimeout)
+    completion.reply.holders = 1;
+  if (!done.page.empty()) completion.page = done.page;
+  completion.passed_release = done.passed_release;
+  completion.repeated = done.times_sent > 1;
+  completion.unheard = op == wire::Op::kRelease && done.times_sent == 0;
+}
+
 }  // namespace
 
 void SessionCore::receive(std::span<const std::uint8_t> datagram, const LocalTime& now) {
@@ -320,7 +337,6 @@ void SessionCore::take_renewal(const wire::Reply& reply, const LocalTime& now) {
   audit_.compare(reply, has_same_map && reclaiming_ == 0 && token == 0, now);
   if (!renewals_.hear_loss(token)) return;
   early_.forget(token);
-  DRIFTLOCK_MARK("loss-told-before-its-grant", !holds(token));
   held_.hear_revoked(held_.newest(token));
 }
 
@@ -378,7 +394,13 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
   const bool answered = verdict == Verdict::kAnswered;
   if (op == wire::Op::kRenew && answered)
     renewals_.answered(reply.status == wire::Status::kOk, done.first_sent_ns);
-  if (answered && done.place != 0 && reply.status != wire::Status::kOk) outbox_.leave(done.place);
+  if (answered && done.place != 0 && reply.status != wire::Status::kOk) {
+    if (reply.status == wire::Status::kCancelled && done.asker == Asker::kProgram) {
+      return outbox_.end_wait({.id = id, .submitted_ns = done.submitted_ns, .place = done.place},
+                              reply.status, kCancelPatienceNs, now.local_ns);
+    }
+    outbox_.leave(done.place);
+  }
   if (answered && op == wire::Op::kHeld && done.asker == Asker::kLibrary)
     audit_.take_page(reply, done.page, now);
   Completion* const told = done.asker == Asker::kProgram
@@ -400,15 +422,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     if (!is_elsewhere(reply.status)) held_.note_lowered(done.record, false);
   }
   held_.revoke_heard_before();
-  if (told == nullptr) return;
-  Completion& completion = *told;
-  completion.reply = reply;
-  if (wire::may_wait(op)) completion.reply.token = held_.newest(reply.token);
-  if (done.deadlocked && reply.status == wire::Status::kTimeout) completion.reply.holders = 1;
-  if (!done.page.empty()) completion.page = done.page;
-  completion.passed_release = done.passed_release;
-  completion.repeated = done.times_sent > 1;
-  completion.unheard = op == wire::Op::kRelease && done.times_sent == 0;
+  if (told != nullptr) complete(*told, done, reply, held_);
 }
 
 void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Completion* told,

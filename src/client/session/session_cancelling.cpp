@@ -12,7 +12,10 @@ void SessionCore::cancel(OperationId id, const LocalTime& now) {
   // A release that the program gave up was answered already, and must still be sent.
   const auto waiting = outbox_.find(id);
   if (waiting != outbox_.pending().end() && waiting->asker == Asker::kProgram) {
+    if (waiting->has_place_in_queue())
+      return outbox_.end_wait(*waiting, wire::Status::kCancelled, kCancelPatienceNs, now.local_ns);
     const Operation& operation = waiting->operation;
+    if (operation.op == wire::Op::kPlace) return;  // it is ending already
     wire::Reply& reply =
         outcomes_.add(id, operation.op, Verdict::kAnswered, now.local_ns - waiting->submitted_ns)
             .reply;
@@ -78,7 +81,6 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
           .add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
           .reply;
   reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;
-  reply.holders = pending.is_deadlocked ? 1 : 0;
   return true;
 }
 

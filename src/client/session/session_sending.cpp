@@ -77,7 +77,6 @@ void allow_parking(const Submission& asked, const Operation& operation, Flight& 
   flight.record.flags |= wire::kMayPark;
   if (asked.place == 0) return;
   flight.place = asked.place;
-  flight.deadlocked = asked.is_deadlocked;
   flight.wait_ns =
       std::max<Nanoseconds>(operation.wait_ns - (now.local_ns - asked.submitted_ns), 1);
   auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
@@ -115,6 +114,8 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
   flight.id = asked.id;
   flight.asker = asked.asker;
   flight.cancels = asked.cancels;
+  flight.deadlocked = asked.is_deadlocked;
+  flight.ends_as = asked.ends_as;
   flight.submitted_ns = asked.submitted_ns;
   flight.next_send_ns = now.local_ns;
   flight.wait_ns = operation.wait_ns;

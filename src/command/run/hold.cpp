@@ -11,6 +11,7 @@
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
+#include "src/client/refusal.hpp"
 #include "src/command/run/detached.hpp"
 
 namespace driftlock::cli {
@@ -37,7 +38,8 @@ client::Operation acquire_of(const Settings& settings) {
   return operation;
 }
 
-Taken refused(wire::Status status, const Settings& settings) {
+Taken refused(const wire::Reply& reply, const Settings& settings) {
+  const wire::Status status = reply.status;
   const std::string key = printable(settings.key);
   Taken taken;
   taken.exit_code = kExitRefused;
@@ -65,6 +67,11 @@ Taken refused(wire::Status status, const Settings& settings) {
                       std::string(settings.shared ? "" : "exclusive ") + "locks in namespace " +
                       std::to_string(settings.namespace_id) +
                       "; its entry in the node's auth.keys_file says what it may";
+      break;
+    case wire::Status::kModeConflict:
+    case wire::Status::kQuota:
+      taken.message =
+          key + " is refused: " + taken.reason + " (" + client::explain_refusal(reply) + ")";
       break;
     default:
       taken.message = key + " is refused: " + taken.reason;
@@ -155,7 +162,7 @@ Taken take(Client& client, const Settings& settings, Signals& signals, const Rep
     if (status == wire::Status::kOk) static_cast<void>(client.adopt(operation, answer.value()));
     return {std::nullopt, kExitSignal + interrupted, "interrupted", "interrupted", from_terminal};
   }
-  if (status != wire::Status::kOk) return refused(status, settings);
+  if (status != wire::Status::kOk) return refused(answer->reply, settings);
   Taken taken;
   taken.lock = client.adopt(operation, answer.value());
   return taken;

@@ -60,8 +60,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     slot.status = Status::kBadRequest;
     return;
   }
-  bool takes_over = (request.flags & wire::kTakeOver) != 0;
-  if (takes_over && !ledger_.namespaces.fence(request.namespace_id)) {
+  if ((request.flags & wire::kTakeOver) != 0 && !ledger_.namespaces.fence(request.namespace_id)) {
     slot.status = Status::kDenied;
     return;
   }
@@ -85,7 +84,14 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   }
   if ((request.flags & wire::kFromPlace) != 0 && return_to_place(asked, slot, now)) return;
   slot.status = admit(asked, now);
-  if (slot.status != Status::kOk) return;
+  if (slot.status == Status::kOk) claim_lock(asked, permits, slot, now);
+}
+
+void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits, RequestSlot& slot,
+                                const ClockReading& now) {
+  const std::uint32_t session = asked.session;
+  const std::uint64_t key_hash = asked.key_hash;
+  const LockKey name = lock_named_by(asked.request);
   std::uint32_t lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
   if (lock == kNil) return note_size(ledger_.locks, key_hash, name, slot);
   const std::uint32_t held = permits.size == kRwPermits ? taken_before(lock, asked) : kNil;
@@ -95,8 +101,9 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     slot.status = Status::kQuota;
   } else {
     claims_.early.note_asked(key_hash, lock, session, now);
-    takes_over = takes_over && asked.granting == Status::kOk &&
-                 suspects_.may_take_over(lock, session, permits.wanted);
+    const bool takes_over = (asked.request.flags & wire::kTakeOver) != 0 &&
+                            asked.granting == Status::kOk &&
+                            suspects_.may_take_over(lock, session, permits.wanted);
     if (takes_over) suspects_.take_over(lock, session);
     const LockRecord& state = ledger_.locks.lock(lock);
     const bool blocked = state.permits_used + permits.wanted > state.permits_max;

@@ -65,6 +65,8 @@ class LockOperations {
   };
   // acquire.cpp
   [[nodiscard]] wire::Status admit(const Asked& asked, const ClockReading& now);
+  void claim_lock(const Asked& asked, const PermitsWanted& permits, RequestSlot& slot,
+                  const ClockReading& now);
   void take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                   const ClockReading& now);
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,
@@ -114,6 +116,11 @@ class LockOperations {
   Suspects& suspects_;
   Transfers& transfers_;
 };
+
+inline bool names_lock(const wire::Request& request) {
+  return wire::names_lock(request.op) && request.key_length >= 1 &&
+         request.key_length <= wire::kKeyBytesMax;
+}
 
 // The lock that a request names.
 template <typename Request>

@@ -6,6 +6,7 @@ lock_ops_lib = static_library('driftlock_lock_ops',
   'convert.cpp',
   'grant_again.cpp',
   'path_reports.cpp',
+  'questions.cpp',
   'reclaim.cpp',
   'release.cpp',
   dependencies: wire_dep)

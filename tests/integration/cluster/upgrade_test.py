@@ -1,9 +1,9 @@
-"""A cluster of the first release is upgraded node by node, each node getting an IPv6 address too, while clients of
+"""A cluster of an earlier release is upgraded node by node, each node getting an IPv6 address too, while clients of
 both versions hold locks and take turns at others. Then one node goes back, and one is killed.
 
-usage: upgrade_test.py DRIFTLOCKD DRIFTLOCK CLUSTER_STORM --source TOP --first FOLDER
+usage: upgrade_test.py DRIFTLOCKD DRIFTLOCK CLUSTER_STORM --source TOP --release COMMIT --folder FOLDER
 
-The first release is built in FOLDER, from the history of TOP, unless it is there.
+That release is built in FOLDER, from the history of TOP, unless it is there.
 """
 
 import contextlib
@@ -17,14 +17,13 @@ from cluster_world import CLIENT_NET, GRACE_S, NODES, Cluster, address, argument
 from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
-FIRST_RELEASE = "80076e9"
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
 
 
-def build_first_release(source, folder):
+def build_release(source, release, folder):
     if not os.path.exists(f"{folder}/build/build.ninja"):
         os.makedirs(folder, exist_ok=True)
-        run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, FIRST_RELEASE, folder])
+        run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, release, folder])
         run(["meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder], timeout_s=600)
     run(["ninja", "-C", f"{folder}/build", *PROGRAMS], timeout_s=3000)
     return [f"{folder}/build/{name}" for name in PROGRAMS]
@@ -56,7 +55,7 @@ def upgrade(arguments, old_node, new_node):
         cluster.wait_balanced(range(1, NODES + 1))
         time.sleep(GRACE_S)
         storm, holders = stack.enter_context(cluster.storm(workers=4)), {}
-        for version, package in (("old", f"{arguments.first}/tools/python"), ("new", PACKAGE)):
+        for version, package in (("old", f"{arguments.folder}/tools/python"), ("new", PACKAGE)):
             program = [sys.executable, "-c", HOLDER.replace('"lock ', f'"{version} ')]
             holders[version] = stack.enter_context(Talker([*program, cluster.servers(), f"{folder}/keys.toml", LOCKS],
                                                           cluster.hub, {"PYTHONPATH": package}))
@@ -76,9 +75,10 @@ def main():
     need_etcd()
     parser = argument_parser(term_ms=10_000)
     parser.add_argument("--source", required=True)
-    parser.add_argument("--first", required=True)
+    parser.add_argument("--release", required=True)
+    parser.add_argument("--folder", required=True)
     arguments = parser.parse_args()
-    old_node, old_storm = build_first_release(arguments.source, arguments.first)
+    old_node, old_storm = build_release(arguments.source, arguments.release, arguments.folder)
     new_node = arguments.driftlockd
     for version, arguments.storm in (("old", old_storm), ("new", arguments.storm)):
         print(f"with the {version} C++ client", flush=True)

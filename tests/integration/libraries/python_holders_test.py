@@ -14,19 +14,10 @@ import unittest
 
 from service import Service, driftlock, run_cases
 from netns import run
+from driftlock.core.operation import Operation
+from driftlock.wire import Op
 
 raises = unittest.TestCase().assertRaises
-GREEN_PROGRAM = """
-import eventlet
-eventlet.monkey_patch()
-import sys, driftlock
-client = driftlock.Client("127.0.0.1:4780", key_file=sys.argv[1])
-def work(_):
-    with client.lock("job", wait=30) as lock:
-        eventlet.sleep(0.01)
-        return lock.token
-print(len(set(eventlet.GreenPool().imap(work, range(5)))))
-"""
 
 
 def case_only_the_holder_enters_again(service: Service) -> None:
@@ -92,10 +83,34 @@ def case_an_interrupt_leaves_nothing(service: Service) -> None:
         other.lock("job", wait=30).release()
 
 
-def case_eventlet(service: Service) -> None:
+def case_frameworks(service: Service) -> None:
     service.start()
-    os.environ["PYTHONPATH"] = sys.path[0]
-    assert run(["/usr/bin/python3", "-c", GREEN_PROGRAM, str(service.folder / "client")]).strip() == "5"
+    os.environ.update(PYTHONPATH=sys.path[0], DRIFTLOCK_SERVER="127.0.0.1:4780",
+                      DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
+    for framework in ("eventlet", "gevent", "fastapi"):
+        said = run(["/usr/bin/python3", os.path.dirname(__file__) + "/in_framework.py", framework], timeout_s=120)
+        assert "5 tokens, 1 inside at most" in said, (framework, said)
+
+
+def case_a_refused_semaphore_names_the_size(service: Service) -> None:
+    service.start()
+    client = service.client()
+    with client.lock("pool", mode="semaphore", permits=1, permits_max=4, wait=30), raises(driftlock.Refused) as refused:
+        client.lock("pool", mode="semaphore", permits=1, permits_max=5)
+    assert "a semaphore of size 4" in str(refused.exception)
+
+
+def case_a_renewal_repairs_what_a_bug_has_left(service: Service) -> None:
+    service.start()
+    client = service.client(term=3)
+    if driver := getattr(client._backend, "_driver", None):  # the library's audit has unit tests
+        locks = [client.lock(name, wait=30) for name in ("forgotten", "imagined", "right")]
+        holds = driver.core._holds
+        forgotten, imagined, _ = holds.by_token.values()
+        driver.post(lambda: holds.end(forgotten))
+        driver.post(lambda: driver.core.submit(Operation(Op.RELEASE, (imagined.claim,), argument=imagined.token)))
+        client.lock("forgotten", wait=30, reentrant=False).release()
+        assert [lock.still_held() for lock in locks] == [False, False, True]
 
 
 if __name__ == "__main__":

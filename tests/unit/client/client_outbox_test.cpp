@@ -101,8 +101,8 @@ TEST_F(OutboxTest, WhatBelongsToAMovingLockIsFoundWithoutTheRest) {
     return each.id != changes[1];
   });
   EXPECT_EQ(visited, changes);
-  outbox.erase_reclaim(reclaim);
-  outbox.erase_reclaim(reclaim);
+  outbox.erase(reclaim);
+  outbox.erase(reclaim);
   const Ids left = offered(0);
   EXPECT_EQ(Ids(left.begin() + kMany, left.end()), (Ids{changes[1], waits}));
 }

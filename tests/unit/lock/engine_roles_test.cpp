@@ -13,12 +13,13 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kAcquire, {Access::kWrite, Access::kRead}},
     {Op::kAcquireGroup, {Access::kWrite, Access::kRead}},
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
+    {Op::kReclaimMany, {Access::kWrite, Access::kRead}},
     {Op::kConvert, {Access::kWrite, Access::kNone}},
     {Op::kQuery, {Access::kWatch, Access::kWatch}}};
-const std::set<Op> kNeedNothing{Op::kNone,       Op::kOpen,    Op::kRenew,    Op::kRelease,
-                                Op::kTime,       Op::kClose,   Op::kCancel,   Op::kMore,
-                                Op::kAskRenewal, Op::kAdvance, Op::kRecall,   Op::kProbeReport,
-                                Op::kSlotMap,    Op::kHeld,    Op::kDescribe, Op::kReclaimComplete};
+const std::set<Op> kNeedNothing{
+    Op::kNone,    Op::kOpen, Op::kRenew,      Op::kRelease,         Op::kTime,   Op::kClose,
+    Op::kCancel,  Op::kMore, Op::kAskRenewal, Op::kAdvance,         Op::kRecall, Op::kProbeReport,
+    Op::kSlotMap, Op::kHeld, Op::kDescribe,   Op::kReclaimComplete, Op::kPlace};
 
 class EngineRoles : public EngineFixture {
  protected:
@@ -45,7 +46,15 @@ class EngineRoles : public EngineFixture {
       return send_group(client, group_request(client, 1, 0, 0), {"a"}, mode).reply.status;
     Request request = numbered(client, op, "a", 0);
     request.mode = op == Op::kProbeReport ? Mode{} : mode;
-    return send(client, request).status;
+    if (op != Op::kReclaimMany) return send(client, request).status;
+    wire::More entry;
+    wire::store(entry.body.data(),
+                wire::ReclaimEntry{
+                    .token = held.token, .ticket = held.ticket, .mode = mode, .key_length = 1});
+    entry.body[sizeof(wire::ReclaimEntry)] = 'a';
+    Reply reply;
+    node_->handle_group(client.session, request, {&entry, 1}, context(), reply);
+    return reply.status;
   }
 };
 

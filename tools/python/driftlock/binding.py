@@ -3,6 +3,7 @@
 import ctypes
 import functools
 import os
+import pathlib
 import struct
 import threading
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
@@ -55,6 +56,17 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
 }
 
 
+def _find() -> ctypes.CDLL:
+    """The wheel's own library, or the system's if the wheel has none that runs here."""
+    folder = pathlib.Path(__file__).with_name("lib")
+    try:
+        for needed in folder.glob("needed/*.so.*"):
+            ctypes.CDLL(str(needed))
+        return ctypes.CDLL(str(folder / "libdriftlock.so.1"))
+    except OSError:
+        return ctypes.CDLL("libdriftlock.so.1")
+
+
 @functools.cache
 def load() -> bool:
     """Whether the library is used. DRIFTLOCK_LIBRARY is its path, or "none"."""
@@ -62,7 +74,7 @@ def load() -> bool:
     if named == "none":
         return False
     try:
-        found = ctypes.CDLL(named or "libdriftlock.so.1")
+        found = ctypes.CDLL(named) if named else _find()
         for name, (result, *arguments) in _SIGNATURES.items():
             function = getattr(found, f"driftlock_python1_{name}")
             function.restype, function.argtypes = result, arguments

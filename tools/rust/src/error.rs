@@ -1,5 +1,6 @@
 use crate::sys;
 use std::{
+    cell::RefCell,
     ffi::CStr,
     fmt,
     os::raw::{c_char, c_int},
@@ -20,6 +21,7 @@ pub enum Error {
     /// A bad argument or key file.
     Invalid(String),
     /// Another status of the protocol, by its name: `denied`, `quota`, `not_ready` and so on.
+    /// [`last_refusal`] has the cause.
     Refused(String),
 }
 
@@ -30,9 +32,21 @@ unsafe fn text(pointer: *const c_char) -> String {
     CStr::from_ptr(pointer).to_string_lossy().into_owned()
 }
 
+thread_local!(static REFUSAL: RefCell<String> = RefCell::default());
+
+/// The cause of the last [`Error::Refused`] that a call or a future returned on this thread, such
+/// as "others use this name as a semaphore of size 4".
+pub fn last_refusal() -> String {
+    REFUSAL.with(|cause| cause.borrow().clone())
+}
+
+pub(crate) fn note_refusal(cause: String) {
+    REFUSAL.with(|last| last.replace(cause));
+}
+
 /// To be called on the thread that got the outcome.
 pub(crate) fn check(outcome: c_int) -> Result<()> {
-    // SAFETY: both functions return a C string that is valid until this thread's next call.
+    // SAFETY: all three functions return a C string that is valid until this thread's next call.
     let cause = || unsafe { text(sys::driftlock_last_error()) };
     Err(match outcome {
         0 => return Ok(()),
@@ -42,7 +56,10 @@ pub(crate) fn check(outcome: c_int) -> Result<()> {
         8 => Error::Invalid("a semaphore needs 1 <= permits <= size <= 65534".into()),
         -1 => Error::NoAnswer(cause()),
         sys::INVALID => Error::Invalid(cause()),
-        _ => Error::Refused(unsafe { text(sys::driftlock_outcome_name(outcome)) }),
+        _ => {
+            note_refusal(unsafe { text(sys::driftlock_last_refusal()) });
+            Error::Refused(unsafe { text(sys::driftlock_outcome_name(outcome)) })
+        }
     })
 }
 

@@ -1,4 +1,5 @@
-use crate::{error::check, sys, Client, Lock, Mode, Result, Wait};
+use crate::error::{check, last_refusal, note_refusal};
+use crate::{sys, Client, Error, Lock, Mode, Result, Wait};
 use std::os::raw::{c_int, c_void};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
@@ -7,6 +8,7 @@ use std::{future::Future, pin::Pin};
 #[derive(Debug, Default)]
 struct State {
     outcome: Option<Result<Lock>>,
+    refusal: String,
     waker: Option<Waker>,
 }
 
@@ -37,6 +39,7 @@ unsafe extern "C" fn finish(user: *const c_void, _: u64, outcome: c_int, raw: *m
     let waker = {
         let mut state = shared.state();
         state.outcome = Some(check(outcome).map(|()| Lock::new(&shared.client, raw)));
+        state.refusal = last_refusal();
         state.waker.take()
     };
     drop(shared); // so that the task, not this thread, closes the session
@@ -85,6 +88,9 @@ impl Future for LockFuture {
         let mut state = this.shared.state();
         if let Some(outcome) = state.outcome.take() {
             this.operation = 0;
+            if let Err(Error::Refused(_)) = outcome {
+                note_refusal(state.refusal.clone());
+            }
             return Poll::Ready(outcome);
         }
         state.waker = Some(context.waker().clone());

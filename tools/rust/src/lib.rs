@@ -15,9 +15,11 @@ mod client;
 mod error;
 mod future;
 mod lock;
+mod loss;
 mod sys;
 
 pub use client::{Client, Config};
-pub use error::{Error, Result};
+pub use error::{last_refusal, Error, Result};
 pub use future::LockFuture;
 pub use lock::{Lock, Mode, Wait};
+pub use loss::Loss;

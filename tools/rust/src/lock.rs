@@ -1,4 +1,4 @@
-use crate::{error::check, sys, Client, Error, Result};
+use crate::{error::check, sys, Client, Error, Loss, Result};
 use std::{
     mem,
     os::raw::c_int,
@@ -110,6 +110,12 @@ impl Lock {
     /// How long the lock is sure to be held without another renewal.
     pub fn remaining(&self) -> Duration {
         Duration::from_nanos(unsafe { sys::driftlock_remaining_ns(self.raw) } as u64)
+    }
+
+    /// Completes once [`Lock::is_held`] is false: at the end of the lease, or within 100 ms of a
+    /// revocation. Select on it beside the work that the lock guards.
+    pub fn lost(&self) -> Loss<'_> {
+        Loss::new(self)
     }
 
     /// Makes it shared or exclusive, blocking. An upgrade issues a new token.

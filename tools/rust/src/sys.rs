@@ -49,6 +49,7 @@ pub type Callback = unsafe extern "C" fn(*const c_void, u64, c_int, *mut Lock);
 
 extern "C" {
     pub fn driftlock_last_error() -> *const c_char;
+    pub fn driftlock_last_refusal() -> *const c_char;
     pub fn driftlock_outcome_name(outcome: c_int) -> *const c_char;
     pub fn driftlock_connect(options: &Options, client: &mut *mut Client) -> c_int;
     pub fn driftlock_disconnect(client: *mut Client);

@@ -95,6 +95,9 @@ fn groups_conversions_and_semaphores() -> Result<()> {
     let take = |permits| client.acquire("pool", Mode::Semaphore { permits, size: 3 }, Wait::No);
     let _two = take(2)?;
     assert_eq!(take(2).err(), Some(Error::Busy));
+    let refusal = block_on(client.lock_async("pool")).err();
+    assert_eq!(refusal, Some(Error::Refused("mode_conflict".into())));
+    assert!(driftlock::last_refusal().ends_with("a semaphore of size 3"));
     take(1)?.unlock()
 }
 
@@ -110,5 +113,18 @@ fn errors_name_their_cause() -> Result<()> {
         .contains("absent.key"));
     let error = block_on(Client::from_env()?.lock_async("")).unwrap_err();
     assert!(error.to_string().contains("needs a name"));
+    Ok(())
+}
+
+#[test]
+fn a_loss_can_be_awaited() -> Result<()> {
+    let lock = Client::from_env()?.lock("revoked")?;
+    assert!(poll(&mut lock.lost()).is_pending());
+    let mut revoking = std::process::Command::new("sh")
+        .args(["-c", "sleep 0.3; $ADMIN_COMMAND force-release revoked"])
+        .spawn()
+        .unwrap();
+    block_on(lock.lost());
+    assert!(!lock.is_held() && revoking.wait().unwrap().success());
     Ok(())
 }

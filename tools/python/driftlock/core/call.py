@@ -84,4 +84,4 @@ class Call:
         """Whether `later` must wait for this call's answer. Datagrams overtake each other: a late reclaim would bring
         a released hold back, and an early try would meet the client's own former hold."""
         changes_a_hold = self.is_cancelled or not (self.op in (Op.RECALL, *ACQUIRES) or self.queued_ns)
-        return changes_a_hold and not self.touches.isdisjoint(later.touches)
+        return changes_a_hold and later.op != Op.PLACE and not self.touches.isdisjoint(later.touches)

@@ -68,7 +68,7 @@ class Outbox:
 
     def leave_place(self, call: Call) -> None:
         if call.place and call.op == Op.ACQUIRE:
-            self.add(Call(Op.PLACE, lambda: {"argument": call.place}))
+            self.add(Call(Op.PLACE, lambda: {"argument": call.place}, names=call.names))
 
     def forget_places(self) -> None:
         """A place means nothing in another session."""

@@ -1,0 +1,100 @@
+#include "src/lock/ops/questions.hpp"
+
+#include <algorithm>
+
+#include "src/lock/ops/claimants.hpp"
+#include "src/lock/ops/held_page.hpp"
+
+namespace driftlock {
+
+using wire::Op;
+using wire::Status;
+
+void Questions::tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
+                     const RequestContext& context, wire::Reply& reply) {
+  switch (request.op) {
+    case Op::kTime:
+      reply.earliest_ns = context.received.tai.earliest;
+      reply.latest_ns = context.received.tai.latest;
+      reply.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
+      reply.holders = static_cast<std::uint32_t>(ledger_.options.time_source);
+      break;
+    case Op::kQuery:
+      query(session, request, key_hash, context.now, reply);
+      break;
+    case Op::kReclaimComplete: {
+      const Session& from = ledger_.sessions.at(session);
+      authority_.windows.take(session,
+                              {from.client_id, ledger_.sessions.origin(from).client_life,
+                               wire::as<wire::ReclaimCompleteRequest>(request).map_version});
+      break;
+    }
+    default:
+      write_page(session, wire::as<wire::PageRequest>(request), {}, reply);
+      break;
+  }
+}
+
+void Questions::tell_more(std::uint32_t session, const wire::Request& request,
+                          std::span<wire::More> more, const RequestContext& context,
+                          wire::Reply& reply) {
+  if (request.op == Op::kDescribe) {
+    take_description(ledger_, session, wire::as<wire::PageRequest>(request), more, reply);
+    std::ranges::fill(more, wire::More{});
+  } else if (request.op == Op::kQuery) {
+    std::ranges::fill(more, wire::More{});
+    const std::uint64_t hash = names_lock(request) ? ledger_.locks.hash(lock_named_by(request)) : 0;
+    query(session, request, hash, context.now, reply);
+    if (reply.status != Status::kOk || hash == 0) return;
+    const std::uint32_t lock = ledger_.locks.find(hash, lock_named_by(request));
+    if (lock != kNil) write_claimants(ledger_, lock, context.now.tai.middle(), more);
+    if ((request.flags & wire::kNextChange) == 0) return;
+    const LockKey name = lock_named_by(request);
+    if (reply.holders == 0 &&
+        authority_.ownership.may_grant(context.now, name) == Status::kNotReady) {
+      reply.status = Status::kNotReady;  // its holder may not have reclaimed it yet
+      return;
+    }
+    write_next_change(ledger_, session, wire::as<wire::PageRequest>(request),
+                      authority_.ownership.duty_of(name).epoch, more, reply);
+  } else {
+    write_page(session, wire::as<wire::PageRequest>(request), more, reply);
+  }
+}
+
+void Questions::write_page(std::uint32_t session, const wire::PageRequest& request,
+                           std::span<wire::More> more, wire::Reply& reply) {
+  std::ranges::fill(more, wire::More{});
+  switch (request.op) {
+    case Op::kSlotMap:
+      if (request.unreachable != 0 &&
+          ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
+        authority_.ownership.note_unreachable(request.unreachable);
+      }
+      return authority_.ownership.write_map(request, more, reply);
+    case Op::kHeld:
+      if (authority_.ownership.duties() != nullptr)
+        reply.map_version = authority_.ownership.duties()->version;
+      if (more.empty()) break;
+      return write_held_page(ledger_, authority_.ownership, session, request, more, reply);
+    default:
+      break;
+  }
+  reply.status = Status::kBadRequest;
+}
+
+void Questions::query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
+                      const ClockReading& now, wire::Reply& reply) const {
+  RequestSlot asked;
+  if (!rights_.may(session, request)) {
+    reply.status = Status::kDenied;
+  } else if (key_hash == 0 || authority_.ownership.serves(lock_named_by(request), now, asked)) {
+    locking_.query(request, key_hash, reply);
+  } else {
+    reply.status = asked.status;
+    reply.token = asked.elsewhere.endpoint;
+    reply.ticket = asked.elsewhere.epoch_or_token;
+  }
+}
+
+}  // namespace driftlock
