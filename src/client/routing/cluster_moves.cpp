@@ -40,12 +40,13 @@ void ClusterCore::move_held(const LocalTime& now) {
     const std::vector<MovingLock> out = link->touch().take_out(
         [&](const wire::AcquireRequest& record, std::uint64_t token) {
           const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
-          if (map_.version() == 0 || map_.owners()[slot].udp_port == 0)
-            return false;                                     // nobody is known
-          if (token >> 40U > map_.epoch(slot)) return false;  // granted by a later owner than those
-          // An owner that was another's meanwhile has dropped what it had, but for newer grants.
-          return map_.owners()[slot] != link->endpoint ||
-                 (map_.has_changed(slot) && token >> 40U != map_.epoch(slot));
+          // A grant of a later owner than the map's stays.
+          if (map_.version() == 0 || token >> 40U > map_.epoch(slot)) return false;
+          // A new epoch ends the hold in this session, even if the slot is back here or its owner
+          // has no address. Renewals here must not extend it any more.
+          const Endpoint& owner = map_.owners()[slot];
+          const bool is_reowned = map_.has_changed(slot) && token >> 40U != map_.epoch(slot);
+          return is_reowned || (owner.udp_port != 0 && owner != link->endpoint);
         },
         now);
     moving.insert(moving.end(), out.begin(), out.end());

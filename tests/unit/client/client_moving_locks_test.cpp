@@ -28,6 +28,15 @@ TEST_F(ClientInCluster, AReleaseThatMeetsAnOwnerWithoutItsLeaseIsHeardLater) {
   EXPECT_TRUE(client_->idle());
 }
 
+TEST_F(ClientInCluster, AFormerOwnerDoesNotExtendALockWhoseOwnerHasNoAddress) {
+  begin(1);
+  unknown_ = 2;
+  give(slot(0), unknown_, 9);
+  tell_all();
+  run(2 * kSecond);  // from now on the new owner may grant it
+  EXPECT_EQ(done_[0].lock->state(now().local_ns), client::HolderState::kLost);
+}
+
 TEST_F(ClientInCluster, ClosesWhateverIsUnderWay) {
   for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) give(slot, slot % 2, 1 + slot % 2);
   for (Nanoseconds& each : leases_until_) each = kLongAgo;
