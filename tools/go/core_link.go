@@ -108,6 +108,9 @@ func (l *link) send() int64 {
 	if l.session == nil {
 		return wakeNs
 	}
+	if l.outbox.parked.size() > 0 { // they send nothing: renewals notice a restart, and keep a NAT open for pushes
+		l.session.renewNs = least(l.session.renewNs, l.env.nowNs+1000*ms)
+	}
 	if !l.isClosing {
 		wakeNs = least(wakeNs, l.outbox.fill(l.session, l.env.nowNs))
 	}

@@ -82,6 +82,7 @@ class Outbox {
   void close(Nanoseconds patience_ns, const LocalTime& now);
 
   void park(const Submission& submission, const Operation& operation, std::uint32_t evictions);
+  [[nodiscard]] bool has_parked() const { return !by_place_.empty(); }
   // Queues the operation that is parked at `place`, if there is one.
   void call(std::uint64_t place);
   // Queues the waits that were parked under another count: the node may have ended them.

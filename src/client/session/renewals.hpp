@@ -19,7 +19,12 @@ class Renewals {
     answered(true, now.local_ns);
   }
   [[nodiscard]] bool is_under_way() const { return is_under_way_; }
-  [[nodiscard]] Nanoseconds wake_at() const { return is_under_way_ ? kNever : due_ns_; }
+  [[nodiscard]] Nanoseconds wake_at() const {
+    if (is_under_way_) return kNever;
+    // Parked waits send nothing. Renewals notice a restart for them, and keep a NAT open for
+    // pushes.
+    return outbox_.has_parked() ? std::min(due_ns_, last_sent_ns_ + kSecond) : due_ns_;
+  }
   void turn(const LocalTime& now) {
     if (now.local_ns < wake_at()) return;
     is_under_way_ = true;
@@ -36,7 +41,7 @@ class Renewals {
   void answered(bool is_renewed, Nanoseconds sent_ns) {
     constexpr double kSpread = 0.1;
     is_under_way_ = false;
-    due_ns_ = sent_ns;
+    due_ns_ = last_sent_ns_ = sent_ns;
     if (!std::exchange(has_new_loss_, false))
       due_ns_ += nonces_.jittered(lease_.renewal_gap(sent_ns, is_renewed ? 3 : 10), kSpread);
   }
@@ -62,6 +67,7 @@ class Renewals {
   Outbox& outbox_;
   NonceSource& nonces_;
   Nanoseconds due_ns_ = kNever;
+  Nanoseconds last_sent_ns_ = 0;
   std::uint64_t heard_loss_ = 0;
   bool has_new_loss_ = false;
   bool is_under_way_ = false;

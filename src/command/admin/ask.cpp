@@ -23,7 +23,7 @@ std::string describe_clock(const json& clock) {
          ", +" + format_duration(number(clock, "latest_ns") - number(clock, "earliest_ns")) +
          "]  half width " + format_duration(number(clock, "half_width_ns")) + "  sigma " +
          format_duration(number(clock, "sigma_ns")) + "  frequency " +
-         text(clock, "frequency_ppb") + " ppb  source " + text(clock, "source");
+         std::to_string(number(clock, "frequency_ppb")) + " ppb  source " + text(clock, "source");
 }
 
 }  // namespace

@@ -97,6 +97,8 @@ class Link:
         wake_ns = self._open()
         if self.session is None:
             return wake_ns
+        if self._outbox.parked:  # they send nothing: renewals notice a restart, and keep a NAT open for pushes
+            self.session.renew_by(self._context.now_ns + 1000 * MS)
         if self._outbox and not self._is_closing:
             wake_ns = min(wake_ns, self._outbox.fill(self.session, self._context.now_ns))
         return min(wake_ns, self.session.send(self.address))

@@ -67,6 +67,9 @@ class Session:
         self._own_calls.append(Call(Op.CANCEL, lambda: {"other_slot": call.slot, "argument": call.sequence}, answered,
                                     due_ns=due_ns))
 
+    def renew_by(self, at_ns: int) -> None:
+        self._renew_ns = min(self._renew_ns, at_ns)
+
     def close(self) -> None:
         self._own_calls.appendleft(Call(Op.CLOSE, dict))
 
