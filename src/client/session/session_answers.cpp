@@ -53,9 +53,11 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
 }
 
 // The next owner counts a hold once, in the mode that its client knew, whatever the former owner
-// granted later.
-bool grants_what_has_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
-  if (flight.moved_tokens.empty() || reply.status != wire::Status::kOk) return false;
+// answered later.
+bool is_about_a_moved_hold(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
+  const bool missed_it = reply.op == wire::Op::kConvert && reply.status == wire::Status::kNotHeld;
+  if (flight.moved_tokens.empty() || (reply.status != wire::Status::kOk && !missed_it))
+    return false;
   const auto has_moved = [&](std::uint64_t token) {
     return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
   };
@@ -217,12 +219,13 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   }
   // Under an unknown map, the slot may have moved away and back. The node then has the hold, but
   // outside this session until it is reclaimed.
-  if (reply.op == wire::Op::kRelease && reply.status == wire::Status::kNotHeld &&
-      !lease_.knows(reply.map_version) && held_.contains(wire::token_of(flight->record))) {
-    DRIFTLOCK_MARK("released-where-the-slot-came-back", true);
+  const bool changes_hold = reply.op == wire::Op::kRelease || reply.op == wire::Op::kConvert;
+  if (changes_hold && reply.status == wire::Status::kNotHeld && !lease_.knows(reply.map_version) &&
+      held_.contains(wire::token_of(flight->record))) {
+    DRIFTLOCK_MARK("released-where-the-slot-came-back", reply.op == wire::Op::kRelease);
     reply.status = wire::Status::kMoving;
   }
-  settle(*flight, grants_what_has_moved(*flight, reply, held_) ? as_moved(*flight) : reply, now);
+  settle(*flight, is_about_a_moved_hold(*flight, reply, held_) ? as_moved(*flight) : reply, now);
 }
 
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,
@@ -438,6 +441,8 @@ void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Co
   } else if (record.op == wire::Op::kConvert) {
     lock = held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
     early_.confirm(reply.token, now);
+    // The hold was lost meanwhile. A resumed session does not know its holds, and releases none.
+    if (lock == nullptr && options_.reopen) outbox_.release(name_in(record), reply.token, 0, now);
   } else if (record.op == wire::Op::kAcquireGroup) {
     for (std::size_t i = 0; i < flight.grants.size(); ++i) {
       const LockName& name = flight.group[i].name;

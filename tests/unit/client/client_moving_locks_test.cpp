@@ -37,6 +37,24 @@ TEST_F(ClientInCluster, AFormerOwnerDoesNotExtendALockWhoseOwnerHasNoAddress) {
   EXPECT_EQ(done_[0].lock->state(now().local_ns), client::HolderState::kLost);
 }
 
+TEST_F(ClientInCluster, AConversionAfterItsSlotWasAwayAndBackKeepsTheLock) {
+  begin(1);
+  give(slot(0), 2, 8);
+  tell_all();
+  give(slot(0), slot(0) % 2, 9);
+  tell_all();
+  Operation downgrade;
+  downgrade.op = wire::Op::kConvert;
+  downgrade.name = name(0);
+  downgrade.mode = wire::Mode::kShared;
+  downgrade.token = done_[0].reply.token;
+  client_->submit(downgrade, now());
+  run(2 * kSecond);
+  EXPECT_FALSE(done_[0].lock->lost());
+  EXPECT_EQ(done_.back().reply.status, wire::Status::kOk);
+  EXPECT_EQ(held_at_nodes(), 1U);
+}
+
 TEST_F(ClientInCluster, ClosesWhateverIsUnderWay) {
   for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) give(slot, slot % 2, 1 + slot % 2);
   for (Nanoseconds& each : leases_until_) each = kLongAgo;
