@@ -117,7 +117,7 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
   CLI::App* run = add("run", "hold a lock while a command runs: run KEY -- COMMAND", run_command);
   add_lock_options(*run, settings);
   CLI::App* lead =
-      add("lead", "run a command while this one leads, again and again: lead KEY -- COMMAND",
+      add("lead", "run a command while this one leads, anew after each loss: lead KEY -- COMMAND",
           [](const Settings& given, const Report& report) {
             Settings leading = given;
             leading.lead = true;

@@ -90,7 +90,7 @@ func (l *link) endSession() {
 		s.finish(c)
 		l.outbox.remove(c)
 	}
-	calls = append(calls, l.outbox.forgetPlaces()...)
+	calls = append(calls, l.outbox.takeWaits()...)
 	sort.SliceStable(calls, func(i, j int) bool {
 		return firstOf(calls[i].queuedNs, never) < firstOf(calls[j].queuedNs, never)
 	})

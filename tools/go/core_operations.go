@@ -193,6 +193,9 @@ func (s *operations) answered(o *operation, a attempt, r reply) {
 
 func (s *operations) judge(o *operation, a attempt, r reply) {
 	slots := s.router.slots
+	if r.status == statusSessionEnded {
+		o.pauseNs = 0 // equal pauses keep the order
+	}
 	if r.status == statusWrongOwner || (r.status != statusSessionEnded && r.mapVersion < slots.version) {
 		s.router.wantsMap = true
 	}

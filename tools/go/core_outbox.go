@@ -87,15 +87,18 @@ func (o *outbox) leavePlace(c *call) {
 	}
 }
 
-// forgetPlaces returns the parked waits. A place means nothing in another session.
-func (o *outbox) forgetPlaces() []*call {
-	parked := o.parked.all()
-	for _, c := range append(o.tries.all(), parked...) {
-		if c.place != 0 || c.op == opPlace {
+// takeWaits is called at the end of a session. Its places are void, and unsent waits must not overtake the others.
+func (o *outbox) takeWaits() []*call {
+	waits := o.parked.all()
+	for _, name := range append(o.ready.all(), o.resting.all()...) {
+		waits = append(waits, o.lines[name].all()...)
+	}
+	for _, c := range append(o.tries.all(), waits...) {
+		if c.waits || c.op == opPlace {
 			o.remove(c)
 		}
 	}
-	return parked
+	return waits
 }
 
 // rest is called if a poll has found the lock taken.

@@ -53,12 +53,13 @@ const std::string& Lock::key() const {
 }
 
 client::HolderState Lock::state() const {
-  if (client_ == nullptr) return client::HolderState::kLost;
+  // A forked child would not hear of its parent's release.
+  if (client_ == nullptr || !client_->is_ours()) return client::HolderState::kLost;
   return view_->state(client_->clock_->local_ns());
 }
 
 Nanoseconds Lock::remaining_ns() const {
-  if (client_ == nullptr) return 0;
+  if (client_ == nullptr || !client_->is_ours()) return 0;
   const Nanoseconds now = client_->clock_->local_ns();
   if (view_->state(now) == client::HolderState::kLost) return 0;
   return std::max<Nanoseconds>(view_->safe_until_ns() - now, 0);

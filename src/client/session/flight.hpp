@@ -60,6 +60,7 @@ struct PlainFlight {
   OperationId id = 0;  // 0 = over
   FlightState state = FlightState::kAsked;
   Asker asker = Asker::kProgram;
+  bool is_poll = false;  // a wait that was sent as a try
   bool passed_release = false;
   bool is_divided = false;  // a group of which some locks went to another owner, who holds them
   bool deadlocked = false;  // the node has seen it in a cycle of waits
@@ -89,7 +90,7 @@ struct Flight : PlainFlight {
   // Holds that have moved to another owner meanwhile, and that this operation may have re-entered
   // or converted.
   std::vector<std::uint64_t> moved_tokens;
-  Operation parkable;  // set only if the node may park it
+  Operation parkable;  // set only if it may return to the outbox
 
   // Resets the flight but keeps its allocations.
   void clear() {

@@ -18,7 +18,7 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   const auto found = static_cast<std::size_t>(std::countr_zero(others));  // none: kNoSlot
   if (!wire::may_wait(op)) return others == 0 && !renewing && !is_busy(0) ? 0 : found;
   if (operation.wait_ns == 0 || others == 0) return found;
-  if (!is_crowded() || must_park(operation)) return found;
+  if (!is_crowded() || must_park(operation) || (has_parking_ && must_poll(operation))) return found;
   const auto count = static_cast<std::size_t>(std::popcount(others));
   const bool same = any([&operation](const Flight& flight) {
     return flight.wait_ns > 0 && flight.record.op == wire::Op::kAcquire &&

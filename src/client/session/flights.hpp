@@ -48,6 +48,11 @@ class Flights {
     return has_parking_ && operation.op == wire::Op::kAcquire && operation.wait_ns > 0 &&
            is_crowded();
   }
+  // Groups cannot be parked. If one would take the last request slot, it is sent as a try instead.
+  [[nodiscard]] bool must_poll(const Operation& operation) const {
+    return operation.op == wire::Op::kAcquireGroup && operation.wait_ns > 0 &&
+           static_cast<std::size_t>(std::popcount(free_others())) < free_to_wait();
+  }
   // Whether a wait for the lock is on its way to the node's queue.
   [[nodiscard]] bool is_queueing(const LockName& name) const;
   [[nodiscard]] bool empty() const {

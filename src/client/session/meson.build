@@ -14,5 +14,6 @@ client_session_lib = static_library('driftlock_client_session',
   'session_lease.cpp',
   'session_opening.cpp',
   'session_passes.cpp',
+  'session_results.cpp',
   'session_sending.cpp',
   dependencies: wire_dep)

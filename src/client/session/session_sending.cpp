@@ -71,18 +71,30 @@ void bound_by_term(const HeldLock* moving, const SessionLease& lease, double dri
   if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
 }
 
+Nanoseconds wait_left(const Flight& flight, const LocalTime& now) {
+  return std::max<Nanoseconds>(flight.wait_ns - (now.local_ns - flight.submitted_ns), 1);
+}
+
 void allow_parking(const Submission& asked, const Operation& operation, Flight& flight,
                    const LocalTime& now) {
   flight.parkable = operation;
   flight.record.flags |= wire::kMayPark;
   if (asked.place == 0) return;
   flight.place = asked.place;
-  flight.wait_ns =
-      std::max<Nanoseconds>(operation.wait_ns - (now.local_ns - asked.submitted_ns), 1);
+  flight.wait_ns = wait_left(flight, now);
   auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
   acquire.flags |= wire::kFromPlace;
   acquire.wait_ns = static_cast<std::uint64_t>(flight.wait_ns);
   acquire.predicted_release_ns = static_cast<std::int64_t>(asked.place);
+}
+
+void set_group_wait(const Operation& operation, bool is_poll, Flight& flight,
+                    const LocalTime& now) {
+  if (is_poll) flight.parkable = operation;
+  flight.is_poll = is_poll;
+  flight.wait_ns = is_poll ? 0 : wait_left(flight, now);
+  wire::as<wire::AcquireGroupRequest>(flight.record).wait_ns =
+      static_cast<std::uint64_t>(flight.wait_ns);
 }
 
 // Completes an operation that needs no request slot. False if there is no room.
@@ -153,6 +165,8 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   if (asked.place != 0 || flights_.must_park(operation))
     allow_parking(asked, operation, flight, now);
+  if (operation.op == wire::Op::kAcquireGroup && operation.wait_ns > 0)
+    set_group_wait(operation, flights_.must_poll(operation), flight, now);
   flights_.place(slot);
   return true;
 }

@@ -105,7 +105,10 @@ std::string nothing_found(const Settings& settings) {
 // What has changed since the last line of `watch`.
 json change_of(const std::string& key, const Result<LockClaims>& claims) {
   json change{{"key", key}, {"known", claims.ok()}};
-  if (!claims.ok()) return change;
+  if (!claims.ok()) {
+    change["reason"] = claims.error().message;
+    return change;
+  }
   change["follows_gap"] = claims->follows_gap;
   change["holders"] = claims->holders;
   change["waiters"] = claims->waiters;
@@ -171,12 +174,14 @@ int watch_command(const Settings& settings, const Report& report) {
   if (!connection.client) {
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
+  std::atomic<int> write_error = 0;
   const auto show = [&](const Result<LockClaims>& claims) {
     const bool gap = claims.ok() && claims->follows_gap;
     report.result(change_of(settings.key, claims),
                   describe_change(settings.key, claims) +
                       (gap ? "  (earlier changes may have been missed)" : ""));
-    return true;
+    if (std::ferror(stdout) != 0) write_error = errno;
+    return write_error == 0;
   };
   if (settings.once) {
     const Result<LockClaims> claims = connection.client->who(settings.key);
@@ -184,12 +189,16 @@ int watch_command(const Settings& settings, const Report& report) {
     show(claims);
     return kExitOk;
   }
-  const std::jthread watcher(
+  std::jthread watcher(
       [&](const std::stop_token& stop) { watch(*connection.client, settings.key, show, stop); });
-  for (;;) {
+  while (write_error == 0) {
     const auto signal = signals.wait(kSecond);
     if (signal && ends_program(signal->number)) return kExitOk;
   }
+  watcher.join();
+  connection.client.reset();
+  errno = write_error;  // for after_output()
+  return kExitOutput;
 }
 
 }  // namespace driftlock::cli

@@ -112,7 +112,7 @@ int run_with_lock(Client& client, Lock& lock, const Settings& settings, const Fr
   return code;
 }
 
-int keep(Settings settings, const Front& front, bool has_led, Signals& signals,
+int keep(Settings settings, const Front& front, bool persists, Signals& signals,
          const Report& report) {
   const std::string& command = settings.command[0];
   settings.program = std::string(settings.lead ? "driftlock lead " : "driftlock run ") +
@@ -125,11 +125,13 @@ int keep(Settings settings, const Front& front, bool has_led, Signals& signals,
   signals.follow(front.alive);
   Connection connection = connect(settings, signals);
   if (!connection.client) {
-    if (has_led && connection.exit_code == kExitUnreachable) stand_again(front);
+    const auto signal = signals.wait(0);
+    if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
+    if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(run_code(connection.exit_code), "no_session", connection.message);
   }
   Taken taken = take(*connection.client, settings, signals, report);
-  if (!taken.lock && has_led && taken.exit_code == kExitUnreachable) stand_again(front);
+  if (!taken.lock && persists && taken.exit_code == kExitUnreachable) stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken.exit_code), taken.reason, taken.message);
   return run_with_lock(*connection.client, *taken.lock, settings, front, signals, report);
 }
@@ -180,7 +182,7 @@ struct Round {
   bool again = false;
 };
 
-Round run_once(const Settings& settings, bool has_led, Signals& signals, const Report& report) {
+Round run_once(const Settings& settings, bool persists, Signals& signals, const Report& report) {
   std::array<int, 2> life{};
   std::array<int, 2> again{};
   if (pipe2(life.data(), O_CLOEXEC) != 0 || pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
@@ -192,7 +194,7 @@ Round run_once(const Settings& settings, bool has_led, Signals& signals, const R
   if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
   if (keeper == 0) {
     close(life[1]);
-    std::exit(keep(settings, front, has_led, signals, report));
+    std::exit(keep(settings, front, persists, signals, report));
   }
   close(life[0]);
   bool told_to_end = false;
@@ -205,13 +207,14 @@ Round run_once(const Settings& settings, bool has_led, Signals& signals, const R
 
 }  // namespace
 
-// A node that does not answer at the start is an error; a later outage is waited out.
+// `lead` waits out any outage. Only --wait limits that, and only before it has led.
 int run_command(const Settings& settings, const Report& report) {
   Signals signals(true);
-  for (bool has_led = false;; has_led = true) {
-    const Round round = run_once(settings, has_led, signals, report);
+  for (bool persists = settings.wait_ns == kNever;; persists = true) {
+    const Round round = run_once(settings, persists, signals, report);
     if (!settings.lead || !round.again) return round.code;
-    report.note("no longer leads; stands for it again");
+    report.note(round.code == kExitRunLost ? "no longer leads; stands for it again"
+                                           : "trying again");
     const auto signal = signals.wait(round.code == kExitRunLost ? 0 : 250 * kMillisecond);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }

@@ -188,8 +188,13 @@ def main():
             signal.signal(each, signal.SIG_DFL)
     with tempfile.TemporaryDirectory() as directory:
         bench = Site.on_loopback(directory)
+        with bench.client("--timeout", "200ms", "lead", "early", "--", "echo", "it leads") as early:
+            early.wait_for("trying again")
+            with bench.daemon():
+                early.wait_for("it leads")
         with bench.daemon() as node:
             node.wait_for("ready:")
+            bench.call("run", "ready", "--wait", "30s", "--", "true")
             for case in (keys_interrupt, keys_suspend, ends_with_its_supervisor, signals_end_all,
                          leaves_what_is_ignored, is_process_one, leads_again, leads_once_whatever_the_status):
                 case(bench)

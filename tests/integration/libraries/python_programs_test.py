@@ -56,6 +56,7 @@ def check_fork(client):
     if child == 0:
         try:
             refuses(driftlock.DriftlockError, client.lock, "child")
+            assert not lock.still_held()
             client.close()
             os._exit(0)
         finally:

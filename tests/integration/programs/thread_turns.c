@@ -62,6 +62,7 @@ static void check_child(driftlock_client* client) {
   if (child == 0) {
     driftlock_lock* other = NULL;
     const int outcome = driftlock_acquire(client, "child", 5, NULL, &other);
+    if (driftlock_still_held(lock)) _exit(1);
     driftlock_release(lock);
     driftlock_disconnect(client);
     _exit(outcome == DRIFTLOCK_INVALID ? 0 : 1);

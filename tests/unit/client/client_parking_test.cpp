@@ -33,6 +33,21 @@ TEST_F(Parking, KeepsTheOrderOverALossyNetwork) {
   EXPECT_NE(next(other).lock, nullptr);
 }
 
+TEST_F(Parking, GroupsWithoutARequestSlotPoll) {
+  client::Operation group;
+  group.op = wire::Op::kAcquireGroup;
+  group.wait_ns = kNever;
+  group.group = {{{0, "blocked"}}};
+  for (int i = 0; i < 10; ++i) core.submit(group, world.now());
+  group.group = {{{0, "job"}}};
+  const auto last = core.submit(group, world.now());
+  world.run(kSecond);
+  release(other, "job", first);
+  const client::Completion grant = next(core);
+  EXPECT_EQ(grant.id, last);
+  EXPECT_EQ(grant.group.size(), 1U);
+}
+
 TEST_F(Parking, ACancelAndATimeoutGiveThePlaceUp) {
   const auto cancelled = ask(core, "job");
   ask(core, "job", 2 * kSecond);

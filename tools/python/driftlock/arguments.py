@@ -1,6 +1,7 @@
 """What a program may pass, checked before anything is sent: one wrong argument costs one call."""
 
 import math
+import warnings
 from typing import Any, NamedTuple
 
 from .errors import WrongArgument
@@ -38,6 +39,8 @@ def permits(wanted: Any, of_all: Any, mode: Mode) -> tuple[int, int]:
             raise WrongArgument(f"permits are whole numbers, not {number!r}")
         numbers.append(int(number))
     if mode != Mode.SEMAPHORE:
+        if numbers[1] > 1:
+            warnings.warn('permits_max is ignored without mode="semaphore"', RuntimeWarning, stacklevel=4)
         return 0, 0
     if not 1 <= numbers[0] <= numbers[1] < 0xFFFF:
         raise WrongArgument("a semaphore has 1 to 65534 permits_max, and gives 1 to all of them as permits, "

@@ -3,6 +3,7 @@
 Invariant: only a Lock that has not been released refers to a Grant strongly, and a Grant that is freed releases its
 hold without running Python code in that thread. So an exception at any instant leaves no lock behind."""
 
+import os
 import threading
 import weakref
 from typing import Any, Protocol
@@ -28,11 +29,12 @@ class Held(Protocol):
 
 class Grant:
     """One hold, shared by the Locks that its asker got by taking it again."""
-    __slots__ = "hold", "name", "mode", "asker", "locks", "__weakref__"
+    __slots__ = "hold", "name", "mode", "asker", "locks", "process", "__weakref__"
 
     def __init__(self, hold: Any, name: bytes, mode: Mode) -> None:
         self.hold: Held = hold
         self.name, self.mode = name, mode
+        self.process = os.getpid()  # a forked child would not hear of the release
         self.asker: Asker | None = None  # None: nobody may take it again
         self.locks: list[weakref.ref[Any]] = []  # guarded by Grants
 

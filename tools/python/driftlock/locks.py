@@ -1,5 +1,6 @@
 """Lock and Locks: what a program holds."""
 
+import os
 import contextlib
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
@@ -37,7 +38,7 @@ class Lock:
 
     def _left_ns(self) -> int:
         grant = self._grant
-        left_ns = 0 if self._over or grant is None else grant.hold.left_ns()
+        left_ns = 0 if self._over or grant is None or grant.process != os.getpid() else grant.hold.left_ns()
         if left_ns == 0:
             self._over = True
         return left_ns

@@ -85,8 +85,7 @@ class Link:
         for call in calls:
             session.finish(call)
             self._outbox.remove(call)
-        calls = sorted([*calls, *self._outbox.parked.values()], key=lambda each: each.queued_ns or NEVER)
-        self._outbox.forget_places()
+        calls = sorted([*calls, *self._outbox.take_waits()], key=lambda each: each.queued_ns or NEVER)
         self._listener.session_ended(session)
         for call in calls:
             if call.on_answer:

@@ -87,6 +87,8 @@ class Operations:
             operation.give_up_ns = NEVER
             operation.tell(None)
         if operation.attempt and operation.attempt[1].waits and operation.attempt[1].slot is None:
+            if operation.op == Op.QUERY and operation.attempt[1].place:
+                return self.finish(operation, local_reply(Status.TIMEOUT))
             self._withdraw(operation)  # its wait is over, and it has no request slot: it gets one last try
         if operation.attempt is None:
             self._send(operation)
@@ -134,7 +136,9 @@ class Operations:
 
     def _judge(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
         status, slot_map = reply.status, self._router.map
-        if status != Status.SESSION_ENDED:
+        if status == Status.SESSION_ENDED:
+            operation.pause_ns = 0  # equal pauses keep the order
+        else:
             self._router.wants_map |= status == Status.WRONG_OWNER or reply.map_version < slot_map.version
         if status in ASK_AGAIN or call.is_cancelled:
             if status in (Status.WRONG_OWNER, Status.MOVING) and operation.hold is None:

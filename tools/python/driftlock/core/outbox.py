@@ -13,13 +13,14 @@ from .session import Session
 
 _POLL_NS = 25 * MS
 _POLLS_AT_A_TIME = 4
+_QUERIES_AT_A_TIME = 4  # they are long datagrams, and must not delay renewals
 
 _Calls = OrderedDict[Call, None]
 
 
 class Outbox:
     def __init__(self) -> None:
-        self._unnumbered, self._upkeep, self._tries = _Calls(), _Calls(), _Calls()
+        self._unnumbered, self._queries, self._upkeep, self._tries = _Calls(), _Calls(), _Calls(), _Calls()
         self._lines: dict[Name, _Calls] = {}  # none is empty
         self._ready = OrderedDict[Name, None]()  # lines whose first call is to be sent
         self._resting = OrderedDict[Name, None]()  # lines that wait for a request slot, or for their turn to poll
@@ -27,7 +28,7 @@ class Outbox:
         self.parked: dict[int, Call] = {}  # by place
 
     def __bool__(self) -> bool:
-        return bool(self._unnumbered or self._upkeep or self._tries or self._lines)
+        return bool(self._unnumbered or self._queries or self._upkeep or self._tries or self._lines)
 
     def add(self, call: Call) -> None:
         if not call.stands_in_line():
@@ -70,10 +71,12 @@ class Outbox:
         if call.place and call.op == Op.ACQUIRE:
             self.add(Call(Op.PLACE, lambda: {"argument": call.place}, names=call.names))
 
-    def forget_places(self) -> None:
-        """A place means nothing in another session."""
-        for call in [*self.parked.values(), *(each for each in self._tries if each.op == Op.PLACE)]:
+    def take_waits(self) -> list[Call]:
+        """At the end of a session. Its places are void, and unsent waits must not overtake the others."""
+        waits = [*self.parked.values(), *(call for line in self._lines.values() for call in line)]
+        for call in [*waits, *(each for each in self._tries if each.op == Op.PLACE)]:
             self.remove(call)
+        return waits
 
     def rest(self, call: Call) -> None:
         """Its poll has found the lock taken."""
@@ -90,6 +93,8 @@ class Outbox:
         """Starts calls; those that keep or end a hold go first. Returns when to call again."""
         while self._unnumbered:
             self._start(next(iter(self._unnumbered)), session, NO_SLOT)
+        while self._queries and sum(call.op == Op.QUERY for call in session.calls) < _QUERIES_AT_A_TIME:
+            self._start(next(iter(self._queries)), session, NO_SLOT)
         if self._resting and now_ns >= self._poll_ns:
             self._poll_ns = now_ns + _POLL_NS
             for _ in range(min(_POLLS_AT_A_TIME, len(self._resting))):
@@ -133,7 +138,7 @@ class Outbox:
 
     def _queue_of(self, call: Call) -> _Calls:
         if call.op in UNNUMBERED:
-            return self._unnumbered
+            return self._queries if call.op == Op.QUERY else self._unnumbered
         return self._tries if call.op in (Op.PLACE, *ACQUIRES) else self._upkeep
 
 
