@@ -114,7 +114,7 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
   begin_reply(request, reply);
   if (!wire::uses_slot(request.op))
     return questions_.tell(session, request, key_hash, context, reply);
-  if (wire::takes_more(request.op)) {  // a group without the records that name its locks is none
+  if (request.op == Op::kAcquireGroup) {  // a group without the records that name its locks is none
     reply.status = Status::kBadRequest;
     return;
   }
@@ -191,7 +191,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     GroupLocks members;
     const auto& group = wire::as<wire::AcquireGroupRequest>(request);
     const bool fits = more.size() >= wire::more_records(group.lock_count);
-    if (request.op == Op::kReclaimMany) {
+    if (request.op == Op::kReclaim) {
       reclaim_many(session, {names.data(), names_bytes}, slot, context.now);
     } else if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
       acquire_group(session, group, {members.data(), group.lock_count}, slot, context.now);

@@ -15,8 +15,7 @@ constexpr std::uint32_t kLongClaimsMax = 16;
 bool has_reclaim_put_off(const SessionTable& sessions, std::uint32_t index) {
   for (std::uint8_t i = 0; i < sessions.at(index).slot_count; ++i) {
     const RequestSlot& slot = sessions.slot(index, i);
-    const bool reclaims = slot.op == wire::Op::kReclaim || slot.op == wire::Op::kReclaimMany;
-    if (reclaims && slot.status == wire::Status::kMoving) return true;
+    if (slot.op == wire::Op::kReclaim && slot.status == wire::Status::kMoving) return true;
   }
   return false;
 }

@@ -36,9 +36,8 @@ enum class Op : std::uint8_t {
   kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no request slot
   // Push: a parked request is to be asked again. Request: its place is given up.
   kPlace = 21,
-  kReclaimMany = 22,  // several reclaims, in the records that follow (ReclaimEntry)
 };
-inline constexpr std::size_t kOpCount = 23;
+inline constexpr std::size_t kOpCount = 22;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
@@ -115,12 +114,14 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .may_wait = true,
      .takes_more = true,
      .right = Right::kByMember},
+    // If further records follow, they name its holds (ReclaimEntry).
     {.op = Op::kReclaim,
      .name = "reclaim",
      .uses_slot = true,
      .names_lock = true,
      .names_hold = true,
      .is_upkeep = true,
+     .takes_more = true,
      .right = Right::kByMode},
     {.op = Op::kMore, .name = "more", .right = Right::kNone},
     {.op = Op::kAskRenewal, .name = "ask renewal", .right = Right::kNone},
@@ -151,12 +152,6 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .uses_slot = true,
      .is_upkeep = true,
      .right = Right::kNone},
-    {.op = Op::kReclaimMany,
-     .name = "reclaim_many",
-     .uses_slot = true,
-     .is_upkeep = true,
-     .takes_more = true,
-     .right = Right::kByMember},
 }};
 
 static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::right) == 0,

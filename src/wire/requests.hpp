@@ -81,7 +81,7 @@ struct [[gnu::packed, gnu::may_alias]] ConvertFields {
   std::int64_t wait_ns = 0;  // 0 = try
 };
 struct [[gnu::packed, gnu::may_alias]] ReclaimFields {
-  std::uint8_t reserved = 0;
+  std::uint8_t more_count = 0;
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   std::uint64_t token = 0;
@@ -161,7 +161,7 @@ struct [[gnu::packed, gnu::may_alias]] HeldRecord {
 };
 static_assert(sizeof(HeldRecord) == sizeof(More::body));
 
-// One hold of kReclaimMany; its key follows.
+// One hold in the records that follow a reclaim; its key follows.
 struct [[gnu::packed]] ReclaimEntry {
   std::uint64_t token = 0;
   std::uint64_t ticket = 0;
@@ -172,7 +172,7 @@ struct [[gnu::packed]] ReclaimEntry {
   std::uint8_t key_length = 0;  // 0: the list ends here
 };
 
-// Takes the next hold from the bodies of a kReclaimMany. False at their end.
+// Takes the next hold from the bodies of these records. False at their end.
 inline bool next_reclaim(std::span<const std::uint8_t>& bodies, ReclaimRequest& reclaim) {
   if (bodies.size() < sizeof(ReclaimEntry)) return false;
   const auto entry = load<ReclaimEntry>(bodies.data());

@@ -187,7 +187,7 @@ inline constexpr std::uint32_t kEncrypts = 8;      // this session; the record h
 inline constexpr std::uint32_t kGivesPasses = 16;  // issues and accepts passes; the record has one
 inline constexpr std::uint32_t kParksWaits = 32;   // takes kMayPark
 inline constexpr std::uint32_t kTellsHolds = 64;   // a renewal's answer has a HoldDigest
-inline constexpr std::uint32_t kReclaimsMany = 128;
+inline constexpr std::uint32_t kReclaimsMany = 128;  // a reclaim may list several holds
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.

@@ -137,7 +137,8 @@ void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
     const bool grants = acquires || slot.op == wire::Op::kConvert || slot.op == wire::Op::kReclaim;
     const bool names_it =
         grants && (slot.granted.token == token || Holds::held_under(slot) == token);
-    if (!names_it && slot.op != wire::Op::kReclaimMany) continue;
+    const bool reclaims_many = slot.op == wire::Op::kReclaim && slot.granted.ticket == 0;
+    if (!names_it && !reclaims_many) continue;
     slot.status = Status::kWrongOwner;
     slot.elsewhere = {0, acquires ? Holds::held_under(slot) : 0};
     slot.reissued_low = kNil;

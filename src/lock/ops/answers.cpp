@@ -56,7 +56,6 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
     case Op::kAcquireGroup:
     case Op::kConvert:
     case Op::kReclaim:
-    case Op::kReclaimMany:
     case Op::kRenew:
     case Op::kAdvance:
       reply.term_ns = ledger_.sessions.at(session).term_ns();

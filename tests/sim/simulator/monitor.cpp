@@ -102,7 +102,7 @@ void Monitor::note_members(Asked& asked, std::span<const std::uint8_t> records) 
         places_[{asked.session, static_cast<std::uint64_t>(
                                     wire::as<wire::AcquireRequest>(request).predicted_release_ns)}];
   }
-  if (!wire::takes_more(request.op)) {
+  if (wire::more_count(request) == 0) {
     const bool semaphore = request.mode == wire::Mode::kSemaphore;
     asked.members.push_back(
         {&key_of({request.key.data(), request.key_length}, request.namespace_id),
@@ -118,7 +118,7 @@ void Monitor::note_members(Asked& asked, std::span<const std::uint8_t> records) 
     const auto more = wire::load<wire::More>(records.data() + i * wire::kRecordBytes);
     names.insert(names.end(), more.body.begin(), more.body.end());
   }
-  if (request.op == Op::kReclaimMany) {
+  if (request.op == Op::kReclaim) {
     std::span<const std::uint8_t> entries = names;
     for (wire::ReclaimRequest each; wire::next_reclaim(entries, each);) {
       const PermitsWanted wanted = permits_of(each.mode, each.permits, each.permits_max);
@@ -269,7 +269,7 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
       asked.members[i].grant = wire::load<wire::Grant>(
           more.body.data() + i % wire::kGrantsPerRecord * sizeof(wire::Grant));
     }
-  } else if (!asked.members.empty() && asked.request.op != Op::kReclaimMany) {
+  } else if (!asked.members.empty() && wire::more_count(asked.request) == 0) {
     asked.members.front().grant = {reply.token, reply.ticket};
   }
   see_final(session, asked, reply);
@@ -303,8 +303,7 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
     case Op::kConvert:
       return see_converted(session, asked);
     case Op::kReclaim:
-      return see_reclaimed(session, asked.members.front());
-    case Op::kReclaimMany:
+      if (wire::more_count(request) == 0) return see_reclaimed(session, asked.members.front());
       for (std::size_t i = 0; i < reply.token; ++i) see_reclaimed(session, asked.members.at(i));
       return;
     case Op::kRelease:

@@ -13,7 +13,6 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kAcquire, {Access::kWrite, Access::kRead}},
     {Op::kAcquireGroup, {Access::kWrite, Access::kRead}},
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
-    {Op::kReclaimMany, {Access::kWrite, Access::kRead}},
     {Op::kConvert, {Access::kWrite, Access::kNone}},
     {Op::kQuery, {Access::kWatch, Access::kWatch}}};
 const std::set<Op> kNeedNothing{
@@ -41,20 +40,23 @@ class EngineRoles : public EngineFixture {
     restart(options);
     allow(access);
     client = open();
-    if (op == Op::kReclaim) return reclaim(client, "a", held.token, held.ticket, 0, mode).status;
+    if (op == Op::kReclaim) {
+      wire::More entry;
+      wire::store(entry.body.data(),
+                  wire::ReclaimEntry{
+                      .token = held.token, .ticket = held.ticket, .mode = mode, .key_length = 1});
+      entry.body[sizeof(wire::ReclaimEntry)] = 'a';
+      Reply listed;
+      node_->handle_group(client.session, numbered(client, op, "", 0), {&entry, 1}, context(),
+                          listed);
+      EXPECT_EQ(reclaim(client, "a", held.token, held.ticket, 0, mode).status, listed.status);
+      return listed.status;
+    }
     if (op == Op::kAcquireGroup)
       return send_group(client, group_request(client, 1, 0, 0), {"a"}, mode).reply.status;
     Request request = numbered(client, op, "a", 0);
     request.mode = op == Op::kProbeReport ? Mode{} : mode;
-    if (op != Op::kReclaimMany) return send(client, request).status;
-    wire::More entry;
-    wire::store(entry.body.data(),
-                wire::ReclaimEntry{
-                    .token = held.token, .ticket = held.ticket, .mode = mode, .key_length = 1});
-    entry.body[sizeof(wire::ReclaimEntry)] = 'a';
-    Reply reply;
-    node_->handle_group(client.session, request, {&entry, 1}, context(), reply);
-    return reply.status;
+    return send(client, request).status;
   }
 };
 

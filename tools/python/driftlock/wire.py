@@ -78,7 +78,6 @@ class Op(enum.IntEnum):
     DESCRIBE = 19
     RECLAIM_COMPLETE = 20
     PLACE = 21
-    RECLAIM_MANY = 22
 
 
 PAGED = Op.SLOT_MAP, Op.HELD

@@ -62,7 +62,7 @@ class Call:
             return wire.page_request(self.op, **fields)
         if self.op == Op.DESCRIBE:
             return wire.text_request(self.op, **fields)
-        if self.op == Op.RECLAIM_MANY:
+        if self.op == Op.RECLAIM and "text" in fields:
             return wire.text_request(self.op, slot=self.slot, sequence=self.sequence, **fields)
         if self.op == Op.QUERY:
             return wire.query_request(**fields)

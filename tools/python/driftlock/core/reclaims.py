@@ -96,11 +96,10 @@ class Reclaims:
         if len(batch.sent) == 1:
             hold = batch.sent[0]
             return {**hold.claim.fields(), "argument": hold.token, "predicted_release_ns": wire.signed(hold.ticket)}
-        batch.call.op = Op.RECLAIM_MANY
         return {"text": b"".join(map(_entry, batch.sent))} if batch.sent else None
 
     def _answered(self, batch: _Batch, reply: Reply, asked_under: SlotMap) -> None:
-        is_single, session = batch.call.op == Op.RECLAIM, batch.link.session
+        is_single, session = len(batch.sent) == 1, batch.link.session
         for hold in batch.holds:
             del self._batches[hold]
         if reply.status == Status.OK and session:

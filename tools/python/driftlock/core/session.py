@@ -152,7 +152,7 @@ class Session:
                 status in _OUT_OF_STEP and call.op != Op.CANCEL):
             self.lease.until_ns = 0
             return False
-        if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, Op.RECLAIM_MANY, *MAY_WAIT):
+        if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, *MAY_WAIT):
             self.lease.extend(reply.lease_end_ns)
         call.more = more
         call.note_grants(reply)
