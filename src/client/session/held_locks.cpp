@@ -171,18 +171,15 @@ void HeldLocks::revoke(std::uint64_t token) {
 }
 
 void HeldLocks::hear_revoked(std::uint64_t token) {
-  if (contains(token)) return revoke(token);
+  revoke(token);
+  // A late answer may still grant this token, even once more to a re-entering acquire.
+  if (std::ranges::count(revoked_before_grant_, token) != 0) return;
   revoked_before_grant_.push_back(token);
   if (revoked_before_grant_.size() > kReissuedMax) revoked_before_grant_.pop_front();
 }
 
 void HeldLocks::revoke_heard_before() {
-  if (revoked_before_grant_.empty()) return;
-  std::erase_if(revoked_before_grant_, [this](std::uint64_t token) {
-    if (!contains(token)) return false;
-    revoke(token);
-    return true;
-  });
+  for (const std::uint64_t token : revoked_before_grant_) revoke(token);
 }
 
 void HeldLocks::note_early_use(std::uint64_t token, Nanoseconds keep_at_ns,

@@ -59,7 +59,7 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     // After a redirect, the downgrade may still have been granted with its answer lost.
     if (!is_elsewhere(reply.status)) held_.note_lowered(done.record, false);
   }
-  held_.revoke_heard_before();
+  if (op != wire::Op::kRelease) held_.revoke_heard_before();
   if (told != nullptr) complete(*told, done, reply, held_);
 }
 

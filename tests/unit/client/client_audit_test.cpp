@@ -67,4 +67,19 @@ TEST_F(Audit, ARevocationThatARenewalTellsBeforeTheGrantIsRemembered) {
   EXPECT_EQ(repairs(), 0U);
 }
 
+TEST_F(Audit, ALateAnswerDoesNotBringARevokedHoldBack) {
+  const client::Completion first = take(core, "a");
+  drop_answers({wire::Op::kAcquire});
+  client::Operation again;
+  again.op = wire::Op::kAcquire;
+  again.name = {0, "a"};
+  core.submit(again, world.now());
+  world.run(10 * kMillisecond);
+  const std::array<std::uint8_t, 1> key{'a'};
+  ASSERT_EQ(world.engine().force_release({0, key}, 0, node_time()), 1U);
+  ASSERT_TRUE(world.run(kSecond, [&] { return first.lock->lost(); }));
+  drop_answers({});
+  EXPECT_TRUE(next(core).lock->lost());
+}
+
 }  // namespace driftlock::test::client_audit_test
