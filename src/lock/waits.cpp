@@ -54,7 +54,7 @@ void Waits::answer_parked(std::uint32_t claim, RequestSlot& slot) {
   timers_.cancel(timer_of(claim));
   deadlines_[timer_of(claim)] = kNever;  // not called
   slot.status = wire::Status::kParked;
-  slot.parked = {place_of(claim), evictions_[waiter.session].count, waiter.is_deadlocked};
+  slot.parked = {place_of(claim), evictions_of(waiter.session).count, waiter.is_deadlocked};
 }
 
 void Waits::call(std::uint32_t claim, const ClockReading& now) {
@@ -116,7 +116,7 @@ void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
   if (waiter.wait_kind == WaitKind::kParked) {
     remove(claim);
     if (!push) return;
-    Evictions& evictions = evictions_[waiter.session];
+    Evictions& evictions = evictions_of(waiter.session);
     ++evictions.count;
     if (std::exchange(evictions.is_told, false)) out_.pushes.ask_renewal(waiter.session, 0);
     return;

@@ -27,7 +27,7 @@ class Waits {
         early_(early),
         timers_(ledger.options.locks.claims_max, memory),
         deadlines_(ledger.options.locks.claims_max, memory),
-        evictions_(ledger.options.sessions.sessions_max, memory) {}
+        evictions_(std::min(ledger.sessions.capacity(), ledger.locks.claims_max() + 1), memory) {}
 
   struct Wanted {
     std::uint16_t permits = 0;
@@ -60,8 +60,8 @@ class Waits {
               const ClockReading& now);
   // For the answer to a renewal. If it changes, the node has ended parked waits of the session.
   [[nodiscard]] std::uint32_t tell_evictions(std::uint32_t session) {
-    evictions_[session].is_told = true;
-    return evictions_[session].count;
+    evictions_of(session).is_told = true;
+    return evictions_of(session).count;
   }
 
   // Calls passed(claim) for each wait whose deadline is over.
@@ -98,6 +98,10 @@ class Waits {
     std::uint32_t count = 0;
     bool is_told = true;
   };
+  // Sessions share entries if there are more of them than claims. They then ask again in vain.
+  [[nodiscard]] Evictions& evictions_of(std::uint32_t session) {
+    return evictions_[session % evictions_.size()];
+  }
 
   Ledger& ledger_;
   Outputs& out_;

@@ -25,7 +25,7 @@ void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
 [[gnu::noinline]] void write_session_state(const Ledger& ledger, std::uint32_t session,
                                            const RequestSlot& renewal, wire::Reply& reply) {
   reply.waiters = renewal.evictions;
-  reply.ticket = ledger.digest_of(session);
+  reply.ticket = ledger.sessions.at(session).holds;
   for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count; ++i) {
     if (ledger.sessions.slot(session, i).state == SlotState::kWaiting)
       reply.sigma_ns |= std::uint64_t{1} << i;

@@ -50,8 +50,7 @@ class Ledger {
         suspects(options.sessions.sessions_max, memory),
         vacancies(options.locks, memory),
         changes(options.changes_max,
-                derive_key(options.node_secret, "driftlock v1 changes").words[0], memory),
-        digests_(options.sessions.sessions_max, memory) {}
+                derive_key(options.node_secret, "driftlock v1 changes").words[0], memory) {}
 
   const EngineOptions options;
   const Keyring& keyring;
@@ -104,11 +103,11 @@ class Ledger {
   }
   // Call once when a holder's claim comes into use; see Claim::is_in_use().
   void begin_use(std::uint32_t claim) {
-    digests_[locks.claim(claim).session] += digest_of_hold(locks.claim(claim).token);
+    sessions.at(locks.claim(claim).session).holds += digest_of_hold(locks.claim(claim).token);
     if (changes.any()) log_change(locks.lock_of(claim), true);
   }
   void change_token(std::uint32_t claim, std::uint64_t token) {
-    digests_[locks.claim(claim).session] -= digest_of_hold(locks.claim(claim).token);
+    sessions.at(locks.claim(claim).session).holds -= digest_of_hold(locks.claim(claim).token);
     locks.claim(claim).token = token;
     begin_use(claim);
   }
@@ -118,7 +117,7 @@ class Ledger {
     Claim& holder = locks.claim(claim);
     if (holder.is_in_use()) {
       holder.depth = 0;
-      digests_[holder.session] -= digest_of_hold(holder.token);
+      sessions.at(holder.session).holds -= digest_of_hold(holder.token);
       if (changes.any()) log_change(locks.lock_of(claim), false);
     }
     remove(claim);
@@ -146,7 +145,6 @@ class Ledger {
     return slot_of(print_of_lock(lock));
   }
 
-  [[nodiscard]] HoldDigest digest_of(std::uint32_t session) const { return digests_[session]; }
   [[nodiscard]] wire::Mode mode_of(std::uint32_t holder) const;
   [[nodiscard]] wire::ClaimantRecord claimant(const Claim& claim) const;  // without since_ms
   [[nodiscard]] std::string_view description_of(const Claim& claim) const {
@@ -191,7 +189,6 @@ class Ledger {
   }
   void log_change(std::uint32_t lock, bool begins);
 
-  std::pmr::vector<HoldDigest> digests_;  // by session, of its holds in use
   std::uint32_t holders_ = 0;
   std::uint32_t waiters_ = 0;
 };

@@ -15,6 +15,7 @@
 #include "src/base/time.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/wire/endpoint.hpp"
+#include "src/wire/hold_digest.hpp"
 #include "src/wire/mac.hpp"
 #include "src/wire/wire.hpp"
 
@@ -118,9 +119,10 @@ struct alignas(64) Session {
   std::uint8_t slot_count = 0;
   std::uint16_t lock_delay_ms = 0;  // how long its locks outlast its lease
   Endpoint peer;                    // where pushes go: the source of the newest fresh request
-  std::uint32_t term_us = 0;        // of the last renewal: what the client paces itself by
+  HoldDigest holds = 0;             // of those in use; written by the Ledger
   std::uint64_t client_id = 0;
   [[no_unique_address]] ClockFloor clock_floor;
+  std::uint32_t term_us = 0;  // of the last renewal: what the client paces itself by
 
   [[nodiscard]] Nanoseconds term_ns() const { return Nanoseconds{term_us} * kMicrosecond; }
   // A session without request slots has no client; it keeps holds from a hand-over.
