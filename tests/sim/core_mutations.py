@@ -4,7 +4,7 @@ Each has the simulator's arguments that catch it, or None if the core's unit tes
 the right text and the wrong text."""
 
 MUTATIONS = {
-    "client-skips-mac": ("--faults corrupt --often 5", {
+    "client-skips-mac": (None, {
         "python": ("wire.py", "if not hmac.compare_digest(", "if False and hmac.compare_digest("),
         "go": ("seal.go", "datagram[end:]) != 1", "datagram[end:]) > 1")}),
     "lease-from-receipt": (None, {

@@ -30,7 +30,7 @@ def prepare(language, folder, cache, change=None):
         python = ["env", f"PYTHONPATH={package.parent}", sys.executable]
         return [*python, f"{TOP}/tests/sim/python_core.py"], [
             [*python, TOP / "tests/protocol/check_leases.py", TOP / "docs/lease-vectors.json"],
-            [*python, TOP / "tests/unit/python/python_core_test.py", "Moves"]]
+            [*python, TOP / "tests/unit/python/python_core_test.py", "Moves", "Signatures"]]
     subprocess.run(["go", "test", "-c", "-vet=off", "-o", "tests"], cwd=package, check=True, env={
         **os.environ, "PATH": "/usr/bin", "GO111MODULE": "off", "GOPATH": f"{folder}:/usr/share/gocode",
         "GOCACHE": cache})
@@ -41,7 +41,8 @@ def passes(simulator, language, arguments, change=None):
     """Without arguments: the unit tests."""
     with tempfile.TemporaryDirectory() as folder:
         core, tests = prepare(language, pathlib.Path(folder), simulator.parents[2] / "tests/clients/go/cache", change)
-        commands = [[simulator, "--core", shlex.join(core), *arguments]] if arguments else tests
+        runs = [["--seed", str(seed)] for seed in range(1, 21)] if change else [[]]  # until a mutant is caught
+        commands = [[simulator, "--core", shlex.join(core), *arguments, *each] for each in runs] if arguments else tests
         return all(subprocess.run(each, capture_output=bool(change), check=False).returncode == 0 for each in commands)
 
 
@@ -51,7 +52,7 @@ def main():
         return passes(simulator, language, arguments)
     assert passes(simulator, language, None), "the unit tests fail without a mutation"
     missed = [name for name, (search, changes) in MUTATIONS.items()
-              if passes(simulator, language, search and [*search.split(), "--seeds", "20"], changes[language])]
+              if passes(simulator, language, search and search.split(), changes[language])]
     print(f"{len(MUTATIONS) - len(missed)} of {len(MUTATIONS)} caught", *missed)
     return not missed
 

@@ -142,3 +142,14 @@ func TestTenThousandWaitsAreServedInOrder(t *testing.T) {
 		equal(t, len(o.holds), 1)
 	}
 }
+
+func TestNoChangedBytePassesTheSignature(t *testing.T) {
+	key := signer(make([]byte, 32))
+	signed := key.seal(frame(1, 2, make([]byte, recordBytes)))
+	equal(t, len(key.open(signed)), recordBytes)
+	for at := range signed {
+		signed[at] ^= 4
+		equal(t, key.open(signed), nil)
+		signed[at] ^= 4
+	}
+}

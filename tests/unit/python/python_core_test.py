@@ -126,6 +126,17 @@ class Waits(Scripted):
             self.assertEqual(operation.holds[0].token, TOKEN + number)
 
 
+class Signatures(unittest.TestCase):
+    def test_no_changed_byte_passes(self):
+        key = bytes(range(32))
+        body = bytearray(wire.datagram(key, bytes(wire.RECORD_BYTES), session_id=1, nonce=2, time_ns=3)[:-16])
+        body[5] = wire.Kind.REPLY
+        signed = bytes(body) + wire.mac(key, bytes(body))
+        self.assertIsNotNone(wire.parse(signed, key))
+        for at, byte in enumerate(signed):
+            self.assertIsNone(wire.parse(signed[:at] + bytes([byte ^ 4]) + signed[at + 1:], key))
+
+
 class Moves(Scripted):
     def test_no_more_reclaims_are_sent_than_there_are_request_slots(self):
         for number in range(40):
