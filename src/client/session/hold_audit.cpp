@@ -60,7 +60,10 @@ void HoldAudit::repair(Listing listing, const LocalTime& now) {
     const HeldLock* held = held_.find(token);
     return held == nullptr || held->releasing != 0;
   });
-  std::erase_if(listing.strays, [this](const auto& each) { return held_.contains(each.token); });
+  std::erase_if(listing.strays, [this](const auto& each) {
+    // An unanswered acquire may have re-entered the hold, and so be about to bring its token.
+    return held_.contains(each.token) || flights_.may_take_again(name_in(each));
+  });
   for (const std::uint64_t token : listing.unlisted) listing.difference += digest_of_hold(token);
   for (const auto& stray : listing.strays) listing.difference -= digest_of_hold(stray.token);
   if (listing.difference != 0) return;

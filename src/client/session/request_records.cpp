@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "src/base/mark.hpp"
 #include "src/wire/map_runs.hpp"
 
 namespace driftlock::client {
@@ -27,7 +28,32 @@ bool fill_cancel(OperationId given_up, Flights& flights, wire::CancelRequest& re
   return true;
 }
 
+// The next owner counts a hold once, in the mode that its client knew, whatever the former owner
+// answered later.
+bool is_about_a_moved_hold(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
+  const bool missed_it = reply.op == wire::Op::kConvert && reply.status == wire::Status::kNotHeld;
+  if (flight.moved_tokens.empty() || (reply.status != wire::Status::kOk && !missed_it))
+    return false;
+  const auto has_moved = [&](std::uint64_t token) {
+    return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
+  };
+  DRIFTLOCK_MARK("conversion-crosses-reclaim", reply.op == wire::Op::kConvert);
+  if (reply.op == wire::Op::kConvert) return true;
+  DRIFTLOCK_MARK("late-answer-of-a-moved-hold",
+                 reply.op == wire::Op::kAcquire && has_moved(reply.token));
+  if (reply.op == wire::Op::kAcquire) return has_moved(reply.token);
+  return std::ranges::any_of(flight.grants,
+                             [&](const wire::Grant& grant) { return has_moved(grant.token); });
+}
+
 }  // namespace
+
+wire::Reply unless_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
+  if (!is_about_a_moved_hold(flight, reply, held)) return reply;
+  wire::Reply moved = answer_to(flight.record, wire::Status::kWrongOwner);
+  moved.holders = static_cast<std::uint32_t>(flight.group.size());
+  return moved;
+}
 
 bool fill_record(const Operation& operation, OperationId cancels, const HeldLocks& held,
                  Flights& flights, wire::Request& record) {

@@ -28,6 +28,10 @@ void fill_text(const std::string& text, Flight& flight);
 void write_header(std::span<std::uint8_t> out, std::uint64_t signer, std::uint64_t nonce,
                   std::size_t op_count, std::uint32_t epoch, const LocalTime& now);
 
+// `reply`, or what the node would answer by now if the hold that it concerns has moved.
+[[nodiscard]] wire::Reply unless_moved(const Flight& flight, const wire::Reply& reply,
+                                       const HeldLocks& held);
+
 inline bool is_elsewhere(wire::Status status) {
   return status == wire::Status::kWrongOwner || status == wire::Status::kMoving;
 }

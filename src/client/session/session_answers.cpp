@@ -48,31 +48,6 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
   }
 }
 
-// The next owner counts a hold once, in the mode that its client knew, whatever the former owner
-// answered later.
-bool is_about_a_moved_hold(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
-  const bool missed_it = reply.op == wire::Op::kConvert && reply.status == wire::Status::kNotHeld;
-  if (flight.moved_tokens.empty() || (reply.status != wire::Status::kOk && !missed_it))
-    return false;
-  const auto has_moved = [&](std::uint64_t token) {
-    return std::ranges::find(flight.moved_tokens, held.newest(token)) != flight.moved_tokens.end();
-  };
-  DRIFTLOCK_MARK("conversion-crosses-reclaim", reply.op == wire::Op::kConvert);
-  if (reply.op == wire::Op::kConvert) return true;
-  DRIFTLOCK_MARK("late-answer-of-a-moved-hold",
-                 reply.op == wire::Op::kAcquire && has_moved(reply.token));
-  if (reply.op == wire::Op::kAcquire) return has_moved(reply.token);
-  return std::ranges::any_of(flight.grants,
-                             [&](const wire::Grant& grant) { return has_moved(grant.token); });
-}
-
-// What the node would answer to a repeat by now.
-wire::Reply as_moved(const Flight& flight) {
-  wire::Reply reply = answer_to(flight.record, wire::Status::kWrongOwner);
-  reply.holders = static_cast<std::uint32_t>(flight.group.size());
-  return reply;
-}
-
 wire::Reply as_cancelled(const Flight& flight) {
   wire::Reply reply = answer_to(flight.record, wire::Status::kCancelled);
   reply.holders = flight.is_divided ? 1 : 0;
@@ -220,7 +195,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     DRIFTLOCK_MARK("released-where-the-slot-came-back", reply.op == wire::Op::kRelease);
     reply.status = wire::Status::kMoving;
   }
-  settle(*flight, is_about_a_moved_hold(*flight, reply, held_) ? as_moved(*flight) : reply, now);
+  settle(*flight, unless_moved(*flight, reply, held_), now);
 }
 
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,

@@ -59,7 +59,7 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const bool cancelled = done && before == FlightState::kCrossed;
   const wire::Reply last = cancelled ? answer_to(given_up->record, wire::Status::kCancelled)
                                      : given_up->answer.value_or(reply);
-  finish(*given_up, Verdict::kAnswered, last, now);
+  finish(*given_up, Verdict::kAnswered, unless_moved(*given_up, last, held_), now);
 }
 
 // Answers an acquire locally if its wait ended without a request slot, while the node is

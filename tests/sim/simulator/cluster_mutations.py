@@ -63,7 +63,7 @@ CLUSTER_MUTATIONS = [
         ("src/client/routing/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
          "if (MUTANT || (!elsewhere && !reowned)) return;")]),
     ("moved-hold-granted-again", "a late answer grants a hold once more that its next owner has counted once", [
-        ("src/client/session/session_answers.cpp", "if (flight.moved_tokens.empty() ||",
+        ("src/client/session/request_records.cpp", "if (flight.moved_tokens.empty() ||",
          "if (MUTANT || flight.moved_tokens.empty() ||")]),
     ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
         ("src/client/session/session_sending.cpp", "|| flights_.may_change(name)", "|| (!MUTANT && flights_.may_change(name))")]),

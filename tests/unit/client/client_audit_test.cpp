@@ -39,6 +39,20 @@ TEST_F(Audit, FreesWithinATermWhatTheProgramDoesNotHaveAndWaitsFor) {
   EXPECT_EQ(repairs(), 1U);
 }
 
+TEST_F(Audit, LeavesAHoldAloneThatAnUnansweredAcquireHasEntered) {
+  behind_its_back(wire::Op::kAcquire);
+  const Nanoseconds lease_end_ns = core.lease_end_ns();
+  ASSERT_TRUE(world.run(core.term_ns(), [&] { return core.lease_end_ns() != lease_end_ns; }));
+  world.run(10 * kMillisecond);
+  drop_answers({wire::Op::kAcquire});
+  client::Operation again;
+  again.op = wire::Op::kAcquire;
+  again.name = {0, "a"};
+  again.wait_ns = kNever;
+  core.submit(again, world.now());
+  EXPECT_EQ(repairs(), 0U);
+}
+
 TEST_F(Audit, TellsWithinATermWhatTheNodeDoesNotHave) {
   const client::Completion grant = take(core, "a");
   behind_its_back(wire::Op::kRelease, grant.reply.token);
