@@ -166,6 +166,7 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
   const uint8_t* record = (const uint8_t*)(header + 1);
   if (!header->op_count) return LOCK_FOUND;
   if (record + RECORD_HEAD_BYTES > end) return LOCK_SHORT;
+  if (*record == PROBE_WIRE_OP_WITNESS) return LOCK_OTHER;  // an agent's, of no session
   packet->op = *record;
   packet->slot = record[PROBE_WIRE_SLOT_AT];
   if (packet->op != PROBE_WIRE_OP_OPEN && packet->slot != PROBE_WIRE_NO_SLOT) {

@@ -1,5 +1,6 @@
 // This module under -Dbpf=disabled: whatever would load a program says why it cannot.
 #include "bpf/probe.hpp"
+#include "bpf/run_queue.hpp"
 
 namespace driftlock {
 namespace {
@@ -20,6 +21,9 @@ Result<std::unique_ptr<SteeringStub>> SteeringStub::make() {
   return left_out();
 }
 Result<std::unique_ptr<PortSteering>> PortSteering::attach(const SteeringTarget&) {
+  return left_out();
+}
+Result<std::unique_ptr<RunQueueWatch>> RunQueueWatch::attach() {
   return left_out();
 }
 Status check_xdp(const std::string&) {
@@ -51,6 +55,12 @@ std::size_t ProbeMaps::take_events(const std::function<void(const probe_event&)>
   std::abort();
 }
 std::string SteeringStub::argument() const {
+  std::abort();
+}
+Nanoseconds RunQueueWatch::take_longest_wait(pid_t) {
+  std::abort();
+}
+void RunQueueWatch::forget(pid_t) {
   std::abort();
 }
 void TcHook::stay_ahead() {

@@ -4,6 +4,7 @@ subdir('base')
 subdir('wire')
 subdir('client')
 if with_daemon
+  subdir('agent')
   subdir('lock')
   subdir('datapath')
   subdir('clock')

@@ -54,7 +54,8 @@ Status lead(Client& client, std::string_view key, const std::function<void(const
   constexpr Nanoseconds kPauseNs = 250 * kMillisecond;
   if (Status named = check_lock_name(key); !named.ok()) return named;
   for (;;) {
-    Result<LockAnswer> answer = client.lock(key, {.wait_ns = kNever, .reentrant = false});
+    Result<LockAnswer> answer =
+        client.lock(key, {.wait_ns = kNever, .reentrant = false, .stands_by = true});
     if (!answer.ok() && !client.usable().ok()) return answer.error();
     if (answer.ok() && is_final(answer->status)) {
       return Error{printable(key) + ": " + wire::to_string(answer->status)};
@@ -63,6 +64,7 @@ Status lead(Client& client, std::string_view key, const std::function<void(const
       pause(kPauseNs);
       continue;
     }
+    answer->lock->yield_when_asked();
     lead(*answer->lock);
     const bool led_on = answer->lock->still_held();
     static_cast<void>(client.unlock(*answer->lock));

@@ -1,4 +1,5 @@
 hw_client_sources = files(
+  'agent_link.cpp',
   'connect.cpp',
   'election.cpp',
   'key_file.cpp',

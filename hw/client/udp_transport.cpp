@@ -17,7 +17,9 @@
 #include <cstring>
 #include <ctime>
 
+#include "hw/client/agent_link.hpp"
 #include "hw/client/process_description.hpp"
+#include "hw/os/not_cancellable.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock {
@@ -50,18 +52,6 @@ Result<Nanoseconds> spin_of_environment() {
   if (error == std::errc() && *end == 0) return us * kMicrosecond;
   return Error{"DRIFTLOCK_SPIN_US is a number of microseconds, 0 to 65535, not " + printable(text)};
 }
-
-// A caller's thread must not be cancelled (pthread_cancel) while it does the I/O of others.
-class NotCancellable {
- public:
-  NotCancellable() { pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_); }
-  ~NotCancellable() { pthread_setcancelstate(before_, &before_); }
-  NotCancellable(const NotCancellable&) = delete;
-  NotCancellable& operator=(const NotCancellable&) = delete;
-
- private:
-  int before_ = 0;
-};
 
 // Connecting a UDP socket sends nothing.
 bool has_route(const SocketAddress& to) {
@@ -191,6 +181,7 @@ Result<std::unique_ptr<Client>> connect_udp(const std::string& server, ClientOpt
   if (!transport.ok()) return transport.error();
   options.seed = random_seed();
   options.node_name = server;
+  if (options.agent == nullptr) options.agent = std::make_shared<AgentLink>();
   if (options.spin_ns == 0) {
     const Result<Nanoseconds> spin = spin_of_environment();
     if (!spin.ok()) return spin.error();

@@ -47,6 +47,8 @@ int event_number(client::EventKind kind) {
       return DRIFTLOCK_EVENT_REVOKED;
     case client::EventKind::kDeadlock:
       return DRIFTLOCK_EVENT_DEADLOCK;
+    case client::EventKind::kStepDown:
+      return DRIFTLOCK_EVENT_STEP_DOWN;
     default:
       return -1;  // of no use to a C program
   }
@@ -76,7 +78,7 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   if (!has_size(given, "driftlock_lock_options") || !has_name(key, key_length)) return false;
   const driftlock_lock_options options = copy_of(given);
   if (options.mode < DRIFTLOCK_EXCLUSIVE || options.mode > DRIFTLOCK_SEMAPHORE ||
-      options.wait_ns < 0 || options.hold_ns < 0) {
+      options.wait_ns < 0 || options.hold_ns < 0 || options.hold_max_ns < 0) {
     fail(DRIFTLOCK_INVALID, "lock options out of range");
     return false;
   }
@@ -90,6 +92,8 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   }
   operation.wait_ns = options.wait_ns;
   operation.hold_ns = options.hold_ns;
+  operation.hold_max_ns = options.hold_max_ns;
+  operation.stands_by = options.stands_by != 0;
   operation.patience_ns = owner.timeout_ns;
   return true;
 }
@@ -352,6 +356,18 @@ int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,
   return DRIFTLOCK_OK;
 }
 
+int driftlock_expected_wait(driftlock_client* owner, const char* key, size_t key_length,
+                            int64_t* wait_ns) {
+  if (wait_ns == nullptr) return fail(DRIFTLOCK_INVALID, "wait_ns is null");
+  *wait_ns = 0;
+  if (!is_connected(owner) || !has_name(key, key_length) || !may_block(*owner))
+    return DRIFTLOCK_INVALID;
+  const Result<wire::Reply> reply = owner->client->query({key, key_length});
+  if (!reply.ok()) return fail(DRIFTLOCK_NO_ANSWER, reply.error().message);
+  *wait_ns = reply->wait_forecast_us * driftlock::kMicrosecond;
+  return outcome_in(reply.value());
+}
+
 uint64_t driftlock_acquire_start(driftlock_client* owner, const char* key, size_t key_length,
                                  const driftlock_lock_options* given, driftlock_lock_callback done,
                                  void* user) {
@@ -404,6 +420,14 @@ int driftlock_state(const driftlock_lock* lock) {
 
 int64_t driftlock_remaining_ns(const driftlock_lock* lock) {
   return lock->get().remaining_ns();
+}
+
+int driftlock_extend(const driftlock_lock* lock) {
+  return lock->get().extend() ? 1 : 0;
+}
+
+int driftlock_should_step_down(const driftlock_lock* lock) {
+  return lock->get().should_step_down() ? 1 : 0;
 }
 
 uint64_t driftlock_token(const driftlock_lock* lock) {

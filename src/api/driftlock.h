@@ -59,7 +59,8 @@ enum {
   DRIFTLOCK_EVENT_PAUSED = 4, /* this program did not run for a while */
   DRIFTLOCK_EVENT_RECLAIMED = 5,
   DRIFTLOCK_EVENT_REVOKED = 6,
-  DRIFTLOCK_EVENT_DEADLOCK = 7 /* a wait is in a cycle of clients that wait for each other */
+  DRIFTLOCK_EVENT_DEADLOCK = 7, /* a wait is in a cycle of clients that wait for each other */
+  DRIFTLOCK_EVENT_STEP_DOWN = 8 /* see driftlock_should_step_down() */
 };
 
 typedef struct driftlock_client driftlock_client;
@@ -101,6 +102,8 @@ typedef struct driftlock_lock_options {
   int exclude_own;      /* 1: the holding thread waits for itself, too; 0: it may re-enter */
   int interruptible;    /* 1: a signal handler that runs in this thread ends the wait:
                            DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
+  int64_t hold_max_ns;  /* lost after so long without driftlock_extend(); 0 = never */
+  int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -189,6 +192,11 @@ typedef struct driftlock_holder {
 int driftlock_watch(driftlock_client* client, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user);
 
+/* Blocking. The node's forecast of this client's wait for the lock, or of a new one; 0 if the lock
+ * is free, or has not had waiters before. Needs the right to read in the namespace. */
+int driftlock_expected_wait(driftlock_client* client, const char* key, size_t key_length,
+                            int64_t* wait_ns);
+
 /* Without blocking. Returns the operation's number, 0 if an argument is wrong. With a null
  * callback the outcome waits for driftlock_next(). */
 uint64_t driftlock_acquire_start(driftlock_client* client, const char* key, size_t key_length,
@@ -209,6 +217,11 @@ int driftlock_still_held(const driftlock_lock* lock);
 int driftlock_state(const driftlock_lock* lock);
 /* How long the lock is sure to be held without another renewal. */
 int64_t driftlock_remaining_ns(const driftlock_lock* lock);
+/* Starts the lock's longest hold anew, without a request. 0 if the lock is lost. */
+int driftlock_extend(const driftlock_lock* lock);
+/* 1 if a node expects this program to fail soon, and another waits: finish, and release the lock.
+ * It stays held until then. Under driftlock_lead(), driftlock_still_held() becomes 0. */
+int driftlock_should_step_down(const driftlock_lock* lock);
 /* The fencing token: rises with every grant. Pass it to what the lock guards. */
 uint64_t driftlock_token(const driftlock_lock* lock);
 

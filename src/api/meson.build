@@ -2,7 +2,7 @@
 libdriftlock_dep = declare_dependency(link_with: libdriftlock, include_directories: '.',
   dependencies: threads_dep)
 meson.override_dependency('driftlock', libdriftlock_dep)
-install_headers('driftlock.h', 'driftlock.hpp', 'driftlock_clock.h')
+install_headers('driftlock.h', 'driftlock.hpp', 'driftlock_options.hpp', 'driftlock_clock.h')
 install_man('libdriftlock.3')
 
 pkgconfig = import('pkgconfig')

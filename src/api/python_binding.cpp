@@ -27,6 +27,12 @@ struct [[gnu::packed]] Question {
   std::uint16_t name_length;
 };
 
+// Follows the name of an acquire whose `hold_index` is 1.
+struct [[gnu::packed]] AcquireTerms {
+  std::int64_t hold_max_ns;
+  bool stands_by;
+};
+
 struct PythonSettings {
   const char* servers;
   const char* key;  // 32 bytes
@@ -143,6 +149,12 @@ void read_question(const Question& asked, const PythonConnection& connection,
   operation.own_hold = group || operation.passes_release;
   const std::uint16_t space = connection.client->namespace_id();
   std::string_view name(reinterpret_cast<const char*>(&asked + 1), asked.name_length);
+  if (asked.op == wire::Op::kAcquire && asked.hold_index == 1) {
+    const auto terms =
+        wire::load<AcquireTerms>(reinterpret_cast<const std::uint8_t*>(name.data() + name.size()));
+    operation.hold_max_ns = terms.hold_max_ns;
+    operation.stands_by = terms.stands_by;
+  }
   if (!group && !name.empty()) operation.name_lock(space, name);
   while (group && !name.empty()) {
     const std::size_t length = static_cast<unsigned char>(name[1]);
@@ -277,6 +289,14 @@ std::int64_t driftlock_python1_left_ns(const Handle* handle, int index) {
   const Nanoseconds now_ns = SystemClock().local_ns();
   if (hold.given_up || hold.view->state(now_ns) == client::HolderState::kLost) return 0;
   return std::max<Nanoseconds>(hold.view->safe_until_ns() - now_ns, 0);
+}
+
+bool driftlock_python1_extend(const Handle* handle, int index) {
+  return (*handle->call)->holds[index].view->extend(SystemClock().local_ns());
+}
+
+bool driftlock_python1_should_step_down(const Handle* handle, int index) {
+  return (*handle->call)->holds[index].view->should_step_down();
 }
 
 void driftlock_python1_give_up(const Handle* handle, int index) {

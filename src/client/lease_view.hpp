@@ -67,6 +67,29 @@ class LeaseView {
   std::atomic<bool> lost_{false};
 };
 
+// A local time that can be moved until somebody has seen it pass. Any thread.
+class FinalDeadline {
+ public:
+  [[nodiscard]] Nanoseconds at_ns() const { return at_ns_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool was_seen_passed() const { return at_ns() == kLongAgo; }
+  [[nodiscard]] bool has_passed(Nanoseconds local_ns) {
+    for (Nanoseconds seen_ns = at_ns(); local_ns >= seen_ns;) {
+      if (at_ns_.compare_exchange_weak(seen_ns, kLongAgo)) return true;
+    }
+    return false;
+  }
+  [[nodiscard]] bool move_to(Nanoseconds local_ns) {
+    for (Nanoseconds seen_ns = at_ns(); seen_ns != kLongAgo;) {
+      if (at_ns_.compare_exchange_weak(seen_ns, local_ns)) return true;
+    }
+    return false;
+  }
+  void reset(Nanoseconds local_ns) { at_ns_.store(local_ns, std::memory_order_release); }
+
+ private:
+  std::atomic<Nanoseconds> at_ns_{kNever};
+};
+
 // One lock as its holder sees it: held while its session's lease is, unless it was lost alone
 // (taken over by another under a higher token, or not reclaimed after the node's restart).
 class LockView {
@@ -77,33 +100,41 @@ class LockView {
 
   [[nodiscard]] HolderState state(Nanoseconds local_ns) {
     if (lost_.load(std::memory_order_acquire)) return HolderState::kLost;
-    Nanoseconds until_ns = until_ns_.load(std::memory_order_acquire);
-    while (local_ns >= until_ns) {
-      if (until_ns_.compare_exchange_weak(until_ns, kLongAgo)) return HolderState::kLost;
-    }
+    if (early_end_.has_passed(local_ns) || limit_.has_passed(local_ns)) return HolderState::kLost;
     const HolderState state = lease().state(local_ns);
     if (state == HolderState::kLost) lose();  // final: no other lease restores it
     return state;
   }
   [[nodiscard]] Nanoseconds safe_until_ns() const {
-    return std::min(lease().safe_until_ns(), until_ns_.load(std::memory_order_acquire));
+    return std::min(granted_until_ns(), limit_.at_ns());
   }
   // An early grant is held only until `local_ns`, unless keep() is called.
-  void hold_until(Nanoseconds local_ns) { until_ns_.store(local_ns, std::memory_order_release); }
+  void hold_until(Nanoseconds local_ns) { early_end_.reset(local_ns); }
   // Turns an early grant into an ordinary hold. False if it has lapsed: a lock that was reported
   // lost stays lost.
-  [[nodiscard]] bool keep() {
-    Nanoseconds until_ns = until_ns_.load(std::memory_order_acquire);
-    while (until_ns != kLongAgo) {
-      if (until_ns_.compare_exchange_weak(until_ns, kNever)) return true;
-    }
-    return false;
-  }
+  [[nodiscard]] bool keep() { return early_end_.move_to(kNever); }
   [[nodiscard]] bool lost() const {
-    return lost_.load(std::memory_order_acquire) ||
-           until_ns_.load(std::memory_order_acquire) == kLongAgo || lease().lost();
+    return lost_.load(std::memory_order_acquire) || early_end_.was_seen_passed() ||
+           limit_.was_seen_passed() || lease().lost();
   }
   void lose() { lost_.store(true, std::memory_order_release); }
+
+  // The lock is lost after `hold_max_ns` without extend(). Call it before the program has the lock.
+  void set_limit(Nanoseconds hold_max_ns, Nanoseconds local_ns) {
+    hold_max_ns_ = hold_max_ns;
+    limit_.reset(saturating_add(local_ns, hold_max_ns));
+  }
+  [[nodiscard]] const FinalDeadline& limit() const { return limit_; }
+  // Starts the longest hold anew. False if the lock is lost.
+  [[nodiscard]] bool extend(Nanoseconds local_ns) {
+    return state(local_ns) != HolderState::kLost &&
+           limit_.move_to(saturating_add(local_ns, hold_max_ns_));
+  }
+
+  // True at the first request.
+  [[nodiscard]] bool ask_to_step_down() { return !should_step_down_.exchange(true); }
+  [[nodiscard]] bool should_step_down() const { return should_step_down_.load(); }
+
   // Moves the lock to the lease of the session with its new owner. Called by the session's thread.
   // Earlier leases stay allocated, because a reader may still use one.
   void attach(std::shared_ptr<LeaseView> lease) {
@@ -117,7 +148,10 @@ class LockView {
       attach(lease);
     }
     name_.clear();
-    until_ns_.store(kNever, std::memory_order_relaxed);
+    early_end_.reset(kNever);
+    limit_.reset(kNever);
+    hold_max_ns_ = kNever;
+    should_step_down_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
   // Set once, under the client's mutex.
@@ -128,11 +162,14 @@ class LockView {
   // Stops renewals from extending the lock. It keeps its current end, capped at `local_ns`.
   void detach(Nanoseconds local_ns = kNever) {
     auto own = std::make_shared<LeaseView>();
-    own->extend(std::min(safe_until_ns(), local_ns), kLongAgo);
+    own->extend(std::min(granted_until_ns(), local_ns), kLongAgo);
     attach(std::move(own));
   }
 
  private:
+  [[nodiscard]] Nanoseconds granted_until_ns() const {
+    return std::min(lease().safe_until_ns(), early_end_.at_ns());
+  }
   [[nodiscard]] LeaseView& lease() const { return *lease_.load(std::memory_order_acquire); }
 
   // Earlier leases; used by the session's thread only.
@@ -140,7 +177,10 @@ class LockView {
   std::string name_;
   std::atomic<LeaseView*> lease_;
   std::atomic<bool> lost_{false};
-  std::atomic<Nanoseconds> until_ns_{kNever};
+  std::atomic<bool> should_step_down_{false};
+  FinalDeadline early_end_;
+  FinalDeadline limit_;
+  Nanoseconds hold_max_ns_ = kNever;
 };
 
 }  // namespace driftlock::client

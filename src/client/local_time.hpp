@@ -12,6 +12,7 @@
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/wire/endpoint.hpp"
+#include "src/wire/witness.hpp"
 
 namespace driftlock::client {
 
@@ -44,6 +45,18 @@ class DatagramWatch {
   virtual void wait(Nanoseconds timeout_ns) = 0;
   virtual void wake() = 0;
   virtual void mute(bool muted) = 0;  // may be called during wait()
+};
+
+// The way to this host's agent. No call blocks, and none fails: without an agent they do nothing.
+class WillKeeper {
+ public:
+  virtual ~WillKeeper() = default;
+  // Replaces the will that the agent has.
+  virtual void leave(const Will& will) = 0;
+  // Call it every second or so: leaves the will again if the agent is a new one.
+  virtual void check() = 0;
+  // After this, the end of the process ends no session.
+  virtual void withdraw() = 0;
 };
 
 // Datagrams to and from nodes. receive() is called by one thread, send() and wake() by

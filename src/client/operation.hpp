@@ -102,6 +102,8 @@ struct Operation {
   // arrives first, it queues behind the old hold; if it is refused for that reason, it is retried.
   bool passes_release = false;
   std::uint32_t map_version = 0;  // reclaim complete: the map under which the locks moved
+  bool stands_by = false;         // acquire: as a candidate in an election; a long wait is expected
+  Nanoseconds hold_max_ns = 0;    // acquire, group: see HoldLimits; 0 = only the namespace's limit
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
@@ -157,6 +159,7 @@ enum class EventKind : std::uint8_t {
   // One of this client's waits is in a cycle of clients that wait for each other. It goes on; if it
   // ends as kTimeout, the reply's `holders` is 1.
   kDeadlock,
+  kStepDown,  // this program seems about to fail, and should release the lock with this `token`
 };
 
 struct Event {

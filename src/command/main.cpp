@@ -92,6 +92,15 @@ void add_probe(CLI::App& probe, Settings& settings) {
   probe.add_flag("--watch-only", settings.watch_only, "print, and report to nobody");
 }
 
+void add_agent(CLI::App& agent, Settings& settings) {
+  agent.add_option("--socket", settings.socket,
+                   "where to listen [DRIFTLOCK_AGENT, else /run/driftlock/agent.sock]");
+  agent.add_option("--interface,-i", settings.interface,
+                   "also time the clients' requests there, by eBPF");
+  agent.add_option("--ports", settings.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
+  agent.add_flag("!--no-run-queue", settings.run_queue, "attach no eBPF program to the scheduler");
+}
+
 using Command = std::function<int(const Settings&, const Report&)>;
 
 // Adds a subcommand; `chosen` is set to it where the command line names it.
@@ -124,9 +133,17 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
             return run_command(leading, report);
           });
   add_lock_options(*lead, settings);
+  add("extend", "within a command of `run` or `lead`: start its --hold-max anew", extend_command);
   for (CLI::App* each : {run, lead}) {
     add_duration(*each, "--grace", settings.grace_ns,
                  "SIGTERM this long before a lease that is not renewed ends, SIGKILL then [1s]");
+    add_duration(*each, "--hold-max", settings.hold_max_ns,
+                 "stop the command and release the lock after so long without `driftlock extend` "
+                 "[no limit]");
+    each->add_option("--step-down", settings.step_down_signal,
+                     "the signal for a command that seems about to fail while another waits [run: "
+                     "none; lead: stop it]")
+        ->transform(CLI::Validator(signal_to_number, "SIGNAL"));
     // For the help alone: arrange() takes it out before options are read.
     each->add_option("command", settings.command, "the command and its arguments");
   }
@@ -208,6 +225,9 @@ void add_commands(CLI::App& app, Settings& settings, Command& chosen) {
   keygen->add_option("--name", settings.name, "for people; --client-id gives the number [1]");
   add_probe(*add("probe", "watch the answers to this host's clients, and report to their nodes",
                  probe_command),
+            settings);
+  add_agent(*add("agent", "free the locks of this host's processes when they die, and warn before",
+                 agent_command),
             settings);
   CLI::App* ping = add("ping", "round trip to the node and back", ping_command);
   ping->add_option("--count,-c", settings.count, "how many [5]");

@@ -12,6 +12,7 @@ subdir('text')
 subdir('clock')
 subdir('doctor')
 subdir('run')
+subdir('agent')
 subdir('admin')
 
 command_lib = static_library('driftlock_command',
@@ -22,7 +23,7 @@ command_lib = static_library('driftlock_command',
   'probe.cpp',
   'settings.cpp',
   'signals.cpp',
-  link_with: [command_run_lib, command_admin_lib, command_common_lib],
+  link_with: [command_agent_lib, command_run_lib, command_admin_lib, command_common_lib],
   dependencies: [bpf_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg,
   override_options: wiring)

@@ -13,6 +13,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/monotonic_time.hpp"
+#include "src/command/probe.hpp"
 #include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
@@ -162,21 +163,6 @@ void print(const Report& report, const std::vector<ProbeClient>& clients, const 
   report.result(object, head + lines);
 }
 
-Result<ProbeOptions> probe_options(const Settings& settings) {
-  const std::size_t dash = settings.ports.find('-');
-  const int first = std::atoi(settings.ports.c_str());
-  const int last = dash == std::string::npos ? first : std::atoi(settings.ports.c_str() + dash + 1);
-  if (first < 1 || last < first || last > 65535) {
-    return Error{"--ports " + settings.ports + ": FIRST or FIRST-LAST, of 1 to 65535"};
-  }
-  ProbeOptions options;
-  options.hook = settings.hook == "xdp" ? ProbeHook::kXdp : ProbeHook::kTc;
-  options.udp_port = static_cast<std::uint16_t>(first);
-  options.udp_ports = static_cast<std::uint16_t>(last - first + 1);
-  options.sample_every = 0;
-  return options;
-}
-
 void watch(const Settings& settings, const Report& report, Probe& probe, Reporters* reporters,
            Signals& signals) {
   Nanoseconds since_ns = monotonic_ns();
@@ -206,6 +192,21 @@ void watch(const Settings& settings, const Report& report, Probe& probe, Reporte
 }
 
 }  // namespace
+
+Result<ProbeOptions> probe_options(const Settings& settings) {
+  const std::size_t dash = settings.ports.find('-');
+  const int first = std::atoi(settings.ports.c_str());
+  const int last = dash == std::string::npos ? first : std::atoi(settings.ports.c_str() + dash + 1);
+  if (first < 1 || last < first || last > 65535) {
+    return Error{"--ports " + settings.ports + ": FIRST or FIRST-LAST, of 1 to 65535"};
+  }
+  ProbeOptions options;
+  options.hook = settings.hook == "xdp" ? ProbeHook::kXdp : ProbeHook::kTc;
+  options.udp_port = static_cast<std::uint16_t>(first);
+  options.udp_ports = static_cast<std::uint16_t>(last - first + 1);
+  options.sample_every = 0;
+  return options;
+}
 
 int probe_command(const Settings& settings, const Report& report) {
   Signals signals;  // before there are threads

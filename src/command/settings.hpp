@@ -55,6 +55,10 @@ struct Settings {
   std::uint16_t permits = 1;
   bool detach = false;
   Nanoseconds grace_ns = kSecond;
+  Nanoseconds hold_max_ns = 0;
+  // The signal for the command if a node asks it to step down; 0: none. If unset, `lead` ends its
+  // command.
+  std::optional<int> step_down_signal;
   std::vector<std::string> command;
   bool lead = false;   // run: compete for the lock again after losing the lease
   std::string prefix;  // for `holders`
@@ -70,7 +74,9 @@ struct Settings {
   Nanoseconds interval_ns = kSecond;  // between two polls or reports
   std::string name = "client";        // for `keygen`
 
-  // For `probe`.
+  // For `probe` and `agent`.
+  std::string socket;
+  bool run_queue = true;
   std::string interface;
   std::string hook = "tc";
   std::string ports = "4780";

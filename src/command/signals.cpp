@@ -8,6 +8,8 @@
 
 #include <array>
 
+#include <strings.h>
+#include <algorithm>
 #include "src/base/assert.hpp"
 
 namespace driftlock::cli {
@@ -43,9 +45,9 @@ Signals::~Signals() {
   close(waker_);
 }
 
-std::optional<Signals::Arrived> Signals::wait(Nanoseconds timeout_ns) {
-  std::array<pollfd, 3> waiting{pollfd{descriptor_, POLLIN, 0}, pollfd{waker_, POLLIN, 0},
-                                pollfd{alive_, POLLIN, 0}};
+std::optional<Signals::Arrived> Signals::wait(Nanoseconds timeout_ns, int readable) {
+  std::array<pollfd, 4> waiting{pollfd{descriptor_, POLLIN, 0}, pollfd{waker_, POLLIN, 0},
+                                pollfd{alive_, POLLIN, 0}, pollfd{readable, POLLIN, 0}};
   const timespec timeout{timeout_ns / kSecond, timeout_ns % kSecond};
   if (ppoll(waiting.data(), waiting.size(), timeout_ns < 0 ? nullptr : &timeout, nullptr) <= 0) {
     return std::nullopt;
@@ -92,6 +94,25 @@ void Signals::suspend() {
   raise(SIGTSTP);
   sigprocmask(SIG_UNBLOCK, &stop, nullptr);  // it stops here
   sigprocmask(SIG_BLOCK, &stop, nullptr);
+}
+
+std::string signal_to_number(std::string& name) {
+  constexpr std::array<std::pair<const char*, int>, 8> kNames{{{"none", 0},
+                                                               {"HUP", SIGHUP},
+                                                               {"INT", SIGINT},
+                                                               {"QUIT", SIGQUIT},
+                                                               {"KILL", SIGKILL},
+                                                               {"USR1", SIGUSR1},
+                                                               {"USR2", SIGUSR2},
+                                                               {"TERM", SIGTERM}}};
+  const char* const bare = name.c_str() + (strncasecmp(name.c_str(), "SIG", 3) == 0 ? 3 : 0);
+  const auto* const known = std::ranges::find_if(
+      kNames, [bare](const auto& each) { return strcasecmp(each.first, bare) == 0; });
+  if (known != kNames.end()) name = std::to_string(known->second);
+  for (int number = 0; number < NSIG; ++number) {
+    if (name == std::to_string(number)) return {};
+  }
+  return "a signal is HUP, INT, QUIT, KILL, USR1, USR2, TERM, a number or none, not " + name;
 }
 
 bool ends_program(int signal) {

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <optional>
 
+#include <string>
 #include "src/base/time.hpp"
 
 namespace driftlock::cli {
@@ -23,8 +24,8 @@ class Signals {
     bool by_process = false;  // kill(2), not the terminal, which signals the whole group itself
     bool orphaned = false;    // no signal: the process that follow() watches is gone
   };
-  // Waits for a signal, wake() or the timeout (< 0: none).
-  [[nodiscard]] std::optional<Arrived> wait(Nanoseconds timeout_ns);
+  // Waits for a signal, wake(), the timeout (< 0: none) or input at `readable`.
+  [[nodiscard]] std::optional<Arrived> wait(Nanoseconds timeout_ns, int readable = -1);
   void wake();  // from any thread
   // Restores the original signal state in a child, before exec.
   void restore() const;
@@ -43,6 +44,9 @@ class Signals {
   int waker_ = -1;
   int alive_ = -1;
 };
+
+// Replaces "TERM", "SIGUSR1" or "none" by its number. Returns an error message, or nothing.
+[[nodiscard]] std::string signal_to_number(std::string& name);
 
 [[nodiscard]] bool ends_program(int signal);
 // Ends this process by the signal's default action, so that a calling shell script ends too.

@@ -97,7 +97,7 @@ class FastPath {
   void prefetch_payload(std::size_t index) const;
   void parse(std::size_t index);
   void authenticate(std::size_t received);
-  // Returns null and sets the reject reason if there is no key.
+  // Null for an agent's report. Null, with the reject reason set, if there is no key.
   [[nodiscard]] const SecretKey* find_key(std::size_t index);
   void decrypt(std::size_t index, const SecretKey& key);
   void hash_keys(std::size_t index);
@@ -106,6 +106,7 @@ class FastPath {
   template <typename View>
   void serve(std::size_t index, RequestContext& context, const View& view);
   void serve_open(const Datagram& datagram, const RequestContext& context);
+  void serve_witness(std::size_t index, const RequestContext& context);
   void serve_first_acquire(std::uint8_t* record, std::uint64_t session_id,
                            const RequestContext& context);
   void serve_operations(const Datagram& datagram, const Pending& pending,

@@ -5,6 +5,7 @@
 
 #include "src/base/prefetch.hpp"
 #include "src/datapath/fast_path.hpp"
+#include "src/datapath/fast_path_sessionless.hpp"
 #include "src/wire/mac_batch.hpp"
 
 namespace driftlock {
@@ -97,7 +98,10 @@ const SecretKey* FastPath<P, C, O>::find_key(std::size_t index) {
   Pending& pending = pending_[index];
   if (pending.reject != wire::Reject::kNone) return nullptr;
   const std::uint64_t id = wire::view<wire::Header>(burst_[index].payload).session_id;
-  if (static_cast<wire::Op>(*wire::record(burst_[index].payload, 0)) == wire::Op::kOpen) {
+  const auto op = static_cast<wire::Op>(*wire::record(burst_[index].payload, 0));
+  if (op == wire::Op::kWitness) [[unlikely]]
+    return nullptr;  // serve_witness() verifies it
+  if (op == wire::Op::kOpen) {
     const SecretKey* key =
         engine_.keyring().find_signer(id, {burst_[index].payload, burst_[index].length});
     if (key == nullptr) pending.reject = wire::Reject::kUnknownClient;
@@ -168,62 +172,14 @@ void FastPath<P, C, O>::serve(std::size_t index, RequestContext& context, const 
   context.client_error_ns = header.error_ns;
   context.peer = datagram.peer;
   if (pending.session == kNil) {
+    if (wire::load<wire::Op>(wire::record(datagram.payload, 0)) != wire::Op::kOpen)
+      return serve_witness(index, context);
     context.client_epoch = header.epoch;
     serve_open(datagram, context);
   } else {
     serve_operations(datagram, pending, context);
   }
   counters_.datagrams_answered.add();
-}
-
-template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::serve_open(const Datagram& datagram, const RequestContext& context) {
-  wire::Header& header = wire::overlay<wire::Header>(datagram.payload);
-  const std::uint64_t client_id = header.session_id;
-  const SecretKey& key =
-      *engine_.keyring().find_signer(client_id, {datagram.payload, datagram.length});
-  const auto answer = [&](std::size_t op, const wire::OpenReply& reply) {
-    counters_
-        .operations[static_cast<std::size_t>(wire::Op::kOpen)]
-                   [static_cast<std::size_t>(reply.status)]
-        .add();
-    wire::store(wire::record(datagram.payload, op), reply);
-  };
-  const auto request = wire::load<wire::OpenRequest>(wire::record(datagram.payload, 0));
-  const wire::OpenReply opened = engine_.open(client_id, key, request, context);
-  answer(0, opened);
-  for (std::size_t op = 1; op < header.op_count; ++op) {
-    std::uint8_t* record = wire::record(datagram.payload, op);
-    wire::OpenReply refusal;
-    refusal.op = static_cast<wire::Op>(*record);
-    refusal.status = wire::Status::kBadRequest;
-    if (op == 1 && refusal.op == wire::Op::kAcquire && wire::takes_acquire(request, opened)) {
-      serve_first_acquire(record, opened.session_id, context);
-    } else if (opened.status == wire::Status::kOk || (request.flags & wire::kWithPass) == 0) {
-      answer(op, refusal);
-    } else {
-      wire::store(record, refusal);  // no fault of the client's: it is not counted
-    }
-  }
-  header.kind = wire::Kind::kReply;
-  finish(datagram, key, false, context.received);
-}
-
-template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::serve_first_acquire(std::uint8_t* record, std::uint64_t session_id,
-                                            const RequestContext& context) {
-  const std::uint32_t index = engine_.sessions().find(session_id);
-  const Session& session = engine_.sessions().at(index);
-  const auto request = wire::load<wire::Request>(record);
-  const std::uint64_t key_hash = engine_.prefetch(index, request);
-  wire::Reply& reply = wire::overlay<wire::Reply>(record);
-  engine_.handle(index, request, key_hash, context, reply);
-  counters_
-      .operations[static_cast<std::size_t>(wire::Op::kAcquire)]
-                 [static_cast<std::size_t>(reply.status)]
-      .add();
-  if constexpr (Tracer<O>) observer_.trace(session, request.key_bytes(), reply);
-  observe(session, index, key_hash, reply, context);
 }
 
 template <Port P, Clock C, Observer O>
@@ -248,9 +204,11 @@ template <Port P, Clock C, Observer O>
       }
     }
     if constexpr (Forecaster<O>) {
-      if (reply.status == wire::Status::kQueued && key_hash != 0) {
-        reply.wait_forecast_us = observer_.forecast_us(engine_, key_hash, pending.session,
-                                                       request.slot, reply.waiters, context.now);
+      const bool may_wait = reply.status == (reply.op == wire::Op::kQuery ? wire::Status::kOk
+                                                                          : wire::Status::kQueued);
+      if (may_wait && key_hash != 0) [[unlikely]] {
+        reply.wait_forecast_us =
+            observer_.forecast_us(engine_, pending.session, request, key_hash, reply, context.now);
       }
     }
     const auto kind = static_cast<std::size_t>(reply.op);

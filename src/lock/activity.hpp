@@ -7,7 +7,9 @@
 #include <cstdint>
 
 #include "src/base/time.hpp"
+#include "src/wire/requests.hpp"
 #include "src/wire/wire.hpp"
+#include "src/wire/witness.hpp"
 
 namespace driftlock {
 
@@ -33,7 +35,7 @@ struct Activity {
   std::uint8_t slot = wire::kNoSlot;
 };
 
-// What a client host's probe told of a session: the path as the client sees it.
+// What a client host's probe or agent told of a session.
 struct PathReport {
   std::uint32_t session_index = 0;
   std::uint64_t session_id = 0;
@@ -41,6 +43,8 @@ struct PathReport {
   std::uint32_t replies = 0;
   Nanoseconds p50_ns = 0;  // of the replies, if there are any
   Nanoseconds p99_ns = 0;
+  HostSigns host{};           // from an agent
+  std::uint32_t host_ms = 0;  // when it read them, by its own clock
 };
 
 template <typename O>
@@ -54,7 +58,7 @@ template <typename O>
 concept Forecaster = requires(O observer, Engine& engine, const ClockReading& now) {
   observer.turn(engine, now);
   {
-    observer.forecast_us(engine, std::uint64_t{}, std::uint32_t{}, std::uint8_t{}, std::uint32_t{},
+    observer.forecast_us(engine, std::uint32_t{}, wire::Request{}, std::uint64_t{}, wire::Reply{},
                          now)
     } -> std::same_as<std::uint32_t>;
 };

@@ -21,6 +21,7 @@ struct AuditEvent {
     kForced,     // by an operator
     kWithdrawn,  // its holder's key is withdrawn: it has the lock until its lease is over
     kGranted,    // only if grants are audited
+    kDied,       // its holder's process has ended, as the agent of its host reports
   };
   Kind kind = Kind::kExpired;
   std::uint8_t key_length = 0;

@@ -171,7 +171,7 @@ void EarlyGrants::timer_passed(std::uint32_t index, const ClockReading& now) {
 
 void EarlyGrants::note_asked(std::uint64_t key_hash, std::uint32_t lock, std::uint32_t session,
                              const ClockReading& now) {
-  if (!out_.events.wanted()) return;
+  if (!out_.events.logs_all()) return;
   const std::uint32_t claim = on(lock);
   if (claim == kNil) return out_.events.add(LockEvent::Kind::kAsked, key_hash, session, now);
   const Claim& holder = ledger_.locks.claim(claim);

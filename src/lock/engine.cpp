@@ -100,6 +100,14 @@ wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_ke
   return sessions_.open(client_id, client_key, request, context);
 }
 
+std::uint32_t Engine::witness(std::uint64_t client_id, const wire::WitnessRecord& report,
+                              const ClockReading& now) {
+  const std::uint32_t session = sessions_.witness(client_id, report.client_life, report.fate);
+  queues_.serve(now);
+  sessions_.give_back_claims(now);  // now: an idle node may sleep before its next turn
+  return session;
+}
+
 std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) const {
   ledger_.sessions.prefetch_slot(session, request.slot);
   if (!names_lock(request)) return 0;
@@ -344,15 +352,22 @@ bool Engine::grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::
   return made;
 }
 
-Nanoseconds Engine::held_before(std::uint32_t session, std::uint8_t slot_index,
-                                const ClockReading& now) const {
-  if (slot_index >= ledger_.sessions.at(session).slot_count) return 0;
-  const RequestSlot& slot = ledger_.sessions.slot(session, slot_index);
-  if (slot.state != SlotState::kWaiting || slot.op == Op::kAcquireGroup) return 0;
+std::optional<Engine::QueuePlace> Engine::queue_place(std::uint32_t session, const Request& request,
+                                                      std::uint64_t key_hash, const Reply& reply,
+                                                      const ClockReading& now) const {
   const LockTable& locks = ledger_.locks;
-  const std::uint32_t holder = locks.first_holder(locks.lock_of(slot.waiter));
-  if (holder == kNil) return 0;
-  return Nanoseconds{wrapped_us(now.tai.middle()) - locks.claim(holder).since_us} * kMicrosecond;
+  const std::uint32_t lock = locks.find(key_hash, lock_named_by(request));
+  const std::uint32_t holder = lock == kNil ? kNil : locks.first_holder(lock);
+  if (holder == kNil) return std::nullopt;
+  QueuePlace place{
+      reply.waiters,
+      Nanoseconds{wrapped_us(now.tai.middle()) - locks.claim(holder).since_us} * kMicrosecond};
+  std::uint32_t waiter = request.op == Op::kQuery ? locks.first_waiter(lock) : kNil;
+  for (std::uint32_t ahead = 0; waiter != kNil && ahead < Ledger::kHoldersCounted; ++ahead) {
+    if (locks.claim(waiter).session == session) return QueuePlace{ahead, place.held_ns};
+    waiter = locks.next_waiter(waiter);
+  }
+  return place;
 }
 
 void Engine::set_duties(const Duties* duties) {

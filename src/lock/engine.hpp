@@ -54,6 +54,9 @@ class Engine {
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
                                      const wire::OpenRequest& request,
                                      const RequestContext& context);
+  // Acts on an agent's verified report. Returns the client's newest active session, or kNil.
+  std::uint32_t witness(std::uint64_t client_id, const wire::WitnessRecord& report,
+                        const ClockReading& now);
 
   // The key's hash if the request names a lock, 0 otherwise. Also prefetches: call prefetch() for a
   // burst, then prefetch_lock() for it, then prefetch_place() of what that returned, then handle().
@@ -100,9 +103,17 @@ class Engine {
   // What happened to locks, oldest first.
   [[nodiscard]] bool next_event(LockEvent& event) { return out_.events.next(event); }
   [[nodiscard]] const NamespaceTable& namespaces() const { return ledger_.namespaces; }
-  // How long the lock that the slot waits for has been held; 0 if nothing waits there.
-  [[nodiscard]] Nanoseconds held_before(std::uint32_t session, std::uint8_t slot,
-                                        const ClockReading& now) const;
+  // The place in the lock's queue of a request that was answered kQueued. For a query: that of the
+  // session's wait, or of a new one. Nothing if the lock is free.
+  struct QueuePlace {
+    std::uint32_t ahead = 0;
+    Nanoseconds held_ns = 0;  // by the first holder, so far
+  };
+  [[nodiscard]] std::optional<QueuePlace> queue_place(std::uint32_t session,
+                                                      const wire::Request& request,
+                                                      std::uint64_t key_hash,
+                                                      const wire::Reply& reply,
+                                                      const ClockReading& now) const;
   [[nodiscard]] Nanoseconds last_released_hold_ns() const {
     return ledger_.released_hold_us * kMicrosecond;
   }

@@ -16,6 +16,7 @@ struct EngineGauges {
   Counter waiters;
   Counter holders;
   Counter sessions_expired;         // total: leases that ran out
+  Counter sessions_died;            // total: ended by an agent's report
   Counter sessions_withdrawn;       // total: ended because their client's key was withdrawn
   Counter sessions_of_former_keys;  // when the keys were last read
   Counter sessions_in_clear;        // counted when the keys were last read

@@ -60,9 +60,10 @@ struct EngineOptions {
   bool clustered = false;
   // The engine keeps a roster for the other nodes and uses theirs. Requires horizon_only_rises.
   bool has_standby = false;
-  std::uint32_t service_tag = 0;  // tells former peers which cluster this node is in
-  AuditRing* audit = nullptr;     // null: no audit log
-  bool audit_grants = false;      // audit every grant, in addition to lost locks
+  Nanoseconds long_wait_ns = 10 * kSecond;  // a hold that is waited for so long is a finding
+  std::uint32_t service_tag = 0;            // tells former peers which cluster this node is in
+  AuditRing* audit = nullptr;               // null: no audit log
+  bool audit_grants = false;                // audit every grant, in addition to lost locks
 };
 
 }  // namespace driftlock

@@ -1,5 +1,6 @@
 // EventLog: lock events for the forecast of contention, drained after each turn. A full log drops
-// the newest and counts them. If events are off, every call returns at once. Owned by one lcore.
+// the newest and counts them. Only locks with waiters are logged, unless a namespace has
+// pushed early grants, which need all. Owned by one lcore.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +22,11 @@ class EventLog {
            std::pmr::memory_resource* memory)
       : ledger_(ledger),
         gauges_(gauges),
-        ring_(events_max == 0 ? 0 : std::bit_ceil(events_max), memory) {}
+        ring_(events_max == 0 ? 0 : std::bit_ceil(events_max), memory),
+        logs_all_(events_max != 0 &&
+                  std::ranges::any_of(ledger.options.namespaces, [](const auto& each) {
+                    return each.advance_hit_min > 0.0;
+                  })) {}
 
   struct Spans {
     Nanoseconds span_ns = 0;
@@ -30,16 +35,21 @@ class EventLog {
   };
   void add(LockEvent::Kind kind, std::uint64_t key_hash, std::uint32_t session,
            const ClockReading& now) {
-    if (!ring_.empty()) append(kind, key_hash, session, now, Spans{});
+    if (logs_all_) append(kind, key_hash, session, now, Spans{});
   }
   void add(LockEvent::Kind kind, std::uint64_t key_hash, std::uint32_t session,
            const ClockReading& now, const Spans& spans) {
-    if (!ring_.empty()) append(kind, key_hash, session, now, spans);
+    if (logs_all_) append(kind, key_hash, session, now, spans);
+  }
+  // Logs a request that has to wait, unless add() has logged it.
+  void add_queued(std::uint64_t key_hash, std::uint32_t session, const ClockReading& now) {
+    if (!logs_all_ && !ring_.empty())
+      append(LockEvent::Kind::kAsked, key_hash, session, now, Spans{});
   }
   // Logs the end of a hold.
   void add_released(std::uint64_t key_hash, const Claim& holder, const ClockReading& now,
-                    bool after_early) {
-    if (ring_.empty()) return;
+                    bool after_early, bool has_waiters) {
+    if (!logs_all_ && (!has_waiters || ring_.empty())) return;
     const Nanoseconds held_ns =
         Nanoseconds{wrapped_us(now.tai.middle()) - holder.since_us} * kMicrosecond;
     append(LockEvent::Kind::kReleased, key_hash, holder.session, now,
@@ -60,7 +70,7 @@ class EventLog {
   // Logs a lock, with its name, just before it is erased.
   void add_freed(std::uint32_t lock, const ClockReading& now, bool after_early) {
     const LockTable& locks = ledger_.locks;
-    if (ring_.empty() || locks.lock(lock).permits_max != kRwPermits ||
+    if (!logs_all_ || locks.lock(lock).permits_max != kRwPermits ||
         ledger_.namespaces.advance_hit_min(locks.namespace_of(lock)) <= 0.0 ||
         tail_ - head_ == ring_.size()) {
       return;
@@ -71,7 +81,7 @@ class EventLog {
     event.key_length = static_cast<std::uint8_t>(locks.copy_key(lock, event.key));
   }
 
-  [[nodiscard]] bool wanted() const { return !ring_.empty(); }
+  [[nodiscard]] bool logs_all() const { return logs_all_; }
   [[nodiscard]] bool next(LockEvent& event) {
     if (head_ == tail_) return false;
     event = ring_[head_++ & (ring_.size() - 1)];
@@ -98,6 +108,7 @@ class EventLog {
   const Ledger& ledger_;
   EngineGauges& gauges_;
   std::pmr::vector<LockEvent> ring_;
+  const bool logs_all_;
   std::uint64_t head_ = 0;
   std::uint64_t tail_ = 0;
 };

@@ -11,9 +11,10 @@ namespace driftlock {
   if (key_hash == 0) key_hash = locks.hash_of(lock);
   out_.gauges.held.record(Nanoseconds{wrapped_us(now.tai.middle()) - holder.since_us} *
                           kMicrosecond);
-  out_.events.add_released(key_hash, holder, now, after_early);
+  const bool has_waiters = locks.has_waiters(lock);
+  out_.events.add_released(key_hash, holder, now, after_early, has_waiters);
   ledger_.remove_holder(claim);
-  if (locks.has_waiters(lock)) {
+  if (has_waiters) {
     ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});
     return;
   }

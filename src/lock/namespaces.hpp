@@ -27,7 +27,8 @@ struct NamespaceOptions {
   PredictionMode prediction = PredictionMode::kAct;
   // Holders below this score (-ln P) are left alone; 0: the node's threshold.
   float suspect_strangeness = 0.0F;
-  bool spares_silent = false;  // `revoke=never`: under `fence` too, no order takes a lock
+  bool spares_silent = false;     // `revoke=never`: under `fence` too, no order takes a lock
+  std::uint32_t hold_max_ms = 0;  // told to clients, which enforce it; 0: no limit
 };
 
 class NamespaceTable {

@@ -52,15 +52,15 @@ bool Queues::end_hopeless(std::uint32_t head) {
 // Moves a suspect session's plain waiter to the end of the queue. False if no better waiter is near
 // the front.
 bool Queues::lets_others_go_first(std::uint32_t head) {
-  if (ledger_.suspects.none()) return false;
+  if (!ledger_.is_unhealthy(ledger_.locks.claim(head).session)) return false;
   LockTable& locks = ledger_.locks;
   const Claim& first = locks.claim(head);
   const bool is_plain = first.wait_kind == WaitKind::kPlain || first.wait_kind == WaitKind::kParked;
-  if (!ledger_.suspects.contains(first.session) || !is_plain) return false;
+  if (!is_plain) return false;
   std::uint32_t budget = kBehindMax;
   for (std::uint32_t i = locks.next_waiter(head); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
-    if (ledger_.suspects.contains(locks.claim(i).session)) continue;
+    if (ledger_.is_unhealthy(locks.claim(i).session)) continue;
     locks.move_to_end(head);
     out_.gauges.passed_over.add();
     return true;

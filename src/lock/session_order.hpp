@@ -13,8 +13,10 @@ enum class OrderKind : std::uint8_t {
   kAskNormal,  // the same at normal priority; its successors are asked too, to be ready
   kFail,       // both unanswered: it is overtaken; with `revoke=silent` it loses its locks
   kRestore,    // heard again: no longer suspect
+  kStepDown,   // about to fail: it is overtaken, and asked to release what healthy clients wait for
+  kRecovered,  // no longer about to fail
 };
-inline constexpr std::size_t kOrderKinds = 5;
+inline constexpr std::size_t kOrderKinds = 7;
 
 struct SessionOrder {
   std::uint64_t session_id = 0;  // never reused: an order for a session that is gone does nothing

@@ -66,7 +66,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
-                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany;
+                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany | wire::kHearsAgents;
+  reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
     reply.features |= wire::kGivesPasses;
     reply.pass = gate_.pass_for({client_id, request, context});
@@ -83,7 +84,8 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
   Session& session = ledger_.sessions.at(index);
   session.client_id = client_id;
   ledger_.sessions.origin(session) = {wire::load<std::uint64_t>(request.client_nonce.data()),
-                                      fingerprint(client_key)};
+                                      static_cast<std::uint32_t>(fingerprint(client_key))};
+  ledger_.sessions.index_by_life(index);
   session.slot_count = static_cast<std::uint8_t>(
       std::clamp<std::uint32_t>(request.slots, 1, ledger_.sessions.slots_per_session()));
   session.peer = context.peer;
@@ -181,6 +183,25 @@ void Sessions::lease_passed(std::uint32_t index, const ClockReading& now) {
   } else {
     end(index);
   }
+}
+
+std::uint32_t Sessions::witness(std::uint64_t client_id, std::uint64_t client_life,
+                                wire::Fate fate) {
+  std::uint32_t newest = kNil;
+  ledger_.sessions.visit_life(client_id, client_life, [&](std::uint32_t index) {
+    const Session& session = ledger_.sessions.at(index);
+    if (authority_.leases.is_fixed(index)) return;  // it is meant to outlive its program
+    const bool has_died = fate == wire::Fate::kDied || fate == wire::Fate::kGone;
+    if (session.state == SessionState::kActive && has_died) {
+      out_.gauges.sessions_died.add();
+      audit_end(ledger_.options.audit, AuditEvent::Kind::kDied, ledger_, index);
+      leave_to_lease(index);
+    }
+    if (session.state == SessionState::kDelayed && fate == wire::Fate::kGone) end(index);
+    if (session.state == SessionState::kActive) newest = index;
+  });
+  if (fate == wire::Fate::kGone) authority_.windows.take_death(client_id, client_life);
+  return newest;
 }
 
 void Sessions::leave_to_lease(std::uint32_t index) {

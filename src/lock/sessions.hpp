@@ -31,6 +31,8 @@ class Sessions {
   void end(std::uint32_t session);
   // Stops serving the session. Its locks stay taken until its lease and its lock delay are over.
   void leave_to_lease(std::uint32_t session);
+  // Acts on an agent's verified report. Returns the client's newest active session, or kNil.
+  std::uint32_t witness(std::uint64_t client_id, std::uint64_t client_life, wire::Fate fate);
 
   // Ends what is due.
   void turn(const ClockReading& now, std::uint32_t budget);

@@ -39,6 +39,12 @@ OrderOutcome Suspects::obey(const SessionOrder& order, const ClockReading& now) 
       ledger_.suspects.add(order.session);
       outcome.revoked = take_all_from(order.session, now);
       break;
+    case OrderKind::kStepDown:
+      outcome.result = ask_to_step_down(order);
+      break;
+    case OrderKind::kRecovered:
+      ledger_.sessions.origin(ledger_.sessions.at(order.session)).is_failing = false;
+      break;
     case OrderKind::kRestore:
       ledger_.suspects.remove(order.session);
       break;
@@ -95,6 +101,43 @@ OrderResult Suspects::ask_renewal(const SessionOrder& order) {
   const bool low = order.kind == OrderKind::kAskLow;
   out_.pushes.ask_renewal(order.session, low ? kLowerEffort : 0);
   if (!low) ask_successors(order.session);
+  return result;
+}
+
+bool Suspects::has_healthy_waiter(std::uint32_t lock, std::uint32_t holder_session) const {
+  const LockTable& locks = ledger_.locks;
+  std::uint32_t budget = kClaimsScanned;
+  for (std::uint32_t i = locks.first_waiter(lock); i != kNil && budget-- > 0;
+       i = locks.next_waiter(i)) {
+    const std::uint32_t session = locks.claim(i).session;
+    if (session != holder_session && !ledger_.is_unhealthy(session)) return true;
+  }
+  return false;
+}
+
+OrderResult Suspects::ask_to_step_down(const SessionOrder& order) {
+  const LockTable& locks = ledger_.locks;
+  const Session& session = ledger_.sessions.at(order.session);
+  ledger_.sessions.origin(session).is_failing = !order.rehearsal;
+  OrderResult result = OrderResult::kNotHolder;
+  std::uint32_t budget = kClaimsScanned;
+  for (std::uint32_t i = locks.last_of_session(session.claims); i != kNil && budget-- > 0;
+       i = locks.next_of_session(i)) {
+    const std::uint32_t lock = locks.lock_of(i);
+    const PredictionMode mode = ledger_.namespaces.options(locks.namespace_of(lock)).prediction;
+    if (kind_of(locks.claim(i)) != wire::ClaimantKind::kHolds || mode == PredictionMode::kOff ||
+        !has_healthy_waiter(lock, order.session)) {
+      continue;
+    }
+    if (mode == PredictionMode::kAct && !order.rehearsal) {
+      out_.pushes.add({.what = PushRef::What::kStepDown,
+                       .session = order.session,
+                       .token = locks.claim(i).token});
+      result = OrderResult::kDone;
+    } else if (result != OrderResult::kDone) {
+      result = OrderResult::kRehearsed;
+    }
+  }
   return result;
 }
 

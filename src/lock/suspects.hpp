@@ -38,6 +38,8 @@ class Suspects {
   [[nodiscard]] OrderResult judge_holder(const SessionOrder& order) const;
   [[nodiscard]] OrderResult keep_term_ahead(const SessionOrder& order);
   [[nodiscard]] OrderResult ask_renewal(const SessionOrder& order);
+  [[nodiscard]] OrderResult ask_to_step_down(const SessionOrder& order);
+  [[nodiscard]] bool has_healthy_waiter(std::uint32_t lock, std::uint32_t holder_session) const;
   void ask_successors(std::uint32_t session);
   void take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id = 0);
   [[nodiscard]] std::uint32_t take_all_from(std::uint32_t session, const ClockReading& now);

@@ -27,6 +27,7 @@ EngineOptions Node::engine_options() const {
   DRIFTLOCK_ASSERT(spaces.ok());  // validated by the option table
   engine.namespaces = std::move(spaces).value();
   if (options_.predict.mode != "off" && options_.predict.contention) learn_contention(engine);
+  engine.long_wait_ns = options_.predict.long_wait_ms * kMillisecond;
   engine.time_source = time_source_of(options_.clock);
   engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
   engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;

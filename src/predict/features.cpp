@@ -30,6 +30,11 @@ constexpr std::array<Scale, kFeatures> kScales{{
     {"repeats", 0.14F, 0.0F},
     {"probe_latency", 0.75F, kMillisecondOctaves + 2.0F},
     {"probe_unanswered", 0.08F, 0.0F},
+    {"memory", 1.0F, 0.0F},
+    {"throttled", 0.5F, kMillisecondOctaves + 3.0F},
+    {"pressure", 0.1F, 0.1F},
+    {"run_queue", 0.5F, kMillisecondOctaves + 7.0F},
+    {"stopped", 1.0F, 0.0F},
 }};
 
 float share(std::uint32_t part, std::uint32_t whole) {
@@ -57,6 +62,7 @@ bool ClientTrends::warming() const {
 
 void ClientTrends::add(const ClientSample& sample) {
   const Nanoseconds at_ns = sample.at_ns;
+  add_host(sample);
   add(Feature::kPace, std::log2(1.0F + static_cast<float>(sample.operations)), at_ns);
   if (sample.hold > 0.0F) add(Feature::kHold, sample.hold, at_ns);
   if (sample.probe_replies > 0) add(Feature::kProbeLatency, sample.probe_latency, at_ns);
@@ -70,9 +76,54 @@ void ClientTrends::add(const ClientSample& sample) {
   add(Feature::kRepeats, share(sample.repeats, sample.operations), at_ns);
 }
 
+void ClientTrends::add_host(const ClientSample& sample) {
+  constexpr Nanoseconds kAgentGoneNs = 5 * kSecond;
+  constexpr std::uint32_t kIdleReports = 8;
+  const Nanoseconds at_ns = sample.at_ns;
+  if (sample.host.state == HostSigns::kUnknown) {
+    if (host_.state == HostSigns::kUnknown || at_ns - host_ns_ < kAgentGoneNs) return;
+    std::fill(&trend_of(Feature::kMemory), trends_.data() + kFeatures, Trend{});
+    memory_ = {};
+    host_ = {};
+    return;
+  }
+  host_ = sample.host;
+  host_ns_ = at_ns;
+  memory_.add(share(host_.memory, HostSigns::kWhole), at_ns);
+  const float urgency = memory_.is_critical() ? 2.0F : memory_.urgency();
+  trend_of(Feature::kMemory) = {.evidence = std::min(urgency * urgency / 2.0F, 1.0F) * kEvidenceMax,
+                                .since_ns = memory_.since_ns()};
+  // A client that sleeps is not throttled, whatever its quota is. So most such reports are left
+  // out.
+  if (host_.throttled > 0 || sample.hold > 0.0F || of(Feature::kThrottled).evidence == 0.0F ||
+      ++idle_reports_ % kIdleReports == 0) {
+    add(Feature::kThrottled, rough_log2(host_.throttled * (kSecond / HostSigns::kWhole)), at_ns);
+  }
+  const std::uint16_t stall = std::max({host_.memory_stall, host_.io_stall, host_.processor_stall});
+  add(Feature::kPressure, share(stall, HostSigns::kWhole), at_ns);
+  add(Feature::kRunQueue, rough_log2(host_.run_queue_ms * kMillisecond), at_ns);
+  Trend& stopped = trend_of(Feature::kStopped);
+  if (stopped.evidence == 0.0F) stopped.since_ns = at_ns;
+  const float step = host_.state == HostSigns::kRuns ? -kAllowance : kStepMax;
+  stopped.evidence = std::clamp(stopped.evidence + step, 0.0F, kEvidenceMax);
+}
+
+// A busy program is throttled under any quota, and so would its successor be. Only a quota that
+// leaves next to nothing counts.
+bool ClientTrends::is_failing() const {
+  constexpr std::uint16_t kStarved = HostSigns::kWhole / 25;
+  constexpr std::uint16_t kRunQueueMs = 1000;
+  const auto lasts = [this](Feature feature) { return of(feature).evidence > kStepMax; };
+  return memory_.is_critical() ||
+         (lasts(Feature::kThrottled) && host_.processor_limit != 0 &&
+          host_.processor_limit <= kStarved) ||
+         (lasts(Feature::kPressure) && host_.memory_stall >= HostSigns::kWhole / 2) ||
+         (lasts(Feature::kRunQueue) && host_.run_queue_ms >= kRunQueueMs);
+}
+
 void ClientTrends::add(Feature feature, float value, Nanoseconds at_ns) {
   const Scale& scale = kScales[static_cast<std::size_t>(feature)];
-  Trend& trend = trends_[static_cast<std::size_t>(feature)];
+  Trend& trend = trend_of(feature);
   value = std::max(value, scale.value_min);
   if (++trend.samples == 1) trend.usual = trend.recent = value;
   const float error = value - trend.usual;

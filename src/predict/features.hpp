@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "src/predict/memory_trend.hpp"
 #include "src/predict/sample.hpp"
 
 namespace driftlock {
@@ -25,8 +26,14 @@ enum class Feature : std::uint8_t {
   kRepeats,          // requests that come again: answers were lost
   kProbeLatency,     // request to reply, at the node's interface or at the client's
   kProbeUnanswered,  // requests seen there without a reply
+  // From the agent of the client's host.
+  kMemory,     // growth towards the limit; see MemoryTrend
+  kThrottled,  // time without a processor, because of the control group's quota
+  kPressure,   // time in which the whole control group was stalled
+  kRunQueue,   // the longest wait for a processor
+  kStopped,    // by a signal, a debugger or the freezer
 };
-inline constexpr std::size_t kFeatures = 7;
+inline constexpr std::size_t kFeatures = 12;
 using FeatureSet = std::bitset<kFeatures>;
 
 const char* to_string(Feature feature);
@@ -49,11 +56,25 @@ class ClientTrends {
   }
   // Too few samples to say what is usual.
   [[nodiscard]] bool warming() const;
+  // The agent's last report; kUnknown if there was none lately.
+  [[nodiscard]] const HostSigns& host() const { return host_; }
+  [[nodiscard]] const MemoryTrend& memory() const { return memory_; }
+  // Whether the host's signs say that the client will soon be killed, or be too slow to renew.
+  [[nodiscard]] bool is_failing() const;
 
  private:
   void add(Feature feature, float value, Nanoseconds at_ns);
 
+  void add_host(const ClientSample& sample);
+  [[nodiscard]] Trend& trend_of(Feature feature) {
+    return trends_[static_cast<std::size_t>(feature)];
+  }
+
   std::array<Trend, kFeatures> trends_{};
+  MemoryTrend memory_;
+  HostSigns host_;
+  Nanoseconds host_ns_ = 0;
+  std::uint32_t idle_reports_ = 0;
 };
 
 // Whether the client has been silent for longer than a live one would be. Needs no history.

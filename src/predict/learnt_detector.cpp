@@ -17,37 +17,45 @@ LearntDetector::LearntDetector(Detector kind, const FeatureSet& features, std::u
   }
 }
 
-std::optional<double> LearntDetector::judge(const ClientTrends& trends, double rate) {
-  Lesson lesson;
+LearntDetector::Lesson LearntDetector::row_of(const ClientTrends& trends) const {
+  Lesson row{};
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     const Trend& trend = trends.of(columns_[i]);
-    lesson.row[i] = static_cast<double>(trend.evidence + std::fabs(trend.recent - trend.usual));
+    row[i] = static_cast<double>(trend.evidence + std::fabs(trend.recent - trend.usual));
   }
-  const std::span<const double> row(lesson.row.data(), columns_.size());
+  return row;
+}
+
+double LearntDetector::score(const Lesson& lesson) {
+  const std::span<const double> row(lesson.data(), columns_.size());
   const auto* forest = std::get_if<StreamingForest>(&model_);
-  lesson.score =
-      forest != nullptr ? forest->score(row) : std::get<OnlineOneClassSvm>(model_).score(row);
-  // Each client of the step with the same chance (reservoir sampling, J. S. Vitter, 1985).
+  return forest != nullptr ? forest->score(row) : std::get<OnlineOneClassSvm>(model_).score(row);
+}
+
+double LearntDetector::judge(const ClientTrends& trends) {
+  return tail_.strangeness(score(row_of(trends)));
+}
+
+// Each client of the step has the same chance (reservoir sampling, J. S. Vitter, 1985).
+void LearntDetector::offer(const ClientTrends& trends) {
   ++offered_;
   if (lessons_.size() < kLessonsMax) {
-    lessons_.push_back(lesson);
+    lessons_.push_back(row_of(trends));
   } else if (const std::uint64_t at = random_.below(offered_); at < lessons_.size()) {
-    lessons_[at] = lesson;
+    lessons_[at] = row_of(trends);
   }
-  if (!tail_.reaches(rate)) return std::nullopt;
-  return tail_.strangeness(lesson.score);
 }
 
 // Alarms are learned too. Otherwise the thresholds would creep down and raise ever more alarms.
 void LearntDetector::learn() {
   for (const Lesson& lesson : lessons_) {
-    const std::span<const double> row(lesson.row.data(), columns_.size());
+    if (++learnt_ > 2 * kLessonsMax) tail_.learn(score(lesson));
+    const std::span<const double> row(lesson.data(), columns_.size());
     if (auto* forest = std::get_if<StreamingForest>(&model_)) {
       forest->learn(row);
     } else {
       std::get<OnlineOneClassSvm>(model_).learn(row);
     }
-    if (++learnt_ > 2 * kLessonsMax) tail_.learn(lesson.score);
   }
   lessons_.clear();
   offered_ = 0;

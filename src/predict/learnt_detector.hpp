@@ -10,28 +10,29 @@
 #include "src/predict/features.hpp"
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
+#include "src/predict/score.hpp"
 #include "src/predict/tail_calibrator.hpp"
 
 namespace driftlock {
-
-enum class Detector : std::uint8_t { kTrend, kForest, kSvm };
 
 class LearntDetector {
  public:
   LearntDetector(Detector kind, const FeatureSet& features, std::uint64_t seed);
 
-  // -ln P(an ordinary client scores as high). Nothing until there are enough samples for `rate`.
-  [[nodiscard]] std::optional<double> judge(const ClientTrends& trends, double rate);
-  // Learns from a random subset of the clients judged since the last call.
+  // Whether it has seen enough samples to judge at this rate of false alarms.
+  [[nodiscard]] bool is_ready(double rate) const { return tail_.reaches(rate); }
+  // -ln P(an ordinary client scores as high).
+  [[nodiscard]] double judge(const ClientTrends& trends);
+  void offer(const ClientTrends& trends);
+  // Learns from a random subset of the clients offered since the last call.
   void learn();
   [[nodiscard]] std::uint64_t learnt() const { return learnt_; }
 
  private:
   static constexpr std::size_t kLessonsMax = 64;
-  struct Lesson {
-    std::array<double, kFeatures> row{};
-    double score = 0.0;
-  };
+  using Lesson = std::array<double, kFeatures>;
+  [[nodiscard]] Lesson row_of(const ClientTrends& trends) const;
+  [[nodiscard]] double score(const Lesson& lesson);
 
   std::vector<Feature> columns_;
   std::variant<std::monostate, StreamingForest, OnlineOneClassSvm> model_;

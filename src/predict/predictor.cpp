@@ -10,6 +10,11 @@ namespace {
 // Evidence that makes a false alarm e times rarer, as measured on recordings of healthy clients.
 constexpr float kEvidencePerNat = 1.5F;
 
+// `relative` is 1 at the threshold.
+float score_at(float relative) {
+  return 1.0F - std::pow(0.1F, relative);
+}
+
 float mean_octaves(std::uint32_t sum, std::uint32_t count) {
   return count == 0 ? 0.0F : static_cast<float>(sum) / kPerOctave / static_cast<float>(count);
 }
@@ -26,8 +31,10 @@ void add_path(ClientSample& sample, const PathLatency& path) {
 
 Predictor::Predictor(std::vector<const ProfileTable*> tables, const PredictorOptions& options)
     : tables_(std::move(tables)), options_(options), score_ends_(tables_.size()) {
-  if (options.detector != Detector::kTrend) {
-    learnt_.emplace(options.detector, options.features, options.seed);
+  if ((options.features >> 1U).none()) return;  // silence has no trend to learn
+  for (const Detector kind : {Detector::kForest, Detector::kSvm}) {
+    learnt_[static_cast<std::size_t>(kind)] =
+        std::make_unique<LearntDetector>(kind, options.features, options.seed);
   }
 }
 
@@ -75,13 +82,17 @@ ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_
           .probe_replies = replies,
           .hold = mean_octaves(now.hold_octaves - before.hold_octaves, now.holds - before.holds),
           .probe_latency = mean_octaves(now.path_octaves - before.path_octaves, replies),
-          .conduct = {}};
+          .conduct = {},
+          .host = now.host_ms != before.host_ms ? profile.host() : HostSigns{}};
 }
 
 const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) {
   constexpr std::uint64_t kStepsKept = 8;  // a profile may be unreadable for a step
   summary_ = PredictorSummary{.steps = summary_.steps + 1};
   scores_.clear();
+  for (std::size_t i = 0; i < learnt_.size(); ++i) {
+    if (learnt_[i]) summary_.is_ready[i] = learnt_[i]->is_ready(options_.alarm_rate);
+  }
   for (const ClientSample& sample : samples) {
     Past& past = pasts_[sample.session_id];
     past.step = summary_.steps;
@@ -98,7 +109,9 @@ const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) 
   summary_.self_suspect =
       scored >= options_.self_clients &&
       static_cast<float>(summary_.suspects) >= options_.self_share * static_cast<float>(scored);
-  if (learnt_) learnt_->learn();
+  for (const auto& each : learnt_) {
+    if (each) each->learn();
+  }
   return summary_;
 }
 
@@ -107,7 +120,9 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
                      .client_id = sample.client_id,
                      .index = sample.index,
                      .warming = past.trends.warming(),
-                     .conduct = sample.conduct};
+                     .conduct = sample.conduct,
+                     .host = past.trends.host(),
+                     .memory_left_s = past.trends.memory().seconds_left()};
   float evidence = 0.0F;
   for (std::size_t i = 1; i < kFeatures; ++i) {
     const Trend& trend = past.trends.of(static_cast<Feature>(i));
@@ -117,15 +132,11 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
     result.cause = static_cast<Feature>(i);
     result.trend = trend;
   }
-  result.strangeness = evidence / kEvidencePerNat;
-  if (learnt_ && !result.warming) {
-    const std::optional<double> judged = learnt_->judge(past.trends, options_.alarm_rate);
-    // Without evidence there is no cause to tell, whatever a model says.
-    if (judged && evidence > 0.0F) result.strangeness = static_cast<float>(*judged);
-  }
+  ask_detectors(past.trends, evidence, result);
   const auto threshold = static_cast<float>(-std::log(options_.alarm_rate));
   past.suspect = is_alarming(result.strangeness, threshold, past.suspect);
   result.suspect = past.suspect;
+  result.is_failing = past.suspect && past.trends.is_failing();
   float relative = result.strangeness / threshold;
   if (options_.features[0] && is_silent(sample)) {
     result.suspect = true;
@@ -134,11 +145,32 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
     relative = std::max(relative, 1.0F);
   }
   result.warming = result.warming && !result.suspect;
-  result.score = result.warming ? 0.0F : 1.0F - std::pow(0.1F, relative);
+  result.score = result.warming ? 0.0F : score_at(relative);
   return result;
 }
 
+// Every detector gives its opinion. The chosen one decides, or the trend while that one learns.
+void Predictor::ask_detectors(const ClientTrends& trends, float evidence, ClientScore& score) {
+  const auto threshold = static_cast<float>(-std::log(options_.alarm_rate));
+  for (std::size_t i = 0; i < learnt_.size(); ++i) {
+    LearntDetector* const model = learnt_[i].get();
+    if (model != nullptr && score.warming) continue;
+    if (model != nullptr) model->offer(trends);
+    if (!summary_.is_ready[i]) continue;
+    // Without evidence there is no cause to tell, whatever a model says.
+    const float strangeness = model != nullptr && evidence > 0.0F
+                                  ? static_cast<float>(model->judge(trends))
+                                  : evidence / kEvidencePerNat;
+    score.opinions[i] = score_at(strangeness / threshold);
+    if (strangeness >= threshold) ++summary_.alarms[i];
+    if (model == nullptr || i == static_cast<std::size_t>(options_.detector))
+      score.strangeness = strangeness;
+  }
+}
+
 void Predictor::count(const ClientScore& score) {
+  if (score.host.state != HostSigns::kUnknown) ++summary_.with_agent;
+  if (score.is_failing) ++summary_.failing;
   ++summary_.profiles;
   if (score.warming) ++summary_.warming;
   summary_.score_mean += static_cast<double>(score.score);

@@ -11,6 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include <memory>
 #include "src/predict/learnt_detector.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/score.hpp"
@@ -50,6 +51,10 @@ struct PredictorSummary {
   double score_mean = 0.0;  // of the scored
   double score_max = 0.0;
   std::array<std::uint64_t, kFeatures> causes{};  // suspects by cause
+  std::uint64_t with_agent = 0;
+  std::uint64_t failing = 0;
+  ByDetector<std::uint64_t> alarms{};  // sessions that each detector alone would call suspect
+  ByDetector<bool> is_ready{true};
 };
 
 class Predictor {
@@ -82,6 +87,7 @@ class Predictor {
 
   [[nodiscard]] ClientSample sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns);
   [[nodiscard]] ClientScore score_of(const ClientSample& sample, Past& past);
+  void ask_detectors(const ClientTrends& trends, float evidence, ClientScore& score);
   void count(const ClientScore& score);
 
   const std::vector<const ProfileTable*> tables_;
@@ -91,7 +97,7 @@ class Predictor {
   std::vector<std::size_t> score_ends_;            // in scores_, by table
   std::unordered_map<std::uint64_t, Past> pasts_;  // by session
   PredictorSummary summary_;
-  std::optional<LearntDetector> learnt_;
+  ByDetector<std::unique_ptr<LearntDetector>> learnt_;  // null for the trend
 };
 
 }  // namespace driftlock

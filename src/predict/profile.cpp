@@ -76,6 +76,13 @@ void ProfileFields::update(const Activity& activity) {
 }
 
 void ProfileFields::update_path(const PathReport& report) {
+  if (report.host_ms != 0) {
+    const bool is_late =
+        totals.host_ms != 0 && static_cast<std::int32_t>(report.host_ms - totals.host_ms) <= 0;
+    if (is_late) return;
+    totals.host_ms = report.host_ms;
+    std::ranges::copy(std::bit_cast<HostWords>(report.host), host_words.begin());
+  }
   add(totals.path_requests, report.requests);
   add(totals.path_replies, report.replies);
   add(totals.path_octaves, report.replies * octaves(report.p99_ns));

@@ -37,6 +37,7 @@ struct ProfileTotals {
   Cell<std::uint32_t> path_requests{0};  // as the probe of the client's host reports
   Cell<std::uint32_t> path_replies{0};
   Cell<std::uint32_t> path_octaves{0};  // each report's p99, once for each reply
+  Cell<std::uint32_t> host_ms{0};       // of the agent's last report; 0: there was none
 };
 
 struct OverlongHold {
@@ -58,7 +59,12 @@ struct ProfileFields {
   Cell<std::uint32_t> transit_samples{0};
   ProfileTotals totals;
   OverlongHold overlong;  // the last
+  using HostWords = std::array<std::uint64_t, 2>;
+  std::array<Cell<std::uint64_t>, 2> host_words{};  // the last HostSigns
 
+  [[nodiscard]] HostSigns host() const {
+    return std::bit_cast<HostSigns>(HostWords{host_words[0], host_words[1]});
+  }
   void begin(const Activity& activity);  // resets the profile for a new session
   void update(const Activity& activity);
   void update_path(const PathReport& report);

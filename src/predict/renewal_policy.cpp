@@ -29,8 +29,8 @@ const char* to_string(RenewalOutcome outcome) {
 }
 
 const char* to_string(OrderKind kind) {
-  constexpr std::array<const char*, kOrderKinds> kNames = {"terms", "ask_low", "ask_normal", "fail",
-                                                           "restore"};
+  constexpr std::array<const char*, kOrderKinds> kNames = {
+      "terms", "ask_low", "ask_normal", "fail", "restore", "step_down", "recovered"};
   return kNames[static_cast<std::size_t>(kind)];
 }
 
@@ -67,6 +67,7 @@ void RenewalPolicy::set_mode(PredictionMode mode) {
       orders_.push_back(
           {.session_id = watch.session_id, .session = index, .kind = OrderKind::kRestore});
     }
+    if (watch.is_failing) orders_.push_back({watch.session_id, index, OrderKind::kRecovered});
     watch = Watch{};
   }
   options_.mode = mode;
@@ -284,13 +285,15 @@ void RenewalPolicy::take_outcome(const OrderOutcome& outcome, Nanoseconds now_ns
   watch.term = outcome.term;
   summary_.revoked += outcome.revoked;
   const bool rehearsed = outcome.result == OrderResult::kRehearsed;
-  if (outcome.kind == OrderKind::kTerms && (rehearsed || outcome.result == OrderResult::kDone)) {
-    ++summary_.actions[static_cast<std::size_t>(OrderKind::kTerms)][rehearsed ? 1 : 0];
+  // These orders are no stage of a silence.
+  const bool stands_alone =
+      outcome.kind == OrderKind::kTerms || outcome.kind >= OrderKind::kStepDown;
+  if (stands_alone && (rehearsed || outcome.result == OrderResult::kDone)) {
+    ++summary_.actions[static_cast<std::size_t>(outcome.kind)][rehearsed ? 1 : 0];
   }
-  if (outcome.kind == OrderKind::kTerms || outcome.kind == OrderKind::kRestore ||
-      watch.stage == Stage::kCalm) {
-    return;
-  }
+  if (outcome.kind == OrderKind::kStepDown && outcome.result == OrderResult::kDone)
+    watch.asked_to_step_down = true;
+  if (stands_alone || outcome.kind == OrderKind::kRestore || watch.stage == Stage::kCalm) return;
   watch.revoked += outcome.revoked;
   if (rehearsed) watch.rehearsal = true;
   if (outcome.result == OrderResult::kNoSession || outcome.result == OrderResult::kNotHolder ||
@@ -312,6 +315,22 @@ void RenewalPolicy::take_scores(std::span<const ClientScore> scores) {
   }
 }
 
+// The order is repeated with each scoring: its push may be lost, and a waiter may come later.
+void RenewalPolicy::take_failing(std::span<const ClientScore> scores) {
+  if (options_.mode == PredictionMode::kOff) return;
+  for (const ClientScore& score : scores) {
+    if (score.index >= watches_.size()) continue;
+    Watch& watch = watches_[score.index];
+    if (watch.session_id != score.session_id || (!score.is_failing && !watch.is_failing)) continue;
+    watch.is_failing = score.is_failing;
+    watch.asked_to_step_down &= score.is_failing;
+    orders_.push_back({.session_id = score.session_id,
+                       .session = score.index,
+                       .kind = score.is_failing ? OrderKind::kStepDown : OrderKind::kRecovered,
+                       .rehearsal = options_.mode != PredictionMode::kAct});
+  }
+}
+
 Conduct RenewalPolicy::take_conduct(std::size_t index, std::uint64_t session_id) {
   Watch& watch = watches_[index];
   if (watch.session_id != session_id) return {};
@@ -322,7 +341,8 @@ Conduct RenewalPolicy::take_conduct(std::size_t index, std::uint64_t session_id)
   return {.slowest_answer_us = static_cast<std::uint32_t>(std::exchange(watch.slowest_us, 0.0F)),
           .revoked = static_cast<std::uint16_t>(watch.revoked),
           .unanswered = static_cast<std::uint8_t>(watch.rehearsal ? 0 : asked),
-          .never_renews = watch.term == TermKind::kFixed};
+          .never_renews = watch.term == TermKind::kFixed,
+          .asked_to_step_down = watch.asked_to_step_down};
 }
 
 std::vector<RenewalRecord> RenewalPolicy::take_records() {

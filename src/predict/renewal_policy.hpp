@@ -108,6 +108,8 @@ class RenewalPolicy {
   }
   // Takes the last scores of all sessions. Suspects are asked to renew at the next turn.
   void take_scores(std::span<const ClientScore> scores);
+  // Clients that are about to fail are asked to step down at the next turn.
+  void take_failing(std::span<const ClientScore> scores);
   void take_outcome(const OrderOutcome& outcome, Nanoseconds now_ns);
 
   // How the session has answered since the last call.
@@ -137,7 +139,9 @@ class RenewalPolicy {
     std::uint32_t revoked = 0;  // in this silence
     Stage stage = Stage::kCalm;
     TermKind term = TermKind::kUnknown;
-    bool rehearsal = false;
+    bool rehearsal : 1 = false;
+    bool is_failing : 1 = false;
+    bool asked_to_step_down : 1 = false;
   };
 
   void begin_turn(Nanoseconds now_ns);

@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "src/base/time.hpp"
+#include "src/wire/witness.hpp"
 
 namespace driftlock {
 
@@ -16,6 +17,7 @@ struct Conduct {
   std::uint16_t revoked = 0;            // locks taken from it in this silence
   std::uint8_t unanswered = 0;          // requests in this silence: 0, 1 or 2
   std::uint8_t never_renews = 0;
+  std::uint32_t asked_to_step_down = 0;
 };
 
 // Means are of log2 ns, and 0 if there were no values.
@@ -35,11 +37,13 @@ struct ClientSample {
   float hold = 0.0F;
   float probe_latency = 0.0F;
   Conduct conduct;
-  std::uint32_t reserved = 0;
+  HostSigns host{};  // kUnknown if no agent has reported in this step
 };
-static_assert(sizeof(ClientSample) == 80 && std::is_trivially_copyable_v<ClientSample>);
+static_assert(sizeof(ClientSample) == 96 && std::is_trivially_copyable_v<ClientSample>);
 
 // A recording is these bytes, then samples in the byte order of its node.
-inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '1', '\n'};
+inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '2', '\n'};
+// In version 1, a sample ends before `host`.
+inline constexpr std::array<char, 8> kSamplesMagic1{'d', 'l', 's', 'a', 'm', 'p', '1', '\n'};
 
 }  // namespace driftlock

@@ -3,9 +3,15 @@
 
 #include <cstdint>
 
+#include <optional>
 #include "src/predict/features.hpp"
 
 namespace driftlock {
+
+enum class Detector : std::uint8_t { kTrend, kForest, kSvm };
+inline constexpr std::array kDetectorNames{"trend", "forest", "svm"};
+template <typename T>
+using ByDetector = std::array<T, kDetectorNames.size()>;
 
 struct ClientScore {
   std::uint64_t session_id = 0;
@@ -18,6 +24,10 @@ struct ClientScore {
   bool warming = true;  // too few samples to say more than that it is silent
   Trend trend{};        // of the cause; of silence only since_ns
   Conduct conduct{};
+  ByDetector<std::optional<float>> opinions{};  // each one's `score`; none while it learns
+  bool is_failing = false;                      // by its host's signs
+  HostSigns host{};
+  float memory_left_s = 0.0F;
 };
 
 // Hysteresis: an alarm lasts until the score falls below half the threshold.

@@ -95,13 +95,16 @@ void Speculator::freed(Engine& engine, const LockEvent& event, const ClockReadin
   }
 }
 
-std::uint32_t Speculator::forecast_us(const Engine& engine, std::uint64_t key_hash,
-                                      std::uint32_t session, std::uint8_t slot, std::uint32_t ahead,
-                                      const ClockReading& now) {
-  const Nanoseconds elapsed_ns = engine.held_before(session, slot, now);
+std::uint32_t Speculator::forecast_us(const Engine& engine, std::uint32_t session,
+                                      const wire::Request& request, std::uint64_t key_hash,
+                                      const wire::Reply& reply, const ClockReading& now) {
+  const auto queued = engine.queue_place(session, request, key_hash, reply, now);
+  if (!queued) return 0;
+  const auto [ahead, elapsed_ns] = *queued;
   const Nanoseconds forecast_ns = model_.forecast_wait(key_hash, ahead, elapsed_ns);
   Forecast& place = place_of(key_hash, session);
-  if (place.key_hash != key_hash || place.session != session) {  // else a repeat, or waiting twice
+  const bool is_repeat = place.key_hash == key_hash && place.session == session;
+  if (!is_repeat && request.op != wire::Op::kQuery) {
     place = {key_hash, session, ahead, elapsed_ns, forecast_ns};
   }
   return static_cast<std::uint32_t>(

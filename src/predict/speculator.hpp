@@ -38,10 +38,10 @@ class Speculator {
 
   // Call after each turn of the engine.
   void turn(Engine& engine, const ClockReading& now);
-  // The forecast wait in us of a queued request with `ahead` waiters before it; 0: unknown.
-  [[nodiscard]] std::uint32_t forecast_us(const Engine& engine, std::uint64_t key_hash,
-                                          std::uint32_t session, std::uint8_t slot,
-                                          std::uint32_t ahead, const ClockReading& now);
+  // The forecast wait in us for the reply to a queued request or a query; 0: unknown.
+  [[nodiscard]] std::uint32_t forecast_us(const Engine& engine, std::uint32_t session,
+                                          const wire::Request& request, std::uint64_t key_hash,
+                                          const wire::Reply& reply, const ClockReading& now);
 
   // False: the model learns and advises, and nothing is granted early. Any thread.
   void set_acting(bool acts) { acts_.store(acts, std::memory_order_relaxed); }

@@ -14,6 +14,7 @@
 #include "src/base/assert.hpp"
 #include "src/wire/access.hpp"
 #include "src/wire/mac.hpp"
+#include "src/wire/witness.hpp"
 
 namespace driftlock {
 
@@ -67,8 +68,24 @@ class Keyring {
     }
     return current;
   }
+  // The key that has signed an agent's report about that client. Nothing if it is not genuine.
+  [[nodiscard]] std::optional<SecretKey> verify_witness(
+      std::uint64_t client_id, std::uint64_t client_life,
+      std::span<const std::uint8_t> report) const {
+    if (find(client_id) == nullptr) return std::nullopt;
+    const Entry& entry = entry_of(client_id);
+    for (std::size_t i = 0; i <= entry.former_keys.size(); ++i) {
+      const SecretKey key =
+          derive_witness_key(i == 0 ? *entry.key : entry.former_keys[i - 1], client_life);
+      if (verify_datagram(key, report)) return key;
+    }
+    return std::nullopt;
+  }
+  // Compares the low half of the fingerprint, which is what a session has room for.
   [[nodiscard]] KeyAge age_of(std::uint64_t client_id, std::uint64_t key_fingerprint) const {
-    const auto is_it = [&](const SecretKey& key) { return fingerprint(key) == key_fingerprint; };
+    const auto is_it = [&](const SecretKey& key) {
+      return static_cast<std::uint32_t>(fingerprint(key) ^ key_fingerprint) == 0;
+    };
     const Entry& entry = entry_of(client_id);
     if (!entry.key) return KeyAge::kWithdrawn;
     if (is_it(*entry.key)) return KeyAge::kCurrent;

@@ -19,6 +19,7 @@ wire_lib = static_library('driftlock_wire',
   'seal.cpp',
   'slots.cpp',
   'wire.cpp',
+  'witness.cpp',
   link_with: [mac_lanes_lib, mac_lanes_512_lib],
   dependencies: [base_dep, sodium_dep, xxhash_dep, highwayhash_dep],
   cpp_args: mac_args)

@@ -36,8 +36,10 @@ enum class Op : std::uint8_t {
   kReclaimComplete = 20,  // the client has reclaimed all that it holds here; needs no request slot
   // Push: a parked request is to be asked again. Request: its place is given up.
   kPlace = 21,
+  kWitness = 22,   // from a host's agent, outside any session: a client's signs, or its death
+  kStepDown = 23,  // pushed by the node: please release the hold with this token
 };
-inline constexpr std::size_t kOpCount = 22;
+inline constexpr std::size_t kOpCount = 24;
 
 // What a client must be allowed in the lock's namespace.
 enum class Right : std::uint8_t {
@@ -152,6 +154,8 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .uses_slot = true,
      .is_upkeep = true,
      .right = Right::kNone},
+    {.op = Op::kWitness, .name = "witness", .is_upkeep = true, .right = Right::kNone},
+    {.op = Op::kStepDown, .name = "step_down", .right = Right::kNone},
 }};
 
 static_assert(std::ranges::count(kOperations, Right::kUnstated, &OperationRow::right) == 0,

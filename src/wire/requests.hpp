@@ -53,7 +53,7 @@ struct [[gnu::packed, gnu::may_alias]] AnyFields {
   std::array<std::uint8_t, kFieldBytes> bytes{};
 };
 struct [[gnu::packed, gnu::may_alias]] AcquireFields {
-  std::uint8_t reserved = 0;
+  std::uint8_t stands_by = 0;     // 1: a candidate in an election, whose long wait is no finding
   std::uint16_t permits = 0;      // semaphore: how many are wanted
   std::uint16_t permits_max = 0;  // semaphore: its size N
   std::uint64_t wait_ns = 0;      // 0 = try

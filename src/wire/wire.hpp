@@ -123,7 +123,7 @@ struct [[gnu::packed, gnu::may_alias]] Reply {
   std::int64_t behaviour_residual_ns = 0;  // release: held longer (+) or shorter than predicted
   // Acquire, reclaim: what proves the grant to the node's next incarnation.
   std::uint64_t ticket = 0;
-  std::uint32_t wait_forecast_us = 0;  // queued: how long the wait is expected to take; 0 = unknown
+  std::uint32_t wait_forecast_us = 0;  // queued, query: the expected wait; 0 = unknown
   std::uint32_t map_version = 0;       // in a cluster: of the node's map of slots
 };
 static_assert(sizeof(Reply) == kRecordBytes && std::is_trivially_copyable_v<Reply>);
@@ -145,7 +145,7 @@ struct [[gnu::packed]] OpenRequest {
   // kWithPass: the open is valid only at the owner of this slot and epoch, near this time on its
   // clock.
   std::uint16_t pass_slot = 0;
-  std::uint16_t reserved1 = 0;
+  std::uint16_t namespace_id = 0;  // with or without a pass: for OpenReply::hold_max_ms
   std::uint32_t pass_epoch = 0;
   std::int64_t pass_time_ns = 0;
 };
@@ -169,7 +169,7 @@ struct [[gnu::packed]] OpenReply {
   Status status = Status::kOk;
   std::uint8_t slots = 0;  // granted
   std::uint8_t reserved0 = 0;
-  std::uint32_t reserved1 = 0;
+  std::uint32_t hold_max_ms = 0;  // the longest hold in the request's namespace; 0 = no limit
   std::uint64_t session_id = 0;
   Bytes16 node_nonce{};  // with client_nonce and session_id it yields the session's key
   Bytes16 cookie{};
@@ -188,6 +188,7 @@ inline constexpr std::uint32_t kGivesPasses = 16;  // issues and accepts passes;
 inline constexpr std::uint32_t kParksWaits = 32;   // takes kMayPark
 inline constexpr std::uint32_t kTellsHolds = 64;   // a renewal's answer has a HoldDigest
 inline constexpr std::uint32_t kReclaimsMany = 128;  // a reclaim may list several holds
+inline constexpr std::uint32_t kHearsAgents = 256;   // takes Op::kWitness
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.

@@ -23,6 +23,7 @@ MAY_INCLUDE = {
     "gossip": ("base", "wire", "clock"),
     "cluster": ("base", "wire", "lock", "datapath", "gossip"),
     "client": ("base", "wire"),
+    "agent": ("base", "wire"),
 }
 PURE_ROOMS = tuple(MAY_INCLUDE)
 FORWARDING_HEADER = re.compile(r'// Forwards .*\n#include ".*"\n')

@@ -58,6 +58,8 @@ RUNS = [
     *(Run("put_back", guard, False) for guard in ("NO_WAITING", "NO_EPOCHS_SEEN")),
     Run("unheard"),
     *(Run("unheard", guard, False) for guard in ("NO_GAP", "NO_TERM")),
+    Run("agent"),
+    *(Run("agent", guard, False) for guard in ("NO_PIDFD", "NO_DRAINING", "NO_DELAY", "NO_LIFE")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
 ]

@@ -21,6 +21,9 @@ unit_modules = {
        'client_opening', 'client_outbox', 'client_parts', 'client_passes', 'client_renewal', 'client_session',
        'engine_who', 'lease_vectors'],
       [client_dep, datapath_dep, json_dep]],
+    'agent': [
+      ['control_groups', 'witness'],
+      [agent_dep, datapath_dep, declare_dependency(sources: files('../../src/command/agent/control_groups.cpp'))]],
     'clock': [
       ['clock_chrony', 'clock_cloud', 'clock_estimator', 'clock_foreign_steps', 'clock_kalman',
        'clock_keeper_search', 'clock_keeper', 'clock_model', 'clock_ntpd', 'clock_ptp4l_events', 'clock_ptp4l',
@@ -29,7 +32,7 @@ unit_modules = {
       [clock_workbench_dep, hw_dep, driftlock_clock_dep, eigen_dep, declare_dependency(sources: discipline_source)]],
     'predict': [
       ['predict_contention', 'predict_detector', 'predict_liveness', 'predict_profile', 'predict_renewal',
-       'predict_score', 'predict_speculator'],
+       'predict_host', 'predict_score', 'predict_speculator'],
       [methods_dep, threads_dep]],
     'gossip': [
       ['clock_ensemble', 'fusion', 'gossip'],

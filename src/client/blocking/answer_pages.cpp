@@ -30,6 +30,7 @@ LockClaims claims_in(const client::Completion& query) {
   found.mode = query.reply.mode;
   found.holders = query.reply.holders;
   found.waiters = query.reply.waiters;
+  found.expected_wait_ns = query.reply.wait_forecast_us * kMicrosecond;
   found.token = query.reply.token;
   const std::vector<std::uint8_t>& page = query.page;
   for (std::size_t at = 0; at + sizeof(wire::ClaimantRecord) <= page.size();) {

@@ -32,39 +32,6 @@ Status check_lock_name(std::string_view name) {
                std::to_string(name.size())};
 }
 
-Lock& Lock::operator=(Lock&& other) noexcept {
-  if (this == &other) return *this;
-  if (client_ != nullptr) client_->release_later(*this);
-  client_ = std::exchange(other.client_, nullptr);
-  view_ = std::move(other.view_);
-  namespace_id_ = other.namespace_id_;
-  token_ = other.token_;
-  lease_end_ns_ = other.lease_end_ns_;
-  return *this;
-}
-
-Lock::~Lock() {
-  if (client_ != nullptr) client_->release_later(*this);
-}
-
-const std::string& Lock::key() const {
-  static const std::string kNone;
-  return view_ == nullptr ? kNone : view_->name();
-}
-
-client::HolderState Lock::state() const {
-  // A forked child would not hear of its parent's release.
-  if (client_ == nullptr || !client_->is_ours()) return client::HolderState::kLost;
-  return view_->state(client_->clock_->local_ns());
-}
-
-Nanoseconds Lock::remaining_ns() const {
-  if (client_ == nullptr || !client_->is_ours()) return 0;
-  const Nanoseconds now = client_->clock_->local_ns();
-  if (view_->state(now) == client::HolderState::kLost) return 0;
-  return std::max<Nanoseconds>(view_->safe_until_ns() - now, 0);
-}
-
 Client::Client(ClientOptions options, std::unique_ptr<client::Transport> transport,
                std::unique_ptr<client::LocalClock> clock)
     : options_(std::move(options)),
@@ -75,6 +42,7 @@ Client::Client(ClientOptions options, std::unique_ptr<client::Transport> transpo
 Result<std::unique_ptr<Client>> Client::connect(ClientOptions options,
                                                 std::unique_ptr<client::Transport> transport,
                                                 std::unique_ptr<client::LocalClock> clock) {
+  options.session.namespace_id = options.namespace_id;
   std::unique_ptr<Client> client(
       new Client(std::move(options), std::move(transport), std::move(clock)));
   client->core_.open(client->clock_->read());
@@ -137,6 +105,7 @@ Status Client::wait_until_open() {
   // The I/O thread wakes at least every kSleepMax and tells of it.
   changed_.wait(held,
                 [&] { return core_.is_open() || clock_->local_ns() >= deadline || stopping_; });
+  leave_will();
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;
   if (const auto refusal = core_.primary().open_refusal()) {
@@ -270,6 +239,8 @@ Result<LockAnswer> Client::lock(std::string_view key, const LockOptions& options
   }
   operation.wait_ns = options.wait_ns;
   operation.hold_ns = options.hold_ns;
+  operation.hold_max_ns = options.hold_max_ns;
+  operation.stands_by = options.stands_by;
   Held held(mutex_);
   const Result<Completion> completion = acquire(held, operation, options.reentrant, options.stop);
   if (!completion.ok()) return completion.error();

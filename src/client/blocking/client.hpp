@@ -43,6 +43,7 @@ struct ClientOptions {
   // processor; it pays from a little over one round trip. If 0, connect_udp() uses
   // DRIFTLOCK_SPIN_US.
   Nanoseconds spin_ns = 0;
+  std::shared_ptr<client::WillKeeper> agent;  // if null, connect_udp() uses the host's agent
 };
 
 struct LockOptions {
@@ -50,9 +51,11 @@ struct LockOptions {
   Nanoseconds wait_ns = 0;    // 0 = try; kNever = as long as it takes
   std::uint16_t permits = 1;  // semaphore: of permits_max
   std::uint16_t permits_max = 1;
-  Nanoseconds hold_ns = 0;    // how long it will be held; 0 = as learned from earlier holds
-  bool reentrant = true;      // the holding thread may lock again; if false, it waits for itself
-  std::stop_token stop = {};  // ends the wait: kCancelled
+  Nanoseconds hold_ns = 0;      // how long it will be held; 0 = as learned from earlier holds
+  bool reentrant = true;        // the holding thread may lock again; if false, it waits for itself
+  std::stop_token stop = {};    // ends the wait: kCancelled
+  Nanoseconds hold_max_ns = 0;  // the lock is lost after so long without Lock::extend(); 0 = never
+  bool stands_by = false;       // as a candidate in an election: a long wait is no finding
 };
 
 // A lock held. Released when destroyed. Movable; not to be used by two threads at once, except for
@@ -75,7 +78,16 @@ class Lock {
   [[nodiscard]] client::HolderState state() const;
   // How long the lock is sure to be held without another renewal; 0 when it is lost.
   [[nodiscard]] Nanoseconds remaining_ns() const;
+  // Starts the longest hold anew, without a request. False if the lock is lost.
+  bool extend() const;
+  // The time until the longest hold ends; kNever if there is none.
+  [[nodiscard]] Nanoseconds hold_left_ns() const;
+  // Whether a node expects this program to fail soon, and asks it to release the lock.
+  [[nodiscard]] bool should_step_down() const { return valid() && view_->should_step_down(); }
   [[nodiscard]] bool valid() const { return client_ != nullptr; }
+  // For a leader: a request to step down makes still_held() false. The lock stays taken until its
+  // release.
+  void yield_when_asked() { yields_ = true; }
   // Detaches this object. The lock stays held for as long as its session's lease lasts.
   void leave_held() { client_ = nullptr; }
 
@@ -84,6 +96,7 @@ class Lock {
   Client* client_ = nullptr;
   std::shared_ptr<client::LockView> view_;
   std::uint16_t namespace_id_ = 0;
+  bool yields_ = false;
   std::uint64_t token_ = 0;
   Nanoseconds lease_end_ns_ = 0;
 };
@@ -128,7 +141,8 @@ struct LockClaims {
   std::uint64_t token = 0;  // the newest holder's; 0 while nobody has it
   // Holders, then waiters in order, as many as fit one datagram. Empty from an older node.
   std::vector<Claimant> claimants;
-  bool follows_gap = false;  // in a watch: changes before this one may have been missed
+  bool follows_gap = false;          // in a watch: changes before this one may have been missed
+  Nanoseconds expected_wait_ns = 0;  // of this client's wait, or of a new one; 0: unknown
 };
 
 struct PingAnswer {
@@ -237,6 +251,7 @@ class Client {
   void hand_out(Held& held);
   bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries = 1);
   void pass_on(Held& held);
+  void leave_will();
   void keep_timers();
   void mute(bool muted);
 
@@ -289,6 +304,7 @@ class Client {
   client::ThreadHolds holds_;
   std::string transport_error_;  // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;
+  std::uint64_t will_version_ = 0;
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers

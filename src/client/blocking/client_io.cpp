@@ -32,6 +32,7 @@ void Client::pump(Held& held, client::LocalTime now) {
 
 // Answers go to their callers; callbacks and events are left for the client's thread.
 void Client::hand_out(Held& held) {
+  leave_will();  // before the program has a lock of a new session
   core_.take_completions([this](Completion& completion) {
     // The program that cancelled holds nothing, whether the node has heard it yet or not.
     if (completion.reply.status == wire::Status::kCancelled)
@@ -89,6 +90,14 @@ void Client::pass_on(Held& held) {
     if (!can_wait) mute(false);
   }
   keep_timers();
+}
+
+void Client::leave_will() {
+  if (options_.agent == nullptr) return;
+  const std::uint64_t version = core_.will_version();
+  if (std::exchange(will_version_, version) == version) return;
+  if (const std::optional<Will> will = core_.will(); will && !will->nodes.empty())
+    options_.agent->leave(*will);
 }
 
 void Client::keep_timers() {

@@ -27,6 +27,7 @@ void Client::stop() {
     changed_.wait(held, [this] { return !callers_.any_of_another_thread(); });
   }
   if (thread_.joinable()) thread_.join();
+  if (options_.agent != nullptr) options_.agent->withdraw();
 }
 
 void Client::wake_thread() {
@@ -47,6 +48,7 @@ void Client::run() {
       transport_->resolve_again();
       core_.search(transport_->servers(), now);
     }
+    if (options_.agent != nullptr) options_.agent->check();
     pump(held, now);
     call_back(held);
     if (!stopping_ && to_call_back_.empty() && to_tell_.empty() && !core_.has_completion())

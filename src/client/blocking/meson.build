@@ -4,5 +4,6 @@ client_blocking_lib = static_library('driftlock_client_blocking',
   'client_calls.cpp',
   'client_io.cpp',
   'client_thread.cpp',
+  'lock.cpp',
   'thread_holds.cpp',
   dependencies: wire_dep)

@@ -272,6 +272,7 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   completion.took_ns = now.local_ns - routed->submitted_ns;
   completion.asked_anew = routed->asked_anew;
   completion.tries = routed->tries;
+  limits_.take(routed->operation, completion, link.core().hold_max_ns(), now.local_ns);
   if (completion.lock != nullptr) {
     move_late_grant(link, routed->operation.name, completion.reply.token, completion.reply, now);
   }
@@ -376,6 +377,7 @@ void ClusterCore::turn(const LocalTime& now) {
   if (closing_) return;
   forget_unopened();
   fetch_.turn(now);
+  if (now.local_ns >= limits_.due_ns()) end_overlong_holds(now);
   routed_.for_each_due(now.local_ns, [&](Route routed) { dispatch(routed, now); });
   if (now.local_ns >= homeless_.due_ns()) {
     for (const MovingLock& lock : homeless_.take_all()) rehome(lock, now);
@@ -392,11 +394,24 @@ void ClusterCore::turn(const LocalTime& now) {
   }
 }
 
+void ClusterCore::end_overlong_holds(const LocalTime& now) {
+  const auto lost = [this](std::uint64_t token) {
+    has_lost_locks_ = true;
+    events_.push_back(
+        {.kind = EventKind::kRevoked, .status = wire::Status::kRevoked, .token = token});
+  };
+  const Nanoseconds delay_ns =
+      std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
+  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost))
+    submit(release, now);
+}
+
 Nanoseconds ClusterCore::wake_at() const {
   Nanoseconds at = kNever;
   for (const auto& link : links_) at = std::min(at, link->wake_at());
   if (closing_) return at;  // nothing else is looked after any more
-  return std::min({at, next_server_at_ns_, homeless_.due_ns(), routed_.due_ns(), fetch_.wake_at()});
+  return std::min({at, next_server_at_ns_, homeless_.due_ns(), limits_.due_ns(), routed_.due_ns(),
+                   fetch_.wake_at()});
 }
 
 }  // namespace driftlock::client

@@ -2,7 +2,8 @@
 // map of slots, and where every operation and every lock held belongs. A pure state machine, as
 // SessionCore is. With a single node it has one session and fetches no map.
 //
-// Its parts: Links (sessions), Routes (operations), OwnerMap, MapFetch and HomelessLocks.
+// Its parts: Links (sessions), Routes (operations), OwnerMap, MapFetch, HomelessLocks and
+// HoldLimits.
 //
 // Invariant: a lock is held under one lease at a time. When its slot has another owner it keeps the
 // lease that it had, not extended any more, until the new owner has taken its ticket.
@@ -15,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/client/routing/hold_limits.hpp"
 #include "src/client/routing/homeless_locks.hpp"
 #include "src/client/routing/link.hpp"
 #include "src/client/routing/map_fetch.hpp"
@@ -83,6 +85,10 @@ class ClusterCore {
   // The session that answers for the client: the first that is open.
   [[nodiscard]] const SessionCore& primary() const;
   [[nodiscard]] SessionCounters counters() const;
+  // What an agent needs to end all sessions of this client; see SessionCore::will().
+  [[nodiscard]] std::optional<Will> will() const;
+  // Changes whenever will() may have changed, or a session has begun.
+  [[nodiscard]] std::uint64_t will_version() const;
 
  private:
   static constexpr Nanoseconds kNobodyNs = 20 * kMillisecond;
@@ -106,6 +112,7 @@ class ClusterCore {
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
+  void end_overlong_holds(const LocalTime& now);
   void turn(const LocalTime& now);
   void open_servers(const LocalTime& now);
   void forget_unopened();
@@ -140,6 +147,7 @@ class ClusterCore {
   OwnerMap map_;
   MapFetch fetch_{links_, map_};
   HomelessLocks homeless_;
+  HoldLimits limits_;
   std::vector<MovingLock> undecided_;  // to be released unless they reach their owners
   std::vector<Endpoint> successors_;   // of a failed owner: to be told when all is reclaimed
   bool has_lost_locks_ = false;

@@ -14,7 +14,9 @@ std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
   });
   if (link == links_.end()) return std::nullopt;
   std::optional<Completion> taken = (*link)->touch().take_advance(operation, now);
-  if (taken) taken->id = ++last_id_;
+  if (!taken) return taken;
+  taken->id = ++last_id_;
+  limits_.take(operation, *taken, (*link)->core().hold_max_ns(), now.local_ns);
   return taken;
 }
 

@@ -71,6 +71,25 @@ void ClusterCore::forget_unopened() {
   });
 }
 
+// It names all owners: any of them may succeed one that has this client on its roster.
+std::optional<Will> ClusterCore::will() const {
+  std::optional<Will> will = primary().will();
+  if (!will) return will;
+  if (map_.version() != 0) will->nodes = owners();
+  for (const auto& link : links_) {
+    if (link->core().is_open() && std::ranges::count(will->nodes, link->endpoint) == 0)
+      will->nodes.push_back(link->endpoint);
+  }
+  return will;
+}
+
+std::uint64_t ClusterCore::will_version() const {
+  std::uint64_t version = map_.version();
+  for (const auto& link : links_)
+    version = version * 31 + link->core().session_id() + link->endpoint.ipv4;
+  return version;
+}
+
 void ClusterCore::note_sent(const Link& link, const LocalTime& now) {
   if (search_at_ns_ != kNever) return;
   search_at_ns_ = now.local_ns + kSearchAfterNs + 4 * link.core().round_trip_ns();

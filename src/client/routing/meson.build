@@ -5,6 +5,7 @@ client_routing_lib = static_library('driftlock_client_routing',
   'cluster_outcomes.cpp',
   'cluster_reclaims.cpp',
   'cluster_servers.cpp',
+  'hold_limits.cpp',
   'map_fetch.cpp',
   'owner_map.cpp',
   dependencies: wire_dep)

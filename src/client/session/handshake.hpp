@@ -24,6 +24,7 @@ class Handshake {
     request.flags = wire::kHearsLosses;
     if (options.fixed_term) request.flags |= wire::kFixedTerm;
     if (options.take_advances) request.flags |= wire::kTakesAdvances;
+    request.namespace_id = options.namespace_id;
     request.slots = options.slots;
     request.client_nonce = client_nonce_;
     request.cookie = cookie_;

@@ -72,6 +72,7 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
       acquire.permits = operation.permits;
       acquire.permits_max = operation.permits_max;
       acquire.wait_ns = static_cast<std::uint64_t>(operation.wait_ns);
+      acquire.stands_by = operation.stands_by ? 1 : 0;
       if (operation.take_over) acquire.flags = wire::kTakeOver;
       break;
     }

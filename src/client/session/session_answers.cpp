@@ -208,6 +208,12 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
     ++counters_.renewals_asked;
     return renewals_.hurry(options_.retry_min_ns, now);
   }
+  if (reply.op == wire::Op::kStepDown) {
+    const HeldLock* held = held_.find(reply.token);
+    if (held != nullptr && held->view->ask_to_step_down())
+      outcomes_.tell({.kind = EventKind::kStepDown, .token = reply.token});
+    return;
+  }
   if (reply.op == wire::Op::kPlace) return outbox_.call(reply.token);
   const bool granted = reply.op == wire::Op::kAdvance;
   if ((!granted && reply.op != wire::Op::kRecall) || records < 2) return;

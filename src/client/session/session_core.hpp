@@ -39,6 +39,7 @@
 #include "src/client/session/session_lease.hpp"
 #include "src/wire/mac.hpp"
 #include "src/wire/seal.hpp"
+#include "src/wire/witness.hpp"
 
 namespace driftlock::client {
 
@@ -182,6 +183,9 @@ class SessionCore {
   [[nodiscard]] const SessionCounters& counters() const { return counters_; }
   [[nodiscard]] const wire::Header& last_header() const { return last_header_; }
   [[nodiscard]] std::optional<wire::Status> open_refusal() const { return open_refusal_; }
+  [[nodiscard]] Nanoseconds hold_max_ns() const { return hold_max_ns_; }  // the namespace's, or 0
+  // The will for an agent, without nodes. Nothing if no agent could or should end this session.
+  [[nodiscard]] std::optional<Will> will() const;
   [[nodiscard]] HoldTimes& hold_times() { return held_.hold_times(); }
 
  private:
@@ -283,6 +287,7 @@ class SessionCore {
   Channel channel_;
   std::uint32_t epoch_ = 0;
   std::uint32_t features_ = 0;  // of the node
+  Nanoseconds hold_max_ns_ = 0;
   wire::PassProof pass_proof_{};
   bool has_late_waits_ = false;  // waits in the outbox timed out while the node was silent
   std::size_t reclaiming_ = 0;   // the number of unanswered reclaims

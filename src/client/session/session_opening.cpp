@@ -119,6 +119,7 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   hints_ = 0;
   unproven_ = false;
   features_ = reply.features;
+  hold_max_ns_ = reply.hold_max_ms * kMillisecond;
   flights_.set_parking((features_ & wire::kParksWaits) != 0);
   audit_.begin_session((features_ & wire::kTellsHolds) != 0);
   lease_.begin();
@@ -136,6 +137,16 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   if (reclaiming_ > 0) return;
   announced_ = lease_.view()->state(now.local_ns);
   outcomes_.tell({.kind = EventKind::kOpened, .safe_until_ns = lease_.view()->safe_until_ns()});
+}
+
+std::optional<Will> SessionCore::will() const {
+  if ((features_ & wire::kHearsAgents) == 0 || options_.fixed_term || options_.life == 0)
+    return std::nullopt;
+  return Will{derive_witness_key(options_.client_key, options_.life),
+              options_.client_id,
+              options_.life,
+              options_.lock_delay_ms,
+              {}};
 }
 
 void SessionCore::start_reclaims(const LocalTime& now) {

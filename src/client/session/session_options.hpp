@@ -32,6 +32,7 @@ struct SessionOptions {
   // Called before each open. It may change client_key and encrypt, so that a running program
   // follows its key file.
   std::function<void(SessionOptions&)> refresh_key;
+  std::uint16_t namespace_id = 0;  // whose longest hold applies
 };
 
 // The state that another process needs to resume a session, for a lock that outlives its program.

@@ -34,6 +34,8 @@ client::Operation acquire_of(const Settings& settings) {
     operation.permits_max = settings.permits_max;
   }
   operation.wait_ns = settings.wait_ns;
+  operation.hold_max_ns = settings.hold_max_ns;
+  operation.stands_by = settings.lead;
   operation.patience_ns = settings.timeout_ns;
   return operation;
 }
@@ -81,7 +83,8 @@ Taken refused(const wire::Reply& reply, const Settings& settings) {
 
 }  // namespace
 
-Connection connect(const Settings& settings, Signals& signals) {
+Connection connect(const Settings& settings, Signals& signals,
+                   std::shared_ptr<client::WillKeeper> agent) {
   if (settings.lock_delay_ns > wire::kLockDelayMsMax * kMillisecond) {
     return {nullptr, kExitUsage, "--lock-delay is 60s at most"};
   }
@@ -102,6 +105,7 @@ Connection connect(const Settings& settings, Signals& signals) {
                                     .lines();
   options.namespace_id = settings.namespace_id;
   options.patience_ns = settings.timeout_ns;
+  options.agent = std::move(agent);
   options.on_event = [&signals](const client::Event&) { signals.wake(); };
   Result<std::unique_ptr<Client>> client = connect_udp(settings.server, std::move(options));
   if (!client.ok()) return {nullptr, kExitUnreachable, client.error().message};
@@ -117,6 +121,8 @@ void tell_who_holds(Client& client, const Settings& settings, const Report& repo
   if (claims.ok() && !claims->claimants.empty()) {
     note += ", which is held by " + describe_claimant(claims->claimants.front());
   }
+  if (claims.ok() && claims->expected_wait_ns > 0)
+    note += "; expected wait " + format_duration(claims->expected_wait_ns);
   if (settings.timeout_behind && settings.wait_ns == kNever) {
     note += " (--timeout is for the node's answer; --wait limits the wait for the lock)";
   }

@@ -19,7 +19,8 @@ struct Connection {
   std::string message;
 };
 // Every event of the session wakes `signals`.
-[[nodiscard]] Connection connect(const Settings& settings, Signals& signals);
+[[nodiscard]] Connection connect(const Settings& settings, Signals& signals,
+                                 std::shared_ptr<client::WillKeeper> agent = {});
 
 struct Taken {
   std::optional<Lock> lock;
@@ -37,6 +38,8 @@ struct Taken {
 int lock_command(const Settings& settings, const Report& report);
 int unlock_command(const Settings& settings, const Report& report);
 int watch_command(const Settings& settings, const Report& report);
+int agent_command(const Settings& settings, const Report& report);
+int extend_command(const Settings& settings, const Report& report);
 int run_command(const Settings& settings, const Report& report);
 int ping_command(const Settings& settings, const Report& report);
 int clock_command(const Settings& settings, const Report& report);

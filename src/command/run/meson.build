@@ -1,5 +1,6 @@
 command_run_lib = static_library('driftlock_command_run',
   'detached.cpp',
+  'extension.cpp',
   'hold.cpp',
   'process_tree.cpp',
   'run.cpp',

@@ -17,6 +17,8 @@ struct ProcessEntry {
 
 // All that run below `root`, itself not included; those that have ended are left out.
 [[nodiscard]] std::vector<ProcessEntry> descendants_of(pid_t root);
+// Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.
+[[nodiscard]] bool has_children();
 // '?' where there is no such process.
 [[nodiscard]] char process_state(pid_t pid);
 

@@ -18,6 +18,8 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include <sys/eventfd.h>
+#include "hw/client/agent_link.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/run/process_tree.hpp"
@@ -31,10 +33,18 @@ constexpr const char* kKeeperName = "lock-keeper";
 
 struct Front {
   pid_t pid = 0;
-  pid_t group = 0;  // of the command; 0: one of its own
-  int alive = -1;   // end of a pipe, closed when the front is gone
-  int again = -1;   // end of a pipe: a byte says that `lead` is to stand again
+  pid_t group = 0;    // of the command; 0: one of its own
+  int alive = -1;     // end of a pipe, closed when the front is gone
+  int again = -1;     // end of a pipe: a byte says that `lead` is to stand again
+  int all_gone = -1;  // for the agent: readable once the keeper and the whole command have ended
 };
+
+// An eventfd that the front sets. But as process 1 the front outlives all others, even if it is
+// killed.
+Descriptor make_all_gone() {
+  Descriptor own = getpid() == 1 ? open_pidfd(1) : Descriptor();
+  return own.is_open() ? std::move(own) : Descriptor(eventfd(0, EFD_CLOEXEC));
+}
 
 // The keeper's exit status cannot say this: the command may end with any status.
 void stand_again(const Front& front) {
@@ -77,15 +87,17 @@ int run_code(int code) {
   return code >= kExitSignal ? code : kExitRunFailed;
 }
 
-int run_with_lock(Client& client, Lock& lock, const Settings& settings, const Front& front,
-                  Signals& signals, const Report& report) {
+int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& settings,
+                  const Front& front, Signals& signals, const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
+  Extensions extensions;
   const pid_t keeper = getpid();
   const pid_t child = fork();
   if (child < 0) return report.fail(kExitRunFailed, "fork", std::strerror(errno));
   if (child == 0) become(settings, signals, keeper, front.group);
   setpgid(child, front.group);  // here too: whichever of the two is first
+  agent.follow(child);
   if (report.json()) {
     report.result({{"locked", settings.key},
                    {"namespace", settings.namespace_id},
@@ -95,18 +107,26 @@ int run_with_lock(Client& client, Lock& lock, const Settings& settings, const Fr
                   "");
   }
   const Nanoseconds term_ns = client.term_ns();
-  Supervisor supervisor(front.pid, child, lock, {term_ns, std::min(settings.grace_ns, term_ns / 3)},
-                        report);
-  const int status = supervisor.watch(signals);
+  const Nanoseconds grace_ns = std::min({settings.grace_ns, term_ns / 3, lock.hold_left_ns() / 10});
+  const std::optional<int> step_down =
+      settings.lead ? settings.step_down_signal : settings.step_down_signal.value_or(0);
+  Supervisor supervisor(front.pid, child, lock, {term_ns, grace_ns, step_down}, report);
+  const int status = supervisor.watch(signals, extensions);
   if (lock.remaining_ns() == 0 || supervisor.lost_lease()) {
     static_cast<void>(client.unlock(lock));
     stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
-        "the lease of " + printable(settings.key) + " was lost; the command was stopped");
+        (supervisor.was_overlong() ? printable(settings.key) + " was held for too long"
+                                   : "the lease of " + printable(settings.key) + " was lost") +
+            "; the command was stopped");
   }
   const Result<wire::Status> answer = client.unlock(lock);
   if (!answer.ok()) report.note(answer.error().message);
+  if (settings.lead && supervisor.stepped_down()) {
+    stand_again(front);
+    return kExitRunLost;
+  }
   const int code = exit_code_of(status);
   if (report.json()) report.result({{"unlocked", settings.key}, {"exit", code}}, "");
   return code;
@@ -123,7 +143,8 @@ int keep(Settings settings, const Front& front, bool persists, Signals& signals,
   prctl(PR_SET_NAME, kKeeperName);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   signals.follow(front.alive);
-  Connection connection = connect(settings, signals);
+  const auto agent = std::make_shared<AgentLink>(front.all_gone);
+  Connection connection = connect(settings, signals, agent);
   if (!connection.client) {
     const auto signal = signals.wait(0);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
@@ -133,20 +154,27 @@ int keep(Settings settings, const Front& front, bool persists, Signals& signals,
   Taken taken = take(*connection.client, settings, signals, report);
   if (!taken.lock && persists && taken.exit_code == kExitUnreachable) stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken.exit_code), taken.reason, taken.message);
-  return run_with_lock(*connection.client, *taken.lock, settings, front, signals, report);
+  return run_with_lock(*connection.client, *agent, *taken.lock, settings, front, signals, report);
 }
 
-void end_command() {
-  constexpr useconds_t kPauseUs = 2000;
-  while (kill_descendants() == Killed::kSome) {
-    while (waitpid(-1, nullptr, WNOHANG) > 0) {
+// False if a part of the command may still run.
+bool end_command() {
+  constexpr useconds_t kPauseUs = 500;
+  constexpr int kEmptyScansMax = 200;  // a scan misses a process that starts or ends meanwhile
+  for (int empty_scans = 0; empty_scans < kEmptyScansMax; usleep(kPauseUs)) {
+    while (waitpid(-1, nullptr, WNOHANG | __WALL) > 0) {
     }
-    usleep(kPauseUs);
+    if (!has_children()) return true;
+    const Killed killed = kill_descendants();
+    if (killed == Killed::kNotAllowed) break;
+    if (killed == Killed::kNoneLeft) ++empty_scans;
   }
+  return false;
 }
 
 // Until the keeper has ended. As process 1 of a container this one has orphans to wait for, too.
-int stand_in_front(pid_t keeper, Signals& signals, const Report& report, bool& told_to_end) {
+int stand_in_front(const Front& front, pid_t keeper, Signals& signals, const Report& report,
+                   bool& told_to_end) {
   int from_terminal = 0;
   for (;;) {
     int status = 0;
@@ -157,7 +185,7 @@ int stand_in_front(pid_t keeper, Signals& signals, const Report& report, bool& t
         if (from_terminal != 0 && code == kExitSignal + from_terminal) die_of(from_terminal);
         return code;
       }
-      end_command();
+      if (end_command()) eventfd_write(front.all_gone, 1);
       return report.fail(kExitRunFailed, "killed",
                          "the process that kept the lock was killed; the command was stopped");
     }
@@ -185,10 +213,12 @@ struct Round {
 Round run_once(const Settings& settings, bool persists, Signals& signals, const Report& report) {
   std::array<int, 2> life{};
   std::array<int, 2> again{};
-  if (pipe2(life.data(), O_CLOEXEC) != 0 || pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
+  const Descriptor all_gone = make_all_gone();
+  if (!all_gone.is_open() || pipe2(life.data(), O_CLOEXEC) != 0 ||
+      pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return {report.fail(kExitRunFailed, "pipe", std::strerror(errno))};
   }
-  const Front front{getpid(), command_group(), life[0], again[1]};
+  const Front front{getpid(), command_group(), life[0], again[1], all_gone.get()};
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t keeper = fork();
   if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
@@ -198,7 +228,7 @@ Round run_once(const Settings& settings, bool persists, Signals& signals, const 
   }
   close(life[0]);
   bool told_to_end = false;
-  const int code = stand_in_front(keeper, signals, report, told_to_end);
+  const int code = stand_in_front(front, keeper, signals, report, told_to_end);
   char byte = 0;
   const bool asked_again = read(again[0], &byte, 1) == 1;
   for (const int each : {life[1], again[0], again[1]}) close(each);

@@ -33,14 +33,16 @@ Supervisor::Supervisor(pid_t front, pid_t child, const Lock& lock, const Limits&
       limits_(limits),
       report_(report) {}
 
-int Supervisor::watch(Signals& signals) {
+int Supervisor::watch(Signals& signals, Extensions& extensions) {
   for (;;) {
     reap();
     if (is_over()) return status_;
+    if (extensions.take() && !lost_lease_) lock_.extend();
+    step_down_if_asked();
     look_at_front();
     look_at_lease();
     kill_where_due();
-    const auto signal = signals.wait(next_look_ns());
+    const auto signal = signals.wait(next_look_ns(), extensions.descriptor());
     if (signal && signal->number != SIGCHLD) heed(*signal);
   }
 }
@@ -59,7 +61,8 @@ void Supervisor::reap() {
 bool Supervisor::is_over() {
   if (!ended_) return false;
   const bool made_to_end = asked_ || ending_ || WIFSIGNALED(status_);
-  if (!made_to_end || out_of_reach_ || descendants_of(getpid()).empty()) return true;
+  if (!made_to_end || out_of_reach_ || !has_children() || descendants_of(getpid()).empty())
+    return true;
   end_all();
   return false;
 }
@@ -112,7 +115,22 @@ void Supervisor::look_at_front() {
   lose_lease("this program has been stopped for longer than its lease");
 }
 
+void Supervisor::step_down_if_asked() {
+  if (stepped_down_ || ending_ || limits_.step_down_signal == 0 || !lock_.should_step_down())
+    return;
+  stepped_down_ = true;
+  report_.note("the command seems about to fail, and another waits for " + printable(lock_.key()) +
+               ": stepping down");
+  if (!limits_.step_down_signal) return end_all();
+  asked_ = true;
+  tell_command(*limits_.step_down_signal);
+}
+
 void Supervisor::look_at_lease() {
+  if (!lost_lease_ && lock_.hold_left_ns() <= limits_.grace_ns) {
+    was_overlong_ = true;
+    lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
+  }
   if (lost_lease_ || lock_.state() == client::HolderState::kSafe) return;
   if (lock_.remaining_ns() > limits_.grace_ns) return;
   lose_lease("the lease of " + printable(lock_.key()) + " is being lost");

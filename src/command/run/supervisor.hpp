@@ -7,6 +7,7 @@
 
 #include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
+#include "src/command/run/extension.hpp"
 #include "src/command/signals.hpp"
 
 namespace driftlock::cli {
@@ -14,16 +15,19 @@ namespace driftlock::cli {
 class Supervisor {
  public:
   struct Limits {
-    Nanoseconds term_ns = 0;   // of the lease
-    Nanoseconds grace_ns = 0;  // between being asked to end and being made to
+    Nanoseconds term_ns = 0;                  // of the lease
+    Nanoseconds grace_ns = 0;                 // between being asked to end and being made to
+    std::optional<int> step_down_signal = 0;  // unset: the command is ended
   };
   // `front`: the process that the user has started; `child`: the command.
   Supervisor(pid_t front, pid_t child, const Lock& lock, const Limits& limits,
              const Report& report);
 
   // Until the command has ended, and with it whatever of it was to end. Returns its wait status.
-  int watch(Signals& signals);
+  int watch(Signals& signals, Extensions& extensions);
   [[nodiscard]] bool lost_lease() const { return lost_lease_; }
+  [[nodiscard]] bool was_overlong() const { return was_overlong_; }
+  [[nodiscard]] bool stepped_down() const { return stepped_down_; }
 
  private:
   void heed(const Signals::Arrived& signal);
@@ -33,6 +37,7 @@ class Supervisor {
   void lose_lease(const std::string& why);
   void look_at_front();
   void look_at_lease();
+  void step_down_if_asked();
   void kill_where_due();
   void reap();
   [[nodiscard]] bool is_over();
@@ -52,6 +57,8 @@ class Supervisor {
   bool out_of_reach_ = false;  // what is left may not be signalled
   bool suspended_ = false;     // by the terminal's key, as the front has told
   bool lost_lease_ = false;
+  bool was_overlong_ = false;
+  bool stepped_down_ = false;
   Nanoseconds kill_at_ns_ = kNever;           // local
   Nanoseconds front_stopped_at_ns_ = kNever;  // local
 };

@@ -68,12 +68,24 @@ void ReclaimWindows::open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t 
   for (std::size_t i = 0; i < std::min<std::size_t>(sessions_used, words_.size()); ++i) {
     window->take(words_[i]);
   }
+  for (const ReclaimsComplete& death : deaths_) window->take(death);
   windows_[opened_++ % windows_.size()].swap(window);
 }
 
 void ReclaimWindows::take(std::uint32_t session, const ReclaimsComplete& word) {
   if (words_.empty()) return;
   words_[session] = word;
+  tell_windows(word);
+}
+
+void ReclaimWindows::take_death(std::uint64_t client_id, std::uint64_t client_life) {
+  if (deaths_.empty()) return;
+  const ReclaimsComplete word{client_id, client_life, ~std::uint32_t{0}};
+  deaths_[died_++ % deaths_.size()] = word;
+  tell_windows(word);
+}
+
+void ReclaimWindows::tell_windows(const ReclaimsComplete& word) {
   for (const auto& window : windows_) {
     if (window != nullptr) window->take(word);
   }

@@ -64,19 +64,27 @@ class ReclaimWindow {
 class ReclaimWindows {
  public:
   ReclaimWindows(const EngineOptions& options, std::pmr::memory_resource* memory)
-      : words_(options.has_standby ? options.sessions.sessions_max : 0, memory) {}
+      : words_(options.has_standby ? options.sessions.sessions_max : 0, memory),
+        deaths_(std::min(words_.size(), kDeathsKept), memory) {}
 
   // Installs `window`, and leaves in it the evicted oldest window, if any, for the caller to
   // destroy.
   void open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t sessions_used);
   void take(std::uint32_t session, const ReclaimsComplete& word);
+  // A client that has died reclaims nothing, under any map.
+  void take_death(std::uint64_t client_id, std::uint64_t client_life);
   // The slot's window. Null if there is none; then all earlier leases must run out.
   [[nodiscard]] const ReclaimWindow* of(std::uint16_t slot, std::uint32_t epoch) const;
 
  private:
+  static constexpr std::size_t kDeathsKept = 4096;
+  void tell_windows(const ReclaimsComplete& word);
+
   std::array<std::unique_ptr<ReclaimWindow>, 8> windows_;
   std::size_t opened_ = 0;
-  std::pmr::vector<ReclaimsComplete> words_;  // by session; they may arrive before their window
+  std::pmr::vector<ReclaimsComplete> words_;   // by session; they may arrive before their window
+  std::pmr::vector<ReclaimsComplete> deaths_;  // a ring of the latest, for the same reason
+  std::size_t died_ = 0;
 };
 
 }  // namespace driftlock

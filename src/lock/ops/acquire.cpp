@@ -208,6 +208,9 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
     slot.status = Status::kFull;
     return;
   }
+  out_.events.add_queued(asked.key_hash, asked.session, now);
+  if (asked.request.stands_by != 0)
+    ledger_.sessions.origin(ledger_.sessions.at(asked.session)).stands_by = true;
   if (parks) return claims_.waits.answer_parked(claim, slot);
   slot.waiter = claim;
   slot.state = SlotState::kWaiting;

@@ -113,8 +113,9 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       push.reply.term_ns = session.term_ns();
       return session.state == SessionState::kActive;
     case PushRef::What::kPlace:
+    case PushRef::What::kStepDown:
       push.reply = wire::Reply{};
-      push.reply.op = Op::kPlace;
+      push.reply.op = ref.what == PushRef::What::kPlace ? Op::kPlace : Op::kStepDown;
       push.reply.token = ref.token;
       return true;
     case PushRef::What::kEarlyGrant:

@@ -145,6 +145,10 @@ class Ledger {
     return slot_of(print_of_lock(lock));
   }
 
+  // Whether the session is silent or about to fail, so that healthy waiters go first.
+  [[nodiscard]] bool is_unhealthy(std::uint32_t session) const {
+    return suspects.contains(session) || sessions.origin(sessions.at(session)).is_failing;
+  }
   [[nodiscard]] wire::Mode mode_of(std::uint32_t holder) const;
   [[nodiscard]] wire::ClaimantRecord claimant(const Claim& claim) const;  // without since_ms
   [[nodiscard]] std::string_view description_of(const Claim& claim) const {

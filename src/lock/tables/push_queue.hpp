@@ -21,6 +21,7 @@ struct PushRef {
     kEarlyGrant,   // the early grant number `sequence`, while its token is `token`
     kEarlyWanted,  // a recall of that early grant
     kPlace,        // the request that is parked at place `token` is to be asked again
+    kStepDown,     // the hold with `token` should be released
   };
   What what = What::kAnswer;
   std::uint8_t slot = wire::kNoSlot;

@@ -4,7 +4,9 @@ namespace driftlock {
 
 SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
                            std::pmr::memory_resource* memory)
-    : sessions_(limits.sessions_max, memory),
+    : buckets_(std::max(std::min(limits.sessions_max, 1024U), limits.sessions_max / 64),
+               kLastInBucket, memory),
+      sessions_(limits.sessions_max, memory),
       origins_(limits.sessions_max, memory),
       slots_(std::size_t{limits.sessions_max} * limits.slots_per_session, memory),
       slots_per_session_(limits.slots_per_session),
@@ -44,7 +46,31 @@ std::uint32_t SessionTable::allocate(bool encrypted) {
   return index;
 }
 
+// A bucket has a limit, so that no client can make the walk long. A session that does not fit ends
+// by its lease.
+void SessionTable::relink(std::uint32_t session, std::uint32_t from, std::uint32_t to) {
+  constexpr int kBucketMax = 256;
+  std::uint32_t& first = buckets_[bucket_of(origins_[session].client_life)];
+  if (first == from) {
+    first = to;
+    return;
+  }
+  std::uint32_t at = first;
+  for (int count = 1; count < kBucketMax && at != kLastInBucket; ++count) {
+    if (origins_[at].next_in_bucket == from) {
+      origins_[at].next_in_bucket = to & kLastInBucket;
+      return;
+    }
+    at = origins_[at].next_in_bucket;
+  }
+}
+
+void SessionTable::index_by_life(std::uint32_t session) {
+  relink(session, kLastInBucket, session);
+}
+
 void SessionTable::linger(std::uint32_t index) {
+  relink(index, index, origins_[index].next_in_bucket);
   Session& session = sessions_[index];
   DRIFTLOCK_ASSERT(session.claims.empty());
   session.state = SessionState::kLingering;

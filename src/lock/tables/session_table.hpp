@@ -176,12 +176,24 @@ class SessionTable {
   [[nodiscard]] const RequestSlot& slot(std::uint32_t session, std::uint8_t slot) const {
     return slots_[session * slots_per_session_ + slot];
   }
-  // Data from the session's open. Kept out of the record, whose two cache lines every request
-  // reads.
+  // Data that few requests need. Kept out of the record, whose two cache lines every request reads.
   struct Origin {
     std::uint64_t client_life = 0;  // the same in all sessions of one running client
-    std::uint64_t key_fingerprint = 0;
+    std::uint32_t key_fingerprint = 0;
+    std::uint32_t next_in_bucket : 25 = kLastInBucket;
+    bool is_failing : 1 = false;  // by the predictor's order
+    bool stands_by : 1 = false;   // it has waited as a candidate in an election
   };
+  // Lets visit_life() find the session until it lingers. Its client_life must be set.
+  void index_by_life(std::uint32_t session);
+  // Calls visit(session) for the sessions of one running client, oldest first.
+  template <typename Visit>
+  void visit_life(std::uint64_t client_id, std::uint64_t client_life, const Visit& visit) const {
+    for (std::uint32_t i = buckets_[bucket_of(client_life)]; i != kLastInBucket;
+         i = origins_[i].next_in_bucket) {
+      if (origins_[i].client_life == client_life && sessions_[i].client_id == client_id) visit(i);
+    }
+  }
   [[nodiscard]] Origin& origin(const Session& session) { return origins_[index_of(session.id)]; }
   [[nodiscard]] const Origin& origin(const Session& session) const {
     return origins_[index_of(session.id)];
@@ -209,6 +221,14 @@ class SessionTable {
     return static_cast<std::uint32_t>(id & (kSessionsMax - 1));
   }
 
+  static constexpr std::uint32_t kLastInBucket = 2 * kSessionsMax - 1;
+  [[nodiscard]] std::size_t bucket_of(std::uint64_t client_life) const {
+    return (client_life * 0x9E3779B97F4A7C15 >> 32) % buckets_.size();
+  }
+  // In the bucket of `session`, replaces the link to `from` by one to `to`.
+  void relink(std::uint32_t session, std::uint32_t from, std::uint32_t to);
+
+  std::pmr::vector<std::uint32_t> buckets_;  // by client_life: the first session
   std::pmr::vector<Session> sessions_;
   std::pmr::vector<Origin> origins_;
   std::pmr::vector<RequestSlot> slots_;

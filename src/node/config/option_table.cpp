@@ -296,9 +296,10 @@ std::vector<OptionRow> predict_rows() {
       {"predict.self_suspect_percent", DRIFTLOCK_NUMBER(predict.self_suspect_percent, 50, 1, 100),
        "With so many of at least 8 clients suspect at once the node suspects itself, and does "
        "nothing."},
-      {"predict.contention", DRIFTLOCK_FLAG(predict.contention, false),
-       "Learn who asks for which lock and how long it is held, tell those who wait how long that "
-       "will take, and see which locks could be granted early."},
+      {"predict.contention", DRIFTLOCK_FLAG(predict.contention, true),
+       "Learn how long locks with waiters are held, and tell waiters their expected wait."},
+      {"predict.long_wait_ms", DRIFTLOCK_NUMBER(predict.long_wait_ms, 10'000, 100, 3'600'000),
+       "A hold that another client has waited for this long is a finding."},
       {"predict.advance_namespaces",
        DRIFTLOCK_TEXT(predict.advance_namespaces, "",
                       "numbers of namespaces with commas between, each perhaps with =CHANCE, 0.5 "

@@ -144,7 +144,8 @@ struct Options {
   struct Predict {
     std::string mode;
     std::int64_t interval_ms = 0;
-    bool contention = false;
+    bool contention = true;
+    std::int64_t long_wait_ms = 10'000;
     std::string advance_namespaces;
     std::string detector;
     std::string recording;

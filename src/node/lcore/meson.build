@@ -1,6 +1,7 @@
 node_lcore_lib = static_library('driftlock_node_lcore',
   'lock_look.cpp',
   'port_check.cpp',
+  'queue_survey.cpp',
   'session_survey.cpp',
   'shard.cpp',
   'socket_shard.cpp',

@@ -23,12 +23,6 @@ void visit_holds(const LockTable& locks, const Session& session, const Visit& vi
   }
 }
 
-void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name) {
-  std::array<std::uint8_t, wire::kKeyBytesMax> key{};
-  const std::size_t length = engine.locks().copy_key(engine.locks().lock_of(claim), key);
-  name.assign(engine.descriptions().name_of({reinterpret_cast<const char*>(key.data()), length}));
-}
-
 void note_holds(const Engine& engine, const Session& session, SessionFacts& facts) {
   const LockTable& locks = engine.locks();
   for (const bool wanted : {true, false}) {
@@ -46,27 +40,54 @@ struct Overlong {
   Nanoseconds held_ns = 0;
   Nanoseconds predicted_ns = 0;
   Nanoseconds ended_ns = 0;
+  bool is_long_awaited = false;
 };
 
+// Whether a client has waited long during this one hold. Candidates in an election do not count.
+bool is_long_awaited(const Engine& engine, std::uint32_t holder, Nanoseconds now_ns) {
+  const LockTable& locks = engine.locks();
+  const auto is_old = [&](std::uint32_t claim) {
+    const std::uint32_t age_us = wrapped_us(now_ns) - locks.claim(claim).since_us;
+    constexpr std::uint32_t kAheadUs = -10'000'000U;  // the clock's middle may go back a little
+    return age_us < kAheadUs && age_us * kMicrosecond >= engine.options().long_wait_ns;
+  };
+  std::uint32_t budget = is_old(holder) ? kClaimsScanned : 0;
+  for (std::uint32_t i = locks.first_waiter(locks.lock_of(holder)); i != kNil && budget-- > 0;
+       i = locks.next_waiter(i)) {
+    if (!engine.sessions().origin(engine.sessions().at(locks.claim(i).session)).stands_by)
+      return is_old(i);
+  }
+  return false;
+}
+
 // Predictions use the client's clock, which lags by `behind_ns`.
-Overlong overlong_now(const LockTable& locks, const Session& session, Nanoseconds behind_ns,
+Overlong overlong_now(const Engine& engine, const Session& session, Nanoseconds behind_ns,
                       Nanoseconds now_ns) {
+  const LockTable& locks = engine.locks();
   Overlong longest;
   visit_holds(locks, session, [&](std::uint32_t claim) {
     const Claim& holder = locks.claim(claim);
-    if (holder.predicted_release_us == 0) return;
     const Nanoseconds held_ns = Nanoseconds{wrapped_us(now_ns) - holder.since_us} * kMicrosecond;
     const auto predicted_us = static_cast<std::int32_t>(holder.predicted_release_us +
                                                         wrapped_us(behind_ns) - holder.since_us);
-    const Nanoseconds predicted_ns = predicted_us * kMicrosecond;
-    if (held_ns > longest.held_ns && is_overlong(held_ns, predicted_ns)) {
-      longest = {claim, held_ns, predicted_ns, 0};
+    const Nanoseconds predicted_ns =
+        holder.predicted_release_us == 0 ? 0 : predicted_us * kMicrosecond;
+    const bool is_awaited = is_long_awaited(engine, claim, now_ns);
+    if (!is_awaited && !is_overlong(held_ns, predicted_ns)) return;
+    if (std::pair(is_awaited, held_ns) > std::pair(longest.is_long_awaited, longest.held_ns)) {
+      longest = {claim, held_ns, predicted_ns, 0, is_awaited};
     }
   });
   return longest;
 }
 
 }  // namespace
+
+void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name) {
+  std::array<std::uint8_t, wire::kKeyBytesMax> key{};
+  const std::size_t length = engine.locks().copy_key(engine.locks().lock_of(claim), key);
+  name.assign(engine.descriptions().name_of({reinterpret_cast<const char*>(key.data()), length}));
+}
 
 SessionSurvey::SessionSurvey(const ProfileTable& profiles, std::vector<std::uint64_t> wanted)
     : profiles_(profiles), wanted_(std::move(wanted)) {
@@ -88,7 +109,7 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
   Nanoseconds behind_ns = std::max(session.clock_floor.offset_ns(), -kNever);
   if (behind_ns == kNever) behind_ns = 0;
   const bool clock_is_off = std::abs(behind_ns) > kWayNs + now.tai.half_width();
-  Overlong overlong = overlong_now(engine.locks(), session, behind_ns, now_ns);
+  Overlong overlong = overlong_now(engine, session, behind_ns, now_ns);
   Nanoseconds heard_ns = kLongAgo;
   profiles_.read(index, [&](const ClientProfile& profile) {
     if (profile.session_id != session.id) return;
@@ -115,6 +136,7 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
   note_holds(engine, session, facts);
   facts.held_ns = overlong.held_ns;
   facts.predicted_ns = overlong.predicted_ns;
+  facts.is_long_awaited = overlong.is_long_awaited;
   facts.ended_ns = overlong.ended_ns;
   if (overlong.claim != kNil) copy_name(engine, overlong.claim, facts.overlong_lock);
 }

@@ -25,6 +25,9 @@ class ShortText {
   std::size_t length_ = 0;
 };
 
+// The name of the claim's lock.
+void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name);
+
 struct SessionFacts {
   std::uint64_t session_id = 0;
   std::uint64_t client_id = 0;
@@ -41,6 +44,7 @@ struct SessionFacts {
   Nanoseconds held_ns = 0;
   Nanoseconds predicted_ns = 0;
   Nanoseconds ended_ns = 0;  // 0: it goes on
+  bool is_long_awaited = false;
   ShortText overlong_lock;
 };
 

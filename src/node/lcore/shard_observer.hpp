@@ -32,12 +32,12 @@ class ShardObserver {
   void turn(Engine& engine, const ClockReading& now) {
     if (speculator_ != nullptr) speculator_->turn(engine, now);
   }
-  [[nodiscard]] std::uint32_t forecast_us(const Engine& engine, std::uint64_t key_hash,
-                                          std::uint32_t session, std::uint8_t slot,
-                                          std::uint32_t ahead, const ClockReading& now) {
+  [[nodiscard]] std::uint32_t forecast_us(const Engine& engine, std::uint32_t session,
+                                          const wire::Request& request, std::uint64_t key_hash,
+                                          const wire::Reply& reply, const ClockReading& now) {
     return speculator_ == nullptr
                ? 0
-               : speculator_->forecast_us(engine, key_hash, session, slot, ahead, now);
+               : speculator_->forecast_us(engine, session, request, key_hash, reply, now);
   }
 
  private:

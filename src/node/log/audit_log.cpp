@@ -31,6 +31,8 @@ const char* name_of(AuditEvent::Kind kind) {
       return "revoked";
     case AuditEvent::Kind::kExpired:
       return "lease_expired";
+    case AuditEvent::Kind::kDied:
+      return "holder_died";
     case AuditEvent::Kind::kForced:
       return "force_released";
     case AuditEvent::Kind::kWithdrawn:

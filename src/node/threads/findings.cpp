@@ -29,6 +29,7 @@ std::string amount(Feature feature, float value) {
     case Feature::kPace:
       return formatted("%.0f", std::exp2(number) - 1.0);
     case Feature::kRepeats:
+    case Feature::kPressure:
     case Feature::kProbeUnanswered:
       return formatted("%.0f%%", 100.0 * number);
     default:
@@ -36,8 +37,30 @@ std::string amount(Feature feature, float value) {
   }
 }
 
+std::string percent_of_whole(std::uint16_t share) {
+  const double percent = 100.0 * share / HostSigns::kWhole;
+  return formatted(percent < 10.0 ? "%.2g%%" : "%.0f%%", percent);
+}
+
+const char* if_stopped(const HostSigns& host) {
+  if (host.state == HostSigns::kFrozen) return " (its control group is frozen)";
+  return host.state == HostSigns::kStopped ? " (its process is stopped)" : "";
+}
+
 std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
-  if (score.cause == Feature::kSilence) return "silent for " + duration(for_ns);
+  if (score.cause == Feature::kSilence)
+    return "silent for " + duration(for_ns) + if_stopped(score.host);
+  if (score.cause == Feature::kMemory) {
+    return "reaches its memory limit in about " +
+           formatted("%.0f s (", std::ceil(static_cast<double>(score.memory_left_s))) +
+           percent_of_whole(score.host.memory) + " used)";
+  }
+  if (score.cause == Feature::kStopped)
+    return "has been stopped for much of the last " + duration(for_ns) + if_stopped(score.host);
+  if (score.cause == Feature::kThrottled && score.host.processor_limit % HostSigns::kWhole != 0) {
+    return "is throttled to " + percent_of_whole(score.host.processor_limit) +
+           " of a processor, since " + duration(for_ns) + " ago";
+  }
   struct Words {
     const char* before;
     const char* after;
@@ -48,7 +71,12 @@ std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
                                                  {"sends ", " operations between two scorings"},
                                                  {"repeats ", " of its requests"},
                                                  {"gets answers after ", ""},
-                                                 {"gets no answer to ", " of its requests"}}};
+                                                 {"gets no answer to ", " of its requests"},
+                                                 {"", ""},
+                                                 {"is throttled for ", " a second"},
+                                                 {"is stalled for ", " of the time"},
+                                                 {"waits ", " for a processor"},
+                                                 {"", ""}}};
   const Words& words = kWords[static_cast<std::size_t>(score.cause)];
   return words.before + amount(score.cause, score.trend.recent) + words.after + " (usually up to " +
          amount(score.cause, score.trend.usual + score.trend.deviation) + "), since " +
@@ -59,6 +87,8 @@ std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
                           PredictionMode mode) {
   const Conduct& conduct = score.conduct;
   std::string done = mode == PredictionMode::kAct ? "nothing done" : "nothing done: mode shadow";
+  if (score.is_failing && mode == PredictionMode::kAct)
+    done = conduct.asked_to_step_down != 0 ? "asked to step down" : "goes behind healthy waiters";
   if (conduct.unanswered > 0) {
     done =
         conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
@@ -111,9 +141,11 @@ ClientFinding clock_finding(const SessionFacts& facts) {
 ClientFinding overlong_finding(const SessionFacts& facts) {
   ClientFinding finding = about(facts, ClientFinding::Kind::kOverlongHold, "overlong_hold");
   const std::string lengths =
-      " for " + duration(facts.held_ns) + " (predicted " + duration(facts.predicted_ns) + ")";
+      " for " + duration(facts.held_ns) +
+      (facts.predicted_ns > 0 ? " (predicted " + duration(facts.predicted_ns) + ")" : "");
   if (facts.ended_ns == 0) {
     finding.for_ns = facts.held_ns;
+    if (facts.is_long_awaited) finding.cause = "long_wait";
     finding.what = "has held " + printable(facts.overlong_lock.view()) + lengths;
   } else {
     finding.for_ns = std::max<Nanoseconds>(facts.now_ns - facts.ended_ns, 0);

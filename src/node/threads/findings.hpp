@@ -20,7 +20,7 @@ struct ClientFinding {
   std::uint64_t session_id = 0;
   std::string name;                // of its key; "client 7" without one
   std::string program;             // what it says of itself; may be empty
-  std::string cause;               // one word: a feature, "clock" or "overlong_hold"
+  std::string cause;               // one word: a feature, "clock", "overlong_hold" or "long_wait"
   std::string what;                // "silent for 2.1 s"
   Nanoseconds for_ns = 0;          // how long it has lasted; 0: unknown
   Nanoseconds clock_off_ns = 0;    // its clock minus the node's

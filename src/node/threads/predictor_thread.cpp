@@ -150,6 +150,8 @@ void PredictorThread::score() {
         });
     if (recorder_) recorder_->write(predictor_->samples());
     found.worst = worst_of(predictor_->scores());
+    for (std::size_t i = 0; i < policies_.size(); ++i)
+      policies_[i].take_failing(predictor_->scores_of(i));
     // With half of all clients suspect, the node is: nobody is asked for it.
     for (std::size_t i = 0; !found.predictor.self_suspect && i < policies_.size(); ++i) {
       policies_[i].take_scores(predictor_->scores_of(i));
@@ -164,8 +166,10 @@ void PredictorThread::survey() {
   std::vector<ClientFinding> findings;
   if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode);
   finding_log_.follow(findings);
+  queue_trends_.add(survey_queues(lcores_));
   const std::lock_guard lock(mutex_);
   report_.findings = std::move(findings);
+  report_.contended = queue_trends_.locks();
 }
 
 void PredictorThread::follow(PredictionMode wanted) {

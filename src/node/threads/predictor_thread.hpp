@@ -16,6 +16,7 @@
 #include "bpf/probe.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/lcore/lcore.hpp"
+#include "src/node/lcore/queue_survey.hpp"
 #include "src/node/threads/finding_log.hpp"
 #include "src/node/threads/sample_recorder.hpp"
 #include "src/predict/predictor.hpp"
@@ -32,6 +33,7 @@ struct PredictorReport {
   PredictorSummary predictor;
   std::vector<ClientScore> worst;  // sessions of the last scoring, in no order
   std::vector<ClientFinding> findings;
+  std::vector<ContendedLock> contended;
   PredictionMode mode = PredictionMode::kOff;
   RenewalSummary renewal;
 };
@@ -76,6 +78,7 @@ class PredictorThread {
   std::unique_ptr<Predictor> predictor_;
   std::unique_ptr<SampleRecorder> recorder_;  // null: nothing is recorded
   FindingLog finding_log_;
+  QueueTrends queue_trends_;
   std::vector<RenewalPolicy> policies_;      // by lcore; none: nobody is profiled
   std::atomic<PredictionMode> wanted_mode_;  // writer: control threads; reader: this one
   mutable std::mutex mutex_;

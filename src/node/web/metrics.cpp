@@ -119,6 +119,9 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
             "Waiters and further holders of shared locks possible.", of_all(limits.claims_max));
   out.counter("driftlock_sessions_expired_total", "Sessions whose lease ran out.",
               sum_of(lcores, &EngineGauges::sessions_expired));
+  out.counter("driftlock_sessions_died_total",
+              "Sessions whose process ended, as its agent reported.",
+              sum_of(lcores, &EngineGauges::sessions_died));
   out.counter("driftlock_sessions_withdrawn_total",
               "Sessions ended because their key was withdrawn.",
               sum_of(lcores, &EngineGauges::sessions_withdrawn));
@@ -363,6 +366,15 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
   out.gauge("driftlock_profiles_warming", "Profiles too young to score.", summary.warming);
   out.gauge("driftlock_profiles_with_path", "Profiles whose client the probe saw.",
             summary.with_path);
+  out.gauge("driftlock_sessions_with_agent", "Sessions whose host's agent reports on them.",
+            summary.with_agent);
+  out.gauge("driftlock_sessions_failing", "Sessions that are about to fail, by their host's signs.",
+            summary.failing);
+  out.gauge("driftlock_detector_alarms",
+            "Sessions above each detector's threshold; absent while it learns.");
+  for (std::size_t i = 0; i < kDetectorNames.size(); ++i) {
+    if (summary.is_ready[i]) out.value(summary.alarms[i], {{"detector", kDetectorNames[i]}});
+  }
   out.gauge("driftlock_suspects", "Suspect clients, by cause.");
   for (std::size_t cause = 0; cause < summary.causes.size(); ++cause) {
     out.value(summary.causes[cause], {{"cause", to_string(static_cast<Feature>(cause))}});

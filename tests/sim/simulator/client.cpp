@@ -88,6 +88,8 @@ void SimClient::crash() {
   if (core_ == nullptr) return;
   trace("crashes");
   for (Task& task : tasks_) drop(task);
+  if (const auto will = core_->will(); will && plan_.has_agent)
+    agent_.report_death(*will, random_.spread(10 * kMicrosecond, 3 * kSecond));
   ++life_;
   core_.reset();
   socket_.clear();
@@ -99,6 +101,7 @@ void SimClient::pause(Nanoseconds until_ns) {
   if (core_ == nullptr || until_ns <= paused_until_ns_) return;
   paused_until_ns_ = until_ns;
   trace("is stopped");
+  if (const auto will = core_->will(); will && plan_.has_agent) agent_.report_alive(*will);
   const std::uint64_t life = life_;
   events_.at(until_ns, [this, life] {
     if (life != life_ || events_.now_ns() < paused_until_ns_) return;
@@ -151,6 +154,7 @@ client::LocalTime SimClient::read() {
 }
 
 void SimClient::receive(Packet packet) {
+  agent_.receive(packet);
   if (core_ == nullptr || packet.port != static_cast<std::uint16_t>(1000 + life_)) return;
   constexpr std::size_t kSocketMax = 64;
   if (events_.now_ns() < paused_until_ns_) {

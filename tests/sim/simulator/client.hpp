@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/sim/history/history.hpp"
+#include "tests/sim/simulator/agent.hpp"
 #include "tests/sim/simulator/client_core.hpp"
 #include "tests/sim/simulator/clocks.hpp"
 #include "tests/sim/simulator/network.hpp"
@@ -21,6 +22,8 @@ struct ClientPlan {
   client::SessionOptions session;
   std::vector<Endpoint> servers{node_endpoint(0)};
   std::string core;  // the command of a PipedCore; empty: the library's core
+  bool has_agent = false;
+  Nanoseconds hold_max_ns = 0;
   bool synchronized = false;
   Nanoseconds half_width_ns = kMillisecond;  // of a synchronized clock
   Nanoseconds think_ns = 30 * kMillisecond;  // mean between two operations of a task
@@ -119,6 +122,7 @@ class SimClient {
   ClientPlan plan_;
   Random random_;
   RateClock counter_;
+  SimAgent agent_{events_, network_, plan_.index};
   std::unique_ptr<ClientCore> core_;
   std::uint64_t life_ = 0;
   std::vector<Task> tasks_;

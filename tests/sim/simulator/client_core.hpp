@@ -25,6 +25,7 @@ class ClientCore {
   [[nodiscard]] virtual bool is_open() const = 0;
   [[nodiscard]] virtual bool is_closed() const = 0;
   [[nodiscard]] virtual bool idle() const = 0;
+  [[nodiscard]] virtual std::optional<Will> will() const { return std::nullopt; }
 };
 
 class LibraryCore final : public ClientCore {
@@ -56,6 +57,7 @@ class LibraryCore final : public ClientCore {
   [[nodiscard]] bool is_open() const override { return core_.is_open(); }
   [[nodiscard]] bool is_closed() const override { return core_.is_closed(); }
   [[nodiscard]] bool idle() const override { return core_.idle(); }
+  [[nodiscard]] std::optional<Will> will() const override { return core_.will(); }
 
  private:
   client::ClusterCore core_;

@@ -99,6 +99,7 @@ Operation SimClient::choose() {
   if (random_.chance(0.7)) operation.wait_ns = random_.spread(kMillisecond, 6 * kSecond);
   operation.patience_ns = random_.spread(20 * kMillisecond, 3 * kSecond);
   if (random_.chance(0.3)) operation.hold_ns = plan_.hold_ns;
+  operation.hold_max_ns = plan_.hold_max_ns;
   return operation;
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "tests/sim/simulator/options.hpp"
 
 namespace driftlock::sim {
@@ -19,6 +20,9 @@ inline constexpr Nanoseconds kStartTai = 1'700'000'000 * kSecond;
 
 class Events {
  public:
+  // By client_life: when the lock delay of a client that has truly died is over.
+  std::map<std::uint64_t, Nanoseconds> deaths;
+
   explicit Events(bool trace) : trace_(trace) {}
 
   [[nodiscard]] Nanoseconds now_ns() const { return now_ns_; }

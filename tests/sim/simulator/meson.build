@@ -22,14 +22,14 @@ sim_sources = files(
   'world_faults.cpp')
 sim_main_lib = static_library('driftlock_sim_main', 'main.cpp', override_options: wiring,
   dependencies: [base_dep, cli11_dep])
-sim_deps = [client_dep, cluster_dep, predict_dep, check_dep, threads_dep]
+sim_deps = [agent_dep, client_dep, cluster_dep, predict_dep, check_dep, threads_dep]
 sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
   pic: false, dependencies: sim_deps)
 
 # The deliberate bugs of mutations.py: a second simulator, from a changed copy of these folders.
 if get_option('mutants')
-  mutant_folders = ['src/client/routing', 'src/client/session', 'src/cluster', 'src/cluster/records', 'src/gossip',
-    'src/lock', 'src/lock/failover', 'src/lock/ops', 'tests/sim/simulator']
+  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/cluster/records',
+    'src/gossip', 'src/lock', 'src/lock/failover', 'src/lock/ops', 'tests/sim/simulator']
   mutant_outputs = ['mutant_table.cpp']
   foreach folder : mutant_folders
     mutant_outputs += 'mutant_' + folder.split('/')[-1] + '.cpp'

@@ -141,6 +141,18 @@ void Monitor::note_members(Asked& asked, std::span<const std::uint8_t> records) 
   }
 }
 
+// Only a true death excuses the node from a lease.
+void Monitor::see_witness(const wire::WitnessRecord& report) {
+  if (report.fate != wire::Fate::kGone) return;
+  const std::uint64_t client_life = report.client_life;
+  const auto death = events_.deaths.find(client_life);
+  if (death == events_.deaths.end() || events_.now_ns() < death->second)
+    return events_.violate("witness",
+                           "a client is said to be gone that lives, or whose lock delay runs");
+  reclaimed_all_.insert(client_life);
+  for (auto& [session, life] : lives_) life.closed |= life.client_life == client_life;
+}
+
 void Monitor::see_open(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply) {
   const auto asks = wire::load<wire::OpenRequest>(wire::record(request.data(), 0));
   const auto open = wire::load<wire::OpenReply>(wire::record(reply.data(), 0));
@@ -161,6 +173,8 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
     return;
   }
   const auto open = wire::load<wire::OpenReply>(wire::record(reply.data(), 0));
+  if (open.op == Op::kWitness)
+    return see_witness(wire::load<wire::WitnessRecord>(wire::record(reply.data(), 0)));
   const bool opens = open.op == Op::kOpen;
   if (opens) {
     see_open(request, reply);

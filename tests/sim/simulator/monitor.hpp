@@ -18,6 +18,7 @@
 #include "src/lock/failover/lease_horizon.hpp"
 #include "src/wire/requests.hpp"
 #include "src/wire/slots.hpp"
+#include "src/wire/witness.hpp"
 #include "tests/sim/simulator/events.hpp"
 
 namespace driftlock::sim {
@@ -149,6 +150,7 @@ class Monitor {
   void see(std::uint64_t session, Asked& asked, std::span<const std::uint8_t> records);
   void see_final(std::uint64_t session, Asked& asked, const wire::Reply& reply);
   void see_open(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply);
+  void see_witness(const wire::WitnessRecord& report);
   void see_cancel(std::uint64_t session, const wire::Request& request);
   void see_granted(std::uint64_t session, Asked& asked);
   void see_converted(std::uint64_t session, Asked& asked);

@@ -246,7 +246,8 @@ void SimNode::predict(const ClockReading& now) {
     monitor_.obeyed();
   }
   predictor_.turn(now.tai.middle(), [this](const SessionOrder& order) {
-    if (order.kind == OrderKind::kFail) monitor_.gives_way(order.session_id);
+    if (order.kind == OrderKind::kFail || order.kind == OrderKind::kStepDown)
+      monitor_.gives_way(order.session_id);
     return fast_path_->order(order);
   });
 }

@@ -166,6 +166,8 @@ void World::make_clients() {
     ClientPlan plan;
     plan.index = i;
     if (i % 2 == 1) plan.core = options_.core;
+    plan.has_agent = (options_.seed + i) % 3 != 0;
+    if ((options_.seed + i) % 7 == 0 && plan.core.empty()) plan.hold_max_ns = 3 * hold_ns;
     plan.session.client_id = i + 1;
     plan.session.client_key = client_key(i + 1);
     plan.session.slots = static_cast<std::uint8_t>(3 + random_.below(3));

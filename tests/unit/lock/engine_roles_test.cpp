@@ -15,10 +15,11 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
     {Op::kConvert, {Access::kWrite, Access::kNone}},
     {Op::kQuery, {Access::kWatch, Access::kWatch}}};
-const std::set<Op> kNeedNothing{
-    Op::kNone,    Op::kOpen, Op::kRenew,      Op::kRelease,         Op::kTime,   Op::kClose,
-    Op::kCancel,  Op::kMore, Op::kAskRenewal, Op::kAdvance,         Op::kRecall, Op::kProbeReport,
-    Op::kSlotMap, Op::kHeld, Op::kDescribe,   Op::kReclaimComplete, Op::kPlace};
+const std::set<Op> kNeedNothing{Op::kNone,       Op::kOpen,    Op::kRenew,    Op::kRelease,
+                                Op::kTime,       Op::kClose,   Op::kCancel,   Op::kMore,
+                                Op::kAskRenewal, Op::kAdvance, Op::kRecall,   Op::kProbeReport,
+                                Op::kSlotMap,    Op::kHeld,    Op::kDescribe, Op::kReclaimComplete,
+                                Op::kPlace,      Op::kWitness, Op::kStepDown};
 
 class EngineRoles : public EngineFixture {
  protected:

@@ -1,0 +1,54 @@
+// AgentLink: a client's connection to its host's agent. Any thread. docs/protocol.md, "Agents".
+#pragma once
+
+#include <sys/types.h>
+
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "hw/os/descriptor.hpp"
+#include "src/client/local_time.hpp"
+
+namespace driftlock {
+
+// DRIFTLOCK_AGENT, else /run/driftlock/agent.sock. Empty if that variable is "none".
+[[nodiscard]] std::string agent_socket_path();
+// Not open before Linux 5.3.
+[[nodiscard]] Descriptor open_pidfd(pid_t process);
+
+class AgentLink final : public client::WillKeeper {
+ public:
+  // If `end` is a descriptor, the client counts as dead once that is readable, and not at the end
+  // of its process. The caller keeps it open.
+  explicit AgentLink(int end = -1) : end_(end) {}
+  ~AgentLink() override { disconnect(); }
+  AgentLink(const AgentLink&) = delete;
+  AgentLink& operator=(const AgentLink&) = delete;
+
+  void leave(const Will& will) override;
+  void check() override;
+  void withdraw() override;
+  // The agent reports the signs of this child from now on. Requires an `end`.
+  void follow(pid_t child);
+
+ private:
+  [[nodiscard]] bool owns_socket() const;
+  void disconnect();
+  // False if there is no agent, or if it does not read.
+  [[nodiscard]] bool reach_agent();
+  void deliver();
+
+  const std::string path_ = agent_socket_path();
+  const int end_;
+  std::mutex mutex_;  // guards what follows
+  pid_t process_ = getpid();
+  std::optional<Will> will_;
+  bool is_delivered_ = false;
+  bool is_withdrawn_ = false;
+  Nanoseconds check_at_ns_ = 0;
+  int socket_ = -1;
+  ino_t inode_ = 0;  // of the socket
+};
+
+}  // namespace driftlock

@@ -1,0 +1,55 @@
+// Lock: a program's handle of one hold.
+#include <algorithm>
+#include <utility>
+
+#include "src/client/blocking/client.hpp"
+
+namespace driftlock {
+
+Lock& Lock::operator=(Lock&& other) noexcept {
+  if (this == &other) return *this;
+  if (client_ != nullptr) client_->release_later(*this);
+  client_ = std::exchange(other.client_, nullptr);
+  view_ = std::move(other.view_);
+  namespace_id_ = other.namespace_id_;
+  yields_ = other.yields_;
+  token_ = other.token_;
+  lease_end_ns_ = other.lease_end_ns_;
+  return *this;
+}
+
+Lock::~Lock() {
+  if (client_ != nullptr) client_->release_later(*this);
+}
+
+const std::string& Lock::key() const {
+  static const std::string kNone;
+  return view_ == nullptr ? kNone : view_->name();
+}
+
+client::HolderState Lock::state() const {
+  // A forked child would not hear of its parent's release.
+  if (client_ == nullptr || !client_->is_ours()) return client::HolderState::kLost;
+  if (yields_ && should_step_down()) return client::HolderState::kLost;
+  return view_->state(client_->clock_->local_ns());
+}
+
+Nanoseconds Lock::remaining_ns() const {
+  if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down())) return 0;
+  const Nanoseconds now = client_->clock_->local_ns();
+  if (view_->state(now) == client::HolderState::kLost) return 0;
+  return std::max<Nanoseconds>(view_->safe_until_ns() - now, 0);
+}
+
+bool Lock::extend() const {
+  return client_ != nullptr && client_->is_ours() && view_->extend(client_->local_ns());
+}
+
+Nanoseconds Lock::hold_left_ns() const {
+  if (client_ == nullptr) return 0;
+  const Nanoseconds end_ns = view_->limit().at_ns();
+  const Nanoseconds now_ns = client_->local_ns();
+  return end_ns == kNever ? kNever : std::max(end_ns, now_ns) - now_ns;
+}
+
+}  // namespace driftlock

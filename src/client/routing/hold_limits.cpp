@@ -1,0 +1,55 @@
+#include "src/client/routing/hold_limits.hpp"
+
+#include <algorithm>
+
+namespace driftlock::client {
+
+void HoldLimits::take_grants(const Operation& operation, const Completion& answer,
+                             Nanoseconds namespace_max_ns, Nanoseconds now_ns) {
+  if (operation.op == wire::Op::kConvert) {
+    const auto hold = std::ranges::find(holds_, answer.lock, &LimitedHold::view);
+    if (hold != holds_.end()) hold->token = answer.reply.token;
+    return;
+  }
+  const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
+                                      namespace_max_ns > 0 ? namespace_max_ns : kNever);
+  const auto add = [&](const std::shared_ptr<LockView>& view, const LockName& name,
+                       std::uint64_t token) {
+    if (max_ns == kNever || view == nullptr || view->limit().at_ns() != kNever) return;
+    view->set_limit(max_ns, now_ns);
+    holds_.push_back({view, name, token});
+    due_ns_ = std::min(due_ns_, holds_.size() > sweep_at_ ? now_ns : view->limit().at_ns());
+  };
+  add(answer.lock, operation.name, answer.reply.token);
+  for (std::size_t i = 0; i < answer.group.size(); ++i)
+    add(answer.group[i].lock, operation.group[i].name, answer.group[i].token);
+}
+
+std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
+                                          const std::function<void(std::uint64_t)>& lost) {
+  std::vector<Operation> releases;
+  due_ns_ = kNever;
+  for (LimitedHold& hold : std::exchange(holds_, {})) {
+    if (hold.release_ns == kNever && hold.view->state(now_ns) == HolderState::kLost) {
+      if (!hold.view->limit().was_seen_passed()) continue;  // it has ended in another way
+      hold.release_ns = now_ns + lock_delay_ns;
+      lost(hold.token);
+    }
+    if (now_ns >= hold.release_ns) {
+      Operation& release = releases.emplace_back();
+      release.op = wire::Op::kRelease;
+      release.name = hold.name;
+      release.token = hold.token;
+      continue;
+    }
+    due_ns_ =
+        std::min(due_ns_, hold.release_ns != kNever ? hold.release_ns : hold.view->limit().at_ns());
+    holds_.push_back(std::move(hold));
+  }
+  // Both keep the scans rare if there are many holds.
+  sweep_at_ = 2 * holds_.size() + 64;
+  due_ns_ = std::max(due_ns_, now_ns + static_cast<Nanoseconds>(holds_.size()) * kMicrosecond);
+  return releases;
+}
+
+}  // namespace driftlock::client

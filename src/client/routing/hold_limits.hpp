@@ -1,0 +1,44 @@
+// HoldLimits: the locks that have a longest hold. If the program does not extend it in time, the
+// lock counts as lost, and is released after the lock delay. The client enforces this, so an
+// extension needs no request and the limit survives any change of owner. If the client stands still
+// too, its lease ends.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "src/client/operation.hpp"
+
+namespace driftlock::client {
+
+class HoldLimits {
+ public:
+  // Call it with every answer, before the program sees that. `namespace_max_ns` is 0 without a
+  // limit.
+  void take(const Operation& operation, const Completion& answer, Nanoseconds namespace_max_ns,
+            Nanoseconds now_ns) {
+    if (operation.hold_max_ns != 0 || namespace_max_ns != 0 || !holds_.empty())
+      take_grants(operation, answer, namespace_max_ns, now_ns);
+  }
+  [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
+  // Calls lost(token) for each hold that has passed its limit. Returns the releases that are due.
+  [[nodiscard]] std::vector<Operation> expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
+                                              const std::function<void(std::uint64_t)>& lost);
+
+ private:
+  struct LimitedHold {
+    std::shared_ptr<LockView> view;
+    LockName name;
+    std::uint64_t token = 0;
+    Nanoseconds release_ns = kNever;  // set once the limit has passed
+  };
+  void take_grants(const Operation& operation, const Completion& answer,
+                   Nanoseconds namespace_max_ns, Nanoseconds now_ns);
+
+  std::vector<LimitedHold> holds_;  // released ones stay until the next expire()
+  std::size_t sweep_at_ = 0;        // with so many, expire() is due at once
+  Nanoseconds due_ns_ = kNever;
+};
+
+}  // namespace driftlock::client

@@ -1,0 +1,96 @@
+// `driftlock agent`: tells nodes when a client process of this host has ended, and how it fares
+// until then. It has no key, and no lock passes through it.
+#include <poll.h>
+#include <sys/resource.h>
+
+#include <csignal>
+
+#include <nlohmann/json.hpp>
+#include "hw/client/agent_link.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "src/command/agent/wards.hpp"
+#include "src/command/probe.hpp"
+#include "src/command/run/hold.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+// Raises the limit of descriptors, and returns for how many clients they suffice.
+std::size_t make_room_for_clients() {
+  constexpr rlim_t kOwn = 64;
+  constexpr rlim_t kPerClient = 4;
+  constexpr rlim_t kClientsMax = 65'536;
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+  return std::min((std::max(limit.rlim_max, kOwn) - kOwn) / kPerClient, kClientsMax);
+}
+
+Result<std::unique_ptr<Probe>> attach_probe(const Settings& settings) {
+  if (settings.interface.empty()) return std::unique_ptr<Probe>();
+  const Result<ProbeOptions> options = probe_options(settings);
+  if (!options.ok()) return options.error();
+  return Probe::attach(settings.interface, options.value());
+}
+
+void log_death(const Report& report, const Will& will, pid_t process) {
+  pollfd output{STDOUT_FILENO, POLLOUT, 0};
+  if (poll(&output, 1, 0) != 1 || output.revents != POLLOUT)
+    return;  // a full pipe must not stop the agent
+  report.result({{"died", process}, {"client_id", will.client_id}},
+                (process == 0 ? "a process" : "process " + std::to_string(process)) +
+                    " of client " + std::to_string(will.client_id) +
+                    " has ended without closing its sessions");
+}
+
+void serve(Wards& wards, HostReader& host, Signals& signals, const Report& report) {
+  bool is_reporting = false;
+  bool has_warned = false;
+  for (Nanoseconds round_ns = monotonic_ns();;) {
+    const Nanoseconds notice_ns = wards.turn();
+    const Nanoseconds now_ns = monotonic_ns();
+    if (!is_reporting && now_ns >= round_ns) {
+      round_ns = now_ns + kSecond;
+      host.begin_round(now_ns);
+      wards.begin_round();
+      is_reporting = true;
+    }
+    is_reporting = is_reporting && wards.report_some(host);
+    if (wards.refused() != 0 && !std::exchange(has_warned, true))
+      report.note("too many clients: further ones are not watched; raise `ulimit -Hn`");
+    const Nanoseconds sleep_ns = is_reporting ? 0 : std::min(notice_ns, round_ns) - now_ns;
+    const auto signal = signals.wait(std::max<Nanoseconds>(sleep_ns, 0), wards.descriptor());
+    if (signal && ends_program(signal->number)) return;
+  }
+}
+
+}  // namespace
+
+int agent_command(const Settings& settings, const Report& report) {
+  Signals signals;
+  std::signal(SIGPIPE, SIG_IGN);
+  if (!open_pidfd(getpid()).is_open())
+    return report.fail(kExitUsage, "kernel",
+                       "the agent needs pidfd_open(2), of Linux 5.3 or later");
+  Result<std::unique_ptr<Probe>> probe = attach_probe(settings);
+  if (!probe.ok()) return report.fail(kExitUsage, "probe", probe.error().message);
+  const std::string path = settings.socket.empty() ? agent_socket_path() : settings.socket;
+  const Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
+  if (!socket.ok()) return report.fail(kExitUsage, "socket", socket.error().message);
+  Result<std::unique_ptr<RunQueueWatch>> run_queue =
+      settings.run_queue ? RunQueueWatch::attach() : Error{"--no-run-queue"};
+  const bool times_waits = run_queue.ok();
+  if (!times_waits)
+    report.note("waits for a processor are not measured: " + run_queue.error().message);
+  HostReader host(times_waits ? std::move(run_queue).value() : nullptr, std::move(probe).value());
+  const std::size_t clients_max = make_room_for_clients();
+  Wards wards(socket.value()->descriptor(), clients_max, std::bind_front(log_death, report));
+  report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
+                "driftlock agent ready at " + printable(path) + ", for up to " +
+                    std::to_string(clients_max) + " clients");
+  serve(wards, host, signals, report);
+  return kExitOk;
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,70 @@
+// Wards: the clients that have left a will with this agent. One thread.
+//
+// Invariant: a client counts as dead only if its pidfd, or the descriptor that it named instead, is
+// readable, and no withdrawal is waiting. A connection that closes says nothing.
+#pragma once
+
+#include <sys/types.h>
+
+#include <map>
+#include <set>
+
+#include "src/agent/witness.hpp"
+#include "src/command/agent/agent_socket.hpp"
+#include "src/command/agent/host_reader.hpp"
+
+namespace driftlock::cli {
+
+class Wards {
+ public:
+  using OnDeath = std::function<void(const Will&, pid_t)>;
+  Wards(int listener, std::size_t wards_max, OnDeath on_death);
+
+  // Readable if turn() has work.
+  [[nodiscard]] int descriptor() const { return poll_.get(); }
+  // Takes registrations and reports deaths. Returns when to call again.
+  Nanoseconds turn();
+  // Starts a round of signs. report_some() is true while the round goes on; it does little at a
+  // time, so that no death waits long.
+  void begin_round() { cursor_ = 0; }
+  bool report_some(HostReader& host);
+  [[nodiscard]] std::uint64_t refused() const { return refused_; }
+
+ private:
+  using Number = std::uint64_t;  // of a connection; never reused
+  struct Ward {
+    std::optional<Witness> witness;
+    Descriptor connection;
+    Descriptor udp;
+    Descriptor process;
+    Descriptor end;
+    pid_t pid = 0;   // in the agent's pid namespace; 0 if it is not visible there
+    int family = 0;  // of `udp`
+    std::uint32_t rounds_unconnected = 0;
+
+    [[nodiscard]] int sign_of_death() const { return end.is_open() ? end.get() : process.get(); }
+    [[nodiscard]] Witness::Send sender() const;
+    void receive();
+  };
+
+  void watch(int descriptor, Number number);
+  void accept_clients();
+  void read_connection(Number number);
+  void adopt(Number number, Registration registration);
+  void forget_will(Number number);
+  void check_death(Number number);
+  void remove(Number number);
+
+  const int listener_;
+  const std::size_t wards_max_;
+  const OnDeath on_death_;
+  Descriptor poll_;
+  std::map<Number, Ward> wards_;
+  std::map<std::array<std::uint64_t, 4>, Number> by_key_;  // a client may connect again
+  std::set<std::pair<Nanoseconds, Number>> dead_;          // by the time of their next notice
+  Number last_number_ = 0;
+  Number cursor_ = 0;
+  std::uint64_t refused_ = 0;
+};
+
+}  // namespace driftlock::cli

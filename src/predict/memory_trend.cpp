@@ -1,0 +1,66 @@
+#include "src/predict/memory_trend.hpp"
+
+#include <algorithm>
+#include <limits>
+
+namespace driftlock {
+namespace {
+
+constexpr float kRiseMin = 0.0005F;               // less is noise
+constexpr float kFallMin = 0.05F;                 // ends a growth
+constexpr std::uint32_t kRisesMin = 3;            // one large allocation may span two reports
+constexpr Nanoseconds kPlateauNs = 15 * kSecond;  // without a rise; ends a growth
+constexpr Nanoseconds kGrowthWindowNs = 60 * kSecond;
+constexpr float kPeakDecayPerSecond = 0.01F / 60.0F;
+
+float in_seconds(Nanoseconds span_ns) {
+  return static_cast<float>(span_ns) / static_cast<float>(kSecond);
+}
+
+}  // namespace
+
+void MemoryTrend::add(float share, Nanoseconds at_ns) {
+  if (share_ == 0.0F || at_ns <= at_ns_) {  // a new limit, or the clock was set
+    peak_ = share;
+    rises_ = 0;
+  } else if (share > peak_ + kRiseMin) {
+    if (rises_++ == 0) {
+      base_ = peak_;
+      since_ns_ = at_ns_;
+    }
+    peak_ = share;
+    rose_ns_ = at_ns;
+  } else if (share < peak_ - kFallMin || at_ns - rose_ns_ > kPlateauNs) {
+    rises_ = 0;
+    peak_ -= std::clamp(peak_ - share, 0.0F, kPeakDecayPerSecond * in_seconds(at_ns - at_ns_));
+  }
+  share_ = share;
+  at_ns_ = at_ns;
+  if (rises_ != 0 && at_ns - since_ns_ > kGrowthWindowNs) {
+    base_ = peak_ - (peak_ - base_) * in_seconds(kGrowthWindowNs) / grown_s();
+    since_ns_ = at_ns - kGrowthWindowNs;
+  }
+}
+
+float MemoryTrend::grown_s() const {
+  return in_seconds(at_ns_ - since_ns_);
+}
+
+float MemoryTrend::seconds_left() const {
+  if (rises_ < kRisesMin) return std::numeric_limits<float>::infinity();
+  return std::max(1.0F - peak_, kRiseMin) / (peak_ - base_) * grown_s();
+}
+
+float MemoryTrend::urgency() const {
+  return 2.0F * grown_s() / seconds_left();
+}
+
+// A program that loads its data grows quickly, too. So it must be close to the limit.
+bool MemoryTrend::is_critical() const {
+  constexpr float kNearShare = 0.75F;
+  constexpr float kNearSeconds = 60.0F;
+  constexpr float kLastSeconds = 4.0F;  // a report, a scoring and a hand-over
+  return seconds_left() <= (share_ >= kNearShare ? kNearSeconds : kLastSeconds);
+}
+
+}  // namespace driftlock

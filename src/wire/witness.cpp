@@ -1,0 +1,73 @@
+#include "src/wire/witness.hpp"
+
+#include <algorithm>
+
+namespace driftlock {
+namespace {
+
+struct [[gnu::packed]] WillHead {
+  std::array<char, 4> magic{'D', 'L', 'W', '1'};
+  std::uint32_t lock_delay_ms = 0;
+  std::uint64_t client_id = 0;
+  std::uint64_t client_life = 0;
+  std::array<std::uint8_t, sizeof(SecretKey)> key{};
+};
+
+struct WillNode {
+  Ipv6Address address{};
+  std::uint16_t udp_port = 0;
+};
+static_assert(Will::kBytesMax == sizeof(WillHead) + sizeof(WillNode) * Will::kNodesMax);
+
+constexpr std::size_t kMappedAt = 12;
+
+Endpoint endpoint_in(const WillNode& node) {
+  const auto ipv4 = __builtin_bswap32(wire::load<std::uint32_t>(&node.address[kMappedAt]));
+  const Endpoint mapped{ipv4, node.udp_port};
+  return as_ipv6(mapped) == node.address ? mapped : Endpoint{0, node.udp_port, {}, node.address};
+}
+
+}  // namespace
+
+Ipv6Address as_ipv6(const Endpoint& endpoint) {
+  if (endpoint.is_ipv6()) return endpoint.ipv6;
+  Ipv6Address mapped{};
+  mapped[kMappedAt - 2] = mapped[kMappedAt - 1] = 0xFF;
+  wire::store(&mapped[kMappedAt], __builtin_bswap32(endpoint.ipv4));
+  return mapped;
+}
+
+SecretKey derive_witness_key(const SecretKey& client_key, std::uint64_t client_life) {
+  return derive_key(client_key, "driftlock v1 witness",
+                    std::bit_cast<std::array<std::uint8_t, sizeof(client_life)>>(client_life));
+}
+
+std::vector<std::uint8_t> Will::encode() const {
+  const std::size_t count = std::min(nodes.size(), kNodesMax);
+  std::vector<std::uint8_t> bytes(sizeof(WillHead) + count * sizeof(WillNode));
+  WillHead head{.lock_delay_ms = lock_delay_ms, .client_id = client_id, .client_life = client_life};
+  wire::store(head.key.data(), key);
+  wire::store(bytes.data(), head);
+  for (std::size_t i = 0; i < count; ++i) {
+    wire::store(&bytes[sizeof(head) + i * sizeof(WillNode)],
+                WillNode{as_ipv6(nodes[i]), nodes[i].udp_port});
+  }
+  return bytes;
+}
+
+std::optional<Will> Will::decode(std::span<const std::uint8_t> bytes) {
+  if (bytes.size() < sizeof(WillHead) || bytes.size() > kBytesMax) return std::nullopt;
+  const auto head = wire::load<WillHead>(bytes.data());
+  bytes = bytes.subspan(sizeof(head));
+  if (head.magic != WillHead{}.magic || bytes.size() % sizeof(WillNode) != 0) return std::nullopt;
+  Will will{wire::load<SecretKey>(head.key.data()),
+            head.client_id,
+            head.client_life,
+            std::min(std::uint32_t{head.lock_delay_ms}, wire::kLockDelayMsMax),
+            {}};
+  for (; !bytes.empty(); bytes = bytes.subspan(sizeof(WillNode)))
+    will.nodes.push_back(endpoint_in(wire::load<WillNode>(bytes.data())));
+  return will;
+}
+
+}  // namespace driftlock
