@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"time"
 )
 
 const (
@@ -13,11 +14,35 @@ const (
 )
 
 // An Option asks for something other than an exclusive lock.
-type Option func(*claim) error
+type Option func(*wish) error
+
+type wish struct {
+	claim
+	holdMaxNs int64
+	standsBy  bool
+}
+
+// HoldMax sets a longest hold: after so long without Extend, the lock is lost, and released.
+func HoldMax(limit time.Duration) Option {
+	return func(w *wish) error {
+		if w.holdMaxNs = int64(limit); limit < 0 {
+			return fmt.Errorf("HoldMax is negative: %v", limit)
+		}
+		return nil
+	}
+}
+
+// StandBy marks the wait of a candidate in an election, which raises no alert however long it is.
+func StandBy() Option {
+	return func(w *wish) error {
+		w.standsBy = true
+		return nil
+	}
+}
 
 // Shared asks for a lock that other shared holders may have at the same time.
 func Shared() Option {
-	return func(c *claim) error {
+	return func(c *wish) error {
 		c.mode, c.permits, c.permitsMax = modeShared, 0, 0
 		return nil
 	}
@@ -25,7 +50,7 @@ func Shared() Option {
 
 // Permits asks for some permits of a semaphore. All its users must state the same size.
 func Permits(wanted, size int) Option {
-	return func(c *claim) error {
+	return func(c *wish) error {
 		if wanted < 1 || wanted > size || size >= math.MaxUint16 {
 			return fmt.Errorf("%d of %d permits: a semaphore needs 1 <= wanted <= size <= 65534", wanted, size)
 		}
@@ -55,6 +80,20 @@ func (c *Client) LockAll(ctx context.Context, names []string, options ...Option)
 	return locks, nil
 }
 
+// ExpectedWait is the node's forecast of this client's wait for the lock, or of a new one. It is 0 if the lock is free,
+// or has not had waiters before.
+func (c *Client) ExpectedWait(ctx context.Context, name string) (time.Duration, error) {
+	wanted, err := c.claimOf(name)
+	o := &operation{op: opQuery, claims: []claim{wanted}}
+	if err == nil {
+		err = c.run(ctx, o, nil)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("driftlock: expected wait for %q: %w", name, err)
+	}
+	return time.Duration(o.reply.waitForecastUs) * time.Microsecond, nil
+}
+
 func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []Option) (*Lock, error) {
 	o := &operation{op: opAcquire, waitNs: waitNs}
 	if len(name) > keyBytesMax {
@@ -71,17 +110,18 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 	if len(names) < 1 || len(names) > groupMax {
 		return nil, fmt.Errorf("a group has 1 to %d locks, not %d", groupMax, len(names))
 	}
+	var holdMaxNs int64
 	for _, name := range names {
-		wanted, err := c.claimOf(name, options)
+		wanted, err := c.wishOf(name, options)
 		switch {
 		case err != nil:
 			return nil, err
-		case among(wanted, o.claims...):
+		case among(wanted.claim, o.claims...):
 			return nil, fmt.Errorf("%q is in the group twice", name)
 		case wanted.mode == modeSemaphore && o.op == opAcquireGroup:
 			return nil, fmt.Errorf("%q: a group cannot take permits of a semaphore", name)
 		}
-		o.claims = append(o.claims, wanted)
+		o.claims, o.standsBy, holdMaxNs = append(o.claims, wanted.claim), wanted.standsBy, wanted.holdMaxNs
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -89,14 +129,18 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 	var locks []*Lock
 	err := c.run(ctx, o, func() {
 		for i, h := range o.holds {
-			held, end := context.WithCancel(context.Background())
-			locks, h.onEnd = append(locks, &Lock{c, names[i], held, h}), end
+			locks = append(locks, newLock(c, names[i], h, holdMaxNs))
 		}
 	})
 	return locks, err
 }
 
-func (c *Client) claimOf(name string, options []Option) (wanted claim, err error) {
+func (c *Client) claimOf(name string) (claim, error) {
+	wanted, err := c.wishOf(name, nil)
+	return wanted.claim, err
+}
+
+func (c *Client) wishOf(name string, options []Option) (wanted wish, err error) {
 	wanted.namespace = c.config.Namespace
 	wanted.key, err = keyOf(name)
 	for i := 0; i < len(options) && err == nil; i++ {

@@ -32,6 +32,7 @@ type Client struct {
 	mu        sync.Mutex // guards what follows, and all holds
 	core      *core
 	paths     map[netip.AddrPort]*path // nil after stop
+	agent     agentLink
 	timer     *time.Timer
 	isAwaited func() bool
 }
@@ -56,6 +57,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
+		namespace: config.Namespace,
 	})
 	c.timer = time.AfterFunc(time.Hour, func() { c.turn(func() {}) })
 	if c.await(limited, func() {}, c.core.isOpen) {

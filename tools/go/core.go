@@ -26,6 +26,7 @@ type datagram struct {
 type environment struct {
 	termNs       int64
 	lockDelayMs  uint32
+	namespace    uint16
 	earlyGrants  bool
 	description  string
 	requestSlots uint8
@@ -185,6 +186,13 @@ func (c *core) renewed(s *session, r reply) {
 }
 
 func (c *core) lockRevoked(token uint64) { c.locking.holds.revoke(token) }
+
+func (c *core) askedToStepDown(token uint64) {
+	if h := c.locking.holds.byToken[token]; h != nil && h.onStepDown != nil {
+		h.onStepDown()
+		h.onStepDown = nil
+	}
+}
 
 func (c *core) grantRecalled(l *link, r reply) {
 	if len(r.body) >= 4 && len(r.body) >= 4+int(r.body[3]) {

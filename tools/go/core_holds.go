@@ -16,10 +16,11 @@ type hold struct {
 	place      place
 	attachment *attachment // nil if it is loose, or has ended
 	looseNs    int64       // its deadline without an attachment
-	reclaim    attempt
-	wasShown   bool // a reclaim was sent, so a node other than that of place may have it
-	isUsed     bool // the program has got it
+	reclaim    *batch      // may be nil
+	wasShown   bool        // a reclaim was sent, so a node other than that of place may have it
+	isUsed     bool        // the program has got it
 	hasEnded   bool
+	onStepDown func() // may be nil
 	onEnd      func() // may be nil
 }
 
@@ -62,6 +63,7 @@ type holds struct {
 	loose       ordered[*hold]
 	attachments []*attachment
 	revoked     ordered[uint64] // a notice may overtake its grant
+	filling     []*batch        // each link has one at most
 	dueNs       int64
 }
 
@@ -110,7 +112,7 @@ func (s *holds) end(h *hold) {
 	}
 	delete(s.byToken, h.token)
 	h.hasEnded, h.attachment, h.looseNs = true, nil, 0
-	if h.reclaim.withdraw(); h.onEnd != nil {
+	if h.withdrawReclaim(); h.onEnd != nil {
 		h.onEnd()
 	}
 }
@@ -230,54 +232,13 @@ func (s *holds) settle(h *hold) {
 	case !s.hasStayed(h):
 		owner = s.router.ownerOf(h.slot)
 	case h.place.session.mapVersion <= s.router.slots.version:
-		h.reclaim.withdraw()
+		h.withdrawReclaim()
 		s.attach(h)
 		return
 	}
-	if s.dueNs = least(s.dueNs, h.looseNs); h.reclaim.link != owner {
-		if h.reclaim.withdraw(); owner != nil {
+	if s.dueNs = least(s.dueNs, h.looseNs); h.reclaim == nil || h.reclaim.link != owner {
+		if h.withdrawReclaim(); owner != nil {
 			s.reclaim(h, owner)
 		}
 	}
-}
-
-func (s *holds) reclaim(h *hold, l *link) {
-	slots, c := s.router.slots, &call{op: opReclaim, names: []lockName{h.claim.name()}}
-	c.prepare = func() *request {
-		if h.looseNs <= s.env.nowNs {
-			return nil
-		}
-		// If its answer is lost, the node keeps the hold for one term. The former lease may be longer.
-		keptUntilNs := s.env.nowNs + int64(float64(l.session.termNs)/(1+s.env.drift))
-		h.looseNs, h.wasShown, s.dueNs = least(h.looseNs, keptUntilNs), true, least(s.dueNs, keptUntilNs)
-		return &request{claim: h.claim, argument: h.token, detail: h.ticket}
-	}
-	c.onAnswer = func(r reply) {
-		p := place{l, l.session, r.mapVersion, 0}
-		if r.mapVersion >= slots.version {
-			p.epoch = slots.epochs[h.slot]
-		}
-		if h.reclaim.call == c {
-			h.reclaim = attempt{}
-			s.takeReclaim(h, p, r)
-		} else if h.hasEnded && r.status == statusOK {
-			s.onLost(h, true)
-		}
-	}
-	h.reclaim.begin(l, c)
-}
-
-func (s *holds) takeReclaim(h *hold, p place, r reply) {
-	if !r.status.askAgain() && !among(r.status, statusOK, ErrFull, ErrClockLost) {
-		s.lose(h)
-		return
-	}
-	if r.status == statusOK && h.looseNs > s.env.nowNs {
-		if h.ticket = r.ticket; !s.hasMoved(h.slot, p) {
-			h.place, h.wasShown, h.looseNs = p, false, p.session.lease.localTimeOf(r.leaseEndNs)
-			s.settle(h)
-			return
-		}
-	}
-	s.router.wantsMap, s.dueNs = true, least(s.dueNs, s.env.nowNs+pauseNs)
 }

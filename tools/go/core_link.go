@@ -15,6 +15,7 @@ const (
 type listener interface {
 	sessionEnded(*session) // its lease says how long its locks are still held
 	lockRevoked(token uint64)
+	askedToStepDown(token uint64)
 	renewed(*session, reply)
 	grantRecalled(*link, reply)
 	mapChanged(former *slotMap)
@@ -174,6 +175,8 @@ func (l *link) take(c *call, r reply) {
 		l.listener.grantRecalled(l, r)
 	case c == nil && r.status == statusRevoked:
 		l.listener.lockRevoked(r.token)
+	case c == nil && r.op == opStepDown:
+		l.listener.askedToStepDown(r.token)
 	case c == nil && r.op == opPlace:
 		l.outbox.call(r.token)
 	case r.op == opRenew && r.status == statusOK:

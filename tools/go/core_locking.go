@@ -118,6 +118,8 @@ func acquireRequest(o *operation, waitNs int64) *request {
 	r := &request{claim: o.claims[0]}
 	if o.op == opAcquireGroup {
 		r = groupRequest(o.claims, o.attempt.link.session.features&featurePacksGroups != 0)
+	} else if o.standsBy {
+		r.otherSlot = 1
 	}
 	if r.flags, r.argument = r.flags|flagOwnHold, uint64(waitNs); waitNs != 0 && o.queuedNs != 0 {
 		r.flags, r.detail = r.flags|flagWaitedBefore, uint64(o.queuedNs)

@@ -14,6 +14,8 @@ const (
 	featurePacksGroups   = 1 << 2
 	featureParksWaits    = 1 << 5
 	featureTellsHolds    = 1 << 6
+	featureReclaimsMany  = 1 << 7
+	featureHearsAgents   = 1 << 8
 	openRetryNs          = 100 * ms
 	opensMax             = 30 // then a new opening follows, with the key that the client has by now
 )
@@ -34,6 +36,7 @@ func newOpening(env *environment) *opening {
 	le.PutUint32(o.record[4:], env.lockDelayMs)
 	copy(o.record[8:], join(env.identity, env.random(8)))
 	le.PutUint64(o.record[40:], uint64(env.termNs))
+	le.PutUint16(o.record[82:], env.namespace)
 	if o.key.encrypt {
 		o.secret = env.random(32)
 		o.record[1] |= openEncrypted
@@ -74,6 +77,7 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 		env: o.env, sealer: keys, id: le.Uint64(answer[8:]), epoch: h.epoch, features: le.Uint32(answer[64:]),
 		termNs: int64(le.Uint64(answer[48:])), lease: newLease(o.env.drift, h, sentNs, o.env.nowNs),
 		slots: make([]*call, answer[2]), sent: map[uint64]transmission{}, askedNs: never,
+		clientKey: o.key, holdMaxNs: int64(le.Uint32(answer[4:])) * ms,
 	}
 	s.lease.extend(int64(le.Uint64(answer[56:])))
 	s.renewNs = s.nextRenewal(3)

@@ -20,6 +20,7 @@ type operation struct {
 	fullName   string         // acquire: a name that is longer than its key
 	argument   uint64         // a token without a hold, or a version of the map
 	node       netip.AddrPort // whom to ask, if no lock is named
+	standsBy   bool           // acquire: as a candidate in an election
 	onDone     func()
 
 	// The outcome.

@@ -23,6 +23,8 @@ type session struct {
 	id              uint64
 	epoch, features uint32
 	termNs          int64
+	holdMaxNs       int64 // the namespace's longest hold; 0 = none
+	clientKey       clientKey
 	lease           lease
 	mapVersion      uint32  // the newest that the node has told
 	calls           []*call // in flight

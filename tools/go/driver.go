@@ -49,6 +49,7 @@ func (c *Client) turn(work func()) {
 		return
 	}
 	c.timer.Reset(time.Duration(least(c.core.step()-env.nowNs, timerMaxNs)))
+	c.agent.follow(c.core)
 	for _, each := range env.datagrams {
 		c.send(each)
 	}
@@ -79,6 +80,7 @@ func (c *Client) stop() {
 			p.close()
 		}
 		c.paths = nil
+		c.agent.withdraw()
 		c.timer.Stop()
 	})
 }

@@ -8,11 +8,59 @@ import (
 
 // A Lock is held until Unlock, or until it is lost. Any goroutine may use it.
 type Lock struct {
-	client *Client
-	name   string
-	ctx    context.Context
-	hold   *hold // guarded by Client.mu
+	client   *Client
+	name     string
+	ctx      context.Context
+	cancel   func()
+	stepDown chan struct{}
+
+	// Guarded by Client.mu.
+	hold               *hold
+	holdMaxNs, limitNs int64       // the longest hold, and the local time at which it ends
+	timer              *time.Timer // nil without a longest hold
 }
+
+// newLock needs Client.mu.
+func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
+	l := &Lock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
+		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	h.onEnd, h.onStepDown = l.cancel, func() { close(l.stepDown) }
+	if l.limitNs = after(c.core.env.nowNs, l.holdMaxNs); l.limitNs != never {
+		l.timer = time.AfterFunc(time.Duration(l.holdMaxNs), func() { c.turn(l.checkLimit) })
+		h.onEnd = func() { l.cancel(); l.timer.Stop() }
+	}
+	return l
+}
+
+// checkLimit needs Client.mu. A lock that has passed its limit is released after the lock delay.
+func (l *Lock) checkLimit() {
+	leftNs := l.limitNs - l.client.core.env.nowNs
+	if leftNs <= 0 {
+		l.cancel()
+		leftNs += int64(l.client.config.LockDelay)
+	}
+	if leftNs > 0 && !l.hold.hasEnded {
+		l.timer.Reset(time.Duration(leftNs))
+	} else {
+		l.client.core.submit(&operation{op: opRelease, hold: l.hold})
+	}
+}
+
+// Extend starts the longest hold anew, without a request. It returns ErrLost if it is too late.
+func (l *Lock) Extend() error {
+	l.client.mu.Lock()
+	defer l.client.mu.Unlock()
+	nowNs := localNs()
+	if nowNs >= least(l.hold.untilNs(), l.limitNs) {
+		return fmt.Errorf("driftlock: extend %q: %w", l.name, ErrLost)
+	}
+	l.limitNs = after(nowNs, l.holdMaxNs)
+	return nil
+}
+
+// StepDown is closed if a node expects this program to fail soon, and another waits. Then finish, and call Unlock.
+func (l *Lock) StepDown() <-chan struct{} { return l.stepDown }
 
 // Token is the fencing token, which rises with every grant. Pass it to the resource that the lock guards.
 func (l *Lock) Token() uint64 {
@@ -31,9 +79,9 @@ func (l *Lock) Held() bool { return l.Remaining() > 0 }
 func (l *Lock) Remaining() time.Duration {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
-	leftNs := greater(l.hold.untilNs()-localNs(), 0)
+	leftNs := greater(least(l.hold.untilNs(), l.limitNs)-localNs(), 0)
 	if leftNs == 0 {
-		l.hold.onEnd()
+		l.cancel()
 	}
 	return time.Duration(leftNs)
 }
@@ -59,7 +107,7 @@ func (l *Lock) Upgrade(ctx context.Context) error { return l.convert(ctx, modeEx
 func (l *Lock) Downgrade(ctx context.Context) error { return l.convert(ctx, modeShared, 0) }
 
 func (l *Lock) convert(ctx context.Context, mode uint8, waitNs int64) error {
-	wanted, _ := l.client.claimOf(l.name, nil)
+	wanted, _ := l.client.claimOf(l.name)
 	wanted.mode = mode
 	o := &operation{op: opConvert, hold: l.hold, claims: []claim{wanted}, waitNs: waitNs}
 	err := l.client.run(ctx, o, func() {

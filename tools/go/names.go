@@ -32,11 +32,11 @@ func keyOf(name string) (string, error) {
 // NameBeside returns name, "#" and the first number that puts it into the slot of the lock tag.
 // Such locks stay on one node, so that LockAll can take them together.
 func (c *Client) NameBeside(name, tag string) (string, error) {
-	wanted, err := c.claimOf(tag, nil)
+	wanted, err := c.claimOf(tag)
 	for number := 0; err == nil; number++ {
 		beside := fmt.Sprintf("%s#%d", name, number)
 		var found claim
-		if found, err = c.claimOf(beside, nil); err == nil && found.keySlot() == wanted.keySlot() {
+		if found, err = c.claimOf(beside); err == nil && found.keySlot() == wanted.keySlot() {
 			return beside, nil
 		}
 	}

@@ -29,6 +29,7 @@ const (
 	opRenew           = 2
 	opAcquire         = 3
 	opRelease         = 4
+	opQuery           = 5
 	opClose           = 7
 	opCancel          = 8
 	opConvert         = 9
@@ -43,6 +44,7 @@ const (
 	opDescribe        = 19
 	opReclaimComplete = 20
 	opPlace           = 21
+	opStepDown        = 23
 
 	flagWithIPv6      = 1 << 0
 	flagOfThisSession = 1 << 0
@@ -163,6 +165,7 @@ type reply struct {
 	status                        Status
 	sequence, holders, mapVersion uint32
 	waiters                       uint32 // renewal, parked: the count of evictions. Mode conflict: the size of the lock
+	waitForecastUs                uint32
 	waitingSlots                  uint64 // renewal
 	leaseEndNs, termNs            int64
 	body                          []byte
@@ -189,7 +192,7 @@ func parseReplies(in []byte) []reply {
 			op: in[0], status: Status(in[1]), slot: in[2], sequence: le.Uint32(in[4:]),
 			leaseEndNs: int64(le.Uint64(in[16:])), termNs: int64(le.Uint64(in[24:])), holders: le.Uint32(in[32:]),
 			grant: grant{le.Uint64(in[8:]), le.Uint64(in[80:])}, mapVersion: le.Uint32(in[92:]),
-			waiters: le.Uint32(in[36:]), waitingSlots: le.Uint64(in[56:]),
+			waiters: le.Uint32(in[36:]), waitingSlots: le.Uint64(in[56:]), waitForecastUs: le.Uint32(in[88:]),
 		})
 	}
 	return all

@@ -51,6 +51,8 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "text": (c_void_p, _CALL, POINTER(c_size_t)),
     "token": (c_uint64, _CALL, c_int),
     "left_ns": (c_int64, _CALL, c_int),
+    "extend": (ctypes.c_bool, _CALL, c_int),
+    "should_step_down": (ctypes.c_bool, _CALL, c_int),
     "give_up": (None, _CALL, c_int),
     "free": (None, _CALL),
 }

@@ -87,12 +87,15 @@ class Client:
         _open_clients.add(self)
 
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
-             permits_max: int = 0, hold: float | None = None, reentrant: bool = True) -> Lock:
+             permits_max: int = 0, hold: float | None = None, reentrant: bool = True, hold_max: float | None = None,
+             stands_by: bool = False) -> Lock:
         """A Lock. `wait`: seconds, 0 tries, None or float("inf") waits for as long as it takes. `hold`: seconds for
         which it will be held, as far as known; else as learnt from earlier holds of this key. The thread, task or
-        request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too."""
+        request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too. After
+        `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
+        election does, its long wait raises no alert."""
         self._check_usable()
-        request = lock_request(key, wait, mode, permits, permits_max, hold)
+        request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by)
         runner = current_runner() if reentrant else None
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
             again = Lock(self, own, key)
@@ -102,13 +105,14 @@ class Client:
         return self._backend.lock(request, functools.partial(self._new_lock, runner))
 
     def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
-                   permits: int = 0, permits_max: int = 0, hold: float | None = None) -> AsyncRequest:
+                   permits: int = 0, permits_max: int = 0, hold: float | None = None, hold_max: float | None = None,
+                   stands_by: bool = False) -> AsyncRequest:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
         async def take() -> Lock:
             self._check_usable()
-            return await self._backend.lock_async(lock_request(key, wait, mode, permits, permits_max, hold),
-                                                  functools.partial(self._new_lock, None))
+            request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by)
+            return await self._backend.lock_async(request, functools.partial(self._new_lock, None))
         return AsyncRequest(take)
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
@@ -154,6 +158,11 @@ class Client:
         """Who has the lock and who waits for it."""
         self._check_usable()
         return self._backend.query(key)
+
+    def expected_wait(self, key: str | bytes) -> float:
+        """The node's forecast, in seconds, of this client's wait for the lock, or of a new one. 0 if the lock is free,
+        or has not had waiters before."""
+        return self.query(key).wait_forecast_us / 1e6
 
     async def query_async(self, key: str | bytes) -> LockState:
         """The same, for an event loop."""

@@ -14,6 +14,7 @@ from typing import Any
 
 from . import clocks, green
 from .addresses import Endpoint, ServerNames, text_of
+from .agent import AgentLink
 from .answered import Answered
 from .core.context import MS, NEVER, Context, Settings
 from .core.core import Core
@@ -33,19 +34,32 @@ _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_s
 class Share(weakref.ref[Any]):
     """One lock of an acquire; implements grants.Held. It is a weak reference to the lock's Grant, and goes into the
     driver's mailbox when that is freed."""
-    __slots__ = "driver", "acquire", "index", "is_over"
+    __slots__ = "driver", "acquire", "index", "is_over", "hold_max_ns", "limit_ns"
     __hash__, __eq__ = object.__hash__, object.__eq__
     driver: "Driver"
     acquire: Operation
     index: int
     is_over: bool
+    hold_max_ns: int
+    limit_ns: int  # local time at which the longest hold ends
 
     @property
     def token(self) -> int:
         return self.acquire.holds[self.index].token
 
     def left_ns(self) -> int:
-        return 0 if self.is_over else max(self.acquire.holds[self.index].deadline.until_ns - clocks.local_ns(), 0)
+        if self.is_over:
+            return 0
+        return max(min(self.acquire.holds[self.index].deadline.until_ns, self.limit_ns) - clocks.local_ns(), 0)
+
+    def extend(self) -> None:
+        """If the driver has just seen the old limit pass, it sets is_over before it releases."""
+        now_ns = clocks.local_ns()
+        if now_ns < self.limit_ns:
+            self.limit_ns = now_ns + self.hold_max_ns
+
+    def should_step_down(self) -> bool:
+        return self.acquire.holds[self.index].should_step_down
 
     def give_up(self) -> None:
         self.is_over = True
@@ -61,6 +75,9 @@ class Driver:
         self._paths: dict[Endpoint, Path] = {}
         self._mailbox = green.Mailbox()
         self._shares: set[Share] = set()  # a weak reference calls back only while it lives
+        self._limited: set[Share] = set()  # those with a longest hold
+        self._limit_ns = NEVER  # when to check them
+        self._agent = AgentLink()
         self._end_ns = NEVER
         self._process = os.getpid()
         self._wake_read, self._wake_write = socket.socketpair()
@@ -68,11 +85,28 @@ class Driver:
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
         self.thread.start()
 
-    def share(self, grant: object, acquire: Operation, index: int) -> Share:
+    def share(self, grant: object, acquire: Operation, index: int, hold_max_ns: int) -> Share:
         share = Share(grant, self._mailbox.put)
         share.driver, share.acquire, share.index, share.is_over = self, acquire, index, False
+        share.hold_max_ns, share.limit_ns = hold_max_ns or NEVER, NEVER
         self._shares.add(share)
         return share
+
+    def start_limit(self, share: Share) -> None:
+        """On the driver's thread, when the lock is granted."""
+        share.hold_max_ns = min(share.hold_max_ns, share.acquire.holds[share.index].place.session.hold_max_ns or NEVER)
+        if share.hold_max_ns != NEVER:
+            share.limit_ns = self.core.context.now_ns + share.hold_max_ns
+            self._limited.add(share)
+            self._limit_ns = min(self._limit_ns, share.limit_ns)
+
+    def _end_overlong_holds(self) -> None:
+        now_ns, delay_ns = self.core.context.now_ns, self.core.context.settings.lock_delay_ms * MS
+        for share in self._limited:
+            if now_ns >= share.limit_ns + delay_ns:
+                share.give_up()
+        self._limit_ns = max(min((share.limit_ns for share in self._limited), default=NEVER) + delay_ns,
+                             now_ns + _POLL_NS)
 
     def post(self, work: Share | Callable[[], None]) -> None:
         self._mailbox.put(work)
@@ -108,12 +142,16 @@ class Driver:
             self.has_ended = True
             self.core.close()
             self._take_work()
+            self._agent.withdraw()
             self._close_sockets()
 
     def _turn(self) -> None:
         core, context = self.core, self.core.context
         core.set_time(clocks.local_ns(), clocks.tai_ns())
+        if context.now_ns >= self._limit_ns:
+            self._end_overlong_holds()
         self._take_work()
+        self._agent.follow(core)
         wake_ns = min(core.step(), self._end_ns, context.now_ns + (_POLL_NS if self._shares else _IDLE_NS))
         for address, datagram in context.datagrams:
             self._path_to(address).send(datagram)
@@ -131,6 +169,7 @@ class Driver:
                 work()
             elif work in self._shares:
                 self._shares.remove(work)
+                self._limited.discard(work)
                 self.core.cancel(work.acquire)
                 if work.acquire.holds:
                     self.core.release(work.acquire, Operation(Op.RELEASE, hold=work.acquire.holds[work.index]))
@@ -161,5 +200,6 @@ class Driver:
     def _close_sockets(self) -> None:
         for path in list(self._paths.values()):
             path.close()
+        self._agent.close()
         self._wake_read.close()
         self._wake_write.close()

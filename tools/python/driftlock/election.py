@@ -17,13 +17,14 @@ _FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST
 def lead(take: Callable[..., Lock], key: str) -> Iterator[Lock]:
     while True:
         try:
-            lock = take(key, wait=math.inf, reentrant=False)
+            lock = take(key, wait=math.inf, reentrant=False, stands_by=True)
         except (NodeSilent, Refused) as error:
             if isinstance(error, Refused) and error.status in _FINAL:
                 raise
             time.sleep(_PAUSE_S)
             continue
         try:
+            lock.yields = True
             yield lock
             led_on = lock.still_held()
         finally:

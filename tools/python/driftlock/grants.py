@@ -23,6 +23,12 @@ class Held(Protocol):
     def left_ns(self) -> int:
         """For how long it is sure to be held."""
 
+    def extend(self) -> None:
+        """Starts the longest hold anew, unless it has ended."""
+
+    def should_step_down(self) -> bool:
+        """Whether a node has asked for its release."""
+
     def give_up(self) -> None:
         """Releases in the background. Does not block, and may be called more than once."""
 

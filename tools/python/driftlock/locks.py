@@ -24,6 +24,8 @@ class Lock:
     resource, which refuses a lower one than it has seen. One that is forgotten is released, as a file is
     closed."""
 
+    yields = False  # of a leader: a request to step down makes still_held() false
+
     def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
         self._client, self.key = client, key
         self._grant: Grant | None = grant  # None once it is released
@@ -39,6 +41,8 @@ class Lock:
     def _left_ns(self) -> int:
         grant = self._grant
         left_ns = 0 if self._over or grant is None or grant.process != os.getpid() else grant.hold.left_ns()
+        if self.yields and self.should_step_down():
+            left_ns = 0
         if left_ns == 0:
             self._over = True
         return left_ns
@@ -55,6 +59,16 @@ class Lock:
         """Raises LockLost where it is not sure to be held."""
         if not self.still_held():
             raise self._lost()
+
+    def extend(self) -> None:
+        """Starts the longest hold anew, without a request. Raises LockLost if it is too late."""
+        self._usable_grant().hold.extend()
+        self.check()
+
+    def should_step_down(self) -> bool:
+        """Whether a node expects this program to fail soon, and another waits. Then finish, and release the lock."""
+        grant = self._grant
+        return grant is not None and grant.hold.should_step_down()
 
     def _lost(self) -> LockLost:
         return LockLost(f"{self.key!r} is not held any more")

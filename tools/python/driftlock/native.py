@@ -14,6 +14,7 @@ from .locks import Lock, Locks, Residuals
 from .state import LockState, lock_state
 from .wire import Mode, Op, Status
 
+_TERMS = struct.Struct("=q?")
 _HELD = struct.Struct("=QQqQQQQ")
 
 
@@ -40,6 +41,13 @@ class _Hold:
     def left_ns(self) -> int:
         return library.left_ns(self.call, self.index) if self.call.call else 0
 
+    def extend(self) -> None:
+        if self.call.call:
+            library.extend(self.call, self.index)
+
+    def should_step_down(self) -> bool:
+        return library.should_step_down(self.call, self.index) if self.call.call else False
+
     def give_up(self) -> None:
         if self.call.call:
             library.give_up(self.call, self.index)
@@ -55,8 +63,9 @@ class _Member(_Hold):
 
 
 def _acquire(request: LockRequest, blocks: bool) -> bytes:
-    return question(Op.ACQUIRE, request.mode, blocks, 0, request.permits, request.permits_max, request.wait_ns,
-                    min(request.hold_ns or 0, 1 << 62), len(request.name)) + request.name
+    head = question(Op.ACQUIRE, request.mode, blocks, 1, request.permits, request.permits_max, request.wait_ns,
+                    min(request.hold_ns or 0, 1 << 62), len(request.name))
+    return head + request.name + _TERMS.pack(request.hold_max_ns, request.stands_by)
 
 
 def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:

@@ -1,7 +1,7 @@
 """The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from . import clocks, wire
@@ -32,7 +32,8 @@ class PureBackend:
         if options.key.encrypt:
             KeyShare(bytes(32))  # raises here if the package `cryptography` is missing
         self._driver = Driver(options.servers, options.key, Settings(
-            options.term_ns, options.lock_delay_ms, options.early_grants, options.description, drift=clocks.RATE_ERROR))
+            options.term_ns, options.lock_delay_ms, options.early_grants, options.description, drift=clocks.RATE_ERROR,
+            namespace=options.namespace))
         try:
             if not self._driver.opened.wait(options.patience_ns / 1e9):
                 raise NodeSilent(f"{self._driver.trouble()} (waited {options.patience_ns / 1e9:g} s)")
@@ -49,7 +50,7 @@ class PureBackend:
     def lock(self, request: LockRequest, wrap: Wrap) -> Lock:
         operation, grant = self._acquire(request)
         try:
-            self._start(operation).wait()
+            self._start(operation, shares=[grant.hold]).wait()
             self._check(operation, repr(request.key))
             return wrap(grant, request.key)
         except BaseException:  # an interrupt, too
@@ -59,7 +60,7 @@ class PureBackend:
     async def lock_async(self, request: LockRequest, wrap: Wrap) -> Lock:
         operation, grant = self._acquire(request)
         try:
-            await self._start(operation).wait_async()
+            await self._start(operation, shares=[grant.hold]).wait_async()
             self._check(operation, repr(request.key))
             return wrap(grant, request.key)
         except BaseException:
@@ -71,7 +72,7 @@ class PureBackend:
         operation = Operation(Op.ACQUIRE_GROUP, claims, wait_ns=wait_ns)
         grants = [self._grant(name_bytes(key), operation, index) for index, key in enumerate(modes)]
         try:
-            self._start(operation).wait()
+            self._start(operation, shares=[grant.hold for grant in grants]).wait()
             if self._reply(operation).status == Status.WRONG_OWNER:
                 raise Refused(repr(list(modes)), Status.WRONG_OWNER,
                               "they are on several nodes; driftlock.name_beside() gives names that stay together")
@@ -129,21 +130,29 @@ class PureBackend:
     def _claim(self, key: bytes, mode: Mode = Mode.EXCLUSIVE, permits: int = 0, permits_max: int = 0) -> Claim:
         return Claim((self._namespace, key), slot_of(self._namespace, key), mode, permits, permits_max)
 
-    def _grant(self, name: bytes, acquire: Operation, index: int) -> Grant:
+    def _grant(self, name: bytes, acquire: Operation, index: int, hold_max_ns: int = 0) -> Grant:
         grant = Grant(None, name, acquire.claims[index].mode)
-        grant.hold = self._driver.share(grant, acquire, index)
+        grant.hold = self._driver.share(grant, acquire, index, hold_max_ns)
         return grant
 
     def _acquire(self, request: LockRequest) -> tuple[Operation, Grant]:
         key = key_of_name(request.name)
         operation = Operation(Op.ACQUIRE, (self._claim(key, request.mode, request.permits, request.permits_max),),
                               wait_ns=request.wait_ns, full_name=b"" if key == request.name else request.name,
-                              hold_ns=self._holds_ns.get(key, 0) if request.hold_ns is None else request.hold_ns)
-        return operation, self._grant(request.name, operation, 0)
+                              hold_ns=self._holds_ns.get(key, 0) if request.hold_ns is None else request.hold_ns,
+                              stands_by=request.stands_by)
+        return operation, self._grant(request.name, operation, 0, request.hold_max_ns)
 
-    def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None) -> Answered:
-        done = Answered()
-        operation.patience_ns, operation.on_done = self._patience_ns, lambda _: done.set()
+    def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None,
+               shares: Sequence[Any] = ()) -> Answered:
+        done, driver = Answered(), self._driver
+
+        def on_done(ended: Operation) -> None:
+            for share in shares if ended.holds else ():
+                driver.start_limit(share)
+            done.set()
+
+        operation.patience_ns, operation.on_done = self._patience_ns, on_done
         self._driver.post(functools.partial(submit or self._driver.core.submit, operation))
         if self._driver.has_ended:
             raise DriftlockError("this client is closed")

@@ -24,7 +24,7 @@ _GRANT = struct.Struct("<QQ")
 _GRANTS_A_RECORD = 5
 _HELD = struct.Struct("<QQqHHHB64s")
 RECLAIM_ENTRY = struct.Struct("<QQHHHBB")
-_OPEN_REQUEST = struct.Struct("<BBBBI16s16sq48x")
+_OPEN_REQUEST = struct.Struct("<BBBBI16s16sq34xH12x")
 _OPEN_REPLY = struct.Struct("<BBBBIQ16s16sqqI28x")
 TAKE_OVER = 1     # flags of an acquire
 OWN_HOLD = 8      # nobody else of the session has it with this one
@@ -45,6 +45,7 @@ ENCRYPTS = 8        # this session
 PARKS_WAITS = 32
 TELLS_HOLDS = 64
 RECLAIMS_MANY = 128
+HEARS_AGENTS = 256
 HEARS_LOSSES = 4    # flags of an open
 ENCRYPTED = 8
 
@@ -78,6 +79,7 @@ class Op(enum.IntEnum):
     DESCRIBE = 19
     RECLAIM_COMPLETE = 20
     PLACE = 21
+    STEP_DOWN = 23
 
 
 PAGED = Op.SLOT_MAP, Op.HELD
@@ -198,6 +200,7 @@ class OpenReply(NamedTuple):
     term_ns: int
     lease_end_ns: int
     features: int
+    hold_max_ms: int = 0
 
 
 def request(op, *, slot=NO_SLOT, mode=Mode.EXCLUSIVE, sequence=0, namespace_id=0, key=b"",
@@ -318,8 +321,8 @@ def word_of(endpoint):
     return int.from_bytes(bytes(int(part) for part in endpoint[0].split(".")), "big") << 16 | endpoint[1]
 
 
-def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0):
-    return _OPEN_REQUEST.pack(Op.OPEN, HEARS_LOSSES, slots, 0, lock_delay_ms, client_nonce, cookie, term_ns)
+def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0, namespace=0):
+    return _OPEN_REQUEST.pack(Op.OPEN, HEARS_LOSSES, slots, 0, lock_delay_ms, client_nonce, cookie, term_ns, namespace)
 
 
 def datagram(key, records, *, session_id, nonce, time_ns, epoch=0):
@@ -367,8 +370,8 @@ def public_key_of(open_reply: bytes) -> bytes:
 
 
 def parse_open_reply(record):
-    _, status, slots, _, _, *rest = _OPEN_REPLY.unpack_from(record)
-    return OpenReply(Status(status), slots, *rest)
+    _, status, slots, _, hold_max_ms, *rest = _OPEN_REPLY.unpack_from(record)
+    return OpenReply(Status(status), slots, *rest, hold_max_ms)
 
 
 def session_key(client_key, client_nonce, node_nonce, session_id):

@@ -44,7 +44,11 @@ impl Drop for Handle {
 /// Clones share one session. Dropping the last of them and of their locks closes it, which blocks.
 /// Locks are not reentrant: they exclude other threads and tasks as they exclude other machines.
 #[derive(Debug, Clone)]
-pub struct Client(Arc<Handle>);
+pub struct Client {
+    handle: Arc<Handle>,
+    hold_max: Duration,
+    stands_by: bool,
+}
 
 fn c_string(field: &str, bytes: &[u8]) -> Result<CString> {
     CString::new(bytes).map_err(|_| Error::Invalid(format!("{field} contains a zero byte")))
@@ -83,11 +87,50 @@ impl Client {
         let mut raw = ptr::null_mut();
         // SAFETY: the strings outlive the call, which copies them.
         check(unsafe { sys::driftlock_connect(&options, &mut raw) })?;
-        Ok(Self(Arc::new(Handle(raw))))
+        Ok(Self {
+            handle: Arc::new(Handle(raw)),
+            hold_max: Duration::ZERO,
+            stands_by: false,
+        })
     }
 
     pub(crate) fn raw(&self) -> *mut sys::Client {
-        (self.0).0
+        self.handle.0
+    }
+
+    pub(crate) fn options(&self, mode: Mode, wait: Wait) -> sys::LockOptions {
+        sys::LockOptions {
+            hold_max_ns: nanoseconds(self.hold_max),
+            stands_by: self.stands_by.into(),
+            ..mode.options(wait)
+        }
+    }
+
+    /// A clone whose single locks are lost, and released, after so long without [`Lock::extend`].
+    pub fn with_hold_max(&self, hold_max: Duration) -> Self {
+        Self {
+            hold_max,
+            ..self.clone()
+        }
+    }
+
+    /// A clone that waits as a candidate in an election: its long waits raise no alert.
+    pub fn standing_by(&self) -> Self {
+        Self {
+            stands_by: true,
+            ..self.clone()
+        }
+    }
+
+    /// The node's forecast of this client's wait for the lock, or of a new one, blocking. Zero if
+    /// the lock is free, or has not had waiters before.
+    pub fn expected_wait(&self, name: impl AsRef<[u8]>) -> Result<Duration> {
+        let (name, mut wait_ns) = (name.as_ref(), 0);
+        // SAFETY: the name outlives the call.
+        check(unsafe {
+            sys::driftlock_expected_wait(self.raw(), name.as_ptr(), name.len(), &mut wait_ns)
+        })?;
+        Ok(Duration::from_nanos(wait_ns as u64))
     }
 
     /// Waits for an exclusive lock.
@@ -102,7 +145,7 @@ impl Client {
 
     /// Takes a lock in any mode, blocking.
     pub fn acquire(&self, name: impl AsRef<[u8]>, mode: Mode, wait: Wait) -> Result<Lock> {
-        let (name, options, mut raw) = (name.as_ref(), mode.options(wait), ptr::null_mut());
+        let (name, options, mut raw) = (name.as_ref(), self.options(mode, wait), ptr::null_mut());
         // SAFETY: the name outlives the call.
         check(unsafe {
             sys::driftlock_acquire(self.raw(), name.as_ptr(), name.len(), &options, &mut raw)

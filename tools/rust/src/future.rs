@@ -83,7 +83,8 @@ impl Future for LockFuture {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.get_mut();
         if let Some((name, mode, wait)) = this.unsent.take() {
-            this.send(&name, &mode.options(wait));
+            let options = this.shared.client.options(mode, wait);
+            this.send(&name, &options);
         }
         let mut state = this.shared.state();
         if let Some(outcome) = state.outcome.take() {

@@ -115,7 +115,25 @@ impl Lock {
     /// Completes once [`Lock::is_held`] is false: at the end of the lease, or within 100 ms of a
     /// revocation. Select on it beside the work that the lock guards.
     pub fn lost(&self) -> Loss<'_> {
-        Loss::new(self)
+        Loss::new(self, false)
+    }
+
+    /// Whether a node expects this program to fail soon, and another waits. Then finish, and unlock.
+    pub fn should_step_down(&self) -> bool {
+        unsafe { sys::driftlock_should_step_down(self.raw) != 0 }
+    }
+
+    /// Like [`Lock::lost`], and completes also within 100 ms of [`Lock::should_step_down`].
+    pub fn step_down(&self) -> Loss<'_> {
+        Loss::new(self, true)
+    }
+
+    /// Starts the longest hold anew, without a request. [`Error::Lost`] if it is too late.
+    pub fn extend(&self) -> Result<()> {
+        match unsafe { sys::driftlock_extend(self.raw) } {
+            0 => Err(Error::Lost),
+            _ => Ok(()),
+        }
     }
 
     /// Makes it shared or exclusive, blocking. An upgrade issues a new token.

@@ -48,12 +48,17 @@ fn ring() {
 #[must_use = "a future does nothing until it is polled"]
 pub struct Loss<'a> {
     lock: &'a Lock,
+    or_step_down: bool,
     alarm: Option<Alarm>,
 }
 
 impl<'a> Loss<'a> {
-    pub(crate) fn new(lock: &'a Lock) -> Self {
-        Self { lock, alarm: None }
+    pub(crate) fn new(lock: &'a Lock, or_step_down: bool) -> Self {
+        Self {
+            lock,
+            or_step_down,
+            alarm: None,
+        }
     }
 }
 
@@ -62,7 +67,7 @@ impl Future for Loss<'_> {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         drop(self.alarm.take().and_then(take));
-        if !self.lock.is_held() {
+        if !self.lock.is_held() || (self.or_step_down && self.lock.should_step_down()) {
             return Poll::Ready(());
         }
         let at = Instant::now() + self.lock.remaining().min(CHECK_EVERY);

@@ -35,6 +35,8 @@ pub struct LockOptions {
     pub reserved: u32,
     pub exclude_own: c_int,
     pub interruptible: c_int,
+    pub hold_max_ns: i64,
+    pub stands_by: i64,
 }
 
 #[repr(C)]
@@ -81,5 +83,13 @@ extern "C" {
     pub fn driftlock_release_start(lock: *mut Lock);
     pub fn driftlock_still_held(lock: *const Lock) -> c_int;
     pub fn driftlock_remaining_ns(lock: *const Lock) -> i64;
+    pub fn driftlock_extend(lock: *const Lock) -> c_int;
+    pub fn driftlock_should_step_down(lock: *const Lock) -> c_int;
+    pub fn driftlock_expected_wait(
+        client: *mut Client,
+        key: *const u8,
+        length: usize,
+        wait_ns: &mut i64,
+    ) -> c_int;
     pub fn driftlock_token(lock: *const Lock) -> u64;
 }

@@ -18,6 +18,7 @@ class Settings(NamedTuple):
     description: bytes = b""
     request_slots: int = 16
     drift: float = 1e-3  # bounds the rate error of the local clock
+    namespace: int = 0  # whose longest hold applies
 
 
 @dataclass(slots=True)

@@ -132,6 +132,10 @@ class Core:
     def lock_revoked(self, token: int) -> None:
         self._holds.revoke(token)
 
+    def asked_to_step_down(self, token: int) -> None:
+        if hold := self._holds.by_token.get(token):
+            hold.should_step_down = True
+
     def grant_recalled(self, link: Link, token: int, body: bytes) -> None:
         if len(body) >= 4:
             self._locking.early.recalled(link, token, (int.from_bytes(body[:2], "little"), body[4:4 + body[3]]))

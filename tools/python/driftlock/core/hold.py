@@ -40,6 +40,7 @@ class Hold:
     users: set[object] = field(default_factory=set)  # several only at a node without separate holds
     was_shown: bool = False  # a reclaim was sent, so a node other than that of `place` may have it
     has_ended: bool = False
+    should_step_down: bool = False
 
 
 class Attachment:

@@ -23,6 +23,9 @@ class Listener(Protocol):
     def lock_revoked(self, token: int) -> None:
         """The node has taken a hold away."""
 
+    def asked_to_step_down(self, token: int) -> None:
+        """The node expects this program to fail soon."""
+
     def renewed(self, link: "Link", reply: Reply) -> None:
         """The reply says what the node holds for the session."""
 
@@ -127,6 +130,8 @@ class Link:
                     self._take_answer(call, reply)
                 elif reply.op == Op.PLACE:
                     self._outbox.call(reply.token)
+                elif reply.op == Op.STEP_DOWN:
+                    self._listener.asked_to_step_down(reply.token)
                 elif reply.op == Op.RECALL:
                     self._listener.grant_recalled(self, reply.token, wire.bodies(more))
                 elif reply.op == Op.NOTICE and reply.status == Status.REVOKED:

@@ -118,6 +118,8 @@ class Locking:
         members = [claim.fields() for claim in operation.claims]
         fields = members[0] if operation.op == Op.ACQUIRE else {"members": members}
         fields.update(argument=wait_ns, flags=wire.OWN_HOLD)
+        if operation.stands_by:
+            fields.update(other_slot=1)
         if wait_ns and operation.queued_ns:
             fields.update(flags=wire.OWN_HOLD | wire.WAITED_ON, predicted_release_ns=operation.queued_ns)
         elif operation.hold_ns:

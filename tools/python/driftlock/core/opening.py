@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from .. import wire
 from ..addresses import Endpoint
+from ..keys import ClientKey
 from ..seal import KeyShare, Seal
 from ..wire import Kind, Status
 from .context import MS, Context
@@ -18,6 +19,7 @@ class Opened(NamedTuple):
     key: bytes | Seal
     epoch: int
     lease: Lease
+    client_key: ClientKey
 
 
 class Opening:
@@ -35,7 +37,7 @@ class Opening:
     def send(self, address: Endpoint) -> None:
         context, settings, nonce = self._context, self._context.settings, self._context.nonce()
         record = wire.open_request(settings.request_slots, self._nonce, self._cookie, settings.term_ns,
-                                   settings.lock_delay_ms)
+                                   settings.lock_delay_ms, settings.namespace)
         if self._share:
             record = wire.with_public_key(record, self._share.public_key)
         context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
@@ -58,7 +60,7 @@ class Opening:
         lease = Lease(self._context.settings.drift, header, sent_ns, self._context.now_ns)
         lease.extend(reply.lease_end_ns)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1])) if self._share else key,
-                      header.epoch, lease)
+                      header.epoch, lease, self._key)
 
     def _refusal(self, header: wire.Header, reply: wire.OpenReply) -> Status:
         if reply.status != Status.OK:

@@ -22,6 +22,7 @@ class Operation:
     full_name: bytes = b""  # acquire: a name that is longer than its key
     argument: int = 0  # a token without a hold, the start of a page, or the last change that a watch has seen
     node: Endpoint | None = None  # whom to ask, if no lock is named
+    stands_by: bool = False  # acquire: as a candidate in an election
     on_done: Callable[["Operation"], None] | None = None
 
     # The outcome.

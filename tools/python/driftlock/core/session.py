@@ -27,6 +27,7 @@ class Session:
         self._context, self._key = context, opened.key
         self.id, self.features, self.term_ns = opened.reply.session_id, opened.reply.features, opened.reply.term_ns
         self.epoch, self.lease = opened.epoch, opened.lease
+        self.client_key, self.hold_max_ns = opened.client_key, opened.reply.hold_max_ms * MS
         self.map_version = 0  # the newest that the node has told
         self.calls: dict[Call, None] = {}  # in flight
         self.slots: list[Call | None] = [None] * opened.reply.slots

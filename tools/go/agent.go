@@ -1,0 +1,126 @@
+package driftlock
+
+// The link to this host's agent: docs/protocol.md, "Agents". Nothing blocks and nothing fails: without an agent, locks
+// end by their leases.
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	agentCheckNs  = 500 * ms
+	willHeadBytes = 56
+	willNodesMax  = 1024
+)
+
+// An agentLink is guarded by Client.mu.
+type agentLink struct {
+	socket      int
+	inode       uint64 // of the socket; 0 if there is none
+	version     uint64
+	will        []byte
+	isDelivered bool
+	checkNs     int64
+}
+
+// willOf returns nil if no session is open at a node that hears agents.
+func willOf(c *core) (will []byte) {
+	nodes := join(c.router.slots.serving)
+	for _, l := range c.router.links {
+		if l.session == nil || l.session.features&featureHearsAgents == 0 {
+			continue
+		}
+		if !among(l.address, nodes...) {
+			nodes = append(nodes, l.address)
+		}
+		own := l.session.clientKey
+		will = join(le.AppendUint64(le.AppendUint32([]byte("DLW1"), c.env.lockDelayMs), own.id), c.env.identity,
+			digest(32, own.secret, []byte("driftlock v1 witness"), c.env.identity))
+	}
+	for i := 0; will != nil && i < len(nodes) && i < willNodesMax; i++ {
+		address := nodes[i].Addr().As16()
+		will = le.AppendUint16(append(will, address[:]...), nodes[i].Port())
+	}
+	return will
+}
+
+// follow is called in each turn, before a new session asks for a lock.
+func (a *agentLink) follow(c *core) {
+	version := uint64(c.router.slots.version)
+	for _, l := range c.router.links {
+		if l.session != nil {
+			version = version*31 + l.session.id
+		}
+	}
+	if version != a.version {
+		a.version = version
+		if will := willOf(c); will != nil {
+			a.will, a.isDelivered = will, false
+		}
+	} else if c.env.nowNs < a.checkNs {
+		return
+	}
+	if a.checkNs = c.env.nowNs + agentCheckNs; a.will != nil && a.reachAgent() && !a.isDelivered {
+		a.isDelivered = a.deliver() == nil
+	}
+}
+
+func (a *agentLink) withdraw() {
+	if a.ownsSocket() {
+		unix.Sendmsg(a.socket, a.will[:willHeadBytes], nil, nil, unix.MSG_NOSIGNAL)
+	}
+	a.close()
+}
+
+func inodeOf(descriptor int) uint64 {
+	var status unix.Stat_t
+	unix.Fstat(descriptor, &status)
+	return status.Ino
+}
+
+// ownsSocket is false if the program has closed the descriptor: it may use the number for something else.
+func (a *agentLink) ownsSocket() bool { return a.inode != 0 && inodeOf(a.socket) == a.inode }
+
+func (a *agentLink) close() {
+	if a.ownsSocket() {
+		unix.Close(a.socket)
+	}
+	a.inode, a.isDelivered = 0, false
+}
+
+func (a *agentLink) reachAgent() bool {
+	if a.ownsSocket() {
+		// The agent sends nothing, so a read returns only if it has gone.
+		if _, err := unix.Read(a.socket, []byte{0}); err == unix.EAGAIN {
+			return true
+		}
+	}
+	a.close()
+	path := firstOf(os.Getenv("DRIFTLOCK_AGENT"), "/run/driftlock/agent.sock")
+	if path == "none" {
+		return false
+	}
+	a.socket, _ = unix.Socket(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if a.inode = inodeOf(a.socket); unix.Connect(a.socket, &unix.SockaddrUnix{Name: path}) != nil {
+		a.close()
+	}
+	return a.inode != 0
+}
+
+func (a *agentLink) deliver() error {
+	process, err := unix.PidfdOpen(os.Getpid(), 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(process)
+	udp, err := unix.Socket(unix.AF_INET6, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	if err == nil {
+		unix.SetsockoptInt(udp, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 0)
+	} else if udp, err = unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0); err != nil {
+		return err
+	}
+	defer unix.Close(udp)
+	return unix.Sendmsg(a.socket, a.will, unix.UnixRights(udp, process), nil, unix.MSG_NOSIGNAL)
+}

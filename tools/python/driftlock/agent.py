@@ -1,0 +1,115 @@
+"""AgentLink: leaves a client's will with its host's agent. docs/protocol.md, "Agents". One thread."""
+
+import array
+import contextlib
+import hashlib
+import os
+import socket
+import struct
+
+from . import wire
+from .addresses import Endpoint, is_ipv6
+from .core.context import MS
+from .core.core import Core
+
+_CHECK_NS = 500 * MS
+_HEAD = struct.Struct("<4sIQ8s32s")
+_NODES_MAX = 1024
+
+
+def _packed(node: Endpoint) -> bytes:
+    address = node[0].partition("%")[0] if is_ipv6(node) else f"::ffff:{node[0]}"
+    return socket.inet_pton(socket.AF_INET6, address) + node[1].to_bytes(2, "little")
+
+
+def _will_of(core: Core) -> bytes:
+    """Empty if no session is open at a node that hears agents."""
+    context = core.context
+    sessions = {link.address: link.session for link in core.router.links.values() if link.session}
+    own = next((each.client_key for each in sessions.values() if each.features & wire.HEARS_AGENTS), None)
+    if own is None:
+        return b""
+    key = hashlib.blake2b(b"driftlock v1 witness" + context.identity, digest_size=32, key=own.key).digest()
+    nodes = list(dict.fromkeys([*sessions, *core.router.map.serving]))[:_NODES_MAX]
+    return (_HEAD.pack(b"DLW1", context.settings.lock_delay_ms, own.client_id, context.identity, key) +
+            b"".join(map(_packed, nodes)))
+
+
+def _socket_for_agent() -> socket.socket:
+    try:
+        both = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+    except OSError:
+        return socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    both.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+    return both
+
+
+class AgentLink:
+    """Nothing blocks and nothing raises: without an agent, locks end by their leases."""
+
+    def __init__(self) -> None:
+        self._path = os.environ.get("DRIFTLOCK_AGENT") or "/run/driftlock/agent.sock"
+        self._is_possible = self._path != "none" and hasattr(os, "pidfd_open")
+        self._socket: socket.socket | None = None
+        self._inode = self._check_ns = 0
+        self._version: list[object] = []
+        self._will = b""
+        self._is_delivered = False
+
+    def follow(self, core: Core) -> None:
+        """Call it in each turn, before a new session asks for a lock."""
+        version = [core.router.map, *(link.session for link in core.router.links.values())]
+        if version != self._version:
+            self._version, self._will, self._is_delivered = version, _will_of(core) or self._will, False
+        elif core.context.now_ns < self._check_ns:
+            return
+        self._check_ns = core.context.now_ns + _CHECK_NS
+        if self._will and self._is_possible:
+            try:
+                self._deliver()
+            except OSError:
+                self.close()
+
+    def withdraw(self) -> None:
+        with contextlib.suppress(OSError):
+            if own := self._own_socket():
+                own.send(self._will[:_HEAD.size], socket.MSG_NOSIGNAL)
+
+    def close(self) -> None:
+        if own := self._own_socket():
+            own.close()
+        self._socket, self._is_delivered = None, False
+
+    def _own_socket(self) -> socket.socket | None:
+        """The program may have closed the descriptor, and may use its number for something else."""
+        if self._socket:
+            with contextlib.suppress(OSError):
+                if os.fstat(self._socket.fileno()).st_ino == self._inode:
+                    return self._socket
+            self._socket.detach()
+            self._socket = None
+        return None
+
+    def _reach_agent(self) -> socket.socket:
+        if own := self._own_socket():
+            try:
+                own.recv(1)  # the agent sends nothing, so this returns only if it has gone
+            except BlockingIOError:
+                return own
+        self.close()
+        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._inode = os.fstat(self._socket.fileno()).st_ino
+        self._socket.setblocking(False)
+        self._socket.connect(self._path)
+        return self._socket
+
+    def _deliver(self) -> None:
+        agent = self._reach_agent()
+        if self._is_delivered:
+            return
+        with _socket_for_agent() as udp, contextlib.ExitStack() as later:
+            process = os.pidfd_open(os.getpid())
+            later.callback(os.close, process)
+            rights = socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [udp.fileno(), process])
+            agent.sendmsg([self._will], [rights], socket.MSG_NOSIGNAL)
+        self._is_delivered = True

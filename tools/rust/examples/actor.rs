@@ -1,0 +1,20 @@
+//! actor NAME HOLD_MAX_MS: holds a lock, extends it on request, and tells its state for each line.
+use std::time::Duration;
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let words: Vec<_> = std::env::args().collect();
+    let hold_max = Duration::from_millis(words[2].parse()?);
+    let client = driftlock::Client::from_env()?.with_hold_max(hold_max);
+    println!("asks");
+    let lock = client.lock(&words[1])?;
+    println!("granted");
+    for line in std::io::stdin().lines() {
+        let is_held = match line?.as_str() {
+            "extend" => lock.extend().is_ok(),
+            _ => lock.is_held(),
+        };
+        let has_forecast = !client.expected_wait(&words[1])?.is_zero();
+        println!("state {is_held} {} {has_forecast}", lock.should_step_down());
+    }
+    Ok(())
+}
