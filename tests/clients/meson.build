@@ -18,5 +18,11 @@ test('many_waits', python, args: scale + ['waits'], depends: scale_c, env: clien
   kwargs: long_test, timeout: 300)
 test('scale', python, args: scale, depends: scale_c, env: client_environment, suite: 'scale', kwargs: alone,
   timeout: 1800)
+actors = [executable('actor_c', 'actor/actor.c', dependencies: libdriftlock_dep),
+          executable('restless', 'actor/restless.c', dependencies: libdriftlock_dep)]
+agent_test = [files('agent_test.py'), driftlockd, driftlock_exe]
+test('agent', python, args: agent_test, depends: actors, env: client_environment, kwargs: long_test, timeout: 900)
+test('agent_with_many', python, args: agent_test + ['restless'], depends: actors,
+  env: client_environment + {'PROCESSES': '10000'}, suite: 'scale', kwargs: alone, timeout: 1800)
 test('go_and_rust', python, args: [files('lint.py'), meson.current_build_dir()], env: client_environment,
   depends: libdriftlock, suite: 'lint', timeout: 300)

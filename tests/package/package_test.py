@@ -58,7 +58,7 @@ def check_contents(root):
     for path in ("/usr/sbin/driftlockd", "/usr/bin/driftlock", "/usr/bin/driftlock-clock", "/usr/include/driftlock.h",
                  "/usr/include/driftlock_clock.h", "/lib/systemd/system/driftlockd.service",
                  "/lib/systemd/system/driftlock-ptp4l@.service",
-                 "/lib/systemd/system/driftlock-phc2sys@.service",
+                 "/lib/systemd/system/driftlock-phc2sys@.service", "/lib/systemd/system/driftlock-agent.service",
                  "/lib/systemd/system/driftlock-probe@.service", "/usr/lib/sysusers.d/driftlock.conf",
                  "/usr/lib/tmpfiles.d/driftlockd.conf", "/etc/driftlock/driftlockd.toml",
                  "/usr/share/driftlock/monitoring/driftlock-rules.yml", "/etc/driftlock/client.toml", "/usr/share/man/man8/driftlockd.8.gz",
@@ -84,7 +84,8 @@ def check_contents(root):
 
 def check_unit(root):
     said = root.call("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/driftlockd.service",
-                     "/lib/systemd/system/driftlock-probe@.service", check=False)
+                     "/lib/systemd/system/driftlock-probe@.service", "/lib/systemd/system/driftlock-agent.service",
+                     check=False)
     about_ours = [line for line in said.splitlines() if "driftlock" in line]
     assert not about_ours, said
     rated = root.call("systemd-analyze", "security", "--offline=true", "driftlockd.service",

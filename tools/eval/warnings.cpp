@@ -159,16 +159,19 @@ PredictorOptions predictor_options(const WarningOptions& options) {
 void replay(const WarningOptions& options) {
   std::ifstream file(options.recording, std::ios::binary);
   std::array<char, kSamplesMagic.size()> magic{};
-  if (!file.read(magic.data(), magic.size()) || magic != kSamplesMagic) {
+  if (!file.read(magic.data(), magic.size()) ||
+      (magic != kSamplesMagic && magic != kSamplesMagic1)) {
     refuse_replay(options.recording + ": not a file that predict.recording has written");
   }
+  const std::streamsize bytes =
+      magic == kSamplesMagic ? sizeof(ClientSample) : offsetof(ClientSample, host);
   Predictor predictor({}, predictor_options(options));
   WarningTally tally(read_faults(options.faults));
   std::vector<ClientSample> step;
   Nanoseconds before_ns = 0;
   for (bool more = true; more;) {
     ClientSample sample;
-    more = static_cast<bool>(file.read(reinterpret_cast<char*>(&sample), sizeof(sample)));
+    more = static_cast<bool>(file.read(reinterpret_cast<char*>(&sample), bytes));
     if (!step.empty() && (!more || sample.at_ns != step.front().at_ns)) {
       predictor.judge(step);
       const Nanoseconds at_ns = step.front().at_ns;

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <memory>
 
+#include "hw/client/agent_link.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "tools/eval/commands.hpp"
@@ -25,6 +26,7 @@ struct WorkerOptions {
   std::string file;
   double term_s = 0.0;
   double leak_bytes_per_second = 0.0;
+  std::size_t heap_bytes = 0;
   bool loops = false;
   bool once = false;
   bool tell_holds = false;
@@ -45,6 +47,7 @@ class ScenarioWorker {
         pace_(options.habits) {}
 
   void run() {
+    turn_heap();
     core_.open(clock_.read());
     act_at_ns_ = clock_.local_ns() + pace_.think_ns(clock_.local_ns());
     while (stopping == 0) step();
@@ -108,18 +111,36 @@ class ScenarioWorker {
     if (fault_begun != 0) {
       work_.leak_up_to(static_cast<std::size_t>(faulty_s * options_.leak_bytes_per_second));
     }
+    turn_heap();
     work_.run();
+  }
+
+  // Two thirds of the heap are live. Each hold adds garbage, which is collected once the heap is
+  // full.
+  void turn_heap() {
+    constexpr std::size_t kPieces = 24;
+    if (options_.heap_bytes == 0) return;
+    const std::size_t pieces = heap_.size() % kPieces == 0 ? kPieces * 2 / 3 : heap_.size() + 1;
+    heap_.resize(pieces, std::vector<char>(options_.heap_bytes / kPieces, 1));
   }
 
   void take_events() {
     client::Event event;
     while (core_.next_event(event)) {
-      if (event.kind == client::EventKind::kOpened) tell("opened");
+      if (event.kind == client::EventKind::kOpened) opened();
       const bool lost = event.kind == client::EventKind::kLost;
       if (!lost && event.kind != client::EventKind::kRevoked) continue;
       if (stopping == 0) tell("lost");
       token_ = inner_token_ = 0;
       if (options_.once) stopping = 1;
+    }
+  }
+
+  void opened() {
+    tell("opened");
+    if (std::optional<Will> will = core_.will()) {
+      will->nodes = transport_.servers();
+      agent_.leave(*will);
     }
   }
 
@@ -134,6 +155,8 @@ class ScenarioWorker {
   Work& work_;
   SystemClock clock_;
   client::SessionCore core_;
+  AgentLink agent_;
+  std::vector<std::vector<char>> heap_;
   Pace pace_;
   std::uint64_t token_ = 0;
   std::uint64_t inner_token_ = 0;
@@ -162,6 +185,7 @@ void run_worker(const WorkerOptions& options) {
   client::SessionOptions session;
   session.client_id = key->id;
   session.client_key = key->key;
+  session.life = random_seed().words[0];
   session.term_ns = static_cast<Nanoseconds>(options.term_s * 1e9);
   session.description = "program=" + options.name;
   ScenarioWorker(options, session, *transport.value(), work).run();
@@ -187,6 +211,7 @@ void add_worker(CLI::App& app) {
       ->check(CLI::IsMember({"none", "cpu", "memory", "disk"}));
   command->add_option("--file", options->file, "for work on memory or disk");
   command->add_option("--leak", options->leak_bytes_per_second, "fault: bytes a second");
+  command->add_option("--heap", options->heap_bytes, "bytes at which its garbage is collected");
   command->add_flag("--loops", options->loops, "fault: takes and frees a lock without end");
   command->add_flag("--once", options->once, "ends when it has lost its session");
   command->add_flag("--tell-holds", options->tell_holds);

@@ -203,6 +203,14 @@ groups:
           description: >-
             It holds {{ or $labels.lock "nothing" }}; waiters: {{ $value }}.
             `driftlock clients` at {{ $labels.instance }} says since when, and what the node has done.
+      - alert: DriftlockHolderHangs
+        expr: max by (job, client, program, lock) (driftlock_client_finding_waiters{cause="long_wait"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.client }} ({{ $labels.program }}) does not release {{ $labels.lock }}"
+          description: >-
+            Waiters: {{ $value }}. If the program hangs, end it. A longest hold (`--hold-max`) does that by itself.
       - alert: DriftlockSessionsExpire
         expr: increase(driftlock_sessions_expired_total[5m]) > 5
         labels: {severity: warning}

@@ -46,6 +46,13 @@ class Service(contextlib.ExitStack):
         self.callback(lambda: process.running() and process.send_signal(signal.SIGKILL))
         return process
 
+    def start_agent(self, *options, before=()):
+        """Clients that start from now on find it."""
+        os.environ["DRIFTLOCK_AGENT"] = str(self.folder / "agent/socket")
+        agent = self.spawn([*before, sys.argv[2], "agent", *options])
+        agent.wait_for("agent ready")
+        return agent
+
     def start_etcd(self, *options, data="etcd"):
         self.etcd = self._own(etcd(self.folder / data, self.etcd_url, *options))
         self.etcd.wait_for("ready to serve client requests")

@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import time
 
-from faults import KINDS, Fault, Loop, between
+from faults import KINDS, Fault, Loop, Memory, between
+from limits import Group
 from stage import Stage, tai_ns
 
 HEALTHY_LOSS = 0.002
@@ -25,16 +26,31 @@ def habits(chance: random.Random, number: int, think_max_s: float = 30, leads: b
 
 
 class Healthy:
-    """One of eight is a leader, which holds one lock for good. One of five is deployed anew now and then."""
+    """One of eight is a leader, which holds one lock for good. One of five is deployed anew now and then.
+    One of twenty has a memory limit and a heap that a collector empties. Another computes, under a quota."""
 
     def __init__(self, stage: Stage, server: str, clients: int, chance: random.Random) -> None:
         self._stage, self._server = stage, server
         self._arguments = [habits(chance, number, leads=number % 8 == 7) for number in range(clients)]
+        self._groups: dict[int, Group] = {}
+        for number in range(1, clients, 10):
+            self._limit(number, "memory" if number % 20 == 1 else "cpu", chance)
         self._processes = [self._start(number) for number in range(clients)]
         self._deployed = 0
 
+    def _limit(self, number: int, controller: str, chance: random.Random) -> None:
+        group = self._groups[number] = Group(controller, f"healthy-{number}")
+        self._stage.callback(group.remove)
+        if controller == "memory":
+            group.limit_memory(Memory.LIMIT)
+            self._arguments[number] += ["--heap", round(chance.uniform(0.1, 0.7) * Memory.LIMIT)]
+        else:
+            group.limit_processor(between(0.1, 1, chance.random()))
+            self._arguments[number] += ["--work", "cpu"]
+
     def _start(self, number: int) -> subprocess.Popen[bytes]:
-        return self._stage.worker(self._server, f"healthy-{number}", self._arguments[number])
+        return self._stage.worker(self._server, f"healthy-{number}", self._arguments[number],
+                                  self._groups[number].enter if number in self._groups else None)
 
     def deploy(self, elapsed_s: float) -> None:
         """Rolling: one client at most in each call."""
@@ -85,7 +101,7 @@ def record(stage: Stage, clients: int, each: int, length_s: float, seed: int) ->
     with stage.processes():
         server = stage.node(0, f"predict.recording={stage.memory / 'samples'}")
         stage.lose(0, HEALTHY_LOSS)
-        stage.probe(server)
+        stage.agent()
         try:
             healthy = Healthy(stage, server, clients, chance)
             plan = plan_faults(stage, server, each, length_s, chance)

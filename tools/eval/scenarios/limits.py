@@ -29,7 +29,7 @@ def disk_of(path: pathlib.Path) -> str:
 
 
 class Group:
-    """`controller`: memory, cpu or blkio."""
+    """`controller`: memory, cpu, blkio or freezer."""
 
     def __init__(self, controller: str, name: str) -> None:
         self.path = parent_of(controller) / f"driftlock-{os.getpid()}-{name}"
@@ -38,8 +38,18 @@ class Group:
     def _write(self, name: str, value: object) -> None:
         (self.path / name).write_text(str(value))
 
-    def enter(self) -> None:
-        self._write("cgroup.procs", os.getpid())
+    def enter(self, pid: int = 0) -> None:
+        self._write("cgroup.procs", pid or os.getpid())
+
+    def prefix(self) -> list[str]:
+        """Runs the command that follows in this group."""
+        return ["sh", "-c", 'echo 0 >"$0" && exec "$@"', str(self.path / "cgroup.procs")]
+
+    def freeze(self, frozen: bool) -> None:
+        if UNIFIED:
+            self._write("cgroup.freeze", int(frozen))
+        else:
+            self._write("freezer.state", "FROZEN" if frozen else "THAWED")
 
     def limit_memory(self, size: int) -> None:
         self._write("memory.max" if UNIFIED else "memory.limit_in_bytes", size)

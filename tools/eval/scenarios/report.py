@@ -8,7 +8,8 @@ import subprocess
 from typing import Any
 
 Line = dict[str, Any]  # of `driftlock-eval warnings`
-FEATURES = ["silence", "pauses", "hold", "pace", "repeats", "probe_latency", "probe_unanswered"]
+HOST = ["memory", "throttled", "pressure", "run_queue", "stopped"]
+FEATURES = ["silence", "pauses", "hold", "pace", "repeats", "probe_latency", "probe_unanswered", *HOST]
 GRADUAL = ["memory", "pauses", "processor", "disk", "network"]
 KINDS = [*GRADUAL, "loop", "deploy"]
 
@@ -42,6 +43,13 @@ def row(title: str, line: Line) -> list[str]:
             f"{sum(each > 0 for each in gradual)} of {len(gradual)}", *map(cell, KINDS)]
 
 
+def named_after(line: Line, kind: str) -> str:
+    found = line["kinds"].get(kind, {"fault_s": []})
+    parts = [1 - warning / lasted for warning, lasted in zip(warnings_of(line, [kind]), found["fault_s"], strict=True)]
+    return (f"With the defaults, {kind} faults are named after {statistics.median(parts or [math.nan]):.0%} of the "
+            f"time from fault to failure (median); {sum(each <= 0.5 for each in parts)} of {len(parts)} within half.")
+
+
 def plot(curves: dict[str, list[Line]], path: pathlib.Path) -> None:
     script = ["set terminal svg size 900,340 font 'sans-serif,12' background 'white'",
               f"set output {json.dumps(str(path))}", "set multiplot layout 1,2", "set logscale x", "set grid",
@@ -68,10 +76,12 @@ def report(program: pathlib.Path, folder: pathlib.Path) -> str:
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
             row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
     lacks = {f"`{each}`": {each} for each in FEATURES[1:]} | {"a probe": {"probe_latency", "probe_unanswered"},
+                                                              "the host's signs": set(HOST),
                                                               "any feature but `silence`": set(FEATURES[1:])}
     for title, lacking in lacks.items():
         features = ",".join(set(FEATURES) - lacking)
         rows.append(row(f"trend without {title}", at_one_a_day(replay(program, folder, "--features", features))))
     plot(curves, folder / "warnings.svg")
     return (f"{default['client_days']:.1f} healthy client-days. Median warning in seconds; negative: after the failure."
-            "\n\n" + "\n".join(f"| {' | '.join(each)} |" for each in rows))
+            "\n\n" + "\n".join(f"| {' | '.join(each)} |" for each in rows) + "\n\n" +
+            "\n".join(named_after(default, kind) for kind in ("memory", "processor")))

@@ -4,6 +4,7 @@
 warnings: records a fleet, and tells how long before their failure clients are named, at what false alarms.
 replay:   the same table and plot from a recording that is in FOLDER already.
 takeover: prediction against fixed leases: time to the next grant, and wrong revocations.
+leaders:  how many failing leaders hand over in time, and how long nobody leads.
 
 Needs root, nft and gnuplot. All traffic stays in network namespaces of its own.
 """
@@ -16,6 +17,7 @@ import signal
 import sys
 
 import fleet
+import leaders
 import report
 import takeover
 from stage import Stage
@@ -23,11 +25,11 @@ from stage import Stage
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["warnings", "replay", "takeover"])
+    parser.add_argument("what", choices=["warnings", "replay", "takeover", "leaders"])
     parser.add_argument("build", type=pathlib.Path, help="a build with -Dstudies=true")
     parser.add_argument("folder", type=pathlib.Path, help="for records and results, on a disk")
     parser.add_argument("--clients", type=int, default=1800, help="warnings: healthy ones [%(default)s]")
-    parser.add_argument("--each", type=int, default=12, help="warnings: failures of each kind [%(default)s]")
+    parser.add_argument("--each", type=int, default=12, help="warnings, leaders: faults of each kind [%(default)s]")
     parser.add_argument("--minutes", type=float, default=25, help="warnings: 4 at least [%(default)s]")
     parser.add_argument("--rounds", type=int, default=4, help="takeover: of 80 s each [%(default)s]")
     parser.add_argument("--seed", type=int, default=1)
@@ -40,8 +42,8 @@ def parse() -> argparse.Namespace:
         parser.error(f"{arguments.folder} has no recording: `warnings` makes one")
     if arguments.what != "replay" and os.geteuid() != 0:
         parser.error("network namespaces and control groups need root")
-    needed = {"warnings": ["ip", "nft", "gnuplot"], "replay": ["gnuplot"], "takeover": ["ip", "nft"]}
-    for program in needed[arguments.what]:
+    needed = {"warnings": ["ip", "nft", "gnuplot"], "replay": ["gnuplot"]}
+    for program in needed.get(arguments.what, ["ip", "nft"]):
         if not shutil.which(program):
             parser.error(f"{program} is not installed: tools/install does that")
     return arguments
@@ -56,6 +58,8 @@ def main() -> None:
             stage.set_up()
             if arguments.what == "takeover":
                 return print(takeover.compare(stage, arguments.rounds, arguments.seed))
+            if arguments.what == "leaders":
+                return print(leaders.hand_over(stage, arguments.each, arguments.seed))
             fleet.record(stage, arguments.clients, arguments.each, 60 * arguments.minutes, arguments.seed)
     print(report.report(build / "tools/eval/driftlock-eval", folder))
     print(f"\nplot: {folder / 'warnings.svg'}")

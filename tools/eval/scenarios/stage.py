@@ -45,12 +45,13 @@ class Stage(contextlib.ExitStack):
 
     def set_up(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
+        os.environ["DRIFTLOCK_AGENT"] = "none"
         self.keys.touch(0o600)
         self.keys.write_text(f'[[client]]\nid = 1\nname = "fleet"\nkey = "{secrets.token_hex(32)}"\n')
         # What healthy processes write must not wait for a disk that faults keep busy.
         self.memory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm")))
         self._pin(self.build / "tools/eval/driftlock-eval")
-        self._told = self.enter_context(open(self.memory / "events.txt", "ab"))
+        self.told = self.enter_context(open(self.memory / "events.txt", "ab"))
         self._read = self.enter_context(open(self.memory / "events.txt", encoding="utf-8"))
         for role in "node", "router", "clients":
             subprocess.run(["ip", "netns", "add", self._namespace(role)], check=True)
@@ -131,15 +132,22 @@ class Stage(contextlib.ExitStack):
             raise SystemExit("driftlockd does not start; its own message says why")
         return f"{NODE_ADDRESS}:{FIRST_PORT + number}"
 
-    def probe(self, server: str) -> None:
-        """Starts a probe at the clients' interface. It reports to their node."""
-        self.start("clients", [self.build / "tools/driftlock/driftlock", "--server", server, "--key-file", self.keys,
-                               "probe", "--interface", "eth0"], subprocess.DEVNULL)
+    def agent(self) -> subprocess.Popen[bytes]:
+        """Starts an agent with a probe at the clients' interface, for the clients that start from now on."""
+        path = self.memory / "agent.sock"
+        os.environ["DRIFTLOCK_AGENT"] = str(path)
+        agent = self.start("clients", [self.build / "tools/driftlock/driftlock", "agent", "--interface", "eth0"],
+                           subprocess.DEVNULL)
+        while not path.exists():
+            if agent.poll() is not None:
+                raise SystemExit("the agent does not start; its own message says why")
+            time.sleep(0.01)
+        return agent
 
     def worker(self, server: str, name: str, arguments: Sequence[object],
                first: Callable[[], None] | None = None) -> subprocess.Popen[bytes]:
         return self.start("clients", [self.build / "tools/eval/driftlock-eval", "worker", "--server", server,
-                                      "--key-file", self.keys, "--name", name, *arguments], self._told.fileno(), first)
+                                      "--key-file", self.keys, "--name", name, *arguments], self.told.fileno(), first)
 
     def read_events(self) -> list[Event]:
         for line in self._read.readlines():

@@ -67,13 +67,13 @@ mv %{buildroot}%{_datadir}/driftlock/etc %{buildroot}%{_sysconfdir}/driftlock
 systemd-sysusers driftlock.conf
 systemd-tmpfiles --create driftlockd.conf
 %{_datadir}/driftlock/first-key
-%systemd_post driftlockd.service
+%systemd_post driftlockd.service driftlock-agent.service
 
 %preun
-%systemd_preun driftlockd.service
+%systemd_preun driftlockd.service driftlock-agent.service
 
 %postun
-%systemd_postun_with_restart driftlockd.service
+%systemd_postun_with_restart driftlockd.service driftlock-agent.service
 
 %files
 %license LICENSE

@@ -1,0 +1,24 @@
+"""One small program in each language: `actor NAME HOLD_MAX_MS` prints `asks`, waits for the lock, and prints `granted`.
+It answers each line of input with `state HELD ASKED_TO_STEP_DOWN HAS_FORECAST`; the line `extend` extends its hold."""
+import functools
+import pathlib
+import sys
+
+from toolchains import TOP, cargo, go
+
+LANGUAGES = "c", "python", "pure-python", "go", "rust"
+
+
+@functools.cache
+def actor(work: pathlib.Path, language: str) -> list[object]:
+    """Its command. `work` is the folder tests/clients of a build."""
+    if language == "go":
+        go(work, "build", "-o", work / "actor_go", TOP / "tests/clients/actor/actor.go")
+    elif language == "rust":
+        cargo(work, "build", "--example", "actor")
+        return [work / "rust/debug/examples/actor"]
+    elif language != "c":
+        library = work.parents[1] / "hw/libdriftlock.so" if language == "python" else "none"
+        return ["env", f"PYTHONPATH={TOP}/tools/python", f"DRIFTLOCK_LIBRARY={library}", sys.executable,
+                TOP / "tests/clients/actor/actor.py"]
+    return [work / f"actor_{language}"]

@@ -1,0 +1,269 @@
+"""The agent, requests to step down, longest holds and forecasts, with every client that is shipped.
+
+usage: WORK=DIR [PROCESSES=N] agent_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+
+Leases last ten minutes here, so a lock that comes free was freed by the agent.
+"""
+import collections
+import concurrent.futures
+import os
+import pathlib
+import random
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+
+from actors import LANGUAGES, actor
+from harness import fetch, metric, until
+from netns import Talker
+from service import key_entry, run_cases
+from toolchains import TOP, call
+
+sys.path.insert(0, str(TOP / "tools/eval/scenarios"))
+from limits import Group  # noqa: E402
+
+WORK = pathlib.Path(os.environ["WORK"])
+LONG_TERM = {"lease__term_default_ms": 600_000, "lease__term_max_ms": 600_000}
+LEAK = "import time; kept = [(bytes([1]) * (1 << 20), time.sleep(0.12)) for _ in range(56)]; time.sleep(600)"
+State = collections.namedtuple("State", "held asked has_forecast")
+
+
+def point_at(service, server="127.0.0.1:4780"):
+    os.environ.update(DRIFTLOCK_SERVER=server, DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
+
+
+def start_actors(service, hold_max_ms=0, before=(), says="granted"):
+    commands = {each: [*before, *actor(WORK, each), each, hold_max_ms] for each in LANGUAGES}
+    started = {name: service.enter_context(Talker(command)) for name, command in commands.items()}
+    for each in started.values():
+        each.wait_for(says)
+    return started
+
+
+def state(program, line=""):
+    program.forget()
+    program.say(line)
+    return State(*(word.lower() in ("1", "true") for word in program.wait_for("state (.*)")[1].split()))
+
+
+def count(service, name, number=1):
+    return metric(fetch(service.site(number), f"http://127.0.0.{number}:9478/metrics"), name)
+
+
+def findings(service):
+    return [each for client in service.ask(1, "clients")["clients"] for each in client.get("findings", [])]
+
+
+def command(service, *words, before=()):
+    return service.spawn([*before, *service.command_line(1, *words)])
+
+
+def group(service, controller):
+    made = Group(controller, "test")
+    service.callback(made.remove)
+    return made
+
+
+def kill_and_take(holders, client):
+    for holder in holders.values():
+        holder.send_signal(signal.SIGKILL)
+    for name in holders:
+        client.lock(name, wait=60).release()
+
+
+def case_death(service):
+    """By an agent without privileges, over IPv6, for encrypted sessions, although the first notices are lost."""
+    for name in ("keys", "client"):
+        service.write(name, key_entry(encrypt=True, service="payments"))
+    service.start(port__address="::1", **LONG_TERM)
+    point_at(service, "[::1]:4780")
+    service.folder.chmod(0o711)
+    (service.folder / "agent").mkdir()
+    shutil.chown(service.folder / "agent", "nobody")
+    as_nobody = "import os, sys; f = os.open(sys.argv[1], 0); os.setuid(65534); os.execve(f, sys.argv[1:], os.environ)"
+    service.start_agent(before=[sys.executable, "-c", as_nobody])
+    holders, client = start_actors(service), service.client("[::1]:4780")
+    own = client.lock("of the same key")
+    call("nft", "add table inet lossy; add chain inet lossy in { type filter hook input priority 0; };"
+         "add rule inet lossy in udp dport 4780 @th,448,16 0x1602 numgen inc mod 1000 < 10 counter drop")
+    kill_and_take(holders, client)
+    assert "packets 10 " in call("nft", "list table inet lossy")
+    call("nft", "delete table inet lossy")
+    own.release()
+    assert count(service, "driftlock_sessions_died_total") == len(holders)
+    service.nodes[1].wait_for("holder_died")
+
+
+def case_agent_comes_late_and_restarts(service):
+    service.start(**LONG_TERM)
+    point_at(service)
+    client = service.client()
+    service.start_agent().stop()
+    holders = start_actors(service)
+    for is_last in False, True:
+        agent = service.start_agent()
+        until("all have registered", lambda of=agent.pid: call("ls", "-l", f"/proc/{of}/fd").count("pidfd") == 5)
+        if not is_last:
+            agent.send_signal(signal.SIGKILL)
+            agent.wait()
+    code, said = service.command(1, "agent")
+    assert code == 2 and "another agent" in said, said
+    for garbage in b"x", b"DLW1" + bytes(70), bytes(30_000):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as stranger:
+            stranger.connect(os.environ["DRIFTLOCK_AGENT"])
+            stranger.send(garbage)
+    assert all(client.query(name).holders == 1 for name in holders)
+    kill_and_take(holders, client)
+
+
+def case_death_during_a_failover(service):
+    service.start_etcd()
+    service.three_nodes(**LONG_TERM)
+    point_at(service)
+    service.start_agent()
+    holders = start_actors(service)
+    owner = next(number for number in service.nodes if service.ask(number, "status")["holders"])
+    client = service.client(f"127.0.0.{owner % 3 + 1}:4780")
+    for holder in holders.values():
+        holder.send_signal(signal.SIGSTOP)
+    service.kill(owner)
+    kill_and_take(holders, client)
+
+
+def case_run(service):
+    """The lock of `run` is free only if its whole command is gone. A lock delay and a detached lock stay."""
+    service.start(**LONG_TERM)
+    agent, client = service.start_agent(), service.client()
+    assert service.command(1, "lock", "detached", "--detach")[0] == 0
+    delayed = command(service, "lock", "delayed", "--lock-delay", "60s")
+    delayed.wait_for("locked")
+    delayed.send_signal(signal.SIGKILL)
+    agent.wait_for(f"process {delayed.pid} ")
+    for name in "both", "keeper":
+        front = command(service, "run", name, "--", "sh", "-c", "setsid sleep 100 >&- 2>&- & echo pids $PPID $!; wait")
+        keeper, left = map(int, front.wait_for(r"pids (\d+) (\d+)").groups())
+        if name == "both":
+            service.callback(os.kill, left, signal.SIGKILL)
+            front.send_signal(signal.SIGSTOP)
+        os.kill(keeper, signal.SIGKILL)
+        if name == "both":
+            front.send_signal(signal.SIGKILL)
+    client.lock("keeper", wait=60)
+    assert not pathlib.Path(f"/proc/{left}").exists()
+    container = command(service, "run", "container", "--", "sh", "-c", "echo runs; sleep 100",
+                        before=["unshare", "--pid", "--kill-child", "--mount-proc"])
+    container.wait_for("runs")
+    kill_and_take({"container": container}, client)
+    assert [client.query(name).holders for name in ("both", "delayed", "detached")] == [1, 1, 1]
+
+
+def case_step_down(service):
+    service.start(**LONG_TERM)
+    point_at(service)
+    service.start_agent()
+    failing, client = group(service, "memory"), service.client()
+    failing.limit_memory(68 << 20)
+    holders = start_actors(service)
+    script = "trap 'echo asked' USR1; echo leads; while :; do sleep 1 & wait; done"
+    leader = command(service, "lead", "lead", "--", "sh", "-c", script, before=failing.prefix())
+    runner = command(service, "run", "run", "--step-down", "USR1", "--", "sh", "-c", script, before=failing.prefix())
+    unwanted = service.enter_context(Talker([*actor(WORK, "c"), "unwanted", 0]))
+    for each in leader, runner, unwanted:
+        each.wait_for("leads|granted")
+    overtaken = service.enter_context(Talker([*actor(WORK, "c"), "c", 0]))
+    until("it is first in the queue", lambda: client.query("c").waiters)
+    for each in *holders.values(), unwanted, overtaken:
+        failing.enter(each.pid)
+    waiters = {name: command(service, "lock", name) for name in [*holders, "lead", "run"]}
+    until("the agent reports", lambda: count(service, "driftlock_sessions_with_agent") >= 2 * len(waiters))
+    assert not any(state(each).asked for each in holders.values())
+    service.spawn([*failing.prefix(), sys.executable, "-c", LEAK])
+    waiters["lead"].wait_for("locked", 60)
+    runner.wait_for("asked")
+    for name, holder in holders.items():
+        until(f"{name} is asked", lambda its=holder: state(its).asked)
+        assert state(holder).held and client.query(name).waiters
+    assert not state(unwanted).asked
+    until(lambda: findings(service), lambda: any("reaches its memory limit in about" in each["text"] and
+                                                 "asked to step down" in each["text"] for each in findings(service)))
+    holders["c"].send_signal(signal.SIGKILL)
+    waiters["c"].wait_for("locked")
+    leader.wait_for("stands for it again")
+
+
+def case_frozen(service):
+    service.start(**LONG_TERM)
+    service.start_agent()
+    freezer = group(service, "freezer")
+    command(service, "lock", "job", before=freezer.prefix()).wait_for("locked")
+    freezer.freeze(True)
+    service.callback(freezer.freeze, False)
+    until("it is named", lambda: any("is frozen" in each["text"] for each in findings(service)))
+    assert service.client().query("job").holders == 1
+
+
+def case_longest_hold(service):
+    service.start(namespaces__rules="7: hold_max_ms=500", **LONG_TERM)
+    point_at(service)
+    holders = start_actors(service, hold_max_ms=6000)
+    runner = command(service, "run", "run", "--hold-max", "6s", "--", "sh", "-c",
+                     'for _ in 1 2 3 4 5 6 7; do "$0" extend; sleep 1; done; echo hangs; sleep 600', sys.argv[2])
+    while "hangs" not in runner.output:
+        assert runner.running() and all(state(each, "extend").held for each in holders.values()), runner.output
+        time.sleep(0.5)
+    for namespace, limited in (7, start_actors(service, before=["env", "DRIFTLOCK_NAMESPACE=7"])), (0, holders):
+        for name, holder in limited.items():
+            service.client(namespace=namespace).lock(name, wait=60)
+            assert not state(holder, "extend").held, name
+    assert runner.wait() == 123 and "held for too long" in runner.output, runner.output
+
+
+def case_long_wait_and_forecast(service):
+    service.start(predict__long_wait_ms=300)
+    point_at(service)
+    client = service.client()
+    leader = client.lock("leader")
+    command(service, "lead", "leader", "--", "true")
+    until("the candidate waits", lambda: client.query(leader.key).waiters)
+    time.sleep(0.4)
+    assert not findings(service)
+    locks = [client.lock(name) for name in LANGUAGES]
+    waiters = start_actors(service, says="asks")
+    until("a first hold is reported", lambda: any(each["cause"] == "long_wait" for each in findings(service)))
+    for lock in locks:
+        until("it waits", lambda name=lock.key: client.query(name).waiters)
+        lock.release()
+        assert state(waiters[lock.key]).has_forecast, lock.key
+
+
+def case_restless(service):
+    processes, seed = int(os.environ.get("PROCESSES", 300)), random.randrange(1 << 30)
+    service.start(limits__sessions_max=20_000, log__level="error")
+    point_at(service)
+    agent, freezer, truth, restarts = service.start_agent(), group(service, "freezer"), service.write("truth", ""), 0
+
+    def run_one(number):
+        before = [[], [], freezer.prefix(), ["unshare", "--pid", "--fork"]][number % 4]
+        return subprocess.call([*before, WORK / "restless", truth, str(seed + number)], timeout=120)
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        runs = [pool.submit(run_one, number) for number in range(processes)]
+        while not runs[-1].done():
+            for frozen in True, False:
+                freezer.freeze(frozen)
+                time.sleep(random.uniform(0, 0.03 if frozen else 0.15))
+            if random.random() < 0.15:
+                agent.send_signal(signal.SIGKILL)
+                agent.wait()
+                agent, restarts = service.start_agent("--no-run-queue"), restarts + 1
+    ends, died = collections.Counter(each.result() for each in runs), count(service, "driftlock_sessions_died_total")
+    print(f"seed {seed}: {processes} processes, {restarts} restarts of the agent, {died:.0f} deaths reported; "
+          f"two holders {ends[2]}, locks lost {ends[3]}")
+    assert set(ends) <= {0, -signal.SIGKILL} and died > 0, ends
+
+
+if __name__ == "__main__":
+    run_cases(globals())
