@@ -34,6 +34,9 @@ nav:
       - Glossary: glossary.md
       - Configuration: configuration.md
       - Metrics: metrics.md
+      - Health: health.md
+      - History of locks: history.md
+      - Files of a new cluster: cluster-init.md
       - Admin socket: admin.md
       - Failures in a cluster: failures.md
       - Clock tools: clock-tools.md

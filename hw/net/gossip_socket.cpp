@@ -1,7 +1,6 @@
 #include "hw/net/gossip_socket.hpp"
 
 #include <arpa/inet.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -47,7 +46,10 @@ Result<std::unique_ptr<GossipSocket>> GossipSocket::open(const SocketAddress& ad
 GossipSocket::Received GossipSocket::receive(std::span<std::uint8_t> buffer) {
   iovec data{buffer.data(), buffer.size()};
   alignas(cmsghdr) std::array<char, 128> control;
+  SocketAddress sender;
   msghdr message{};
+  message.msg_name = sender.data();
+  message.msg_namelen = sizeof(sender);
   message.msg_iov = &data;
   message.msg_iovlen = 1;
   message.msg_control = control.data();
@@ -56,6 +58,7 @@ GossipSocket::Received GossipSocket::receive(std::span<std::uint8_t> buffer) {
   if (bytes <= 0) return {};
   Received received;
   received.length = static_cast<std::size_t>(bytes);
+  received.from = sender.endpoint();
   timespec now{};
   received.ticks = read_ticks();
   clock_gettime(CLOCK_REALTIME, &now);
@@ -72,13 +75,6 @@ GossipSocket::Received GossipSocket::receive(std::span<std::uint8_t> buffer) {
   received.ticks -= static_cast<std::uint64_t>(static_cast<double>(age_ns) / ns_per_tick_);
   received.stamp = StampSource::kSoftware;
   return received;
-}
-
-void GossipSocket::wait(int wake, Nanoseconds timeout_ns) const {
-  std::array<pollfd, 2> waits{pollfd{socket_->descriptor(), POLLIN, 0}, pollfd{wake, POLLIN, 0}};
-  const Nanoseconds bounded = std::max<Nanoseconds>(timeout_ns, 0);
-  const timespec timeout{bounded / kSecond, bounded % kSecond};
-  ppoll(waits.data(), waits.size(), &timeout, nullptr);
 }
 
 }  // namespace driftlock

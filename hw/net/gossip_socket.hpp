@@ -1,7 +1,7 @@
 // GossipSocket: the UDP socket that nodes gossip over. Receive stamps are the kernel's
 // (SO_TIMESTAMPNS, taken where the packet leaves the driver), brought to this machine's tick
-// counter by their age; the tick count at reading stands in if there is none. Owned by the gossip
-// thread.
+// counter by their age; the tick count at reading stands in if there is none. One thread
+// receives; any may send.
 #pragma once
 
 #include <cstdint>
@@ -24,14 +24,14 @@ class GossipSocket {
     std::size_t length = 0;  // 0: nothing there
     std::uint64_t ticks = 0;
     StampSource stamp = StampSource::kNone;
+    Endpoint from;
   };
   [[nodiscard]] Received receive(std::span<std::uint8_t> buffer);
   // A datagram that cannot be sent is lost, as any may be.
   void send(std::span<const std::uint8_t> datagram, const Endpoint& to) {
     socket_->send(to, datagram);
   }
-  // Blocks until a datagram arrives, `wake` is readable, or the timeout passes.
-  void wait(int wake, Nanoseconds timeout_ns) const;
+  [[nodiscard]] int descriptor() const { return socket_->descriptor(); }
   [[nodiscard]] std::uint16_t udp_port() const { return socket_->udp_port(); }
 
  private:

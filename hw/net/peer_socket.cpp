@@ -20,13 +20,4 @@ void PeerSocket::send(const Endpoint& to, std::span<const std::uint8_t> datagram
                            peer.data(), peer.size()));
 }
 
-std::size_t PeerSocket::receive(std::span<std::uint8_t> buffer, Endpoint& from) const {
-  SocketAddress sender;
-  socklen_t size = sizeof(sender);
-  const ssize_t bytes =
-      recvfrom(socket_.get(), buffer.data(), buffer.size(), 0, sender.data(), &size);
-  from = sender.endpoint();
-  return bytes > 0 ? static_cast<std::size_t>(bytes) : 0;
-}
-
 }  // namespace driftlock

@@ -18,8 +18,6 @@ class PeerSocket {
 
   // What cannot be sent is lost, as any datagram may be.
   void send(const Endpoint& to, std::span<const std::uint8_t> datagram) const;
-  // 0: nothing there.
-  [[nodiscard]] std::size_t receive(std::span<std::uint8_t> buffer, Endpoint& from) const;
   [[nodiscard]] int descriptor() const { return socket_.get(); }
   [[nodiscard]] std::uint16_t udp_port() const { return address_.endpoint().udp_port; }
 

@@ -17,6 +17,7 @@
 #include "src/command/report.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/settings.hpp"
+#include "src/command/setup/cluster_plan.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -149,12 +150,51 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
   }
 }
 
-void add_operator_commands(const CommandAdder& add, Settings& settings) {
-  add("status", "the node's state, from its admin socket", status_command);
+void add_search_options(CLI::App& app, Settings& settings) {
+  app.add_option("--client", settings.of_client, "only this client: its key's name or id");
+  app.add_option("--host", settings.of_host, "only clients on this host: its name or address");
+  app.add_option("--search", settings.search,
+                 "a part of the name of a lock, client, program or host");
+  app.add_flag("--local", settings.local, "this node alone, not the whole cluster");
+}
+
+void add_cluster_init(CLI::App& cluster, Command& chosen) {
+  const auto wish = std::make_shared<ClusterWish>();
+  CLI::App& init =
+      *cluster.add_subcommand("init", "write the configuration and keys of a new cluster")
+           ->fallthrough();
+  init.add_option(
+          "nodes", wish->nodes,
+          "each as "
+          "ADDRESS[,interface=NAME][,serve=ADDRESS][,name=NAME][,phc=DEVICE][,device=DPDK's]")
+      ->required();
+  init.add_option("--etcd", wish->etcd, "URLs of etcd's members, with commas between")->required();
+  init.add_option("--directory,-o", wish->directory, "a new directory for the files [cluster]");
+  init.add_option("--interface,-i", wish->interface, "of the nodes that name none");
+  init.add_flag("--dpdk", wish->dpdk, "serve by AF_XDP, not by kernel sockets");
+  init.add_option(
+          "--ptp", wish->ptp,
+          "time by ptp4l, which keeps the NIC's clock, keeps the kernel's, or only measures")
+      ->check(CLI::IsMember({"hardware", "software", "measure"}));
+  init.add_option("--set", wish->assignments, "section.key=value for every node; may be repeated")
+      ->allow_extra_args(false);
+  init.add_flag("--in-place", wish->in_place, "the nodes run from that directory, not from /etc");
+  // A parent's callback comes after its child's.
+  cluster.parse_complete_callback([&chosen, &init, wish] {
+    chosen = cluster_command;
+    if (init.parsed())
+      chosen = [wish](const Settings&, const Report& report) {
+        return cluster_init_command(*wish, report);
+      };
+  });
+}
+
+void add_question_commands(const CommandAdder& add, Settings& settings) {
+  add("status", "the health of the node and of its cluster", status_command)
+      ->add_flag("--local", settings.local, "this node alone");
   CLI::App* holders = add("holders", "who holds what, from the admin socket", holders_command);
   holders->add_option("name", settings.key, "one lock alone");
   holders->add_option("--prefix", settings.prefix, "locks whose names begin so");
-  holders->add_option("--client", settings.of_client, "locks that this client holds or waits for");
   holders->add_option("--limit", settings.limit, "locks shown at most [100]")
       ->check(CLI::Range(1, 100'000));
   holders->add_option("--skip", settings.skip, "so many are left out first [0]");
@@ -172,6 +212,16 @@ void add_operator_commands(const CommandAdder& add, Settings& settings) {
   CLI::App* clients =
       add("clients", "who asks how much, is silent, or is suspect", clients_command);
   clients->add_option("--limit", settings.limit, "clients shown at most [100]");
+  CLI::App* history = add("history", "who held a lock when, and how that ended", history_command);
+  history->add_option("name", settings.key, "the lock [all]");
+  history->add_option("--at", settings.at,
+                      "holds at that time: 03:12, \"2026-03-02 03:12:45\", \"10m ago\"");
+  history->add_option("--limit", settings.limit, "the newest holds shown [100]")
+      ->check(CLI::Range(1, 10'000));
+  for (CLI::App* each : {holders, top, clients, history}) add_search_options(*each, settings);
+}
+
+void add_operator_commands(const CommandAdder& add, Settings& settings) {
   CLI::App* force = add("force-release",
                         "take a lock from its holders at once: safe only where what it guards "
                         "refuses old tokens, or they are gone",
@@ -189,12 +239,13 @@ void add_operator_commands(const CommandAdder& add, Settings& settings) {
   predict->add_option("mode", settings.mode, "off, shadow or act, from now on")
       ->check(CLI::IsMember({"off", "shadow", "act"}));
   CLI::App* cluster =
-      add("cluster", "the cluster's nodes and slots; drain, undrain, move", cluster_command);
+      add("cluster", "the cluster's nodes and slots; init, drain, undrain, move", cluster_command);
   cluster->add_option("action", settings.words,
                       "nodes; slots; epochs; where LOCK; busiest; settled; drain; undrain; move "
                       "FIRST[-LAST] NODE; remove NODE [nodes]");
   add_duration(*cluster, "--wait", settings.wait_ns, "settled: at most so long [forever]");
   cluster->add_flag("--clocks", settings.clocks, "everyone's clocks instead");
+  add_cluster_init(*cluster, add.chosen);
 }
 
 void add_clock(const CommandAdder& add, Settings& settings) {
@@ -219,10 +270,13 @@ void add_clock(const CommandAdder& add, Settings& settings) {
 void add_commands(CLI::App& app, Settings& settings, Command& chosen) {
   const CommandAdder add{app, chosen};
   add_lock_commands(add, settings);
+  add_question_commands(add, settings);
   add_operator_commands(add, settings);
   add_clock(add, settings);
   CLI::App* keygen = add("keygen", "a new client's key", keygen_command);
-  keygen->add_option("--name", settings.name, "for people; --client-id gives the number [1]");
+  keygen->add_option("--name", settings.name,
+                     "for people; --client-id gives the number [a free one]");
+  keygen->add_option("--add", settings.add_to, "also append it to this key file of the nodes");
   add_probe(*add("probe", "watch the answers to this host's clients, and report to their nodes",
                  probe_command),
             settings);
@@ -331,6 +385,9 @@ int main_with(int argc, char** argv) {
   if (!arguments.subcommand.empty() && find_subcommand(app, arguments.subcommand) == nullptr) {
     return no_such_command(app, arguments.subcommand);
   }
+  // In `cluster where init`, the last word is a lock's name.
+  app.get_subcommand("cluster")->get_subcommand("init")->disabled(
+      std::ranges::count(arguments.own, "where") != 0);
   try {
     std::reverse(arguments.own.begin(), arguments.own.end());  // as parse() wants them
     app.parse(arguments.own);

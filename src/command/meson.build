@@ -10,6 +10,7 @@ command_common_lib = static_library('driftlock_command_common',
 
 subdir('text')
 subdir('clock')
+subdir('setup')
 subdir('doctor')
 subdir('run')
 subdir('agent')
@@ -18,13 +19,12 @@ subdir('admin')
 command_lib = static_library('driftlock_command',
   'arguments.cpp',
   'clock_tools.cpp',
-  'keygen.cpp',
   'main.cpp',
   'probe.cpp',
   'settings.cpp',
   'signals.cpp',
   link_with: [command_agent_lib, command_run_lib, command_admin_lib, command_common_lib],
-  dependencies: [bpf_dep, doctor_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
+  dependencies: [bpf_dep, doctor_dep, command_setup_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg,
   override_options: wiring)
 install_man('driftlock.1', 'driftlock-clock.1')

@@ -77,20 +77,4 @@ std::string format_until(Nanoseconds left_ns) {
   return std::string(text.data()) + left.data();
 }
 
-std::string format_duration(Nanoseconds duration_ns) {
-  const double ns = static_cast<double>(duration_ns);
-  const double size = ns < 0 ? -ns : ns;
-  std::array<char, 40> text{};
-  if (size < 1e3) {
-    std::snprintf(text.data(), text.size(), "%.0f ns", ns);
-  } else if (size < 1e6) {
-    std::snprintf(text.data(), text.size(), "%.1f us", ns / 1e3);
-  } else if (size < 1e9) {
-    std::snprintf(text.data(), text.size(), "%.3f ms", ns / 1e6);
-  } else {
-    std::snprintf(text.data(), text.size(), "%.3f s", ns / 1e9);
-  }
-  return text.data();
-}
-
 }  // namespace driftlock::cli

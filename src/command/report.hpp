@@ -6,6 +6,7 @@
 #include <string>
 
 #include "src/base/time.hpp"
+#include "src/base/time_text.hpp"
 
 namespace driftlock::cli {
 
@@ -30,8 +31,7 @@ class Report {
 // Formats the local time `left_ns` from now: "14:03:07 CET (in 9.9 s)", with the date if it is not
 // today.
 [[nodiscard]] std::string format_until(Nanoseconds left_ns);
-// "1.234 ms"
-[[nodiscard]] std::string format_duration(Nanoseconds duration_ns);
+using driftlock::format_duration;
 
 // Flushes the standard output, and returns the exit code.
 [[nodiscard]] int after_output(int code);

@@ -62,7 +62,12 @@ struct Settings {
   std::vector<std::string> command;
   bool lead = false;   // run: compete for the lock again after losing the lease
   std::string prefix;  // for `holders`
-  std::optional<std::uint64_t> of_client;
+  std::string of_client;
+  std::string of_host;
+  std::string search;
+  bool local = false;  // ask this node alone
+  std::string at;      // for `history`
+  std::string add_to;  // for `keygen`
   std::uint32_t skip = 0;
   std::uint32_t limit = 100;
   std::uint32_t count = 5;

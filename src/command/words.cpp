@@ -19,24 +19,6 @@ std::string formatted(const char* format, ...) {
   return text;
 }
 
-std::string time_text(double ns) {
-  struct Scale {
-    const char* name;
-    double ns;
-    double up_to;
-  };
-  constexpr Scale kScales[] = {{"ps", 1e-3, 999.5}, {"ns", 1, 999.5},  {"us", 1e3, 999.5},
-                               {"ms", 1e6, 999.5},  {"s", 1e9, 599.5}, {"min", 60e9, 120},
-                               {"h", 3600e9, 72}};
-  if (std::isnan(ns)) return "-";
-  if (ns == 0.0) return "0";
-  for (const Scale& scale : kScales) {
-    if (std::fabs(ns) < scale.ns * scale.up_to)
-      return formatted("%.3g %s", ns / scale.ns, scale.name);
-  }
-  return formatted("%.3g days", ns * 1e-9 / table::kDay_s);
-}
-
 std::string rate_text(double ppb) {
   return std::fabs(ppb) < 999.5 ? formatted("%.3g ppb", ppb) : formatted("%.4g ppm", ppb / 1e3);
 }

@@ -5,13 +5,13 @@
 #include <string_view>
 #include <vector>
 
+#include "src/base/time_text.hpp"
 #include "src/command/text/dates.hpp"
 
 namespace driftlock::cli {
 
 [[nodiscard, gnu::format(printf, 1, 2)]] std::string formatted(const char* format, ...);
-// "12.3 us", "2.5 h"; "-" for NaN.
-[[nodiscard]] std::string time_text(double ns);
+using driftlock::time_text;
 // "12.3 ppb"
 [[nodiscard]] std::string rate_text(double ppb);
 // "1 gap", "2 gaps"

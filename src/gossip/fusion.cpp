@@ -130,6 +130,7 @@ void estimate(std::span<const FusionSource> sources, Fused& fused) {
   const double high = extreme_mean(parts, out, 1.0) + kFusionSigmas * sigma;
   const double mean = mean_of(parts, std::vector<bool>(parts.size(), false));
   const auto instant = [&](double x) { return saturating_add(base, std::llround(x)); };
+  for (const Part& part : parts) fused.weights[part.index] = part.weight / inverse;
   fused.sigma_ns = sigma;
   fused.estimate_ns = std::clamp(instant(mean), fused.hard.earliest, fused.hard.latest);
   fused.statistical = {std::clamp(instant(low) - 1, fused.hard.earliest, fused.hard.latest),
@@ -170,6 +171,7 @@ bool intersect(std::span<const Interval> intervals, std::size_t needed, Interval
 Fused fuse(std::span<const FusionSource> sources, std::size_t faulty_max) {
   Fused fused;
   fused.verdicts.assign(sources.size(), SourceVerdict::kUsed);
+  fused.weights.resize(sources.size());
   std::vector<Interval> bounds;
   Interval all{kNever, kLongAgo};
   for (std::size_t i = 0; i < sources.size(); ++i) {

@@ -55,6 +55,7 @@ struct Fused {
   double sigma_ns = 0.0;                // square root of P
   Interval statistical;                 // within `hard`
   std::vector<SourceVerdict> verdicts;  // of each source
+  std::vector<double> weights;          // each source's share in the estimate
 };
 
 // At most `faulty_max` of the sources lie.

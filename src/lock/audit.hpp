@@ -1,4 +1,4 @@
-// Writes audit events for grants, and for holds that end without a release.
+// Writes audit events for holds that end without a release.
 #pragma once
 
 #include "src/lock/audit_event.hpp"
@@ -37,16 +37,6 @@ inline void audit(AuditRing* ring, AuditEvent::Kind kind, const Ledger& ledger, 
   AuditEvent event = audit_event(kind, ledger, claim);
   event.locks = count;
   event.by_client_id = by_client_id;
-  tell(*ring, event);
-}
-
-// Audits a grant and its wait. Call it only if EngineOptions::audit_grants is set.
-inline void audit_grant(AuditRing* ring, const Ledger& ledger, std::uint32_t claim,
-                        std::uint32_t waited_us, const ClockReading& now) {
-  if (ring == nullptr) return;
-  AuditEvent event = audit_event(AuditEvent::Kind::kGranted, ledger, claim);
-  event.at_ns = now.tai.middle();
-  event.waited_us = waited_us;
   tell(*ring, event);
 }
 

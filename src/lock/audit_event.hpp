@@ -20,7 +20,6 @@ struct AuditEvent {
     kExpired,    // its holder's lease ran out
     kForced,     // by an operator
     kWithdrawn,  // its holder's key is withdrawn: it has the lock until its lease is over
-    kGranted,    // only if grants are audited
     kDied,       // its holder's process has ended, as the agent of its host reports
   };
   Kind kind = Kind::kExpired;
@@ -31,8 +30,6 @@ struct AuditEvent {
   std::uint64_t session_id = 0;
   std::uint64_t token = 0;
   std::uint64_t by_client_id = 0;  // kTakenOver
-  Nanoseconds at_ns = 0;           // kGranted: TAI
-  std::uint32_t waited_us = 0;     // kGranted
   std::array<std::uint8_t, wire::kKeyBytesMax> key{};
   std::uint8_t who_length = 0;
   std::array<char, wire::kDescriptionBytesMax> who{};  // as the holder describes itself

@@ -58,6 +58,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
 }
 
 void Engine::advance(const ClockReading& now, bool saturated) {
+  ledger_.trail.turn(now);
   authority_.ownership.count_first_jumps(now);
   const Nanoseconds set_by_ns = authority_.leases.look_at_clock(
       now, [this] { return authority_.ownership.last_handed_over_end(); });

@@ -133,6 +133,7 @@ class Engine {
     return ledger_.visit_locks(cursor, records, visit);
   }
   [[nodiscard]] const LockTable& locks() const { return ledger_.locks; }
+  [[nodiscard]] HoldTrail& trail() { return ledger_.trail; }
   [[nodiscard]] const Descriptions& descriptions() const { return ledger_.descriptions; }
 
   // The lease horizon: no lease end is promised past it until it is raised.

@@ -63,7 +63,7 @@ struct EngineOptions {
   Nanoseconds long_wait_ns = 10 * kSecond;  // a hold that is waited for so long is a finding
   std::uint32_t service_tag = 0;            // tells former peers which cluster this node is in
   AuditRing* audit = nullptr;               // null: no audit log
-  bool audit_grants = false;                // audit every grant, in addition to lost locks
+  bool has_trail = false;                   // see HoldTrail
 };
 
 }  // namespace driftlock

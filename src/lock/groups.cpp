@@ -99,10 +99,10 @@ void Groups::acquire(std::uint32_t session, const wire::AcquireGroupRequest& req
   if (group.pending == 0) complete(group);
 }
 
-void Groups::complete(const LockGroup& group) {
+void Groups::complete(const LockGroup& group, std::uint32_t waited_us) {
   for (const std::uint32_t claim : group.members()) {
     ledger_.locks.claim(claim).depth = 1;
-    ledger_.begin_use(claim);
+    ledger_.begin_use(claim, HoldStep::kGranted, waited_us);
   }
   RequestSlot& slot = ledger_.sessions.slot(group.session, group.slot);
   slot.state = SlotState::kAnswered;
@@ -155,7 +155,8 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   return true;
 }
 
-void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32_t holder) {
+void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32_t holder,
+                            std::uint32_t waited_us) {
   LockGroup& group = ledger_.groups.at(index);
   const auto members = std::span(group.claims).first(group.count);
   const auto at = std::find(members.begin(), members.end(), wait);
@@ -172,7 +173,7 @@ void Groups::member_granted(std::uint32_t index, std::uint32_t wait, std::uint32
     if (state == DutyState::kServed) continue;
     return end(index, state == DutyState::kMoving ? Status::kMoving : Status::kWrongOwner, true);
   }
-  complete(group);
+  complete(group, waited_us);
   out_.pushes.answer(group.session, group.slot,
                      ledger_.sessions.slot(group.session, group.slot).sequence);
 }

@@ -46,7 +46,8 @@ class Groups {
   void acquire(std::uint32_t session, const wire::AcquireGroupRequest& request,
                std::span<const GroupLock> members, RequestSlot& slot, const ClockReading& now);
   // A member that waited has its lock now.
-  void member_granted(std::uint32_t group, std::uint32_t wait, std::uint32_t holder);
+  void member_granted(std::uint32_t group, std::uint32_t wait, std::uint32_t holder,
+                      std::uint32_t waited_us);
   // Gives back what the group has, ends its waits, and answers.
   void end(std::uint32_t group, wire::Status status, bool push);
   // The group that a holder of depth 0 belongs to.
@@ -65,7 +66,7 @@ class Groups {
                                            const ClockReading& now) const;
   [[nodiscard]] bool join(LockGroup& group, const GroupLock& member,
                           const wire::AcquireGroupRequest& request, const ClockReading& now);
-  void complete(const LockGroup& group);
+  void complete(const LockGroup& group, std::uint32_t waited_us = 0);
 
   Ledger& ledger_;
   Outputs& out_;

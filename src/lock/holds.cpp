@@ -3,7 +3,7 @@
 namespace driftlock {
 
 [[gnu::flatten]] void Holds::give_back(std::uint32_t claim, const ClockReading& now,
-                                       std::uint64_t key_hash, bool after_early) {
+                                       std::uint64_t key_hash, bool after_early, HoldStep how) {
   LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.lock_of(claim);
   const Claim& holder = locks.claim(claim);
@@ -13,7 +13,7 @@ namespace driftlock {
                           kMicrosecond);
   const bool has_waiters = locks.has_waiters(lock);
   out_.events.add_released(key_hash, holder, now, after_early, has_waiters);
-  ledger_.remove_holder(claim);
+  ledger_.remove_holder(claim, how);
   if (has_waiters) {
     ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});
     return;
@@ -49,15 +49,16 @@ void Holds::revoke(std::uint32_t claim) {
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
   out_.pushes.revoked(holder.session, holder.token);
   out_.losses.add(holder.session, holder.token);
-  ledger_.remove_holder(claim);
+  ledger_.remove_holder(claim, HoldStep::kForced);
   ledger_.vacancies.add(lock);
 }
 
 // Another acquire of the session may have been told the old token, and may be cancelled yet.
-std::uint32_t Holds::reissue(std::uint32_t claim) {
+std::uint32_t Holds::reissue(std::uint32_t claim, std::uint32_t waited_us) {
   Claim& holder = ledger_.locks.claim(claim);
   const std::uint64_t before = holder.token;
-  ledger_.change_token(claim, authority_.ownership.new_token(ledger_.locks.lock_of(claim)));
+  ledger_.change_token(claim, authority_.ownership.new_token(ledger_.locks.lock_of(claim)),
+                       waited_us);
   for (std::uint8_t i = 0; i < ledger_.sessions.at(holder.session).slot_count; ++i) {
     RequestSlot& slot = ledger_.sessions.slot(holder.session, i);
     if (slot.state != SlotState::kAnswered || slot.status != wire::Status::kOk) continue;

@@ -36,8 +36,6 @@ class Holds {
     // Add the wait, which the client's predicted release time cannot include.
     claim.predicted_release_us = predicted_release_us == 0 ? 0 : predicted_release_us + waited_us;
     claim.since_us = wrapped_us(now.tai.middle());
-    if (ledger_.options.audit_grants)
-      audit_grant(ledger_.options.audit, ledger_, index, waited_us, now);
     return index;
   }
   // Token and ticket of a holder, for the answer to its client.
@@ -51,7 +49,7 @@ class Holds {
   // Ends a hold that is not an early grant (see EarlyGrants); its waiters are served soon.
   // key_hash: 0 if unknown. after_early: the hold began as an early grant.
   void give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash = 0,
-                 bool after_early = false);
+                 bool after_early = false, HoldStep how = HoldStep::kReleased);
   // Ends an unused early grant. wanted_since_ns: when it was recalled, or kLongAgo.
   void give_back_unused(std::uint32_t claim, Nanoseconds wanted_since_ns);
   // Releases the hold with this token once; a re-entered lock stays held.
@@ -65,7 +63,7 @@ class Holds {
   }
 
   // The hold goes on under a new token. Returns the low half of the old one.
-  [[nodiscard]] std::uint32_t reissue(std::uint32_t claim);
+  [[nodiscard]] std::uint32_t reissue(std::uint32_t claim, std::uint32_t waited_us = 0);
   // The current token of the hold that this request slot's acquire was granted. Tokens rise, so the
   // low half of a newer one identifies it.
   [[nodiscard]] static std::uint64_t held_under(const RequestSlot& slot) {

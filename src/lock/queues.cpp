@@ -102,12 +102,13 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   std::uint32_t former = kNil;
   if (own != kNil) {
     locks.change_permits(own, waiter.permits);
-    former = claims_.holds.reissue(own);
+    former = claims_.holds.reissue(own, waited_us);
   } else {
     claim = claims_.holds.grant(lock, waiter.session, waiter.permits, waiter.predicted_release_us,
                                 now, waited_us);
     DRIFTLOCK_ASSERT(claim != kNil);  // the waiter's own claim was freed just now
-    if (waiter.wait_kind != WaitKind::kGroup) ledger_.begin_use(claim);
+    if (waiter.wait_kind != WaitKind::kGroup)
+      ledger_.begin_use(claim, HoldStep::kGranted, waited_us);
   }
   out_.gauges.grants_pushed.add();
   // A long waiter must renew to show that it is alive. A recent one is alive and gets a full term,
@@ -120,7 +121,7 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   const std::uint64_t key_hash = locks.hash_of(lock);
   out_.events.add_granted(key_hash, waiter, now, vacancy.called_back_ns, vacancy.after_early);
   if (waiter.wait_kind == WaitKind::kGroup)
-    return claims_.groups.member_granted(slot.group, head, claim);
+    return claims_.groups.member_granted(slot.group, head, claim, waited_us);
   slot.state = SlotState::kAnswered;
   slot.status = Status::kOk;
   slot.former_low = former;

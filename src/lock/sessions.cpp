@@ -12,6 +12,13 @@ using wire::Status;
 
 constexpr std::uint32_t kClaimsPerTurn = 256;  // given back of ended sessions in one turn
 
+// How the holds of an ended session end. Only a failed hand-over ends a session without a client
+// before its lease is over.
+HoldStep end_of_holds(const Session& session, const ClockReading& now) {
+  if (session.lease_end_ns < now.tai.earliest) return HoldStep::kExpired;
+  return session.has_client() ? HoldStep::kReleased : HoldStep::kMoved;
+}
+
 }  // namespace
 
 Sessions::Sessions(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims,
@@ -234,15 +241,18 @@ void Sessions::give_back_claims(const ClockReading& now) {
   while (ending_ != kNil) {
     const std::uint32_t index = ending_;
     const Session& session = ledger_.sessions.at(index);
+    const HoldStep how = end_of_holds(session, now);
     while (!session.claims.empty()) {
       if (budget-- == 0) return;
       const std::uint32_t claim = locks.last_of_session(session.claims);
       if (!locks.claim(claim).holds()) {
         queues_.end(claim, Status::kSessionEnded, true);
       } else if (locks.claim(claim).granted_early()) {
+        // A client that has failed may have used its early grant without saying so.
+        if (how != HoldStep::kReleased && session.has_client()) ledger_.note_step(claim, how);
         claims_.early.drop(claim);
       } else {
-        claims_.holds.give_back(claim, now);
+        claims_.holds.give_back(claim, now, 0, false, how);
       }
       queues_.serve(now);
     }

@@ -12,11 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "hw/client/key_file.hpp"
-#include "hw/os/socket_address.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/service_manager.hpp"
+#include "src/node/start_check.hpp"
 
 namespace driftlock {
 namespace {
@@ -52,31 +51,11 @@ std::vector<std::string> gather(const CommandLine& line, const std::string& file
   return wrong;
 }
 
-bool lacks_peer_address(const Options& options) {
-  if (options.port.kind != "dpdk" || !options.cluster.peer_address.empty()) return false;
-  const SocketAddress address = parse_addresses(options.port.address).front();
-  return !address.is_any() && !kernel_has_address(address.endpoint());
-}
-
 int check_config(const CommandLine& line) {
   Options options = default_options();
   std::vector<std::string> wrong = gather(line, line.check, options);
-  const auto check_key = [&](const char* option, const auto& loaded) {
-    if (loaded.ok()) return;
-    wrong.push_back(line.check + ": " + option + ": " + loaded.error().message);
-  };
-  if (const auto clients = load_clients(options); !clients.ok())
-    wrong.push_back(line.check + ": " + clients.error().message);
-  if (options.cluster.coordinator == "etcd") {
-    check_key("cluster.key_file", load_shared_keys(options.cluster.key_file));
-    if (wrong.empty() && lacks_peer_address(options)) {
-      wrong.push_back(line.check +
-                      ": cluster.peer_address must be set: nodes talk to each other through the "
-                      "kernel, which does not have the DPDK port's address");
-    }
-  } else if (!options.gossip.address.empty()) {
-    check_key("gossip.key_file", load_shared_keys(options.gossip.key_file));
-  }
+  for (const std::string& message : check_start(options))
+    wrong.push_back(line.check + ": " + message);
   if (!wrong.empty()) return complain(wrong);
   std::printf("%s: good\n", line.check.c_str());
   return 0;
@@ -225,7 +204,8 @@ int main(int argc, char** argv) {
   app.add_flag("--print-config", line.print, "print the options in effect, and end");
   app.add_flag("--options-markdown", line.markdown, "print the documentation of all options");
   app.set_version_flag("--version", std::string("driftlockd ") + driftlock::version());
-  app.footer("Options (section.key = default, and what is allowed):\n" + driftlock::options_help());
+  app.footer("Options (section.key = default, and what is allowed):\n\n" +
+             driftlock::options_help());
   CLI11_PARSE(app, argc, argv);
   return driftlock::run(line);
 }

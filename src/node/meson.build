@@ -4,14 +4,18 @@ subdir('log')
 subdir('state')
 subdir('lcore')
 subdir('threads')
+subdir('history')
 subdir('admin')
 subdir('web')
 
 node_lib = static_library('driftlock_node',
   'engine_setup.cpp',
   'node.cpp',
+  'node_peers.cpp',
   'service_manager.cpp',
-  link_with: [node_lcore_lib, node_threads_lib, node_state_lib, node_admin_lib, node_web_lib, node_log_lib],
+  'start_check.cpp',
+  link_with: [node_lcore_lib, node_threads_lib, node_state_lib, node_admin_lib, node_web_lib, node_log_lib,
+              node_history_lib],
   dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, bpf_dep, systemd_dep],
   cpp_args: version_arg,
   override_options: wiring)
@@ -20,7 +24,7 @@ node_dep = declare_dependency(link_with: node_lib, dependencies: [node_options_d
 # Of an inline function's copies the linker keeps the first, so optimized objects go before the wiring.
 optimized = []
 foreach each : [node_lcore_lib, datapath_lib, lock_lib, lock_ops_lib, lock_tables_lib, lock_failover_lib, predict_lib,
-                cluster_lib, gossip_lib, node_threads_lib, etcd_lib]
+                cluster_lib, gossip_lib, node_threads_lib, node_history_lib, etcd_lib]
   optimized += each.extract_all_objects(recursive: false)
 endforeach
 driftlockd = executable('driftlockd',

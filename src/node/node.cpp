@@ -36,16 +36,6 @@ std::uint32_t u32(T number) {
   return static_cast<std::uint32_t>(number);
 }
 
-PastOptions past_options(const Options& options) {
-  const Options::Lease& lease = options.lease;
-  const std::int64_t wait_ms =
-      lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms;
-  return {.wait_ns = wait_ms * kMillisecond,
-          .new_service = options.node.new_service,
-          .in_cluster = options.cluster.coordinator == "etcd",
-          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
-}
-
 constexpr std::size_t kClientsToCome = 4096;
 
 }  // namespace
@@ -58,6 +48,16 @@ Nanoseconds unix_now_ns() {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
   return now.tv_sec * kSecond + now.tv_nsec;
+}
+
+PastOptions Node::past_options(const Options& options) {
+  const Options::Lease& lease = options.lease;
+  const std::int64_t wait_ms =
+      lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms;
+  return {.wait_ns = wait_ms * kMillisecond,
+          .new_service = options.node.new_service,
+          .in_cluster = options.cluster.coordinator == "etcd",
+          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
 }
 
 Node::Node(const Options& options, Edited edited)
@@ -80,6 +80,7 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
 Status Node::open_parts() {
   Result<std::vector<ClientKey>> keys = load_clients(options_);
   if (!keys.ok()) return keys.error();
+  names_.learn(*keys);
   for (std::int64_t i = 0; i < options_.port.lcores; ++i) {
     lcores_.push_back(std::make_unique<Lcore>(Keyring(*keys, kClientsToCome)));
   }
@@ -97,7 +98,7 @@ Status Node::open_parts() {
   const Status made = make_lcores();
   if (!made.ok()) return made;
   for (const auto open : {&Node::open_shards, &Node::open_gossip, &Node::open_cluster,
-                          &Node::open_probe, &Node::open_doors}) {
+                          &Node::open_history, &Node::open_probe, &Node::open_doors}) {
     const Status opened = (this->*open)();
     if (!opened.ok()) return opened;
   }
@@ -114,10 +115,8 @@ Status Node::open_parts() {
   }
   serving_ = true;
   audit_->start();
-  if (cluster_) {
-    cluster_->start();
-    waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
-  }
+  history_->start();
+  if (cluster_) start_cluster();
   predictor_->start();
   for (const auto& admin : admins_) admin->start();
   tell_of_leases_before();
@@ -188,6 +187,7 @@ Status Node::reload_keys() {
     lcore->shard->ask(change);
     ended += lcore->engine->gauges().sessions_withdrawn.read() - before;
   }
+  names_.learn(*keys);
   audit_->note("keys_reloaded", {{"clients", std::to_string(keys->size())},
                                  {"sessions_ended", std::to_string(ended)},
                                  {"file", options_.auth.keys_file}});
@@ -231,7 +231,7 @@ Status Node::make_lcores() {
     const ssize_t random = getrandom(secret.data(), sizeof(secret), 0);
     DRIFTLOCK_ASSERT(random == sizeof(secret));  // up to 256 bytes never fall short
     options.audit = &audit_->ring(i);
-    options.audit_grants = options_.log.grants;
+    options.has_trail = true;
     lcore.engine = std::make_unique<Engine>(options, lcore.keyring, &memory_);
     if (options.lock_events_max != 0) {
       lcore.speculator = std::make_unique<Speculator>(ContentionOptions{},
@@ -274,32 +274,6 @@ void Node::share_slots() {
   }
 }
 
-Status Node::open_cluster() {
-  if (cluster_keys_.empty()) return done();
-  std::uint64_t start = 0;
-  const ssize_t random = getrandom(&start, sizeof(start), 0);
-  DRIFTLOCK_ASSERT(random == sizeof(start));
-  Result<std::unique_ptr<ClusterThread>> opened = ClusterThread::open(
-      {.options = options_,
-       .name = name_,
-       .incarnation = life_->epoch(),
-       .identity = {life_->home(), start},
-       .map_version = life_->map_version_before(),
-       .leases_before_end_tai_ns = life_->leases_before().last(),
-       .unknown_epoch = life_->floor().epoch,
-       .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
-       .voters = former_peers_.voters(),
-       .keys = cluster_keys_,
-       .lcores = lcores_,
-       .now = [this] { return clock_->now(); },
-       .epoch_seen = [this](std::uint32_t epoch,
-                            std::uint64_t map_version) { life_->see_epoch(epoch, map_version); },
-       .gossip = gossip_.get()});
-  if (!opened.ok()) return opened.error();
-  cluster_ = std::move(opened).value();
-  return done();
-}
-
 Status Node::open_shards() {
   std::vector<ShardParts> parts;
   for (const auto& lcore : lcores_) {
@@ -319,27 +293,6 @@ Status Node::open_shards() {
   Result<std::unique_ptr<PortSteering>> steering = PortSteering::attach(*port_->steering());
   if (!steering.ok()) return steering.error();
   steering_ = std::move(steering).value();
-  return done();
-}
-
-Status Node::open_gossip() {
-  if (options_.gossip.address.empty()) return done();
-  GossipThread::Profiles profiles;
-  for (const auto& lcore : lcores_) {
-    if (lcore->profiles) profiles.push_back(lcore->profiles.get());
-  }
-  std::vector<SecretKey> gossip_keys;
-  for (const ClusterKeys& keys : cluster_keys_) gossip_keys.push_back(keys.gossip);
-  Result<std::unique_ptr<GossipThread>> gossip = GossipThread::open(
-      {.options = options_.gossip,
-       .epoch = life_->epoch(),
-       .own = clock_->own(),
-       .profiles = std::move(profiles),
-       .cluster_id =
-           cluster_keys_.empty() ? kNobody : static_cast<NodeId>(options_.cluster.node_id),
-       .cluster_keys = std::move(gossip_keys)});
-  if (!gossip.ok()) return gossip.error();
-  gossip_ = std::move(gossip).value();
   return done();
 }
 
@@ -405,6 +358,8 @@ NodeView Node::view() {
           .predictor = *predictor_,
           .audit = *audit_,
           .port = *port_,
+          .history = *history_,
+          .names = names_,
           .reload_keys = [this] { return reload_keys(); },
           .edited_options = [this] { return edited_options(); },
           .disk_trouble = [this] { return horizon_->trouble(); },
@@ -421,6 +376,7 @@ Node::~Node() {
   waits_.reset();
   admins_.clear();
   web_.reset();
+  if (history_) history_->stop();
   predictor_.reset();
   for (const auto& lcore : lcores_) {
     if (lcore->shard) lcore->shard->stop();

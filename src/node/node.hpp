@@ -59,6 +59,7 @@ class Node {
  private:
   Node(const Options& options, Edited edited);
   [[nodiscard]] std::vector<std::string> edited_options() const;
+  [[nodiscard]] static PastOptions past_options(const Options& options);
   [[nodiscard]] Status open_parts();
   [[nodiscard]] Status open_clock();
   [[nodiscard]] Status make_lcores();
@@ -66,6 +67,8 @@ class Node {
   [[nodiscard]] EngineOptions engine_options() const;
   void learn_contention(EngineOptions& engine) const;
   [[nodiscard]] Status open_cluster();
+  void start_cluster();
+  [[nodiscard]] Status open_history();
   [[nodiscard]] Status open_shards();
   [[nodiscard]] Status open_gossip();
   [[nodiscard]] Status open_probe();
@@ -89,8 +92,12 @@ class Node {
   std::unique_ptr<PortSteering> steering_;  // null: the port is not AF_XDP, or the probe does it
   std::unique_ptr<HorizonThread> horizon_;
   std::vector<ClusterKeys> cluster_keys_;  // none: the node is alone
+  std::uint64_t start_ = 0;                // random: names this incarnation in a cluster
+  std::shared_ptr<GossipSocket> peer_socket_;
   std::unique_ptr<GossipThread> gossip_;
   std::unique_ptr<ClusterThread> cluster_;
+  ClientNames names_;
+  std::unique_ptr<HoldHistory> history_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;
   std::unique_ptr<WaitWatch> waits_;

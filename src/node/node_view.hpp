@@ -7,8 +7,10 @@
 #include <string>
 
 #include "src/node/config/options.hpp"
+#include "src/node/history/hold_history.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/log/audit_log.hpp"
+#include "src/node/state/client_names.hpp"
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/gossip_thread.hpp"
@@ -27,6 +29,8 @@ struct NodeView {
   PredictorThread& predictor;  // its mode can be set
   AuditLog& audit;
   PortWatch& port;
+  HoldHistory& history;
+  const ClientNames& names;
   std::function<Status()> reload_keys;
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
@@ -35,6 +39,10 @@ struct NodeView {
   const GossipThread* gossip = nullptr;       // null: no gossip
   ClusterThread* cluster = nullptr;           // null: the node is alone
 
+  // 0 if the node is alone.
+  [[nodiscard]] std::uint16_t node_id() const {
+    return static_cast<std::uint16_t>(cluster != nullptr ? options.cluster.node_id : 0);
+  }
   [[nodiscard]] bool learns_locks() const { return lcores.front()->speculator != nullptr; }
 };
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
+#include "src/cluster/inquiries.hpp"
 #include "src/cluster/records/identity.hpp"
 #include "src/cluster/records/node_record.hpp"
 #include "src/cluster/records/peer_message.hpp"
@@ -41,6 +42,15 @@ void read_datagram(std::span<const std::uint8_t> bytes) {
     const auto again = cluster::read_roster_update(cluster::write(*update, {}), 1);
     DRIFTLOCK_ASSERT(again && again->slots == update->slots &&
                      again->entries.size() == update->entries.size());
+  }
+  if (const auto part =
+          cluster::is_between_nodes(bytes) ? cluster::read_inquiry_part(bytes, 1) : std::nullopt) {
+    cluster::Inquiries inquiries(part->id - 1);
+    inquiries.ask(part->peer, "question", true, 0);
+    inquiries.received(*part, 0);
+    if (const auto question = inquiries.next_question()) inquiries.answer(*question, part->bytes);
+    for (const auto& out : inquiries.turn(0))
+      DRIFTLOCK_ASSERT(cluster::is_between_nodes(cluster::write(out, 1, {})));
   }
   const auto table = cluster::decode_table_message(bytes, 1, kKey);
   if (!table) return;

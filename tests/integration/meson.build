@@ -229,7 +229,8 @@ test('python_cluster_ipv6', python,
 
 # A whole service on a loopback of its own.
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
-                        'second_day': 'cluster', 'trust': 'security'}
+                        'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
+                        'trust': 'security'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
     env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: long_test, timeout: 600)
 endforeach

@@ -39,13 +39,13 @@ unit_modules = {
       [gossip_dep]],
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
-       'cluster_requests', 'cluster_standby', 'cluster_values'],
+       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'key_file', 'network', 'polling', 'port'],
       [hw_dep, hw_client_dep]],
     'node': [
-      ['log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options', 'state_file'],
+      ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options', 'state_file'],
       [node_dep]],
     'tools': [
       ['check_history', 'eval_tables'],

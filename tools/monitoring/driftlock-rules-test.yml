@@ -152,6 +152,23 @@ tests:
       - {eval_time: 7m, alertname: DriftlockNotReady, exp_alerts: []}
       - {eval_time: 20m, alertname: DriftlockFailover, exp_alerts: []}
 
+  - name: a drained node sees that another one is silent
+    interval: 15s
+    input_series:
+      - series: 'driftlock_problem{instance="a",cause="node_silent",peer="3",remedy="start it"}'
+        values: '1x20'
+      - series: 'driftlock_problem{instance="a",cause="drained"}'
+        values: '1x20'
+    alert_rule_test:
+      - {eval_time: 1m, alertname: DriftlockUnhealthy, exp_alerts: []}
+      - eval_time: 2m
+        alertname: DriftlockUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, cause: node_silent, peer: "3", remedy: start it}
+            exp_annotations:
+              summary: a reports node_silent of node 3
+              description: "Remedy: start it."
+
   - name: etcd is gone for good, and the nodes stop serving
     interval: 15s
     input_series:

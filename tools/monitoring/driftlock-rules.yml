@@ -37,7 +37,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} grants nothing new"
-          description: It waits for leases of its life before, has no clock, or has lost its ownership lease.
+          description: DriftlockUnhealthy and `driftlock status` name the cause and the remedy.
+      - alert: DriftlockUnhealthy
+        expr: driftlock_problem{cause!="drained"} == 1
+        for: 90s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.cause }}{{ with $labels.peer }} of node {{ . }}{{ end }}"
+          description: "Remedy: {{ $labels.remedy }}."
       - alert: DriftlockRestarted
         expr: changes(driftlock_start_time_seconds[10m]) > 0
         labels: {severity: info}

@@ -7,7 +7,9 @@
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/clock_evidence.hpp"
 #include "src/command/admin/live_clock.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
 #include "src/lock/time_source.hpp"
 
 namespace driftlock::cli {
@@ -23,26 +25,27 @@ std::string describe_clock(const json& clock) {
          ", +" + format_duration(number(clock, "latest_ns") - number(clock, "earliest_ns")) +
          "]  half width " + format_duration(number(clock, "half_width_ns")) + "  sigma " +
          format_duration(number(clock, "sigma_ns")) + "  frequency " +
-         std::to_string(number(clock, "frequency_ppb")) + " ppb  source " + text(clock, "source");
+         rate_text(clock.value("frequency_ppb", 0.0)) + "  source " + text(clock, "source");
 }
 
 }  // namespace
 
 std::string describe_contention(const json& status) {
   const json contention = member(status, "contention");
-  if (!contention.is_object()) return "";
+  if (contention.empty()) return "";
   std::string line = "waits     ";
   if (number(contention, "waits_forecast") == 0) {
-    line += "none over yet that was forecast";
+    line += "no forecast has been checked yet";
   } else {
-    line += text(contention, "waits_forecast") + " forecast, mean " +
-            format_duration(number(contention, "wait_forecast_mean_us") * kMicrosecond) + " of " +
+    line += text(contention, "waits_forecast") + " were forecast to take " +
+            format_duration(number(contention, "wait_forecast_mean_us") * kMicrosecond) +
+            " on average and took " +
             format_duration(number(contention, "wait_mean_us") * kMicrosecond) + ", off by " +
             format_duration(number(contention, "wait_forecast_error_mean_us") * kMicrosecond);
   }
-  return line + "\nadvances  " + text(contention, "advances") + " out, " +
+  return line + "\nearly     " + text(contention, "advances") + " grants out, " +
          text(contention, "advances_made") + " made, " + text(contention, "advances_used") +
-         " used, " + text(contention, "advances_recalled") + " called back; " +
+         " used, " + text(contention, "advances_recalled") + " recalled; " +
          text(contention, "advised") + " advised" +
          (member(contention, "acting") == true ? "" : ", acted on none") + "; " +
          text(contention, "places_kept") + " places kept in queues\n";
@@ -51,7 +54,7 @@ std::string describe_contention(const json& status) {
 namespace {
 
 std::string describe_action(const std::string& name, const json& action) {
-  std::string line = "\n" + name + std::string(name.size() < 11 ? 11 - name.size() : 1, ' ') +
+  std::string line = formatted("\n%-32s ", action.value("text", name).c_str()) +
                      text(action, "done") + " done  " + text(action, "rehearsed") + " dry run";
   const json outcomes = member(action, "outcomes");
   for (const auto& [outcome, count] : outcomes.items()) {
@@ -84,11 +87,6 @@ int predict_command(const Settings& settings, const Report& report) {
 
 namespace {
 
-std::string describe_trouble(const json& status) {
-  if (!status.contains("not_ready_because")) return "";
-  return "\nNOT READY " + shown(status, "not_ready_because");
-}
-
 // Where there are several.
 std::string describe_lcores(const json& status) {
   const json lcores = member(status, "lcores");
@@ -104,7 +102,7 @@ std::string describe_lcores(const json& status) {
 }  // namespace
 
 int status_command(const Settings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "status"}});
+  const AdminAnswer answer = ask_admin(settings, question_for("status", settings));
   if (!answer.ok()) return answer.fail(report);
   const json& status = answer.value();
   const json port = member(status, "port");
@@ -112,14 +110,16 @@ int status_command(const Settings& settings, const Report& report) {
       status,
       "node      " + text(status, "node") + "  version " + text(status, "version") + "  epoch " +
           text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond) +
-          describe_trouble(status) + "\nsessions  " + text(status, "sessions") + " of " +
-          text(status, "sessions_max") + "\nlocks     " + text(status, "locks") + " of " +
-          text(status, "locks_max") + "\nwaiters   " + text(status, "waiters") + " of " +
-          text(status, "waiters_max") + "\n" + describe_contention(status) +
-          describe_clock(member(status, "clock")) + describe_evidence(member(status, "clock")) +
-          "\nport      " + text(port, "kind") + "  " + text(port, "device") + "  " +
-          text(port, "address") + "  stamps " + text(port, "stamp_source") +
-          describe_lcores(status) + "\nmetrics   " + text(status, "metrics"));
+          (member(status, "problems") == json::array() ? "\nhealth    good"
+                                                       : describe_problems(status)) +
+          "\nsessions  " + text(status, "sessions") + " of " + text(status, "sessions_max") +
+          "\nlocks     " + text(status, "locks") + " of " + text(status, "locks_max") +
+          "\nwaiters   " + text(status, "waiters") + " of " + text(status, "waiters_max") + "\n" +
+          describe_contention(status) + describe_clock(member(status, "clock")) +
+          describe_evidence(member(status, "clock")) + "\nport      " + text(port, "kind") + "  " +
+          text(port, "device") + "  " + text(port, "address") + "  stamps " +
+          text(port, "stamp_source") + describe_lcores(status) + "\nmetrics   " +
+          text(status, "metrics") + describe_members(status));
   return kExitOk;
 }
 

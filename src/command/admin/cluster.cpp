@@ -8,7 +8,9 @@
 #include <optional>
 
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -28,7 +30,7 @@ std::string describe_nodes(const json& cluster) {
                   text(node, "name").c_str());
     lines += line.data();
   }
-  for (const json& problem : member(cluster, "problems")) lines += "\n" + shown(problem, "text");
+  lines += describe_problems(cluster);
   if (cluster.contains("settled"))
     return lines + (cluster["settled"] == true ? "\nsettled" : "\nnot settled");
   if (text(cluster, "serving") != "true") lines += "\nthis node serves nothing now";
@@ -112,6 +114,7 @@ int wait_until_settled(const Settings& settings, const Report& report) {
 std::optional<json> cluster_question(const Settings& settings) {
   const std::vector<std::string>& words = settings.words;
   json question{{"command", "cluster"}};
+  if (words.empty() || words[0] == "nodes") question["scope"] = "cluster";
   const bool shows = words.empty() || words[0] == "nodes" || words[0] == "slots";
   if (shows || words[0] == "epochs") return question;
   question["action"] = words[0];
@@ -151,6 +154,8 @@ int clocks_by_admin(const Settings& settings, const Report& report) {
              text(clock, "state") + "  " + text(clock, "stage") + "  " + text(clock, "verdict") +
              "  offset " + format_duration(number(clock, "offset_ns")) + "  half width " +
              format_duration(number(clock, "half_width_ns"));
+    if (clock.contains("weight"))
+      lines += formatted("  weight %.0f%%", 100 * clock.value("weight", 0.0));
     if (clock.contains("round_trip_ns")) {
       lines += "  round trip " + format_duration(number(clock, "round_trip_ns"));
     }
@@ -167,17 +172,24 @@ int cluster_command(const Settings& settings, const Report& report) {
     return wait_until_settled(settings, report);
   const std::optional<json> question = cluster_question(settings);
   if (!question) {
-    return report.fail(kExitUsage, "usage",
-                       "cluster [nodes | slots | epochs | where LOCK | busiest | settled | drain | "
-                       "undrain | move FIRST[-LAST] NODE | remove NODE]");
+    return report.fail(
+        kExitUsage, "usage",
+        "cluster [init | nodes | slots | epochs | where LOCK | busiest | settled | drain | "
+        "undrain | move FIRST[-LAST] NODE | remove NODE]");
   }
   const AdminAnswer answer = ask_admin(settings, *question);
   if (!answer.ok()) return answer.fail(report);
   const std::string action = settings.words.empty() ? "nodes" : settings.words[0];
-  std::string lines = answer.value().dump();
+  std::string lines;
   if (action == "nodes") lines = describe_nodes(answer.value());
   if (action == "slots") lines = describe_slots(answer.value());
   if (action == "remove") lines = "node " + text(answer.value(), "removing") + " is being removed";
+  if (action == "drain")
+    lines = "this node hands its slots over, and takes none until `driftlock cluster undrain`";
+  if (action == "undrain") lines = "this node takes slots again";
+  if (action == "move")
+    lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +
+            text(answer.value(), "to");
   if (action == "where") lines = describe_owner(answer.value());
   if (action == "busiest") lines = describe_busiest(answer.value());
   if (action == "epochs") lines = describe_epochs(answer.value());

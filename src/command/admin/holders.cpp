@@ -7,31 +7,21 @@
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
 
 using nlohmann::json;
 
-std::string in_parentheses(const std::string& who, const std::string& address) {
-  const std::string between = who.empty() || address.empty() ? "" : "; ";
-  const std::string all = who + between + address;
-  return all.empty() ? "" : " (" + all + ")";
-}
-
-std::string name_claimant(const json& claimant) {
-  return "client " + text(claimant, "client_id") +
-         in_parentheses(claimant.contains("who") ? shown(claimant, "who") : "",
-                        claimant.contains("address") ? shown(claimant, "address") : "");
-}
-
 std::string describe_holder(const json& holder) {
-  std::string line = "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") +
-                     "  token " + text(holder, "token") + "  held " +
-                     format_duration(number(holder, "since_ms") * kMillisecond) +
-                     "  lease ends in " +
-                     format_duration(number(holder, "remaining_ms") * kMillisecond);
+  std::string line =
+      "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") + "  token " +
+      text(holder, "token") + (holder.contains("may_be_older") ? "  held at least " : "  held ") +
+      format_duration(number(holder, "since_ms") * kMillisecond) + "  lease ends in " +
+      format_duration(number(holder, "remaining_ms") * kMillisecond);
   if (text(holder, "kept_for") == "group") line += "  kept for a group that waits for other locks";
   if (text(holder, "kept_for") == "early grant") line += "  granted early, not known to be used";
   return line;
@@ -82,12 +72,9 @@ int own_locks(const Settings& settings, const Report& report) {
 }
 
 json holders_question(const Settings& settings) {
-  json question{{"command", "holders"}, {"limit", settings.limit}};
+  json question = question_for("holders", settings);
   if (settings.waiting) question["waiting"] = true;
-  if (!settings.key.empty()) question["key"] = settings.key;
   if (!settings.prefix.empty()) question["prefix"] = settings.prefix;
-  if (settings.of_client) question["client_id"] = *settings.of_client;
-  if (settings.namespace_id != 0) question["namespace"] = settings.namespace_id;
   if (settings.skip != 0) question["skip"] = settings.skip;
   return question;
 }
@@ -95,11 +82,13 @@ json holders_question(const Settings& settings) {
 std::string nothing_found(const Settings& settings) {
   std::string which;
   if (!settings.key.empty()) which = " for " + printable(settings.key);
+  const bool anyone =
+      settings.of_client.empty() && settings.of_host.empty() && settings.search.empty();
+  if (!anyone || settings.skip != 0 || !settings.prefix.empty())
+    return "no such lock is held or waited for";
   if (settings.waiting) return "nobody waits" + which;
   if (!settings.key.empty()) return printable(settings.key) + " is free";
-  const bool all = settings.prefix.empty() && !settings.of_client && settings.skip == 0 &&
-                   settings.namespace_id == 0;
-  return all ? "nothing is locked" : "no such lock is held or waited for";
+  return settings.namespace_id == 0 ? "nothing is locked" : "no such lock is held or waited for";
 }
 
 // What has changed since the last line of `watch`.
@@ -137,8 +126,12 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
 }  // namespace
 
 std::string describe_claimant(const Claimant& claimant) {
-  return "client " + std::to_string(claimant.client_id) +
-         in_parentheses(claimant.description.for_people(), address_text(claimant.address));
+  const std::string key = "client " + std::to_string(claimant.client_id);
+  const std::string address =
+      claimant.address.udp_port == 0 ? "" : " at " + address_text(claimant.address);
+  return claimant.description.empty()
+             ? key + address
+             : claimant.description.for_people() + " (" + key + address + ")";
 }
 
 int holders_command(const Settings& settings, const Report& report) {
@@ -149,15 +142,12 @@ int holders_command(const Settings& settings, const Report& report) {
   for (const json& lock : member(answer.value(), "locks")) {
     if (!lines.empty()) lines += "\n";
     lines += text(lock, "namespace") + ":" + shown(lock, "key") + "  " + text(lock, "mode") +
-             "  waiting " + text(lock, "waiters");
+             "  waiting " + text(lock, "waiters") +
+             (lock.contains("node") ? "  at node " + text(lock, "node") : "");
     for (const json& holder : member(lock, "holders")) lines += describe_holder(holder);
     for (const json& wait : member(lock, "queue")) lines += describe_wait(wait);
   }
-  if (answer.value().contains("incomplete")) {
-    lines += (lines.empty() ? "unknown: " : "\nthere may be more: ") +
-             text(answer.value(), "incomplete");
-  }
-  if (lines.empty()) lines = nothing_found(settings);
+  lines = with_unknown(answer.value(), lines, nothing_found(settings));
   for (const json& cycle : member(answer.value(), "deadlocks")) lines += describe_deadlock(cycle);
   if (text(answer.value(), "truncated") == "true") {
     lines +=

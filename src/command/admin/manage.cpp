@@ -4,7 +4,9 @@
 
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -22,7 +24,7 @@ int tell(const Settings& settings, const Report& report, const json& question,
 }  // namespace
 
 std::string describe_client(const json& client) {
-  std::string line = "client " + text(client, "client_id") + "  sessions " +
+  std::string line = client_name(client) + "  id " + text(client, "client_id") + "  sessions " +
                      text(client, "sessions") + "  operations " + text(client, "operations") +
                      "  holding " + text(client, "holding");
   if (client.contains("silent_ms")) {
@@ -32,14 +34,14 @@ std::string describe_client(const json& client) {
     line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
   }
   if (client.contains("cause")) {
-    line += "  score " + text(client, "score").substr(0, 4) + " for " + text(client, "cause");
+    line += "  score " + formatted("%.3g", client.value("score", 0.0)) + " for " +
+            text(client, "cause");
   }
   return line + (member(client, "suspect") == true ? "  SUSPECT" : "");
 }
 
 int clients_command(const Settings& settings, const Report& report) {
-  const AdminAnswer answer =
-      ask_admin(settings, {{"command", "clients"}, {"limit", settings.limit}});
+  const AdminAnswer answer = ask_admin(settings, question_for("clients", settings));
   if (!answer.ok()) return answer.fail(report);
   std::string lines;
   for (const json& client : member(answer.value(), "clients")) {
@@ -49,7 +51,10 @@ int clients_command(const Settings& settings, const Report& report) {
           (member(finding, "suspect") == true ? "\n  suspect: " : "\n  ") + shown(finding, "text");
     }
   }
-  if (lines.empty()) lines = "no client has a session";
+  lines = with_unknown(answer.value(), lines,
+                       (settings.of_client + settings.of_host + settings.search).empty()
+                           ? "no client has a session"
+                           : "no such client has a session");
   if (member(answer.value(), "truncated") == true) lines += "\n... (--limit shows more)";
   report.result(answer.value(), lines);
   return kExitOk;
@@ -57,6 +62,7 @@ int clients_command(const Settings& settings, const Report& report) {
 
 int force_release_command(const Settings& settings, const Report& report) {
   const json question{{"command", "force_release"},
+                      {"scope", "cluster"},
                       {"namespace", settings.namespace_id},
                       {"key", settings.key},
                       {"token", settings.token}};

@@ -10,8 +10,11 @@
 #include <map>
 #include <vector>
 
+#include <sstream>
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -27,10 +30,27 @@ constexpr std::size_t kClientsShown = 5;
 
 struct Look {
   json status;
-  json locks;                           // hottest first
+  json held;                            // `locks`, hottest first, and `incomplete`
   std::map<std::string, json> clients;  // by id; none where they are not profiled
   SteadyTime at;
 };
+
+// The status of each node that has answered, by its id.
+std::map<std::string, json> statuses(const json& status) {
+  if (!status.contains("nodes")) return {{"", status}};
+  std::map<std::string, json> nodes;
+  for (const json& node : status["nodes"]) {
+    if (!node.contains("unknown")) nodes[text(node, "node")] = node;
+  }
+  return nodes;
+}
+
+std::int64_t sum_of(const json& status, const char* name, const char* group = nullptr) {
+  std::int64_t sum = 0;
+  for (const auto& [id, node] : statuses(status))
+    sum += number(group != nullptr ? member(node, group) : node, name);
+  return sum;
+}
 
 std::int64_t longest_wait_ms(const json& lock) {
   std::int64_t longest = 0;
@@ -50,11 +70,14 @@ std::int64_t held_ms(const json& lock) {
 
 // Those that somebody waits for, by how many do; then what is held, longest first.
 Result<json> hottest(const Settings& settings) {
-  json locks = json::array();
+  json held;
+  json& locks = held["locks"] = json::array();
   for (const bool waiting : {true, false}) {
-    const AdminAnswer answer = ask_admin(
-        settings, {{"command", "holders"}, {"limit", kLocksLookedAt}, {"waiting", waiting}});
+    json question = question_for("holders", settings);
+    question.update({{"limit", kLocksLookedAt}, {"waiting", waiting}});
+    const AdminAnswer answer = ask_admin(settings, question);
     if (!answer.ok()) return answer.error();
+    if (answer.value().contains("incomplete")) held["incomplete"] = answer.value()["incomplete"];
     for (const json& lock : member(answer.value(), "locks")) {
       if (waiting || number(lock, "waiters") == 0) locks.push_back(lock);
     }
@@ -65,18 +88,19 @@ Result<json> hottest(const Settings& settings) {
     };
     return heat(a) > heat(b);
   });
-  return locks;
+  return held;
 }
 
 Result<Look> look(const Settings& settings) {
-  const AdminAnswer status = ask_admin(settings, {{"command", "status"}});
+  const AdminAnswer status = ask_admin(settings, question_for("status", settings));
   if (!status.ok()) return status.error();
   const SteadyTime at = std::chrono::steady_clock::now();
   const Result<json> locks = hottest(settings);
   if (!locks.ok()) return locks.error();
   Look found{status.value(), locks.value(), {}, at};
-  const AdminAnswer clients =
-      ask_admin(settings, {{"command", "clients"}, {"limit", kClientsLookedAt}});
+  json question = question_for("clients", settings);
+  question["limit"] = kClientsLookedAt;
+  const AdminAnswer clients = ask_admin(settings, question);
   if (clients.ok()) {
     for (const json& client : member(clients.value(), "clients")) {
       found.clients[text(client, "client_id")] = client;
@@ -88,13 +112,18 @@ Result<Look> look(const Settings& settings) {
 // A second, between two looks.
 json rates(const Look& before, const Look& now) {
   const double seconds = std::chrono::duration<double>(now.at - before.at).count();
+  const std::map<std::string, json> earlier = statuses(before.status);
   json found = json::object();
   for (const char* name : {"grants", "releases", "refusals", "rejected"}) {
-    const std::int64_t count =
-        number(member(now.status, "totals"), name) - number(member(before.status, "totals"), name);
-    // Fewer than before: the node has been restarted.
-    found[name] = static_cast<std::int64_t>(
-        static_cast<double>(std::max<std::int64_t>(count, 0)) / std::max(seconds, 1e-3) + 0.5);
+    std::int64_t count = 0;
+    for (const auto& [id, node] : statuses(now.status)) {
+      if (!earlier.contains(id)) continue;
+      // Fewer than before: the node has been restarted.
+      count += std::max<std::int64_t>(
+          number(member(node, "totals"), name) - number(member(earlier.at(id), "totals"), name), 0);
+    }
+    found[name] =
+        static_cast<std::int64_t>(static_cast<double>(count) / std::max(seconds, 1e-3) + 0.5);
   }
   return found;
 }
@@ -110,10 +139,10 @@ std::string name_cell(std::string name) {
 std::string describe_clients(const json& status) {
   const json clients = member(status, "clients");
   if (clients.empty()) return "clients   not judged: predict.mode is off";
-  const std::int64_t suspects = number(clients, "suspects");
-  const std::int64_t warming = number(clients, "warming");
+  const std::int64_t suspects = sum_of(status, "suspects", "clients");
+  const std::int64_t warming = sum_of(status, "warming", "clients");
   const std::int64_t healthy =
-      std::max<std::int64_t>(0, number(clients, "profiles") - suspects - warming);
+      std::max<std::int64_t>(0, sum_of(status, "profiles", "clients") - suspects - warming);
   std::string line = "clients   " + std::to_string(healthy) + " healthy  " +
                      std::to_string(suspects) + " suspect  " + std::to_string(warming) +
                      " too new to judge";
@@ -151,11 +180,11 @@ std::vector<json> busiest_clients(const Look& before, const Look& now) {
 
 std::string describe_client(const json& client) {
   std::array<char, 160> line{};
-  std::snprintf(line.data(), line.size(), "%-20s  %8s  %8s  %8s  %10s  %5.5s  %s",
-                text(client, "client_id").c_str(), text(client, "sessions").c_str(),
+  std::snprintf(line.data(), line.size(), "%-20s  %8s  %8s  %8s  %10s  %5.2f  %s",
+                client_name(client).c_str(), text(client, "sessions").c_str(),
                 text(client, "holding").c_str(), text(client, "per_second").c_str(),
                 format_duration(number(client, "silent_ms") * kMillisecond).c_str(),
-                text(client, "score").c_str(), text(client, "cause").c_str());
+                client.value("score", 0.0), text(client, "cause").c_str());
   return line.data();
 }
 
@@ -183,7 +212,7 @@ std::string describe_lock(const json& lock) {
       holders += " ...";
       break;
     }
-    holders += (holders.empty() ? "client " : ", ") + text(holder, "client_id");
+    holders += (holders.empty() ? "" : ", ") + client_name(holder);
     if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
   }
   std::array<char, 256> line{};
@@ -201,30 +230,29 @@ std::vector<std::string> describe(const Look& now, const json& rate,
   const json& status = now.status;
   std::vector<std::string> lines{
       text(status, "node") + "  version " + text(status, "version") + "  epoch " +
-          text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond) +
-          (member(status, "ready") == true
-               ? ""
-               : "  NOT READY: " + (status.contains("not_ready_because")
-                                        ? shown(status, "not_ready_because")
-                                        : "older leases may run")),
+          text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond),
       clock_line(member(status, "clock")),
       "a second  grants " + text(rate, "grants") + "  releases " + text(rate, "releases") +
           "  refusals " + text(rate, "refusals") + "  rejected datagrams " + text(rate, "rejected"),
-      "now       sessions " + text(status, "sessions") + "  locks " + text(status, "locks") +
-          "  waiters " + text(status, "waiters"),
-      describe_clients(status),
-      ""};
+      "now       sessions " + std::to_string(sum_of(status, "sessions")) + "  locks " +
+          std::to_string(sum_of(status, "locks")) + "  waiters " +
+          std::to_string(sum_of(status, "waiters")),
+      describe_clients(status)};
+  std::istringstream health(describe_problems(status) + describe_members(status));
+  for (std::string line; std::getline(health, line);) lines.push_back(line);
+  lines.emplace_back("");
   describe_busiest(clients, lines);
   std::array<char, 128> head{};
   std::snprintf(head.data(), head.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
                 static_cast<int>(kKeyWidth), "LOCK", "MODE", "WAITING", "LONGEST", "HELD FOR",
                 "BY");
   lines.emplace_back(head.data());
-  for (const json& lock : now.locks) {
+  for (const json& lock : now.held["locks"]) {
     if (locks_max-- == 0) break;
     lines.push_back(describe_lock(lock));
   }
-  if (now.locks.empty()) lines.emplace_back("nothing is locked");
+  if (now.held["locks"].empty() || now.held.contains("incomplete"))
+    lines.push_back(with_unknown(now.held, "", "nothing is locked"));
   return lines;
 }
 
@@ -273,9 +301,9 @@ void show(const Screen& screen, const Report& report, const Look& before, const 
   std::string plain;
   for (const std::string& line : describe(now, rate, clients, kLocksShownPlain))
     plain += line + "\n";
-  report.result(
-      {{"status", now.status}, {"per_second", rate}, {"clients", clients}, {"locks", now.locks}},
-      plain);
+  json object = now.held;
+  object.update({{"status", now.status}, {"per_second", rate}, {"clients", clients}});
+  report.result(object, plain);
 }
 
 }  // namespace

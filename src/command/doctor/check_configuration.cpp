@@ -6,6 +6,8 @@ namespace driftlock::doctor {
 
 Findings check_configuration(const Site& site) {
   constexpr const char* kName = "configuration";
+  if (site.has_running_options)
+    return {{kName, Level::kGood, "the options of the running node are checked", ""}};
   if (site.config.empty() || !exists(site.config)) {
     return {{kName,
              Level::kNote,

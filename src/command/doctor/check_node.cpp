@@ -14,9 +14,10 @@ constexpr const char* kNode = "node";
 Findings ask_node(const std::string& socket) {
   cli::Settings settings;
   settings.admin = socket;
-  settings.timeout_ns = 3 * kSecond;
+  settings.timeout_ns = 4 * kSecond;
   // The second question is answered by the lcores.
-  const cli::AdminAnswer status = cli::ask_admin(settings, {{"command", "status"}});
+  const cli::AdminAnswer status =
+      cli::ask_admin(settings, {{"command", "status"}, {"scope", "cluster"}});
   if (!status.ok() || !cli::ask_admin(settings, {{"command", "holders"}, {"limit", 1}}).ok()) {
     return {{kNode,
              Level::kError,
@@ -25,16 +26,12 @@ Findings ask_node(const std::string& socket) {
              {"journalctl -u driftlockd -n 50", "systemctl restart driftlockd"}}};
   }
   Findings findings;
-  if (const cli::AdminAnswer cluster = cli::ask_admin(settings, {{"command", "cluster"}});
-      cluster.ok()) {
-    for (const nlohmann::json& problem : cli::member(cluster.value(), "problems")) {
-      const bool stops = cli::member(problem, "stops_locks") == true;
-      findings.push_back({kNode,
-                          stops ? Level::kError : Level::kWarning,
-                          cli::shown(problem, "text"),
-                          "",
-                          {"driftlock cluster"}});
-    }
+  for (const nlohmann::json& problem : cli::member(status.value(), "problems")) {
+    findings.push_back({kNode,
+                        cli::text(problem, "level") == "error" ? Level::kError : Level::kWarning,
+                        cli::shown(problem, "text"),
+                        "remedy: " + cli::shown(problem, "remedy"),
+                        {"driftlock status"}});
   }
   if (!findings.empty()) return findings;
   if (cli::member(status.value(), "ready") == true)
@@ -51,6 +48,20 @@ Findings ask_node(const std::string& socket) {
 const std::string& node_socket(const Site& site) {
   const Options::Admin& admin = site.options.admin;
   return access(admin.watch_socket.c_str(), W_OK) == 0 ? admin.watch_socket : admin.socket;
+}
+
+bool take_running_options(Site& site) {
+  cli::Settings settings;
+  settings.admin = node_socket(site);
+  settings.timeout_ns = kSecond;
+  const cli::AdminAnswer answer = cli::ask_admin(settings, {{"command", "options"}});
+  if (!answer.ok()) return false;
+  for (const auto& option : answer.value().items()) {
+    // A later release may have options that this one does not know.
+    static_cast<void>(set_option(
+        site.options, option.key() + "=" + cli::text(answer.value(), option.key().c_str())));
+  }
+  return true;
 }
 
 Findings check_node(const Site& site) {

@@ -29,17 +29,16 @@ Findings check_running_clock(const Site& site) {
   cli::Settings settings;
   settings.admin = node_socket(site);
   settings.timeout_ns = 3 * kSecond;
-  const cli::AdminAnswer answer = cli::ask_admin(settings, {{"command", "clock"}});
+  const cli::AdminAnswer answer = cli::ask_admin(settings, {{"command", "status"}});
   if (!answer.ok()) return {};
-  const nlohmann::json& clock = answer.value();
+  const nlohmann::json clock = cli::member(answer.value(), "clock");
   const nlohmann::json evidence = cli::member(clock, "evidence");
   Findings findings;
-  if (const std::string state = cli::shown(clock, "state"); state != "SYNC") {
-    findings.push_back(clock_finding(
-        state == "LOST" ? Level::kError : Level::kWarning, "the node's clock is " + state,
-        clock.contains("trouble")
-            ? cli::shown(clock, "trouble")
-            : "its source disagrees with its earlier samples, or with the node's peers"));
+  for (const nlohmann::json& problem : cli::member(answer.value(), "problems")) {
+    if (!cli::text(problem, "cause").starts_with("clock_")) continue;
+    findings.push_back(
+        clock_finding(cli::text(problem, "level") == "error" ? Level::kError : Level::kWarning,
+                      cli::shown(problem, "text"), "remedy: " + cli::shown(problem, "remedy")));
   }
   const ClockKeeper keeper = find_clock_keeper();
   if (evidence.contains("unasked") && keeper != ClockKeeper::kUnknown &&
@@ -47,10 +46,6 @@ Findings check_running_clock(const Site& site) {
     findings.push_back(clock_finding(
         Level::kWarning, to_string(keeper) + " runs, but the node gets no error bound from it",
         cli::shown(evidence, "unasked")));
-  }
-  if (evidence.contains("contradiction")) {
-    findings.push_back(clock_finding(Level::kWarning, "two clocks of this machine disagree",
-                                     cli::shown(evidence, "contradiction")));
   }
   if (clock.contains("half_width_ns")) findings.push_back(judge_evidence(clock));
   return findings;

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <sys/timex.h>
 
+#include <algorithm>
 #include "hw/clock/keeper_search.hpp"
 #include "src/base/time.hpp"
 #include "src/command/doctor/finding.hpp"
@@ -76,15 +77,23 @@ void check_evidence(const Site& site, Findings& findings) {
                       {"apt-get install -y chrony", "systemctl enable --now chrony"}});
 }
 
-void check_kernel(const Site& site, const std::vector<std::string>& keepers, Findings& findings) {
+// Whether a node runs and finds no fault with its clock. It knows better than a guess from outside.
+bool is_content(const Findings& running) {
+  return !running.empty() && std::ranges::all_of(running, [](const Finding& each) {
+    return each.level < Level::kWarning;
+  });
+}
+
+void check_kernel(const Site& site, const std::vector<std::string>& keepers,
+                  const Findings& running, Findings& findings) {
   timex state{};
   const int result = adjtimex(&state);
   const bool synchronized = result >= 0 && result != TIME_ERROR && (state.status & STA_UNSYNC) == 0;
   const bool trusted = site.options.clock.trust_unsynchronized;
-  const Findings running = check_running_clock(site);
   findings.insert(findings.end(), running.begin(), running.end());
   const bool has_bound = !running.empty() && running.back().level == Level::kGood;
-  if (!synchronized && !has_bound && site.options.clock.source == "system") {
+  const bool is_told = site.options.clock.ptp4l_free_running || (!trusted && is_content(running));
+  if (!synchronized && !has_bound && !is_told && site.options.clock.source == "system") {
     findings.push_back(
         {kTimeSyncCheck, trusted ? Level::kWarning : Level::kError,
          "the kernel's clock is not synchronized" +
@@ -136,7 +145,9 @@ Findings check_time_sync(const Site& site) {
                         "it swings between them, and its rate can be forecast by nobody",
                         {"systemctl disable --now " + keepers[0] + "   # or the other"}});
   }
-  check_kernel(site, keepers, findings);
+  const Findings running = check_running_clock(site);
+  check_kernel(site, keepers, running, findings);
+  if (is_content(running)) return findings;
   const bool wants_ptp =
       site.options.clock.source == "phc" || !site.options.clock.ptp4l_socket.empty();
   if (wants_ptp && programs.count("ptp4l") == 0) {

@@ -30,7 +30,14 @@ Site look(const DoctorSettings& settings) {
   site.options = default_options();
   // What is wrong with the file is a finding, not a failure.
   if (exists(settings.config)) static_cast<void>(read_options_file(site.options, settings.config));
-  if (!settings.admin.empty()) site.options.admin.socket = settings.admin;
+  const auto use_named_socket = [&] {
+    if (settings.admin.empty()) return;
+    site.options.admin.socket = settings.admin;
+    site.options.admin.watch_socket.clear();
+  };
+  use_named_socket();
+  site.has_running_options = !exists(settings.config) && take_running_options(site);
+  use_named_socket();
   site.interface = settings.interface;
   if (site.interface.empty()) site.interface = interface_of(site.options.port.device);
   if (site.interface.empty()) site.interface = site.options.probe.interface;

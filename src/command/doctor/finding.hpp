@@ -32,16 +32,19 @@ using Findings = std::vector<Finding>;
 
 // The configuration of the node that the machine is checked for.
 struct Site {
-  Options options;        // of the node: its file, else the defaults
-  std::string config;     // that file, if it is there
-  std::string interface;  // of the datagrams; empty: none is known
-  std::string etcd;       // HOST:PORT; empty: no cluster
-  std::string user = "";  // that the service runs as; empty: not installed
+  Options options;                   // of the node: its file, else the defaults
+  std::string config;                // that file, if it is there
+  std::string interface;             // of the datagrams; empty: none is known
+  std::string etcd;                  // HOST:PORT; empty: no cluster
+  std::string user = "";             // that the service runs as; empty: not installed
+  bool has_running_options = false;  // there is no file; `options` are the running node's
   [[nodiscard]] bool polls() const { return options.port.kind == "dpdk"; }
 };
 
 // The socket at which this user best asks the running node.
 [[nodiscard]] const std::string& node_socket(const Site& site);
+// False if no node answers.
+bool take_running_options(Site& site);
 // The clock as the running node sees it, inside its sandbox. Empty if no node answers.
 [[nodiscard]] Findings check_running_clock(const Site& site);
 

@@ -40,7 +40,15 @@ client::Operation acquire_of(const Settings& settings) {
   return operation;
 }
 
-Taken refused(const wire::Reply& reply, const Settings& settings) {
+// Whoever holds the lock now; "another" if the node does not say.
+std::string holder_of(Client& client, const Settings& settings) {
+  const Result<LockClaims> claims = client.who(settings.key);
+  if (!claims.ok() || claims->holders == 0 || claims->claimants.empty()) return "another";
+  return describe_claimant(claims->claimants.front()) +
+         (claims->holders > 1 ? " and " + std::to_string(claims->holders - 1) + " more" : "");
+}
+
+Taken refused(Client& client, const wire::Reply& reply, const Settings& settings) {
   const wire::Status status = reply.status;
   const std::string key = printable(settings.key);
   Taken taken;
@@ -48,10 +56,12 @@ Taken refused(const wire::Reply& reply, const Settings& settings) {
   taken.reason = wire::to_string(status);
   switch (status) {
     case wire::Status::kBusy:
-      taken.message = key + " is held by another";
+      taken.message = key + " is held by " + holder_of(client, settings);
       break;
     case wire::Status::kTimeout:
       taken.message = key + " was not free in time";
+      if (const std::string who = holder_of(client, settings); who != "another")
+        taken.message += ": it is held by " + who;
       break;
     case wire::Status::kClockLost:
       taken.message = "the node does not know what time it is, and grants nothing new";
@@ -168,7 +178,7 @@ Taken take(Client& client, const Settings& settings, Signals& signals, const Rep
     if (status == wire::Status::kOk) static_cast<void>(client.adopt(operation, answer.value()));
     return {std::nullopt, kExitSignal + interrupted, "interrupted", "interrupted", from_terminal};
   }
-  if (status != wire::Status::kOk) return refused(answer->reply, settings);
+  if (status != wire::Status::kOk) return refused(client, answer->reply, settings);
   Taken taken;
   taken.lock = client.adopt(operation, answer.value());
   return taken;

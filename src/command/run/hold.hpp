@@ -45,6 +45,7 @@ int ping_command(const Settings& settings, const Report& report);
 int clock_command(const Settings& settings, const Report& report);
 int status_command(const Settings& settings, const Report& report);
 int holders_command(const Settings& settings, const Report& report);
+int history_command(const Settings& settings, const Report& report);
 int cluster_command(const Settings& settings, const Report& report);
 int top_command(const Settings& settings, const Report& report);
 int clients_command(const Settings& settings, const Report& report);

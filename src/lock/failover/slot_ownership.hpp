@@ -119,6 +119,11 @@ class SlotOwnership {
   [[nodiscard]] bool may_be_reclaimed(const ClockReading& now, LockPrint lock) const;
   // Whether no lock in the slot may still be reclaimed.
   [[nodiscard]] bool is_settled(const ClockReading& now, std::uint16_t slot) const;
+  // Whether the table has every holder of the slot's locks.
+  [[nodiscard]] bool knows_holders(const ClockReading& now, std::uint16_t slot) const {
+    if (!options_.clustered) return !has_unknown_holders(now, lone_duty_of_slot(slot));
+    return duty_of_slot(slot).state == DutyState::kServed && is_settled(now, slot);
+  }
   // The checks that do not depend on a slot.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now) const {
     if (!options_.clustered) return may_grant(now, alone_);

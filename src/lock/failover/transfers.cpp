@@ -72,7 +72,7 @@ bool Transfers::take_in(const HandedClaim& claim) {
   } else {
     former_tokens_.note(claim.former_token, claim.token);
   }
-  if (ledger_.locks.claim(holder).is_in_use()) ledger_.begin_use(holder);
+  if (ledger_.locks.claim(holder).is_in_use()) ledger_.begin_use(holder, HoldStep::kResumed);
   return true;
 }
 
@@ -160,7 +160,7 @@ void Transfers::drop_foreign(std::uint32_t lock, const ClockReading& now) {
     if (!taken_in) {
       if (ledger_.locks.claim(i).granted_early()) claims_.early.forget(i);
       forget_answer(session, ledger_.locks.claim(i).token);
-      ledger_.remove_holder(i);
+      ledger_.remove_holder(i, HoldStep::kMoved);
     }
     i = next;
   }

@@ -70,7 +70,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   // Replacing it affects no other client.
   const std::uint32_t own = holder_under(locks, lock, token);
   if (own != kNil && locks.claim(own).granted_early()) claims_.early.forget(own);
-  if (own != kNil) ledger_.remove_holder(own);
+  if (own != kNil) ledger_.remove_holder(own, HoldStep::kMoved);
   // A ticket outlives its hold, so a client may show one for a lock that it released and that
   // another client holds under a higher token. The higher token wins, except in a semaphore, which
   // has room for both.
@@ -149,7 +149,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
-  ledger_.begin_use(claim);
+  ledger_.begin_use(claim, HoldStep::kResumed);
   out_.gauges.reclaims.add();
   queues_.end_try(lock);
   slot.granted = {token,

@@ -13,6 +13,7 @@
 #include "src/lock/tables/client_use.hpp"
 #include "src/lock/tables/descriptions.hpp"
 #include "src/lock/tables/group_table.hpp"
+#include "src/lock/tables/hold_trail.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/lock/tables/session_table.hpp"
 #include "src/lock/tables/suspect_set.hpp"
@@ -49,6 +50,7 @@ class Ledger {
         groups(options.groups_max, memory),
         suspects(options.sessions.sessions_max, memory),
         vacancies(options.locks, memory),
+        trail(options.has_trail, memory),
         changes(options.changes_max,
                 derive_key(options.node_secret, "driftlock v1 changes").words[0], memory) {}
 
@@ -62,6 +64,7 @@ class Ledger {
   GroupTable groups;
   SuspectSet suspects;
   Vacancies vacancies;
+  HoldTrail trail;
   ChangeLog changes;
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
@@ -102,20 +105,27 @@ class Ledger {
     return claim;
   }
   // Call once when a holder's claim comes into use; see Claim::is_in_use().
-  void begin_use(std::uint32_t claim) {
+  void begin_use(std::uint32_t claim, HoldStep how = HoldStep::kGranted,
+                 std::uint32_t waited_us = 0) {
+    note_step(claim, how, waited_us);
     sessions.at(locks.claim(claim).session).holds += digest_of_hold(locks.claim(claim).token);
     if (changes.any()) log_change(locks.lock_of(claim), true);
   }
-  void change_token(std::uint32_t claim, std::uint64_t token) {
+  void change_token(std::uint32_t claim, std::uint64_t token, std::uint32_t waited_us) {
+    note_step(claim, HoldStep::kUpgraded);
     sessions.at(locks.claim(claim).session).holds -= digest_of_hold(locks.claim(claim).token);
     locks.claim(claim).token = token;
-    begin_use(claim);
+    begin_use(claim, HoldStep::kReissued, waited_us);
+  }
+  void note_step(std::uint32_t claim, HoldStep step, std::uint32_t waited_us = 0) {
+    trail.note(step, locks, claim, sessions.at(locks.claim(claim).session), waited_us);
   }
   // The lock stays in the table even if it becomes idle; see forget_if_idle().
-  void remove_holder(std::uint32_t claim) {
+  void remove_holder(std::uint32_t claim, HoldStep how = HoldStep::kReleased) {
     --holders_;
     Claim& holder = locks.claim(claim);
     if (holder.is_in_use()) {
+      note_step(claim, how);
       holder.depth = 0;
       sessions.at(holder.session).holds -= digest_of_hold(holder.token);
       if (changes.any()) log_change(locks.lock_of(claim), false);

@@ -63,5 +63,8 @@ class Admin {
 [[nodiscard]] std::string answer_admin(const std::string& line, const NodeView& view,
                                        const std::string& metrics_url, const std::string& asker,
                                        AdminRole role = AdminRole::kOperator);
+// The answer to another node's PeerTopic::kAdmin. Both are in MessagePack.
+[[nodiscard]] std::string answer_peer(const std::string& bytes, const NodeView& view,
+                                      cluster::NodeId from);
 
 }  // namespace driftlock

@@ -7,18 +7,15 @@
 #include "src/node/admin/client_answers.hpp"
 #include "src/node/admin/clock_answers.hpp"
 #include "src/node/admin/cluster_answers.hpp"
-#include "src/node/admin/readiness.hpp"
-#include "src/node/lcore/lock_look.hpp"
+#include "src/node/admin/history_answers.hpp"
+#include "src/node/admin/holder_answers.hpp"
+#include "src/node/admin/whole_cluster.hpp"
 #include "src/node/web/history.hpp"
-#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {
 
 using nlohmann::json;
-
-constexpr std::int64_t kLocksShownDefault = 100;
-constexpr std::int64_t kLocksShownMax = 100'000;
 
 json contention_answer(const NodeView& view) {
   using Figures = Speculator::Figures;
@@ -82,12 +79,14 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
   const Options& options = view.options;
   const Lcores& lcores = view.lcores;
   const auto count = static_cast<std::int64_t>(lcores.size());
-  const std::string trouble = why_not_ready(view);
+  const Problems problems = judge_health(view);
+  const Problem* trouble = why_not_ready(problems);
   json answer{{"node", view.name},
               {"version", version()},
               {"epoch", view.epoch},
               {"uptime_s", (unix_now_ns() - view.started_unix_ns) / kSecond},
-              {"ready", trouble.empty()},
+              {"ready", trouble == nullptr},
+              {"problems", problem_answers(view, problems)},
               {"ready_in_ms", ready_in(view) / kMillisecond},
               {"sessions", sum_of(lcores, &EngineGauges::sessions_active)},
               {"sessions_max", options.limits.sessions_max * count},
@@ -104,7 +103,7 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
               {"lcores", lcore_answers(lcores)},
               {"totals", totals_answer(view)},
               {"metrics", metrics_url}};
-  if (!trouble.empty()) answer["not_ready_because"] = trouble;
+  if (trouble != nullptr) answer["not_ready_because"] = trouble->text;
   const PredictorReport predictor = view.predictor.report();
   if (predictor.predicting) answer["clients"] = clients_answer(predictor.predictor);
   answer["early_grants"] = {{"out", sum_of(lcores, &EngineGauges::advances)},
@@ -112,109 +111,6 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
                             {"used", sum_of(lcores, &EngineGauges::advances_used)},
                             {"recalled", sum_of(lcores, &EngineGauges::advances_recalled)}};
   if (view.learns_locks()) answer["contention"] = contention_answer(view);
-  return answer;
-}
-
-// What holds or waits is named for people as far as it has said who it is.
-void add_description(const LockLook& look, const Endpoint& address, const LockLook::Text& text,
-                     json& answer) {
-  if (address.udp_port != 0) answer["address"] = address_text(address);
-  const ClientDescription who = ClientDescription::of(look.text(text));
-  if (!who.host.empty()) answer["host"] = who.host;
-  if (!who.process.empty()) answer["process"] = who.process;
-  if (!who.program.empty()) answer["program"] = who.program;
-  if (!who.text.empty()) answer["text"] = who.text;
-  if (!who.empty()) answer["who"] = who.for_people();
-}
-
-json holder_answer(const LockLook& look, const LockLook::Holder& holder) {
-  const ClockReading& now = look.taken_at();
-  json answer{{"client_id", holder.client_id},
-              {"session_id", holder.session_id},
-              {"token", holder.token},
-              {"lease_end_ns", holder.lease_end_ns},
-              {"since_ms", holder.held_us / 1000},
-              {"permits", holder.permits}};
-  if (holder.kind == wire::ClaimantKind::kKeptForGroup) answer["kept_for"] = "group";
-  if (holder.kind == wire::ClaimantKind::kGrantedEarly) answer["kept_for"] = "early grant";
-  add_description(look, holder.address, holder.description, answer);
-  if (now.state != ClockState::kLost) {
-    // As the grantor counts: until `earliest` is past the lease's end.
-    answer["remaining_ms"] =
-        std::max<Nanoseconds>(holder.lease_end_ns - now.tai.earliest, 0) / kMillisecond;
-  }
-  return answer;
-}
-
-json entry_answer(const LockLook& look, const LockLook::Entry& entry) {
-  json holders = json::array();
-  for (std::size_t i = 0; i < entry.holder_count; ++i) {
-    holders.push_back(holder_answer(look, look.holders()[entry.holder_first + i]));
-  }
-  const bool held = entry.holder_count != 0;
-  return {{"namespace", entry.namespace_id},
-          {"key", look.name_of(entry)},
-          {"lcore", entry.lcore},
-          {"mode", held ? entry.mode(look.holders()[entry.holder_first]) : "none"},
-          {"holders", std::move(holders)},
-          {"waiters", entry.waiters}};
-}
-
-json queue_answer(const LockLook& look, const LockLook::Entry& entry) {
-  json queue = json::array();
-  for (std::size_t i = 0; i < entry.waiter_count; ++i) {
-    const LockLook::Waiter& waiter = look.waiters()[entry.waiter_first + i];
-    queue.push_back({{"client_id", waiter.client_id},
-                     {"session_id", waiter.session_id},
-                     {"waited_ms", waiter.waited_us / 1000}});
-    add_description(look, waiter.address, waiter.description, queue.back());
-  }
-  return queue;
-}
-
-json deadlocks_answer(const LockLook& look) {
-  json deadlocks = json::array();
-  for (const std::vector<WaitEdge>& cycle : find_deadlocks(look.wait_edges())) {
-    json edges = json::array();
-    for (const WaitEdge& edge : cycle) {
-      const LockLook::Entry& entry = look.entries()[edge.lock];
-      edges.push_back({{"session_id", edge.waiter},
-                       {"waits_for", edge.blocker},
-                       {"namespace", entry.namespace_id},
-                       {"key", look.name_of(entry)},
-                       {"waited_ms", edge.waited_ms}});
-    }
-    deadlocks.push_back(std::move(edges));
-  }
-  return deadlocks;
-}
-
-LockFilter filter_of(const json& question) {
-  LockFilter filter;
-  filter.key = question.value("key", "");
-  filter.prefix = question.value("prefix", "");
-  if (question.contains("client_id")) filter.client_id = question["client_id"];
-  if (question.contains("namespace")) filter.namespace_id = question["namespace"];
-  filter.skip = question.value("skip", std::size_t{0});
-  return filter;
-}
-
-json holders_answer(const NodeView& view, const json& question) {
-  const std::int64_t limit = question.value("limit", kLocksShownDefault);
-  const bool waiting = question.value("waiting", false);
-  const auto locks_max =
-      static_cast<std::size_t>(std::clamp<std::int64_t>(limit, 1, kLocksShownMax));
-  LockLook look(locks_max, waiting, filter_of(question));
-  for (const auto& lcore : view.lcores) lcore->shard->ask(look);
-  json locks = json::array();
-  for (const LockLook::Entry& entry : look.entries()) {
-    locks.push_back(entry_answer(look, entry));
-    if (waiting) locks.back()["queue"] = queue_answer(look, entry);
-  }
-  json answer{{"locks", std::move(locks)}, {"truncated", look.truncated()}};
-  if (const std::string why = why_holders_unknown(view, question); !why.empty())
-    answer["incomplete"] = why;
-  if (waiting) add_deadlocks_of_cluster(view, answer["deadlocks"] = deadlocks_answer(look));
   return answer;
 }
 
@@ -229,6 +125,7 @@ json peer_clock_answer(const GossipReport::Clock& clock) {
               {"offset_ns", clock.offset_ns},
               {"half_width_ns", clock.half_width_ns},
               {"sigma_ns", clock.sigma_ns},
+              {"weight", clock.weight},
               {"age_ns", clock.age_ns},
               {"grandmaster", clock.grandmaster}};
   if (clock.round_trip_ns >= 0 && clock.round_trip_ns != kNever) {
@@ -260,6 +157,22 @@ json clocks_answer(const NodeView& view) {
           {"clocks", std::move(clocks)}};
 }
 
+const char* action_text(OrderKind kind) {
+  switch (kind) {
+    case OrderKind::kTerms:
+      return "kept a lease's term ahead";
+    case OrderKind::kAskLow:
+      return "asked to renew, at low priority";
+    case OrderKind::kAskNormal:
+      return "asked to renew again";
+    case OrderKind::kFail:
+      return "marked as suspect";
+    case OrderKind::kRestore:
+      return "trusted again";
+  }
+  return to_string(kind);
+}
+
 // The kill switch, and what prediction has done so far.
 json predict_answer(const NodeView& view, const json& question) {
   if (question.contains("mode")) {
@@ -281,9 +194,11 @@ json predict_answer(const NodeView& view, const json& question) {
       const std::uint64_t count = renewal.outcomes[i][k];
       if (count > 0) outcomes[to_string(static_cast<RenewalOutcome>(k))] = count;
     }
-    actions[to_string(static_cast<OrderKind>(i))] = {{"done", renewal.actions[i][0]},
-                                                     {"rehearsed", renewal.actions[i][1]},
-                                                     {"outcomes", std::move(outcomes)}};
+    actions[to_string(static_cast<OrderKind>(i))] = {
+        {"text", action_text(static_cast<OrderKind>(i))},
+        {"done", renewal.actions[i][0]},
+        {"rehearsed", renewal.actions[i][1]},
+        {"outcomes", std::move(outcomes)}};
   }
   return {{"mode", to_string(report.mode)},
           {"actions", std::move(actions)},
@@ -296,10 +211,21 @@ json predict_answer(const NodeView& view, const json& question) {
           {"proving_s", 0.0}};
 }
 
+// A URL of etcd's may hold a password, which those who only watch must not see.
+json options_answer(Options options) {
+  json values = json::object();
+  for (const OptionRow& row : option_rows())
+    std::visit([&](const auto& kind) { values[std::string(row.name)] = kind.field(options); },
+               row.kind);
+  if (options.cluster.etcd_endpoints.find('@') != std::string::npos)
+    values.erase("cluster.etcd_endpoints");
+  return values;
+}
+
 // What is not named here counts as an order: a new command is closed to who only watches.
 bool only_asks(const json& question) {
-  constexpr std::array<std::string_view, 6> kCommands{"status",          "holders", "clock",
-                                                      "clock_recording", "clocks",  "clients"};
+  constexpr std::array<std::string_view, 8> kCommands{
+      "history", "options", "status", "holders", "clock", "clock_recording", "clocks", "clients"};
   constexpr std::array<std::string_view, 3> kOfCluster{"show", "where", "busiest"};
   const std::string command = question.value("command", "");
   if (command == "predict") return !question.contains("mode");
@@ -309,7 +235,7 @@ bool only_asks(const json& question) {
 }
 
 json answer_question(const json& question, const NodeView& view, const std::string& metrics_url,
-                     AdminRole role) {
+                     const std::string& asker, AdminRole role) {
   if (!question.is_object() || !question.contains("command")) {
     return {{"error", "ask with one JSON object a line, such as {\"command\": \"status\"}"}};
   }
@@ -319,24 +245,54 @@ json answer_question(const json& question, const NodeView& view, const std::stri
       return {{"error", "this socket is for watching: orders go to admin.socket"},
               {"reason", "denied"}};
     }
-    if (command == "status") return status_answer(view, metrics_url);
+    if (command == "status") return join_status(view, question, status_answer(view, metrics_url));
+    if (command == "history") return history_answer(view, question);
+    if (command == "options") return options_answer(view.options);
     if (command == "holders") return holders_answer(view, question);
     if (command == "clock") return clock_answer(view.clock);
     if (command == "clock_recording") return clock_recording_answer(view.clock);
     if (command == "clocks") return clocks_answer(view);
-    if (command == "clients") return clients_list_answer(view, question);
+    if (command == "clients")
+      return join_clients(view, question, clients_list_answer(view, question));
     if (command == "rehearse") return rehearse_answer(view, question);
-    if (command == "force_release") return force_release_answer(view, question);
+    if (command == "force_release") return force_release_answer(view, question, asker);
     if (command == "log_level") return log_level_answer(question);
     if (command == "reload_keys") return reload_keys_answer(view);
     if (command == "predict") return predict_answer(view, question);
     if (command == "cluster") return cluster_answer(view, question);
     return {{"error",
-             "no such command: there are status, holders, clients, clock, clocks, predict, "
+             "no such command: there are status, holders, history, options, clients, clock, "
+             "clocks, predict, "
              "cluster, force_release, log_level, reload_keys, rehearse, clock_recording"}};
   } catch (const json::exception& error) {
     return {{"error", std::string("a field has the wrong type: ") + error.what()}};
   }
+}
+
+// Keys are bytes; where they are not UTF-8 the odd ones are replaced.
+std::string json_line(const json& value) {
+  return value.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+void audit_order(const NodeView& view, const json& question, const json& answer,
+                 const std::string& asker) {
+  if (!answer.contains("error") && !only_asks(question))
+    view.audit.note("order", {{"order", json_line(question)}, {"by", asker}});
+}
+
+// Nothing else can be asked or ordered from another node, and nothing is passed on again.
+json answer_part(json question, const NodeView& view, cluster::NodeId from) {
+  question.erase("scope");
+  const std::string command = question.value("command", "");
+  if (command == "status") return status_answer(view, "");
+  if (command == "holders") return holders_part(view, question);
+  if (command == "history") return history_part(view, question);
+  if (command == "clients") return clients_list_answer(view, question);
+  if (command != "force_release") return {{"error", "it does not know the command " + command}};
+  const std::string asker = question.value("by", "") + " at node " + std::to_string(from);
+  json answer = force_release_answer(view, question, asker);
+  audit_order(view, question, answer, asker);
+  return answer;
 }
 
 }  // namespace
@@ -344,15 +300,24 @@ json answer_question(const json& question, const NodeView& view, const std::stri
 std::string answer_admin(const std::string& line, const NodeView& view,
                          const std::string& metrics_url, const std::string& asker, AdminRole role) {
   const json question = json::parse(line, nullptr, false);
-  const json answer = answer_question(question, view, metrics_url, role);
-  // Keys are bytes; where they are not UTF-8 the odd ones are replaced.
-  const auto text = [](const json& value) {
-    return value.dump(-1, ' ', false, json::error_handler_t::replace);
-  };
-  if (!answer.contains("error") && !only_asks(question)) {
-    view.audit.note("order", {{"order", text(question)}, {"by", asker}});
+  const json answer = answer_question(question, view, metrics_url, asker, role);
+  audit_order(view, question, answer, asker);
+  return json_line(answer) + "\n";
+}
+
+std::string answer_peer(const std::string& bytes, const NodeView& view, cluster::NodeId from) {
+  json answer;
+  try {
+    answer = answer_part(json::from_msgpack(bytes), view, from);
+  } catch (const json::exception& error) {
+    answer = {{"error", std::string("it does not understand the question: ") + error.what()}};
   }
-  return text(answer) + "\n";
+  std::string packed;
+  json::to_msgpack(answer, packed);
+  if (packed.size() <= cluster::Inquiries::kAnswerBytesMax) return packed;
+  packed.clear();
+  json::to_msgpack({{"error", "its answer is longer than 16 MiB: lower the limit"}}, packed);
+  return packed;
 }
 
 }  // namespace driftlock

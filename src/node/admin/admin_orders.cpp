@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/node/admin/cluster_answers.hpp"
+#include "src/node/admin/whole_cluster.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -13,25 +15,45 @@ class ForceReleaseTask final : public EngineTask {
  public:
   ForceReleaseTask(const LockKey& name, std::uint64_t token) : name_(name), token_(token) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    knows_holders_ =
+        knows_holders_ || engine.ownership().may_grant(now, name_) == wire::Status::kOk;
     released_ += engine.force_release(name_, token_, now);
     return true;
   }
   [[nodiscard]] std::uint32_t released() const { return released_; }
+  [[nodiscard]] bool knows_holders() const { return knows_holders_; }
 
  private:
   const LockKey name_;
   const std::uint64_t token_;
   std::uint32_t released_ = 0;
+  bool knows_holders_ = false;
 };
+
+json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
+                   const std::string& asker) {
+  order["by"] = asker;
+  const NodeAnswers answers = ask_peers(view, order, owner);
+  if (answers.empty())
+    return {{"error", "the lock has no owner now; try again"}, {"reason", "unknown"}};
+  if (answers.front().answer.value("reason", "") != "no_answer") return answers.front().answer;
+  return {{"error", "it is unknown whether the lock was released; " + answers.front().failure()},
+          {"reason", "unknown"}};
+}
 
 }  // namespace
 
-json force_release_answer(const NodeView& view, const json& question) {
+json force_release_answer(const NodeView& view, const json& question, const std::string& asker) {
   const std::string key = question.value("key", "");
   const std::int64_t space = question.value("namespace", std::int64_t{0});
   if (key.empty() || key.size() > kNameBytesMax || space < 0 || space > 65535) {
     return {
         {"error", "force_release wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
+  }
+  if (is_for_cluster(view, question)) {
+    const cluster::NodeId owner =
+        view.cluster->report().map.slots[slot_named_by(question)].owner.node;
+    if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
   }
   const std::string known = key_of_name(key);
   const LockKey name{static_cast<std::uint16_t>(space),
@@ -39,7 +61,10 @@ json force_release_answer(const NodeView& view, const json& question) {
   ForceReleaseTask task(name, question.value("token", std::uint64_t{0}));
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
   if (task.released() == 0) {
-    return {{"error", "nobody holds it at this node, or nobody by that token"},
+    return {{"error", task.knows_holders()
+                          ? "nobody holds it, or nobody by that token"
+                          : "nothing was released, and its holder is unknown: the node does not "
+                            "serve the lock now, or the holder has not reclaimed it yet"},
             {"reason", "not_held"}};
   }
   return {{"released", task.released()}};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "src/lock/ops/claimants.hpp"
+#include "src/node/admin/whole_cluster.hpp"
 #include "src/node/threads/findings.hpp"
 
 namespace driftlock {
@@ -79,6 +80,44 @@ class HoldCount final : public EngineTask {
   std::uint32_t cursor_ = 0;
 };
 
+// Finds the clients of which a session matches.
+class ClientSearch final : public EngineTask {
+ public:
+  ClientSearch(const ClaimSearch& search, const ClientLines& clients) : search_(search) {
+    for (const auto& [id, line] : clients) matches_[id] = search.matches_all();
+  }
+
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    constexpr std::uint32_t kSessionsPerTurn = 64;
+    const std::uint32_t used = search_.matches_all() ? 0 : engine.sessions().used();
+    for (const std::uint32_t end = std::min(used, cursor_ + kSessionsPerTurn); cursor_ < end;
+         ++cursor_) {
+      const Session& session = engine.sessions().at(cursor_);
+      const auto client = matches_.find(session.client_id);
+      if (session.state != SessionState::kActive || client == matches_.end() || client->second)
+        continue;
+      client->second =
+          search_.matches("", session.client_id,
+                          engine.descriptions().of_session(cursor_, session.id), session.peer);
+    }
+    if (cursor_ < used) return false;
+    cursor_ = 0;
+    return true;
+  }
+  [[nodiscard]] bool matches(std::uint64_t client_id) const { return matches_.at(client_id); }
+
+ private:
+  const ClaimSearch& search_;
+  std::unordered_map<std::uint64_t, bool> matches_;
+  std::uint32_t cursor_ = 0;
+};
+
+void keep_matches(const Lcores& lcores, const ClaimSearch& search, ClientLines& clients) {
+  ClientSearch task(search, clients);
+  for (const auto& lcore : lcores) lcore->shard->ask_in_slices(task);
+  std::erase_if(clients, [&task](const auto& client) { return !task.matches(client.first); });
+}
+
 void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
   ProfileTally tally;
   for (std::size_t i = 0; i < profiles.reached(); ++i) {
@@ -126,8 +165,9 @@ json clients_list_answer(const NodeView& view, const json& question) {
   }
   ClientLines clients;
   for (const auto& lcore : view.lcores) add_sessions(*lcore->profiles, clients);
+  keep_matches(view.lcores, search_of(view, question), clients);
   HoldCount held(view.lcores.front()->keyring.places());
-  for (const auto& lcore : view.lcores) lcore->shard->ask(held);
+  for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
   const std::vector<ClientFinding> findings = find_findings(view.lcores, report.worst, report.mode);
   for (const ClientFinding& finding : findings) {
@@ -156,6 +196,7 @@ json clients_list_answer(const NodeView& view, const json& question) {
   const ClockReading now = view.clock.now();
   json answers = json::array();
   for (std::size_t i = 0; i < shown; ++i) answers.push_back(line_answer(lines[i], now));
+  for (json& client : answers) client["name"] = view.names.of(client["client_id"]);
   return {{"clients", std::move(answers)}, {"truncated", shown < lines.size()}};
 }
 

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
-#include "src/node/admin/readiness.hpp"
+#include "src/node/admin/whole_cluster.hpp"
 
 namespace driftlock {
 namespace {
@@ -42,7 +42,7 @@ json range_answers(const cluster::SlotMap& map) {
   return ranges;
 }
 
-json show(const NodeView& view) {
+json show(const NodeView& view, const json& question) {
   const ClusterReport report = view.cluster->report();
   const ClockReading now = view.clock.now();
   json nodes = json::array();
@@ -61,26 +61,19 @@ json show(const NodeView& view) {
               {"slots_taken_over", report.counters.take_overs},
               {"slots_moved", report.counters.moves}};
   answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
-  answer["problems"] = json::array();
-  for (const ClusterProblem& problem : problems_of(report, now)) {
-    answer["problems"].push_back({{"stops_locks", problem.stops_locks}, {"text", problem.text}});
-  }
+  const json own{{"problems", problem_answers(view, judge_health(view))}};
+  answer["problems"] = join_status(
+      view, {{"command", "status"}, {"scope", question.value("scope", "")}}, own)["problems"];
   if (!report.trouble.empty()) answer["trouble"] = report.trouble;
   if (report.serve_until_ns != kLongAgo) answer["serve_until_ns"] = report.serve_until_ns;
   return answer;
-}
-
-std::uint16_t slot_asked_for(const json& question) {
-  const std::string key = key_of_name(question.value("key", ""));
-  return slot_of({question.value("namespace", std::uint16_t{0}),
-                  {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
 }
 
 json where(const ClusterReport& report, const json& question) {
   const std::string name = question.value("key", "");
   if (name.empty() || name.size() > kNameBytesMax)
     return {{"error", "a lock's name has 1 to 1024 bytes"}};
-  const std::uint16_t slot = slot_asked_for(question);
+  const std::uint16_t slot = slot_named_by(question);
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (node.record.id != report.map.slots[slot].owner.node) continue;
     json answer = node_answer(node);
@@ -123,33 +116,20 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 
 }  // namespace
 
-std::string why_holders_unknown(const NodeView& view, const json& question) {
-  if (view.cluster == nullptr) {
-    return ready_in(view) > 0 ? "holders from before this node's start may not have reclaimed yet"
-                              : "";
-  }
-  const ClusterReport report = view.cluster->report();
-  if (!report.serving) return "this node serves no locks now: ask another";
-  const bool is_named = !question.value("key", "").empty();
-  const std::span<const cluster::SlotEntry> all = report.map.slots;
-  for (const cluster::SlotEntry& slot : is_named ? all.subspan(slot_asked_for(question), 1) : all) {
-    if (slot.owner.node != report.self) {
-      return is_named ? "node " + std::to_string(slot.owner.node) + " serves this lock: ask there"
-                      : "other nodes serve locks too: ask each node";
-    }
-    if (!slot.handed_over && view.clock.now().tai.earliest <= slot.leases_until_tai_ns)
-      return "holders from before a failover may not have reclaimed yet";
-  }
-  return "";
+std::uint16_t slot_named_by(const json& question) {
+  const std::string key = key_of_name(question.value("key", ""));
+  return slot_of({question.value("namespace", std::uint16_t{0}),
+                  {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
 }
 
-void add_deadlocks_of_cluster(const NodeView& view, json& deadlocks) {
+void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::NodeId>& heard,
+                              json& deadlocks) {
   if (view.cluster == nullptr) return;
-  const auto is_here = [&view](const cluster::ListedWait& wait) {
-    return wait.node == view.options.cluster.node_id;
-  };
   for (const cluster::WaitList& cycle : cluster::lasting_deadlocks(view.cluster->waits())) {
-    if (!std::ranges::all_of(cycle, is_here)) deadlocks.push_back(wait_answers(cycle));
+    const cluster::NodeId node = cycle.front().node;
+    if (!heard.contains(node) ||
+        std::ranges::count(cycle, node, &cluster::ListedWait::node) != std::ssize(cycle))
+      deadlocks.push_back(wait_answers(cycle));
   }
 }
 
@@ -158,7 +138,7 @@ json cluster_answer(const NodeView& view, const json& question) {
     return {{"error", "this node is alone: cluster.coordinator = \"standalone\""}};
   }
   const std::string action = question.value("action", "show");
-  if (action == "show") return show(view);
+  if (action == "show") return show(view, question);
   if (action == "where") return where(view.cluster->report(), question);
   if (action == "busiest")
     return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include <set>
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
@@ -11,10 +12,10 @@ namespace driftlock {
 // "first", "last" (slots) and "node".
 [[nodiscard]] nlohmann::json cluster_answer(const NodeView& view, const nlohmann::json& question);
 
-// Adds the deadlocks that this node cannot see in its own table.
-void add_deadlocks_of_cluster(const NodeView& view, nlohmann::json& deadlocks);
-// Why the locks that a `holders` question names may have holders that this node does not list.
-// Empty if it lists all.
-[[nodiscard]] std::string why_holders_unknown(const NodeView& view, const nlohmann::json& question);
+// Adds the deadlocks that none of the nodes in `heard` sees in its own table.
+void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::NodeId>& heard,
+                              nlohmann::json& deadlocks);
+// By the object's "namespace" and "key".
+[[nodiscard]] std::uint16_t slot_named_by(const nlohmann::json& question);
 
 }  // namespace driftlock

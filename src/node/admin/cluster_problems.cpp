@@ -1,6 +1,7 @@
 #include "src/node/admin/cluster_problems.hpp"
 
 #include <algorithm>
+#include "src/base/time_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -12,30 +13,54 @@ std::string seconds(Nanoseconds duration_ns) {
   return std::to_string(duration_ns / kSecond + 1) + " s";
 }
 
-std::string problem_of(const ClusterReport::NodeLine& node, const ClusterReport& report) {
-  const std::string id = std::to_string(node.record.id);
-  const std::string who = "node " + id + " (" + node.record.name + ")";
-  if (!node.alive)
-    return who + " is silent; if it is gone for good: driftlock cluster remove " + id;
-  if (!node.record.shares_keys_with(report.nodes.front().record))
-    return who + " has another key in its cluster.key_file";
-  if (node.answers) return "";
-  return who + " does not answer at UDP " + address_text(node.record.peer_endpoint()) +
-         ": any pause of etcd stops this node";
+using Weight = Problem::Weight;
+
+constexpr const char* kCheckEtcd = "check etcd and the way to it: `driftlock doctor --only etcd`";
+
+void judge_peer(const ClusterReport::NodeLine& node, const ClusterReport& report,
+                Problems& problems) {
+  const cluster::NodeId id = node.record.id;
+  const std::string who = "node " + std::to_string(id) + " (" + node.record.name + ")";
+  if (!node.alive) {
+    problems.push_back(
+        {"node_silent", node.slots != 0 ? Weight::kStopsLocks : Weight::kWarning,
+         who + " is silent",
+         "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
+  } else if (!node.record.shares_keys_with(report.nodes.front().record)) {
+    problems.push_back({"cluster_key", Weight::kWarning,
+                        who + " has another key in its cluster.key_file",
+                        "give all nodes the same file", id});
+  } else if (!node.answers) {
+    problems.push_back({"peer_port", Weight::kWarning,
+                        who + " does not answer at UDP " +
+                            address_text(node.record.peer_endpoint()) +
+                            ": any pause of etcd stops this node",
+                        "open cluster.peer_port between the nodes", id});
+  }
 }
 
-std::vector<ClusterProblem> present_problems(const ClusterReport& report, const ClockReading& now) {
-  if (!report.trouble.empty()) return {{true, report.trouble}};
-  if (!report.serving) return {{true, "this node serves nothing now"}};
-  std::vector<ClusterProblem> problems;
-  if (report.disk_is_behind) problems.push_back({true, cluster::kDiskIsBehindText});
-  if (report.has_yielded)
-    problems.push_back(
-        {false, "clients do not reach this node, or do not hear it: it takes no slots"});
-  for (const ClusterReport::NodeLine& node : report.nodes) {
-    if (std::string text = problem_of(node, report); !text.empty())
-      problems.push_back({!node.alive && node.slots != 0, std::move(text)});
+// What keeps the cluster from being settled.
+Problems present_problems(const ClusterReport& report, const ClockReading& now) {
+  if (!report.serving) {
+    return {{"not_serving", Weight::kNotReady,
+             "this node of the cluster serves no locks now" +
+                 (report.trouble.empty() ? "" : ": " + report.trouble),
+             report.has_ended
+                 ? "give each machine its own cluster.node_id"
+                 : "if this lasts, check that etcd and most nodes run: `driftlock doctor`"}};
   }
+  if (!report.trouble.empty()) return {{"etcd", Weight::kStopsLocks, report.trouble, kCheckEtcd}};
+  Problems problems;
+  if (report.disk_is_behind)
+    problems.push_back({"disk_slow", Weight::kNotReady, cluster::kDiskIsBehindText,
+                        "mend or relieve the disk of node.state_directory"});
+  // It stays ready: a load balancer that avoided it would keep it unreachable.
+  if (report.has_yielded) {
+    problems.push_back({"unreachable", Weight::kWarning,
+                        "clients do not reach this node, or do not hear it: it takes no slots",
+                        "check routes and firewalls between the clients and port.address"});
+  }
+  for (const ClusterReport::NodeLine& node : report.nodes) judge_peer(node, report, problems);
   const auto waits = [&now](const cluster::SlotEntry& slot) {
     return slot.fresh_after_tai_ns() >= now.tai.earliest;
   };
@@ -43,31 +68,52 @@ std::vector<ClusterProblem> present_problems(const ClusterReport& report, const 
     const Nanoseconds last_ns =
         std::ranges::max(report.map.slots, {}, &cluster::SlotEntry::fresh_after_tai_ns)
             .leases_until_tai_ns;
-    problems.push_back({false, std::to_string(count) +
-                                   " slots wait for leases of their former owners, for " +
-                                   seconds(last_ns - now.tai.earliest) + " at most"});
+    problems.push_back({"former_leases", Weight::kWarning,
+                        std::to_string(count) +
+                            " slots wait for leases of their former owners, for " +
+                            seconds(last_ns - now.tai.earliest) + " at most",
+                        "wait"});
   }
   return problems;
 }
 
+void judge_etcd(const ClusterReport& report, const ClockReading& now, Problems& problems) {
+  if (!report.etcd_warning.empty())
+    problems.push_back({"etcd_space", Weight::kWarning, report.etcd_warning,
+                        "compact and defragment etcd, or raise its quota"});
+  if (!report.trouble.empty()) return;
+  if (report.etcd_round_trip_ns > kSlowEtcdNs) {
+    problems.push_back({"etcd_slow", Weight::kWarning,
+                        "etcd took " + format_duration(report.etcd_round_trip_ns) +
+                            " to answer: failovers and hand-overs are slow",
+                        kCheckEtcd});
+  }
+  if (now.tai.middle() < saturating_add(report.put_back_at_ns, kRememberedNs)) {
+    problems.push_back({"etcd_reset", Weight::kWarning,
+                        "the cluster's keys in etcd were deleted or restored " +
+                            seconds(now.tai.middle() - report.put_back_at_ns) +
+                            " ago; the nodes have written them again",
+                        "find out who did that"});
+  }
+}
+
 }  // namespace
 
-std::vector<ClusterProblem> problems_of(const ClusterReport& report, const ClockReading& now) {
-  if (now.state == ClockState::kLost) return {{true, "this node does not know what time it is"}};
-  std::vector<ClusterProblem> problems = present_problems(report, now);
-  if (report.trouble.empty() && report.etcd_round_trip_ns > kSlowEtcdNs) {
-    problems.push_back({false, "etcd took " +
-                                   std::to_string(report.etcd_round_trip_ns / kMillisecond) +
-                                   " ms to answer: failovers and hand-overs are slow"});
+void judge_cluster(const ClusterReport& report, const ClockReading& now, Problems& problems) {
+  std::ranges::move(present_problems(report, now), std::back_inserter(problems));
+  if (report.is_drained) {
+    problems.push_back({"drained", Weight::kWarning,
+                        "an operator has drained this node: it takes no slots",
+                        "`driftlock cluster undrain` at that node"});
   }
-  if (!report.etcd_warning.empty()) problems.push_back({false, report.etcd_warning});
-  if (report.trouble.empty() &&
-      now.tai.middle() < saturating_add(report.put_back_at_ns, kRememberedNs)) {
-    problems.push_back({false, "the cluster's keys in etcd were deleted or restored " +
-                                   seconds(now.tai.middle() - report.put_back_at_ns) +
-                                   " ago; the nodes have written them again"});
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    if (!node.alive || node.record.gossip_port != 0) continue;
+    problems.push_back(
+        {"clock_unchecked", Weight::kWarning,
+         "node " + std::to_string(node.record.id) + " does not gossip, so nobody checks its clock",
+         "upgrade that node", node.record.id});
   }
-  return problems;
+  judge_etcd(report, now, problems);
 }
 
 bool is_settled(const ClusterReport& report, const ClockReading& now, bool rebalances) {

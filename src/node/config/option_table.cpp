@@ -61,6 +61,7 @@ constexpr std::array kSections = {
     OptionSection{"predict",
                   "Client profiles and scores, and what is done about a client that is about to "
                   "fail. See docs/prediction.md."},
+    OptionSection{"history", "What `driftlock history` remembers. See docs/history.md."},
     OptionSection{"metrics", "What Prometheus scrapes."},
     OptionSection{"admin", "The socket that `driftlock status`, `holders` and `clock` ask."},
     OptionSection{"log", "Messages, on standard error."},
@@ -284,10 +285,9 @@ std::vector<OptionRow> predict_rows() {
       {"predict.patience_ms", DRIFTLOCK_NUMBER(predict.patience_ms, 100, 1, 60'000),
        "How long a request to renew may go unanswered, at least; three times the client's usual "
        "time to answer, if that is more."},
-      {"predict.term_min_ms", DRIFTLOCK_NUMBER(predict.term_min_ms, 1000, 10, 3'600'000),
-       "Has no effect: prediction changes no term."},
+      {"predict.term_min_ms", DRIFTLOCK_NUMBER(predict.term_min_ms, 1000, 10, 3'600'000), nullptr},
       {"predict.term_max_ms", DRIFTLOCK_NUMBER(predict.term_max_ms, 10'000, 10, 3'600'000),
-       "Has no effect either."},
+       nullptr},
       {"predict.asks_per_minute_client",
        DRIFTLOCK_NUMBER(predict.asks_per_minute_client, 60, 1, 60'000),
        "Requests to renew that one client gets, on average; four may come at once."},
@@ -314,6 +314,9 @@ std::vector<OptionRow> predict_rows() {
 
 std::vector<OptionRow> operator_rows() {
   return {
+      {"history.holds_max", DRIFTLOCK_NUMBER(history.holds_max, 20'000, 100, kMillion),
+       "Records of each kind that are kept in memory for each node: current holds, short ones, and "
+       "those that were long or not released. One takes 250 to 600 bytes."},
       {"metrics.address",
        DRIFTLOCK_TEXT(metrics.address, "127.0.0.1:9478", "ADDRESS:PORT, or nothing",
                       is_host_port_or_empty),
@@ -342,7 +345,8 @@ std::vector<OptionRow> operator_rows() {
        "`time`: every line begins with the time. `journal`: into systemd's journal, each key a "
        "field (`DRIFTLOCK_CLIENT`); where none listens, lines that begin with their priority."},
       {"log.grants", DRIFTLOCK_FLAG(log.grants, false),
-       "Whether the audit log has a line for each lock that is granted, 1,000 a second at most."},
+       "Whether the audit log has a line for the beginning and the end of each hold, 1,000 holds a "
+       "second at most."},
   };
 }
 
@@ -350,8 +354,8 @@ std::vector<OptionRow> gossip_rows() {
   return {
       {"gossip.address",
        DRIFTLOCK_TEXT(gossip.address, "", "ADDRESS:PORT, or nothing", is_host_port_or_empty),
-       "Where the other nodes are heard (4781 is the usual port); empty: this node keeps to "
-       "itself."},
+       "A UDP port for gossip alone. Empty: a node of a cluster gossips on `cluster.peer_port`, "
+       "and a single node does not gossip."},
       {"gossip.node_id", DRIFTLOCK_NUMBER(gossip.node_id, 1, 1, 65'535),
        "This node's number, another for each node. With a coordinator `cluster.node_id` counts."},
       {"gossip.key_file",

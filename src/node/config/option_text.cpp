@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include <array>
 #include "src/node/config/options.hpp"
 
 namespace driftlock {
@@ -57,6 +58,49 @@ std::string wrapped(const std::string& text, const std::string& indent, std::siz
   return out + line + "\n";
 }
 
+// The options that people set. They are shown first.
+constexpr std::array<std::string_view, 24> kCommonOptions{"node.name",
+                                                          "node.state_directory",
+                                                          "port.kind",
+                                                          "port.address",
+                                                          "port.udp_port",
+                                                          "port.device",
+                                                          "port.lcores",
+                                                          "port.cpu",
+                                                          "auth.keys_file",
+                                                          "auth.encrypt",
+                                                          "cluster.coordinator",
+                                                          "cluster.node_id",
+                                                          "cluster.key_file",
+                                                          "cluster.etcd_endpoints",
+                                                          "cluster.peer_address",
+                                                          "clock.source",
+                                                          "clock.phc_device",
+                                                          "clock.ptp4l_socket",
+                                                          "clock.trust_unsynchronized",
+                                                          "lease.term_default_ms",
+                                                          "limits.locks_max",
+                                                          "limits.sessions_max",
+                                                          "metrics.address",
+                                                          "log.grants"};
+
+bool is_further_option(const OptionRow& row, const OptionSection& section) {
+  return row.section() == section.name && row.help != nullptr &&
+         std::ranges::count(kCommonOptions, row.name) == 0;
+}
+
+std::string help_lines(const OptionRow& row) {
+  return "  " + std::string(row.name) + " = " + value_text(default_options(), row) + "   (" +
+         allowed_text(row) + ")\n" + wrapped(row.help, "      ", 96);
+}
+
+constexpr const char* kTableHead = "\n| key | default | allowed | |\n|---|---|---|---|\n";
+
+std::string table_line(const OptionRow& row, std::string_view name) {
+  return "| `" + std::string(name) + "` | `" + value_text(default_options(), row) + "` | " +
+         allowed_text(row) + " | " + row.help + " |\n";
+}
+
 }  // namespace
 
 std::string allowed_text(const OptionRow& row) {
@@ -82,21 +126,19 @@ std::string options_toml(const Options& options) {
 }
 
 std::string options_help() {
-  const Options defaults = default_options();
-  std::string out;
+  std::string out = "COMMON OPTIONS\n";
+  for (const std::string_view name : kCommonOptions) out += help_lines(*find_option(name));
+  out += "\nFURTHER OPTIONS\n";
   for (const OptionSection& section : option_sections()) {
     out += "\n[" + std::string(section.name) + "]\n" + wrapped(section.help, "", 96);
     for (const OptionRow& row : option_rows()) {
-      if (row.section() != section.name) continue;
-      out += "  " + std::string(row.name) + " = " + value_text(defaults, row) + "   (" +
-             allowed_text(row) + ")\n" + wrapped(row.help, "      ", 96);
+      if (is_further_option(row, section)) out += help_lines(row);
     }
   }
   return out;
 }
 
 std::string options_markdown() {
-  const Options defaults = default_options();
   std::string out =
       "# Configuration\n\n"
       "`driftlockd --config FILE` reads a TOML file; every option has a default, so that a file\n"
@@ -105,13 +147,16 @@ std::string options_markdown() {
       "`--set section.key=value` overrides the file. An unknown key is an error.\n"
       "A TOML file, also of keys or of a client, may have 64 MiB and 16 levels of nesting.\n\n"
       "This page is generated: `driftlockd --options-markdown > docs/configuration.md`.\n";
+  out +=
+      std::string(
+          "\n## Common options\n\nMost nodes need no others. The sections below have the rest.\n") +
+      kTableHead;
+  for (const std::string_view name : kCommonOptions) out += table_line(*find_option(name), name);
   for (const OptionSection& section : option_sections()) {
     out += "\n## [" + std::string(section.name) + "]\n\n" + wrapped(section.help, "", 100) +
-           "\n| key | default | allowed | |\n|---|---|---|---|\n";
+           kTableHead;
     for (const OptionRow& row : option_rows()) {
-      if (row.section() != section.name) continue;
-      out += "| `" + std::string(row.key()) + "` | `" + value_text(defaults, row) + "` | " +
-             allowed_text(row) + " | " + row.help + " |\n";
+      if (is_further_option(row, section)) out += table_line(row, row.key());
     }
   }
   return out;

@@ -160,6 +160,9 @@ struct Options {
     std::int64_t asks_per_second = 0;
     std::int64_t self_suspect_percent = 0;
   } predict;
+  struct Holds {
+    std::int64_t holds_max = 0;
+  } history;
   struct Metrics {
     std::string address;
     bool show_locks = false;
@@ -203,7 +206,7 @@ struct Text {
 struct OptionRow {
   std::string_view name;  // "section.key"
   std::variant<WholeNumber, Flag, Choice, Text> kind;
-  const char* help;
+  const char* help;  // null: the option has no effect; it is accepted, and not shown
 
   [[nodiscard]] std::string_view section() const { return name.substr(0, name.find('.')); }
   [[nodiscard]] std::string_view key() const { return name.substr(name.find('.') + 1); }

@@ -179,6 +179,10 @@ Result<std::unique_ptr<DpdkRuntime>> start_dpdk(const Options::Port& options,
 
 template class FastPath<Backlog<DpdkPort>, NodeClock, ShardObserver>;
 
+bool has_dpdk() {
+  return true;
+}
+
 Result<OpenPort> make_dpdk_shards(const Options::Port& options, std::span<const ShardParts> parts) {
   const PortDevice device(options);
   Result<DpdkPortOptions> wanted = port_options(options);

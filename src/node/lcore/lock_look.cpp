@@ -59,20 +59,23 @@ bool LockLook::run(Engine& engine, const ClockReading& now) {
 bool LockLook::is_meant(const Engine& engine, std::uint32_t lock_index) const {
   const LockTable& locks = engine.locks();
   if (filter_.namespace_id && locks.namespace_of(lock_index) != *filter_.namespace_id) return false;
-  if (!filter_key_.empty() || !filter_.prefix.empty()) {
-    std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
-    const std::size_t length = locks.copy_key(lock_index, bytes);
-    const std::string_view key(reinterpret_cast<const char*>(bytes.data()), length);
-    if (!filter_key_.empty() && key != filter_key_) return false;
-    if (!engine.descriptions().name_of(key).starts_with(filter_.prefix)) return false;
-  }
-  return !filter_.client_id || concerns_client(engine, lock_index);
+  std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
+  const std::size_t length = locks.copy_key(lock_index, bytes);
+  const std::string_view key(reinterpret_cast<const char*>(bytes.data()), length);
+  if (!filter_key_.empty() && key != filter_key_) return false;
+  const std::string_view name = engine.descriptions().name_of(key);
+  return name.starts_with(filter_.prefix) &&
+         (filter_.search.matches_all() || has_match(engine, lock_index, name));
 }
 
-bool LockLook::concerns_client(const Engine& engine, std::uint32_t lock_index) const {
+bool LockLook::has_match(const Engine& engine, std::uint32_t lock_index,
+                         std::string_view name) const {
   const LockTable& locks = engine.locks();
   const auto is_theirs = [&](std::uint32_t claim) {
-    return engine.sessions().at(locks.claim(claim).session).client_id == *filter_.client_id;
+    const std::uint32_t index = locks.claim(claim).session;
+    const Session& session = engine.sessions().at(index);
+    return filter_.search.matches(
+        name, session.client_id, engine.descriptions().of_session(index, session.id), session.peer);
   };
   for (std::uint32_t i = locks.first_holder(lock_index); i != kNil; i = locks.next_holder(i)) {
     if (is_theirs(i)) return true;
@@ -129,7 +132,7 @@ void LockLook::copy_holders(const Engine& engine, std::uint32_t lock_index, std:
          .client_life = life_of(engine, session),
          .token = claim.token,
          .lease_end_ns = session.lease_end_ns,
-         .held_us = now_us - claim.since_us,
+         .held_us = claim.since_us == 0 ? 0 : now_us - claim.since_us,
          .permits = claim.permits,
          .kind = kind_of(claim),
          .address = session.peer,

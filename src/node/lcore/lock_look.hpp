@@ -12,14 +12,15 @@
 
 #include "src/datapath/fast_path.hpp"
 #include "src/lock/deadlock.hpp"
+#include "src/node/lcore/claim_search.hpp"
 
 namespace driftlock {
 
 // Selects locks; an unset field matches all.
 struct LockFilter {
-  std::string key{};                         // one lock, by its whole name
-  std::string prefix{};                      // of the name
-  std::optional<std::uint64_t> client_id{};  // holds it, or waits for it
+  std::string key{};     // one lock, by its whole name
+  std::string prefix{};  // of the name
+  ClaimSearch search{};  // matches a holder or a waiter
   std::optional<std::uint16_t> namespace_id{};
   std::size_t skip = 0;  // matches to skip
 };
@@ -98,7 +99,8 @@ class LockLook final : public EngineTask {
   static constexpr std::uint32_t kRecordsPerTurn = 256;
 
   [[nodiscard]] bool is_meant(const Engine& engine, std::uint32_t lock_index) const;
-  [[nodiscard]] bool concerns_client(const Engine& engine, std::uint32_t lock_index) const;
+  [[nodiscard]] bool has_match(const Engine& engine, std::uint32_t lock_index,
+                               std::string_view name) const;
   [[nodiscard]] Text keep(std::string_view text);
   void copy(const Engine& engine, std::uint32_t lock_index, const ClockReading& now);
   void copy_holders(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us);

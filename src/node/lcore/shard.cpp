@@ -2,7 +2,35 @@
 
 #include <algorithm>
 
+#include <chrono>
+#include <thread>
+
 namespace driftlock {
+namespace {
+
+class SomeTurns final : public EngineTask {
+ public:
+  explicit SomeTurns(EngineTask& task) : task_(task) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    done_ = task_.run(engine, now);
+    return done_ || ++turns_ % kAtOnce == 0;
+  }
+  [[nodiscard]] bool done() const { return done_; }
+
+ private:
+  static constexpr unsigned kAtOnce = 256;
+  EngineTask& task_;
+  unsigned turns_ = 0;
+  bool done_ = false;
+};
+
+}  // namespace
+
+void Shard::ask_in_slices(EngineTask& task) {
+  SomeTurns slice(task);
+  for (ask(slice); !slice.done(); ask(slice))
+    std::this_thread::sleep_for(std::chrono::microseconds(200));
+}
 
 void PortFigures::add(const PortFigures& other) {
   received += other.received;

@@ -56,6 +56,8 @@ class Shard {
   // Has the lcore work on the task between bursts, and returns when it is done. caller: any control
   // thread, while the shard runs; calls are serialized.
   virtual void ask(EngineTask& task) = 0;
+  // Like ask(), for a long task: the cluster thread can use the lcore in between.
+  void ask_in_slices(EngineTask& task);
   // The predictor's orders to the lcore, and what came of them; false if the ring is full, or
   // empty. caller: the predictor thread.
   [[nodiscard]] virtual bool order(const SessionOrder& order) = 0;
@@ -84,6 +86,7 @@ struct OpenPort {
 };
 [[nodiscard]] Result<OpenPort> make_socket_shards(const Options::Port& options,
                                                   std::span<const ShardParts> parts);
+[[nodiscard]] bool has_dpdk();
 // Starts DPDK in this process, too.
 [[nodiscard]] Result<OpenPort> make_dpdk_shards(const Options::Port& options,
                                                 std::span<const ShardParts> parts);

@@ -21,8 +21,6 @@ Nanoseconds steady_now_ns() {
   return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
 }
 
-constexpr const char* kGranted = "granted";
-
 const char* name_of(AuditEvent::Kind kind) {
   switch (kind) {
     case AuditEvent::Kind::kTakenOver:
@@ -37,8 +35,6 @@ const char* name_of(AuditEvent::Kind kind) {
       return "force_released";
     case AuditEvent::Kind::kWithdrawn:
       return "key_withdrawn";
-    case AuditEvent::Kind::kGranted:
-      return kGranted;
   }
   return "unknown";
 }
@@ -90,7 +86,7 @@ void AuditLog::note(std::string_view event, std::initializer_list<LogField> fiel
 void AuditLog::write(std::string_view event, std::vector<LogField> fields, Nanoseconds now_ns) {
   const std::lock_guard lock(mutex_);
   Kind& kind = kinds_.try_emplace(std::string(event)).first->second;
-  const bool grant = event == kGranted;  // told only where somebody wants all of them
+  const bool grant = event == kGranted || event == kHoldEnded;
   if (!kind.budget.take(now_ns, grant ? kGrantsPerSecond : kAuditPerSecond,
                         grant ? kGrantsAtOnce : kAuditAtOnce)) {
     kind.leave_out(1, now_ns);
@@ -102,17 +98,6 @@ void AuditLog::write(std::string_view event, std::vector<LogField> fields, Nanos
 
 void AuditLog::note(const AuditEvent& event, Nanoseconds now_ns) {
   const std::string key(event.key.begin(), event.key.begin() + event.key_length);
-  if (event.kind == AuditEvent::Kind::kGranted) {
-    return note(kGranted,
-                {{"client", std::to_string(event.client_id)},
-                 {"session", std::to_string(event.session_id)},
-                 {"namespace", std::to_string(event.namespace_id)},
-                 {"key", key},
-                 {"token", std::to_string(event.token)},
-                 {"tai_ns", std::to_string(event.at_ns)},
-                 {"waited_us", std::to_string(event.waited_us)}},
-                now_ns);
-  }
   const bool by_client = event.kind == AuditEvent::Kind::kTakenOver;
   std::vector<LogField> fields{
       {"client", std::to_string(event.client_id)},

@@ -24,6 +24,10 @@ namespace driftlock {
 
 class AuditLog {
  public:
+  // The events of log.grants, which have a larger budget.
+  static constexpr const char* kGranted = "granted";
+  static constexpr const char* kHoldEnded = "hold_ended";
+
   using Write = std::function<void(const std::vector<LogField>&)>;
 
   // `write` is called by one thread at a time.

@@ -1,7 +1,6 @@
 // ClusterThread: builds the node's cluster record from its options.
 #include <sys/eventfd.h>
 
-#include "src/node/log/log.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
@@ -18,18 +17,6 @@ cluster::MemberOptions member_options(const Options& options) {
   member.rebalance = options.cluster.rebalance;
   member.rebalance_after_ns = options.cluster.rebalance_after_ms * kMillisecond;
   return member;
-}
-
-// The address for traffic between nodes; IPv4 if the port has both families.
-SocketAddress peer_address(const Options& options) {
-  const std::string& own = options.cluster.peer_address;
-  SocketAddress address = parse_addresses(own.empty() ? options.port.address : own).front();
-  // A wildcard listens in the family of the advertised address.
-  if (address.is_any()) {
-    const bool ipv6 = host_addresses(told_address(options)).ipv4 == 0;
-    address = *SocketAddress::parse(ipv6 ? "::" : "0.0.0.0");
-  }
-  return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
 }
 
 // The address advertised to peers. For a wildcard socket it is the address that clients use.
@@ -53,12 +40,12 @@ cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   record.peer_ipv6 = peer.ipv6;
   record.peer_port = static_cast<std::uint16_t>(options.cluster.peer_port);
   HostPort gossip;
-  if (parts.gossip != nullptr && parse_host_port(options.gossip.address, gossip)) {
-    const Endpoint heard = told_of(parse_addresses(gossip.host).front(), node);
-    record.gossip_ipv4 = heard.ipv4;
-    record.gossip_ipv6 = heard.ipv6;
-    record.gossip_port = parts.gossip->udp_port();
-  }
+  const Endpoint heard = parse_host_port(options.gossip.address, gossip)
+                             ? told_of(parse_addresses(gossip.host).front(), node)
+                             : peer;
+  record.gossip_ipv4 = heard.ipv4;
+  record.gossip_ipv6 = heard.ipv6;
+  record.gossip_port = parts.gossip.udp_port();
   record.incarnation = parts.incarnation;
   record.horizon_tai_ns = parts.leases_before_end_tai_ns;
   for (const ClusterKeys& keys : parts.keys)
@@ -89,24 +76,25 @@ std::vector<cluster::EngineAccess> engines_of(const Lcores& lcores) {
 
 }  // namespace
 
+SocketAddress peer_address(const Options& options) {
+  const std::string& own = options.cluster.peer_address;
+  SocketAddress address = parse_addresses(own.empty() ? options.port.address : own).front();
+  // A wildcard listens in the family of the advertised address.
+  if (address.is_any()) {
+    const bool ipv6 = host_addresses(told_address(options)).ipv4 == 0;
+    address = *SocketAddress::parse(ipv6 ? "::" : "0.0.0.0");
+  }
+  return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
+}
+
 Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
   Result<EtcdOptions> etcd = etcd_options(parts.options.cluster);
   if (!etcd.ok()) return etcd.error();
-  Result<std::unique_ptr<PeerSocket>> peers = PeerSocket::open(peer_address(parts.options));
-  if (!peers.ok())
-    return Error{"cluster.peer_address, cluster.peer_port: " + peers.error().message};
-  if (parts.gossip == nullptr) {
-    log_line(LogLevel::kWarning,
-             "cluster: gossip.address is empty, so no other node checks this node's clock");
-  }
-  return std::unique_ptr<ClusterThread>(
-      new ClusterThread(parts, std::move(peers).value(), std::move(etcd).value()));
+  return std::unique_ptr<ClusterThread>(new ClusterThread(parts, std::move(etcd).value()));
 }
 
-ClusterThread::ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> peers,
-                             EtcdOptions etcd)
+ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
     : parts_(parts),
-      peers_(std::move(peers)),
       etcd_(std::move(etcd)),
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,

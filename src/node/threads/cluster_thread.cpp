@@ -35,6 +35,7 @@ void ClusterThread::stop() {
   }
   wake();
   thread_.join();
+  desk_.stop();
   doorbell_.reset();
   for (const auto& lcore : parts_.lcores) lcore->engine->set_serve_until(kLongAgo);
 }
@@ -50,13 +51,15 @@ void ClusterThread::run() {
     listen();
     while (node_.step()) {
     }
+    for (const cluster::InquiryPart& part : desk_.turn())
+      node_.send(part.peer, cluster::write(part, node_.member().self().id, now()));
     if (const std::string warning = etcd_.warning();
         warning != std::exchange(etcd_warning_, warning) && !warning.empty()) {
       log({warning, true});
     }
     publish();
     if (node_.has_stopped()) return;
-    const std::array descriptors{peers_->descriptor(), waker_};
+    const std::array descriptors{parts_.socket.descriptor(), waker_};
     etcd_.wait(descriptors, node_.wait_ns());
     eventfd_t ignored = 0;
     static_cast<void>(eventfd_read(waker_, &ignored));
@@ -73,16 +76,19 @@ void ClusterThread::take_commands() {
 }
 
 void ClusterThread::listen() {
-  std::array<std::uint8_t, wire::kDatagramBytesMax> buffer;
-  Endpoint from;
+  std::array<std::uint8_t, std::max(wire::kDatagramBytesMax, gossip::kBytesMax)> buffer;
   constexpr int kPerTurn = 1024;  // a flood must not keep the lease from being renewed
   for (int i = 0; i < kPerTurn; ++i) {
-    const std::span datagram(buffer.data(), peers_->receive(buffer, from));
+    const auto [length, ticks, stamp, from] = parts_.socket.receive(buffer);
+    const std::span datagram(buffer.data(), length);
     if (datagram.empty()) return;
+    if (parts_.gossip.deliver(datagram, ticks)) continue;
     const cluster::Arrival arrival = node_.received(datagram, from);
     ++arrivals_[static_cast<std::size_t>(arrival)];
     if (arrival == cluster::Arrival::kForged) suspect_key(from);
     if (arrival != cluster::Arrival::kFresh) continue;
+    if (const auto part = cluster::read_inquiry_part(datagram, node_.member().self().id))
+      desk_.received(*part);
     const std::lock_guard held(mutex_);
     peer_waits_.take(datagram, now().tai.middle());
   }
@@ -102,7 +108,7 @@ void ClusterThread::suspect_key(const Endpoint& from) {
 }
 
 void ClusterThread::send(const Endpoint& to, std::vector<std::uint8_t> datagram) {
-  peers_->send(to, datagram);
+  parts_.socket.send(datagram, to);
 }
 
 void ClusterThread::log(const cluster::Note& note) {
@@ -110,13 +116,12 @@ void ClusterThread::log(const cluster::Note& note) {
 }
 
 cluster::ClusterHost::ClockVerdict ClusterThread::judge_clock(bool owns_slots) {
-  if (parts_.gossip == nullptr) return {};
-  parts_.gossip->tell_owned(owns_slots);
-  return {parts_.gossip->take_over_allowed(), parts_.gossip->hand_over_wanted()};
+  parts_.gossip.tell_owned(owns_slots);
+  return {parts_.gossip.take_over_allowed(), parts_.gossip.hand_over_wanted()};
 }
 
 void ClusterThread::gossip_with(const PeerList& peers) {
-  if (parts_.gossip != nullptr) parts_.gossip->set_peers(peers);
+  parts_.gossip.set_peers(peers);
 }
 
 void ClusterThread::publish() {
@@ -167,6 +172,7 @@ std::string ClusterThread::why_ended() const {
 
 void ClusterThread::drain(bool draining) {
   const std::lock_guard held(mutex_);
+  report_.is_drained = draining;
   commands_.emplace_back([this, draining] { node_.drain(draining); });
   wake();
 }

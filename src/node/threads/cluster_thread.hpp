@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "hw/net/peer_socket.hpp"
+#include "hw/net/gossip_socket.hpp"
 #include "src/cluster/cluster_node.hpp"
 #include "src/cluster/records/wait_list.hpp"
 #include "src/node/config/options.hpp"
@@ -20,6 +20,7 @@
 #include "src/node/state/keys.hpp"
 #include "src/node/threads/doorbell.hpp"
 #include "src/node/threads/gossip_thread.hpp"
+#include "src/node/threads/peer_desk.hpp"
 
 namespace driftlock {
 
@@ -43,9 +44,10 @@ struct ClusterReport {
   std::string trouble;
   bool has_ended = false;    // for good: another machine has this node's id
   bool has_yielded = false;  // its slots, because clients do not reach it
+  bool is_drained = false;   // by an operator
   bool disk_is_behind = false;
   Nanoseconds etcd_round_trip_ns = 0;
-  std::vector<NodeLine> nodes;
+  std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
   cluster::SlotMap map;
   cluster::Member::Counters counters;
@@ -53,6 +55,9 @@ struct ClusterReport {
   std::size_t busy_sessions = 0;
   std::uint64_t windows = 0;  // reclaim windows opened from another node's roster
 };
+
+// The address for traffic between nodes; IPv4 if the port has both families.
+[[nodiscard]] SocketAddress peer_address(const Options& options);
 
 class ClusterThread final : private cluster::ClusterHost {
  public:
@@ -71,7 +76,8 @@ class ClusterThread final : private cluster::ClusterHost {
     std::function<ClockReading()> now;
     // The highest epoch that is known, and the map's version.
     std::function<void(std::uint32_t, std::uint64_t)> epoch_seen;
-    GossipThread* gossip = nullptr;  // null: nobody judges this node's clock
+    GossipThread& gossip;
+    GossipSocket& socket;  // at peer_address()
   };
 
   [[nodiscard]] static Result<std::unique_ptr<ClusterThread>> open(const Parts& parts);
@@ -90,6 +96,7 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] ClusterReport report() const;
   // Why this node has stopped serving permanently; empty if it still serves.
   [[nodiscard]] std::string why_ended() const;
+  [[nodiscard]] PeerDesk& desk() { return desk_; }
   void drain(bool draining);
   void remove(cluster::NodeId node);
   void share_waits(const cluster::WaitList& own);
@@ -98,7 +105,7 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] bool move(std::uint16_t first_slot, std::uint16_t last_slot, cluster::NodeId to);
 
  private:
-  ClusterThread(const Parts& parts, std::unique_ptr<PeerSocket> peers, EtcdOptions etcd);
+  ClusterThread(const Parts& parts, EtcdOptions etcd);
 
   [[nodiscard]] ClockReading now() const override { return parts_.now(); }
   void send(const Endpoint& to, std::vector<std::uint8_t> datagram) override;
@@ -123,10 +130,10 @@ class ClusterThread final : private cluster::ClusterHost {
   void wake() const;
 
   const Parts parts_;
-  const std::unique_ptr<PeerSocket> peers_;
   EtcdCoordinator etcd_;
   cluster::ClusterNode node_;
   const int waker_;  // eventfd
+  PeerDesk desk_{parts_.identity.start, [this] { wake(); }};
   std::uint64_t published_map_ = 0;
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};

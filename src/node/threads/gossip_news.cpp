@@ -103,6 +103,7 @@ void GossipThread::write_report(const ClockEnsemble::Look& look) {
     clock.self = i == 0;
     clock.member = gossip.membership().state(clock.id);
     clock.verdict = fused.verdicts[i];
+    clock.weight = fused.weights[i];
     clock.stage = adjustment.stage();
     clock.state = now.clock.state;
     clock.sigma_ns = sources[i].sigma_ns;

@@ -1,5 +1,6 @@
 #include "src/node/threads/gossip_thread.hpp"
 
+#include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
@@ -63,10 +64,6 @@ Result<std::unique_ptr<GossipThread>> GossipThread::open(const Parts& parts) {
   const Options::Gossip& options = parts.options;
   Result<PeerList> peers = parse_peers(options.peers);
   if (!peers.ok()) return Error{"gossip.peers: " + peers.error().message};
-  HostPort where;
-  if (!parse_host_port(options.address, where)) {
-    return Error{"gossip.address = \"" + options.address + "\": allowed is ADDRESS:PORT"};
-  }
   ClockEnsembleOptions ensemble;
   GossipOptions& gossip = ensemble.gossip;
   gossip.self = static_cast<NodeId>(options.node_id);
@@ -89,16 +86,20 @@ Result<std::unique_ptr<GossipThread>> GossipThread::open(const Parts& parts) {
   gossip.exchanges = static_cast<std::size_t>(options.exchanges);
   gossip.seed = random_seed_word();
   ensemble.client_error_ns = options.client_error_us * kMicrosecond;
-  Result<std::unique_ptr<GossipSocket>> socket =
-      GossipSocket::open(parse_addresses(where.host).front().with_port(where.port));
-  if (!socket.ok()) return Error{"gossip.address: " + socket.error().message};
-  return std::unique_ptr<GossipThread>(new GossipThread(
-      parts, ensemble, *peers, std::move(socket).value(), eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)));
+  std::shared_ptr<GossipSocket> socket = parts.cluster_socket;
+  if (HostPort where; parse_host_port(options.address, where)) {
+    auto own = GossipSocket::open(parse_addresses(where.host).front().with_port(where.port));
+    if (!own.ok()) return Error{"gossip.address: " + own.error().message};
+    socket = std::move(own).value();
+  }
+  return std::unique_ptr<GossipThread>(new GossipThread(parts, ensemble, *peers, std::move(socket),
+                                                        eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)));
 }
 
 GossipThread::GossipThread(const Parts& parts, const ClockEnsembleOptions& options,
-                           const PeerList& peers, std::unique_ptr<GossipSocket> socket, int wake)
+                           const PeerList& peers, std::shared_ptr<GossipSocket> socket, int wake)
     : socket_(std::move(socket)),
+      reads_socket_(socket_ != parts.cluster_socket),
       own_(parts.own),
       profiles_(parts.profiles),
       wake_(wake),
@@ -152,12 +153,40 @@ void GossipThread::run(const std::stop_token& stopping) {
   while (!stopping.stop_requested()) {
     take_new_peers();
     ensemble_.step(now_at(read_ticks()), send_);
-    socket_->wait(wake_, ensemble_.due_local_ns() - ensemble_.scale().at(read_ticks()));
-    std::uint64_t ignored = 0;
-    static_cast<void>(!read(wake_, &ignored, sizeof(ignored)));
-    drain_socket();
+    wait();
+    if (reads_socket_) drain_socket();
+    drain_inbox();
     look_at_clocks();
   }
+}
+
+void GossipThread::wait() const {
+  std::array waits{pollfd{wake_, POLLIN, 0}, pollfd{socket_->descriptor(), POLLIN, 0}};
+  const Nanoseconds left_ns =
+      std::max<Nanoseconds>(ensemble_.due_local_ns() - ensemble_.scale().at(read_ticks()), 0);
+  const timespec timeout{left_ns / kSecond, left_ns % kSecond};
+  ppoll(waits.data(), reads_socket_ ? 2 : 1, &timeout, nullptr);
+  eventfd_t ignored = 0;
+  static_cast<void>(eventfd_read(wake_, &ignored));
+}
+
+bool GossipThread::deliver(std::span<const std::uint8_t> datagram, std::uint64_t ticks) {
+  constexpr std::size_t kInboxMax = 256;
+  const std::uint8_t kind = gossip::kind_of(datagram);
+  if (kind != gossip::kGossipKind && kind != gossip::kAlertKind) return false;
+  const std::lock_guard lock(mutex_);
+  if (inbox_.empty()) eventfd_write(wake_, 1);
+  if (inbox_.size() < kInboxMax)
+    inbox_.emplace_back(std::vector(datagram.begin(), datagram.end()), ticks);
+  return true;
+}
+
+void GossipThread::drain_inbox() {
+  std::unique_lock lock(mutex_);
+  const auto arrived = std::exchange(inbox_, {});
+  lock.unlock();
+  for (const auto& [datagram, ticks] : arrived)
+    ensemble_.receive(datagram, ensemble_.scale().at(ticks), now_at(read_ticks()), send_);
 }
 
 void GossipThread::drain_socket() {

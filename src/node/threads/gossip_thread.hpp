@@ -31,6 +31,7 @@ struct GossipReport {
     Nanoseconds offset_ns = 0;      // its estimate minus the fused one
     Nanoseconds half_width_ns = 0;  // of its bound as it is known here
     double sigma_ns = 0.0;
+    double weight = 0.0;  // its share in the fused estimate
     Nanoseconds age_ns = 0;
     Nanoseconds round_trip_ns = -1;  // recent minimum; -1: not measured yet
     bool self = false;
@@ -68,6 +69,8 @@ class GossipThread {
     // sign with. Its members come by set_peers().
     NodeId cluster_id = kNobody;
     std::vector<SecretKey> cluster_keys;
+    // Used if gossip.address is empty. The cluster thread reads it, and calls deliver().
+    std::shared_ptr<GossipSocket> cluster_socket;
   };
   [[nodiscard]] static Result<std::unique_ptr<GossipThread>> open(const Parts& parts);
   ~GossipThread();
@@ -87,13 +90,17 @@ class GossipThread {
   void tell_owned(bool owns) { owns_.store(owns); }
   // The members changed; any thread.
   void set_peers(const PeerList& peers);
+  // Takes a datagram that came to the cluster's socket. False if it is no gossip.
+  bool deliver(std::span<const std::uint8_t> datagram, std::uint64_t ticks);
 
  private:
   GossipThread(const Parts& parts, const ClockEnsembleOptions& options, const PeerList& peers,
-               std::unique_ptr<GossipSocket> socket, int wake);
+               std::shared_ptr<GossipSocket> socket, int wake);
   void run(const std::stop_token& stopping);
   void take_new_peers();
+  void wait() const;
   void drain_socket();
+  void drain_inbox();
   void look_at_clocks();
   void look_at_clients(Nanoseconds local_ns);
   void tell_news();
@@ -102,7 +109,8 @@ class GossipThread {
     return ensemble_.now(own_.load(), ticks);
   }
 
-  const std::unique_ptr<GossipSocket> socket_;
+  const std::shared_ptr<GossipSocket> socket_;
+  const bool reads_socket_;
   const Seqlock<ClockSnapshot>& own_;
   const Profiles profiles_;
   const int wake_;          // eventfd: stop, or new peers
@@ -117,6 +125,8 @@ class GossipThread {
   mutable std::mutex mutex_;
   GossipReport report_;                  // guarded by mutex_
   std::unique_ptr<PeerList> new_peers_;  // guarded by mutex_
+  // Datagrams and the ticks of their arrival; guarded by mutex_.
+  std::vector<std::pair<std::vector<std::uint8_t>, std::uint64_t>> inbox_;
   std::jthread thread_;
 };
 

@@ -14,23 +14,6 @@ namespace {
 constexpr std::size_t kLocksRead = 2000;
 constexpr std::size_t kBusiestListed = 20;
 
-// Runs a task for a few turns at a time, so that the cluster thread can use the lcore in between.
-class SomeTurns final : public EngineTask {
- public:
-  explicit SomeTurns(EngineTask& task) : task_(task) {}
-  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    done_ = task_.run(engine, now);
-    return done_ || ++turns_ % kAtOnce == 0;
-  }
-  [[nodiscard]] bool done() const { return done_; }
-
- private:
-  static constexpr unsigned kAtOnce = 256;
-  EngineTask& task_;
-  unsigned turns_ = 0;
-  bool done_ = false;
-};
-
 class DeadlockTask final : public EngineTask {
  public:
   explicit DeadlockTask(const cluster::ListedWait& wait) : wait_(wait) {}
@@ -67,11 +50,7 @@ void WaitWatch::run(const std::stop_token& stopping) {
 // The busiest locks, then the longest waits.
 cluster::WaitList WaitWatch::own_waits() const {
   LockLook look(kLocksRead, true);
-  for (const auto& lcore : lcores_) {
-    for (SomeTurns task(look); !task.done();
-         std::this_thread::sleep_for(std::chrono::microseconds(200)))
-      lcore->shard->ask(task);
-  }
+  for (const auto& lcore : lcores_) lcore->shard->ask_in_slices(look);
   const auto listed = [&](const WaitEdge& edge) -> cluster::ListedWait {
     const LockLook::Entry& lock = look.entries()[edge.lock];
     return {self_,          lock.namespace_id, lock.key_text(), lock.waiters,

@@ -66,6 +66,9 @@ void write_gossip(MetricWriter& out, const GossipReport& report) {
     out.gauge("driftlock_fused_offset_seconds", "This node's estimate less the cluster's.",
               seconds(report.offset_ns));
   }
+  out.gauge("driftlock_fused_weight", "Share of each node's clock in the fused estimate.");
+  for (const GossipReport::Clock& clock : report.clocks)
+    out.value(clock.weight, {{"clock", std::to_string(clock.id)}});
   out.gauge("driftlock_gossip_members", "Peers that are not well.");
   out.value(report.suspects, {{"state", "suspect"}});
   out.value(report.dead, {{"state", "dead"}});

@@ -143,8 +143,6 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
                   "How long those who had to wait for a lock did so, until they had it.");
   write_histogram(out, lcores, &EngineGauges::held, "driftlock_hold_seconds",
                   "How long locks were held, until they were given back.");
-  out.gauge("driftlock_ready", "0 while earlier leases its start may run, or its link is down.",
-            is_ready(lcores) && view.port.link_is_up() ? 1 : 0);
   out.gauge("driftlock_state_directory_trouble",
             "1 while the disk of the state directory is full, read-only or fails.",
             view.disk_trouble().empty() ? 0 : 1);
@@ -458,6 +456,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   write_process(out, seconds(view.started_unix_ns));
   write_operations(out, view.lcores);
   write_occupancy(out, view);
+  write_health(out, view);
   write_lcores(out, view.lcores);
   write_early_grants(out, view.lcores);
   if (view.learns_locks()) write_contention(out, view.lcores);

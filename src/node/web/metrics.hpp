@@ -17,6 +17,7 @@ class MetricWriter;
 // What gossip finds about the clocks of the cluster. gossip_metrics.cpp
 void write_gossip(MetricWriter& out, const GossipReport& report);
 // What this node owns of the cluster's slots. cluster_metrics.cpp
+void write_health(MetricWriter& out, const NodeView& view);
 void write_cluster(MetricWriter& out, const ClusterThread& cluster);
 
 }  // namespace driftlock

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include <nlohmann/json.hpp>
 #include "src/node/admin/admin.hpp"
 
 namespace driftlock {
@@ -15,14 +16,16 @@ struct PageSection {
   bool names = false;    // locks or clients
 };
 constexpr std::array kSections{
-    PageSection{"status", R"({"command": "status"})"},
+    PageSection{"status", R"({"command": "status", "scope": "cluster"})"},
     PageSection{"clock", R"({"command": "clock"})"},
-    PageSection{"locks", R"({"command": "holders", "limit": 50})", true},
-    PageSection{"waiting", R"({"command": "holders", "waiting": true, "limit": 50})", true},
+    PageSection{"locks", R"({"command": "holders", "scope": "cluster", "limit": 50})", true},
+    PageSection{"waiting",
+                R"({"command": "holders", "scope": "cluster", "waiting": true, "limit": 50})",
+                true},
     // What a node has not got is answered with an error, and the page leaves it out.
     PageSection{"clocks", R"({"command": "clocks"})"},
     PageSection{"cluster", R"({"command": "cluster"})"},
-    PageSection{"clients", R"({"command": "clients", "limit": 20})", true},
+    PageSection{"clients", R"({"command": "clients", "scope": "cluster", "limit": 20})", true},
     PageSection{"predict", R"({"command": "predict"})"},
 };
 
@@ -58,6 +61,30 @@ std::string StatusPage::make_state() const {
         answer_admin(section.question, view_, "/metrics", "status page", AdminRole::kWatcher);
     answer.pop_back();  // its newline
     append(out, section.name, answer);
+  }
+  return out + "}\n";
+}
+
+std::string StatusPage::search_json(const std::string& word, std::int64_t from_unix_ms,
+                                    std::int64_t to_unix_ms) {
+  using nlohmann::json;
+  if (!view_.options.metrics.show_locks) return R"({"error":"metrics.show_locks = false"})";
+  const std::unique_lock lock(search_mutex_, std::try_to_lock);
+  const Nanoseconds now_ns =
+      std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
+  if (!lock.owns_lock() || !searches_.take(now_ns, 5.0, 10.0)) return "";
+  json question{{"scope", "cluster"}, {"search", word}, {"limit", 50}};
+  if (to_unix_ms != 0)
+    question.update({{"from_unix_ms", from_unix_ms}, {"to_unix_ms", to_unix_ms}});
+  std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
+  for (const auto& [name, command] :
+       {std::pair("locks", "holders"), std::pair("clients", "clients"),
+        std::pair("history", "history")}) {
+    if (word.empty() && command != std::string_view("history")) continue;  // the state has them
+    question["command"] = command;
+    append(out, name,
+           answer_admin(question.dump(-1, ' ', false, json::error_handler_t::replace), view_,
+                        "/metrics", "status page", AdminRole::kWatcher));
   }
   return out + "}\n";
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/token_bucket.hpp"
 #include "src/node/node_view.hpp"
 #include "src/node/web/history.hpp"
 
@@ -29,12 +30,18 @@ class StatusPage {
   [[nodiscard]] std::string state_json();
   // {"fields": [...], "samples": [[...], ...]}, oldest first; `since_unix_ms`: later ones only.
   [[nodiscard]] std::string history_json(std::int64_t since_unix_ms) const;
+  // `locks`, `clients` and `history` that match `word`; the last between two times, unless they are
+  // 0. Empty if another search runs, or if there were more than five a second.
+  [[nodiscard]] std::string search_json(const std::string& word, std::int64_t from_unix_ms,
+                                        std::int64_t to_unix_ms);
 
  private:
   [[nodiscard]] std::string make_state() const;
 
   const NodeView view_;
   const History history_;
+  std::mutex search_mutex_;
+  TokenBucket searches_;  // guarded by search_mutex_
   std::mutex mutex_;
   std::string state_;                                // guarded by mutex_
   std::chrono::steady_clock::time_point made_at_{};  // guarded by mutex_

@@ -4,7 +4,7 @@
 
 #include <charconv>
 
-#include "src/node/admin/readiness.hpp"
+#include "src/node/admin/health.hpp"
 #include "src/node/web/http_server.hpp"
 #include "src/node/web/metrics.hpp"
 #include "src/node/web/status_page.hpp"
@@ -33,11 +33,11 @@ const PageFile* file_at(const std::string& path) {
   return find_page_file(at == std::string::npos ? path : path.substr(at));
 }
 
-std::int64_t since_of(const HttpServer::Request& request) {
-  const std::string text = request.parameter("since");
-  std::int64_t since = 0;
-  std::from_chars(text.data(), text.data() + text.size(), since);
-  return since;
+std::int64_t number_of(const HttpServer::Request& request, const char* name) {
+  const std::string text = request.parameter(name);
+  std::int64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
 }
 
 }  // namespace
@@ -49,9 +49,17 @@ struct WebServer::Server {
     const std::string& path = request.path;
     if (path.ends_with("/livez") || path.ends_with("/healthz")) return {"alive\n"};
     if (path.ends_with("/readyz")) {
-      const std::string trouble = why_not_ready(node);
-      if (trouble.empty()) return {"ready\n"};
-      return {.body = "not ready: " + trouble + "\n", .status = 503};
+      const Problems problems = judge_health(node);
+      const Problem* trouble = why_not_ready(problems);
+      if (trouble == nullptr) return {"ready\n"};
+      return {.body = "not ready: " + trouble->text + "\nremedy: " + trouble->remedy + "\n",
+              .status = 503};
+    }
+    if (path.ends_with("/api/search")) {
+      std::string found = page.search_json(request.parameter("q"), number_of(request, "from"),
+                                           number_of(request, "to"));
+      if (found.empty()) return {.body = "too many searches at once\n", .status = 429};
+      return {std::move(found), "application/json"};
     }
     if (path.ends_with("/metrics")) {
       return {prometheus::TextSerializer().Serialize(collect_metrics(node)),
@@ -59,12 +67,13 @@ struct WebServer::Server {
     }
     if (path.ends_with("/api/state")) return {page.state_json(), "application/json"};
     if (path.ends_with("/api/history"))
-      return {page.history_json(since_of(request)), "application/json"};
+      return {page.history_json(number_of(request, "since")), "application/json"};
     const PageFile* file = file_at(path);
     if (file == nullptr) {
-      return {
-          .body = "not here: there are /, /livez, /readyz, /metrics, /api/state, /api/history\n",
-          .status = 404};
+      return {.body =
+                  "not here: there are /, /livez, /readyz, /metrics, /api/state, /api/history, "
+                  "/api/search\n",
+              .status = 404};
     }
     return {file->path == "/" ? with_base(file->bytes, request.header("X-Forwarded-Prefix"))
                               : std::string(file->bytes),

@@ -1,6 +1,6 @@
 // WebServer: what the node shows over HTTP, read only: /metrics for Prometheus; / a status page for
 // people, with what it needs under /page/ and its figures under /api/. It has a few threads. The
-// lock table is scanned only on demand, and at most once a second.
+// lock table is scanned only on demand, and at a bounded rate.
 #pragma once
 
 #include <memory>

@@ -21,7 +21,7 @@ def case_deadlock(service):
     names = names_at_two_nodes(service)
     clients = service.client(), service.client()
     held = [client.lock(name, wait=10) for client, name in zip(clients, names, strict=True)]
-    assert [each["key"] for each in service.ask(2, "holders")["locks"]] == names[1:]
+    assert [each["key"] for each in service.ask(2, "holders", "--local")["locks"]] == names[1:]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for client, name in zip(clients, reversed(names), strict=True):
             pool.submit(lambda asker=client, wanted=name: asker.lock(wanted, wait=40).release())
@@ -88,7 +88,8 @@ def case_a_held_lock_is_free_at_no_node(service):
     with service.client().lock("deploy", wait=30) as lock:
         owner = service.ask(1, "cluster", "where", "deploy")["node"]
         for number in service.nodes:
-            said = service.command(number, "holders", "deploy")[1]
+            assert str(lock.token) in service.command(number, "holders", "deploy")[1]
+            said = service.command(number, "holders", "deploy", "--local")[1]
             assert (str(lock.token) if number == owner else f"unknown: node {owner} serves") in said, said
     until("its owner says that it is free", lambda: "is free" in service.command(owner, "holders", "deploy")[1])
 

@@ -85,7 +85,7 @@ def shows_who_waits(bench):
                      "echo ready; sleep 0.3; exec " + " ".join(nested).format(inner="x")) as two:
         one.wait_for("ready")
         two.wait_for("ready")
-        until("one waits", lambda: "waiting: client" in bench.call("holders", "--waiting"))
+        until("one waits", lambda: "waiting: test (" in bench.call("holders", "--waiting"))
         os.kill(one.pid, signal.SIGTERM)
         exit_of(one)
         assert exit_of(two) == 0, two.output
@@ -99,7 +99,7 @@ def shows_the_node_at_work(bench):
         waiter = stack.enter_context(bench.client("lock", "hot\033[2J"))
         top = ["top", "--once", "--interval", "100ms", "--admin", bench.admin_socket]
         shown = until("top shows the waiter", lambda: (
-            "  client 1" in (text := bench.call(*top)) and " 1  " in text.splitlines()[7] and text))
+            "  test (" in (text := bench.call(*top)) and " 1  " in text.splitlines()[7] and text))
         assert "\033" not in shown, "a lock's name is not obeyed by the terminal"
         assert "0:hot?[2J" in shown and "clock     SYNC  +-" in shown and "grants" in shown, shown
         found = bench.call_json(*top)[0]

@@ -218,7 +218,7 @@ def case_manage(site):
             client, = site.ask("clients")["clients"]
             assert client["client_id"] == 1 and client["holding"] == 1 and not client["suspect"], client
             code, said = site.run_client("clients")
-            assert code == 0 and "client 1  sessions 1" in said, said
+            assert code == 0 and "test  id 1  sessions 1" in said, said
             code, said = site.run_client("top", "--once")
             assert code == 0 and re.search(r"^CLIENT .*\n1 ", said, re.M), said
             code, said = site.run_client("force-release", "stuck", "--token", "1")

@@ -8,6 +8,8 @@ usage: page_test.py DRIFTLOCKD DRIFTLOCK [SCREENSHOTS]   (a folder for light.png
 
 import contextlib
 import pathlib
+import re
+import socket
 import sys
 import tempfile
 
@@ -28,8 +30,8 @@ def check_shows(browser, site, screenshots):
     with held, waiter:
         until("a holder is shown", lambda: "0:orders" in text_of(browser, "#holders"))
         until("a waiter is shown", lambda: "0:orders" in text_of(browser, "#hot"))
-        assert "client 1" in text_of(browser, "#hot"), text_of(browser, "#hot")
-        until("the client is shown", lambda: "\n1\t" in text_of(browser, "#clients"))
+        assert "test (" in text_of(browser, "#hot"), text_of(browser, "#hot")
+        until("the client is shown", lambda: "\ntest\t" in text_of(browser, "#clients"))
         until("the clocks are shown", lambda: "1 (this)" in text_of(browser, "#clocks"))
         assert "SYNC" in text_of(browser, "#badges")
         assert "test-node" in text_of(browser, "h1")
@@ -43,6 +45,35 @@ def check_shows(browser, site, screenshots):
             browser.screenshot(pathlib.Path(screenshots) / "light.png")
         check_phone(browser, screenshots)
     until("the queue is seen to end", lambda: "Nobody waits" in text_of(browser, "#hot"))
+
+
+def type_into(browser, field, text):
+    browser.script(f"const field = document.getElementById({field!r}); field.value = {text!r};"
+                   "field.dispatchEvent(new Event('input', {bubbles: true}))")
+
+
+def check_search_and_history(browser, site):
+    markup = "<img src=x>&q=#"
+    with site.client("--description", "<b>nightly</b>", "lock", markup) as odd, site.client("lock", "plain") as plain:
+        token = odd.wait_for(r"token (\d+)")[1]
+        plain.wait_for("token")
+        for word, found in (("<b>night", (True, False)), (socket.gethostname(), (True, True)), ("lain", (False, True)),
+                            ("test", (True, True)), ("no such word", (False, False))):
+            type_into(browser, "word", word)
+            for table in "#holders", "#history":
+                until(f"{table} has {found} for {word}", lambda table=table, found=found: (
+                    markup in (text := text_of(browser, table)), "0:plain" in text) == found)
+        site.call("force-release", markup)
+        type_into(browser, "word", "")
+        until("the end is shown", lambda: re.search(token + r".*\tforced", text_of(browser, "#history")))
+        assert browser.script("return document.querySelectorAll('main img, main b').length") == 0
+        browser.script("[...document.querySelectorAll('#history a')].find(a => a.text.includes('img')).click()")
+        until("a link searches", lambda: "0:plain" not in (text := text_of(browser, "#history")) and token in text)
+        began = re.search(r"(\S+) (\S+)\.\d+\t0:<img", text_of(browser, "#history"))
+        type_into(browser, "at", "2020-01-01T03:12")
+        until("only a gap", lambda: token not in (text := text_of(browser, "#history")) and "\tgap" in text)
+        type_into(browser, "at", f"{began[1]}T{began[2]}")
+        until("the hold of that second", lambda: token in text_of(browser, "#history"))
 
 
 def check_phone(browser, screenshots):
@@ -71,6 +102,7 @@ def check_proxy(site):
 def check_clock_loss(browser, site):
     site.ask("rehearse", unreadable=True)
     until("HOLDOVER is shown", lambda: "HOLDOVER" in text_of(browser, "#badges"), 60)
+    until("the remedy is shown", lambda: "time daemon" in text_of(browser, "#problems"))
     site.ask("rehearse", unreadable=False)
     until("SYNC is shown again", lambda: "SYNC" in text_of(browser, "#badges"), 60)
 
@@ -105,6 +137,7 @@ def main():
         browser = stack.enter_context(Browser(namespace))
         browser.open(URL + "/")
         check_shows(browser, site, screenshots)
+        check_search_and_history(browser, site)
         check_clock_loss(browser, site)
         check_reads_only(site)
         check_proxy(site)

@@ -53,8 +53,8 @@ TEST_F(LockLookTest, FindsLocksByNamePrefixAndClient) {
   EXPECT_EQ(count({.key = "jobs/1"}), 1U);
   EXPECT_EQ(count({.key = "jobs"}), 0U);
   EXPECT_EQ(count({.prefix = "jobs/"}), 2U);
-  EXPECT_EQ(count({.client_id = 1}), 3U);
-  EXPECT_EQ(count({.client_id = 2}), 0U);
+  EXPECT_EQ(count({.search = {{"1", {1}, {}}, {}, {}}}), 3U);
+  EXPECT_EQ(count({.search = {{"2", {2}, {}}, {}, {}}}), 0U);
   EXPECT_EQ(count({.namespace_id = 5}), 0U);
   EXPECT_EQ(count({.skip = 2}), 1U);
 }

@@ -31,11 +31,16 @@ std::string read_whole(const std::string& path) {
 }
 
 TEST(Options, EveryRowIsInASectionAndHasAUniqueNameAndHelp) {
+  const std::string help = options_help();
+  EXPECT_LT(help.find("cluster.etcd_endpoints = "), help.find("node.new_service = "));
   std::vector<std::string_view> names;
   for (const OptionRow& row : option_rows()) {
     EXPECT_EQ(std::count(names.begin(), names.end(), row.name), 0) << row.name;
     names.push_back(row.name);
-    EXPECT_FALSE(std::string(row.help).empty()) << row.name;
+    const bool is_hidden = row.name == "predict.term_min_ms" || row.name == "predict.term_max_ms";
+    EXPECT_EQ(row.help == nullptr || *row.help == 0, is_hidden) << row.name;
+    EXPECT_EQ(help.find("\n  " + std::string(row.name) + " = ") == std::string::npos, is_hidden)
+        << row.name;
     EXPECT_FALSE(allowed_text(row).empty()) << row.name;
     const auto sections = option_sections();
     EXPECT_TRUE(std::any_of(sections.begin(), sections.end(), [&](const auto& section) {

@@ -8,8 +8,8 @@ const by_id = (id) => document.getElementById(id);
 
 export function duration(ns) {
   const size = Math.abs(ns);
-  for (const [unit, length] of [["s", 1e9], ["ms", 1e6], ["µs", 1e3]]) {
-    if (size >= length) return `${Number((ns / length).toPrecision(4))} ${unit}`;
+  for (const [unit, length] of [["days", 86400e9], ["h", 3600e9], ["min", 60e9], ["s", 1e9], ["ms", 1e6], ["µs", 1e3]]) {
+    if (size >= length) return `${Number((ns / length).toPrecision(3))} ${unit}`;
   }
   return `${Math.round(ns)} ns`;
 }
@@ -47,10 +47,11 @@ let samples = [];
 
 // Beside this file, whatever path a proxy serves it under.
 async function ask(path) {
-  const answer = await fetch(new URL(`../${path}`, import.meta.url), { signal: AbortSignal.timeout(4000) });
+  const answer = await fetch(new URL(`../${path}`, import.meta.url), { signal: AbortSignal.timeout(10000) });
+  if (answer.status === 429) return null;
   if (!answer.ok) throw new Error(`${path}: ${answer.status}`);
   // Tokens and ids have more digits than a number keeps.
-  return JSON.parse((await answer.text()).replace(/([{,]"(?:token|session_id|waits_for)":)(\d+)/g, '$1"$2"'));
+  return JSON.parse((await answer.text()).replace(/([{,]"(?:token|last_token|session_id|waits_for)":)(\d+)/g, '$1"$2"'));
 }
 
 async function refresh_history() {
@@ -108,18 +109,35 @@ function table(target, columns, rows, empty) {
 function who(claimant) {
   const known = [claimant.who, claimant.address].filter(Boolean).join(", ");
   const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : "";
-  return `client ${claimant.client_id}${known ? ` (${known})` : ""}${kept}`;
+  return `${claimant.name}${known ? ` (${known})` : ""}${kept}`;
 }
 
-const name_of = (lock) => element("span", { text: `${lock.namespace}:${lock.key}`, className: "key" });
+// A link to the search for that lock.
+function name_of(lock) {
+  const link = element("a", { text: `${lock.namespace}:${lock.key}`, className: "key" });
+  link.href = `${location.href.split("#")[0]}#${new URLSearchParams({ q: lock.key.slice(0, 200) })}`;
+  return link;
+}
+
+// A table of an answer that may be incomplete. Then it never claims that there is nothing.
+function listing(id, answer, columns, rows, empty) {
+  table(by_id(id), columns, rows, answer.error ?? (answer.incomplete ? "Unknown." : empty));
+  const notes = [answer.incomplete && `Not all is known: ${answer.incomplete}.`, answer.truncated && "There are more: narrow the search."];
+  if (notes.some(Boolean)) by_id(id).append(element("caption", { text: notes.filter(Boolean).join(" ") }));
+}
 
 function show_head({ status, clock }) {
   by_id("node").textContent = status.node;
   document.title = `${status.node}: ${clock.state}`;
-  const ready = status.ready ? ["ready", "ok"] : [`not ready: ${status.not_ready_because ?? "older leases may run"}`, "warning"];
+  const ready = status.ready ? ["ready", "ok"] : ["not ready", "warning"];
   by_id("badges").replaceChildren(
     element("span", { text: clock.state, className: `badge ${clock.state}` }),
     element("span", { text: ready[0], className: `badge ${ready[1]}` }));
+  by_id("problems").replaceChildren(...status.problems.map((problem) => {
+    const item = element("li", { text: problem.text, className: problem.level === "error" ? "LOST" : "HOLDOVER" });
+    item.append(element("small", { text: `Remedy: ${problem.remedy}` }));
+    return item;
+  }));
   by_id("facts").textContent =
     `version ${status.version}, epoch ${status.epoch}, up ${duration(status.uptime_s * 1e9)}, ` +
     `${status.port.address} by ${status.port.kind}${status.port.device ? ` (${status.port.device})` : ""}, ` +
@@ -128,7 +146,7 @@ function show_head({ status, clock }) {
 }
 
 function show_clock(clock) {
-  const pairs = [["source", clock.source], ["frequency", `${clock.frequency_ppb.toFixed(1)} ppb`]];
+  const pairs = [["source", clock.source], ["frequency", `${Number((clock.frequency_ppb / 1000).toPrecision(3))} ppm`]];
   if (clock.half_width_ns !== undefined) {
     pairs.push(["hard bound", `± ${duration(clock.half_width_ns)}`], ["sigma", duration(clock.sigma_ns)]);
   }
@@ -138,7 +156,8 @@ function show_clock(clock) {
   facts(by_id("clock-facts"), pairs);
 }
 
-function show_hot({ locks, deadlocks = [] }) {
+function show_hot(answer) {
+  const { locks, deadlocks = [] } = answer;
   const rows = [...locks].sort((a, b) => b.waiters - a.waiters).slice(0, 20);
   const most = Math.max(1, ...rows.map((lock) => lock.waiters));
   const bar = (lock) => {
@@ -147,7 +166,7 @@ function show_hot({ locks, deadlocks = [] }) {
     return made;
   };
   const longest = (lock) => Math.max(0, ...(lock.queue ?? []).map((waiter) => waiter.waited_ms));
-  table(by_id("hot"), [
+  listing("hot", answer, [
     ["lock", name_of],
     ["held by", (lock) => lock.holders.map(who).join("; ") || "nobody", "who"],
     ["for", (lock) => (lock.holders.length ? duration(lock.holders[0].since_ms * 1e6) : ""), "number"],
@@ -161,18 +180,17 @@ function show_hot({ locks, deadlocks = [] }) {
   })));
 }
 
-function show_holders({ locks, truncated }) {
-  const rows = locks.flatMap((lock) => lock.holders.map((holder) => ({ ...holder, lock })));
+function show_holders(answer) {
+  const rows = answer.locks.flatMap((lock) => lock.holders.map((holder) => ({ ...holder, lock })));
   rows.sort((a, b) => b.since_ms - a.since_ms);
-  table(by_id("holders"), [
+  listing("holders", answer, [
     ["lock", (row) => name_of(row.lock)],
     ["holder", who, "who"],
     ["mode", (row) => row.lock.mode, "wide-only"],
     ["token", (row) => row.token, "number wide-only"],
-    ["held for", (row) => duration(row.since_ms * 1e6), "number"],
+    ["held for", (row) => (row.may_be_older ? "at least " : "") + duration(row.since_ms * 1e6), "number"],
     ["lease ends in", (row) => (row.remaining_ms === undefined ? "no clock" : duration(row.remaining_ms * 1e6)), "number"],
-  ], rows.slice(0, 50), "Nothing is held.");
-  if (truncated) by_id("holders").append(element("caption", { text: "There are more: driftlock holders" }));
+  ], rows.slice(0, 50), by_id("word").value ? "No such lock is held." : "Nothing is held.");
 }
 
 // A section that the node has something to say about is shown; returns whether it has.
@@ -197,6 +215,7 @@ function show_clocks(answer) {
     ["clock", (row) => element("span", { text: row.state, className: row.state })],
     ["stage", (row) => row.stage],
     ["verdict", (row) => row.verdict],
+    ["weight", (row) => `${Math.round(100 * row.weight)}%`, "number"],
     ["offset", (row) => duration(row.offset_ns), "number"],
     ["bound", (row) => `± ${duration(row.half_width_ns)}`, "number"],
     ["age", (row) => duration(row.age_ns), "number"],
@@ -211,19 +230,80 @@ function plain_table(target, rows, empty) {
   table(target, columns, rows, empty);
 }
 
-const single = (answer) => Object.entries(answer).filter(([, value]) => typeof value !== "object")
-  .map(([name, value]) => [name.replaceAll("_", " "), typeof value === "number" ? Number(value.toPrecision(4)) : value]);
-
-function show_cluster(answer) {
+function show_cluster(answer, { nodes = [] }) {
   if (!unhide("cluster", answer)) return;
-  facts(by_id("cluster-facts"), single(answer));
-  plain_table(by_id("cluster"), answer.nodes, "No node is known.");
+  facts(by_id("cluster-facts"), [
+    ["settled", answer.settled ? "yes" : "no"], ["etcd", answer.etcd],
+    ["slots taken over here", count(answer.slots_taken_over)], ["handed over", count(answer.slots_moved)],
+  ]);
+  const if_known = (cell) => (row) => (row.unknown ? "?" : cell(row));
+  const state = (row) => (row.unknown ? `unknown: ${row.unknown}` : row.ready ? "ready" : "not ready");
+  table(by_id("cluster"), [
+    ["node", (row) => `${row.node} ${row.name}${row.node === answer.self ? " (this)" : ""}`],
+    ["state", (row) => element("span", { text: state(row), className: row.ready ? "ok" : "warning" })],
+    ["address", (row) => answer.nodes.find((each) => each.node === row.node)?.address, "wide-only"],
+    ["clock", if_known((row) => element("span", { text: row.clock.state, className: row.clock.state })), "wide-only"],
+    ["slots", (row) => count(row.slots), "number"],
+    ["locks", if_known((row) => count(row.locks)), "number"],
+    ...["waiters", "sessions"].map((name) => [name, if_known((row) => count(row[name])), "number wide-only"]),
+    ["up for", if_known((row) => duration(row.uptime_s * 1e9)), "number wide-only"],
+  ], nodes, "No node is known.");
+}
+
+function show_holds(answer) {
+  const { holds = [], gaps = [], tai_offset_ns } = answer;
+  const middle = (time) => (time.earliest_ns + (time.latest_ns ?? time.earliest_ns)) / 2;
+  const date = (tai_ns) => {
+    if (!tai_ns) return "";
+    const when = new Date((tai_ns - tai_offset_ns) / 1e6);
+    return new Date(when - when.getTimezoneOffset() * 60e3).toISOString().replace("T", " ").slice(0, -1);
+  };
+  const hold_row = (hold) => {
+    const exact = hold.ended?.latest_ns && !["unknown", "moved"].includes(hold.state);
+    const length = hold.ended && Math.max(0, (exact ? middle(hold.ended) : hold.ended.earliest_ns) - middle(hold.began));
+    return {
+      at: middle(hold.began), from: (hold.may_be_older ? "by " : "") + date(middle(hold.began)), lock: name_of(hold),
+      what: who(hold) + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
+        (hold.nodes?.length > 1 ? `, moved from node ${hold.nodes.join(" to ")}` : ""),
+      length: hold.ended && (exact && !hold.may_be_older ? "" : "at least ") + duration(length),
+      waited: hold.may_be_older ? "?" : hold.waited_us ? duration(hold.waited_us * 1e3) : "no", token: hold.token, state: hold.state,
+    };
+  };
+  const gap_row = (gap) => ({
+    at: gap.earliest_ns ?? gap.latest_ns, from: date(gap.earliest_ns), state: "gap",
+    what: element("span", { text: `Until ${date(gap.latest_ns) || "now"}: ${gap.text}`, className: "gap" }),
+  });
+  listing("history", answer, [
+    ["from", (row) => row.from], ["lock", (row) => row.lock], ["holder", (row) => row.what, "who"],
+    ["token", (row) => row.token, "number wide-only"], ["waited", (row) => row.waited, "number wide-only"],
+    ["held for", (row) => row.length, "number wide-only"],
+    ["end", (row) => element("span", { text: row.state, className: row.state }), "number"],
+  ], [...holds.map(hold_row), ...gaps.map(gap_row)].sort((a, b) => b.at - a.at), "Nobody held such a lock then.");
+}
+
+function search_query() {
+  const query = new URLSearchParams({ q: by_id("word").value });
+  const at = by_id("at").value;
+  if (at) { // the whole minute, if no seconds are given
+    query.set("from", Date.parse(at));
+    query.set("to", Date.parse(at) + (at.length > 16 ? 1000 : 60000));
+  }
+  return query.toString();
+}
+
+async function refresh_search(state) {
+  const query = search_query();
+  const found = await ask(`api/search?${query}`);
+  if (query !== search_query() || (!found && by_id("word").value)) return;
+  show_holders(found?.locks ?? state.locks);
+  show_clients(found?.clients ?? state.clients);
+  if (found) show_holds(found.history ?? found);
 }
 
 function show_clients(answer) {
   if (!unhide("clients", answer)) return;
-  table(by_id("clients"), [
-    ["client", (row) => row.client_id, "number"],
+  listing("clients", answer, [
+    ["client", (row) => row.name],
     ["sessions", (row) => count(row.sessions), "number"],
     ["holds", (row) => count(row.holding), "number"],
     ["operations", (row) => count(row.operations), "number"],
@@ -231,7 +311,7 @@ function show_clients(answer) {
     ["clock off by", (row) => (row.clock_off_ns ? duration(Math.abs(row.clock_off_ns)) : ""), "number wide-only"],
     ["score", (row) => row.score.toFixed(2), "number"],
     ["cause", (row) => element("span", { text: row.cause ?? "", className: row.suspect ? "SUSPECT" : "" })],
-  ], answer.clients, "No client has a session.");
+  ], answer.clients, by_id("word").value ? "No such client has a session." : "No client has a session.");
   const findings = answer.clients.flatMap((row) => row.findings ?? []);
   by_id("findings").replaceChildren(...findings.map((each) => element("li", {
     text: `${each.suspect ? "suspect: " : ""}${each.text}`, className: each.suspect ? "suspect" : "",
@@ -240,9 +320,10 @@ function show_clients(answer) {
 
 function show_prediction(answer) {
   if (!unhide("predict", answer)) return;
-  facts(by_id("predict-facts"), single(answer).filter(([name]) => !name.startsWith("proving")));
+  facts(by_id("predict-facts"), [["mode", answer.mode], ["locks revoked", count(answer.revoked)],
+    ["held back by the budget", count(answer.out_of_budget)], ["pauses of this node", count(answer.pauses)]]);
   const rows = Object.entries(answer.actions).map(([action, counts]) => ({
-    action, done: counts.done, "dry run": counts.rehearsed,
+    action: counts.text ?? action, done: counts.done, "dry run": counts.rehearsed,
     outcomes: Object.entries(counts.outcomes).map(([name, times]) => `${name} ${times}`).join(", "),
   }));
   plain_table(by_id("predict"), rows, "Nothing was done.");
@@ -254,11 +335,10 @@ async function refresh() {
     show_head(state);
     show_clock(state.clock);
     show_hot(state.waiting);
-    show_holders(state.locks);
     show_clocks(state.clocks);
-    show_cluster(state.cluster);
-    show_clients(state.clients);
+    show_cluster(state.cluster, state.status);
     show_prediction(state.predict);
+    await refresh_search(state);
     await refresh_history();
     by_id("silence").hidden = true;
     by_id("silence").querySelector("time").textContent = new Date().toLocaleTimeString();
@@ -268,7 +348,20 @@ async function refresh() {
   }
 }
 
+let wake = () => {};
+function follow_link() {
+  by_id("word").value = new URLSearchParams(location.hash.slice(1)).get("q") ?? "";
+  wake();
+}
+addEventListener("hashchange", follow_link);
+by_id("search").addEventListener("submit", (event) => event.preventDefault());
+by_id("search").addEventListener("input", () => {
+  history.replaceState(null, "", `${location.href.split("#")[0]}#${new URLSearchParams({ q: by_id("word").value })}`);
+  setTimeout(wake, 250);
+});
+follow_link();
+
 for (;;) {
   await refresh();
-  await new Promise((done) => setTimeout(done, 1000));
+  await new Promise((done) => setTimeout(wake = done, 1000));
 }

@@ -1,0 +1,176 @@
+// `driftlock history`: who held a lock when, and how that ended.
+#include <algorithm>
+#include <ctime>
+#include <map>
+#include "src/base/printable.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
+#include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+using nlohmann::json;
+
+// The UNIX time of a date, and what follows it: nothing, or a zone.
+std::optional<std::time_t> seconds_of(std::tm fields, const std::string& zone) {
+  std::tm utc = fields;
+  const std::time_t utc_s = timegm(&utc);
+  if (utc.tm_mday != fields.tm_mday || fields.tm_year < 70 || fields.tm_year > 300)
+    return std::nullopt;
+  fields.tm_isdst = -1;
+  if (zone.empty()) return std::mktime(&fields);
+  if (zone == " UTC") return utc_s;
+  const char* rest = strptime(zone.c_str(), "%z", &fields);
+  if (rest == nullptr || *rest != '\0') return std::nullopt;
+  return utc_s - fields.tm_gmtoff;
+}
+
+// The minute, second or millisecond that --at names, in UNIX nanoseconds.
+std::optional<Interval> parse_moment(const std::string& given) {
+  const std::time_t now_s = std::time(nullptr);
+  if (given.ends_with(" ago")) {
+    const Result<Nanoseconds> ago_ns = parse_duration(given.substr(0, given.size() - 4));
+    if (!ago_ns.ok()) return std::nullopt;
+    return Interval{now_s * kSecond - ago_ns.value(), (now_s + 1) * kSecond - ago_ns.value()};
+  }
+  for (const std::string format : {"%FT%T", "%F %T", "%T", "%FT%R", "%F %R", "%R"}) {
+    std::tm fields{};
+    localtime_r(&now_s, &fields);
+    fields.tm_sec = 0;
+    char* rest = strptime(given.c_str(), format.c_str(), &fields);
+    if (rest == nullptr) continue;
+    const bool has_seconds = format.ends_with('T');
+    const bool has_fraction = has_seconds && *rest == '.';
+    const double fraction = has_fraction ? std::strtod(rest, &rest) : 0.0;
+    std::optional<std::time_t> seconds = seconds_of(fields, rest);
+    if (seconds > now_s && !format.starts_with("%F")) {  // yesterday
+      --fields.tm_mday;
+      timegm(&fields);
+      seconds = seconds_of(fields, rest);
+    }
+    if (!seconds || fraction >= 1.0) return std::nullopt;
+    const Nanoseconds from_ns = *seconds * kSecond + std::llround(fraction * 1e9);
+    return Interval{from_ns, from_ns + (has_fraction  ? kMillisecond
+                                        : has_seconds ? kSecond
+                                                      : 60 * kSecond)};
+  }
+  return std::nullopt;
+}
+
+Nanoseconds middle_of(const json& time) {
+  const Nanoseconds earliest_ns = number(time, "earliest_ns");
+  return earliest_ns + (time.value("latest_ns", earliest_ns) - earliest_ns) / 2;
+}
+
+class HistoryText {
+ public:
+  explicit HistoryText(const json& answer) : tai_offset_ns_(number(answer, "tai_offset_ns")) {}
+
+  [[nodiscard]] std::string of_hold(const json& hold) const {
+    const json began = member(hold, "began");
+    const bool is_run = number(hold, "count") > 1;
+    const Nanoseconds waited_ns = number(hold, "waited_us") * kMicrosecond;
+    std::vector<std::string> nodes;
+    for (const json& node : member(hold, "nodes")) nodes.push_back(node.dump());
+    return joined({date(middle_of(began)) + (hold.contains("may_be_older") ? " or earlier" : ""),
+                   text(hold, "namespace") + ":" + shown(hold, "key"), name_claimant(hold)},
+                  "  ") +
+           "\n  " +
+           joined(
+               {is_run ? text(hold, "count") + " short holds" : "", ending(hold),
+                text(hold, "mode"),
+                is_run ? "tokens " + text(hold, "token") + " to " + text(hold, "last_token")
+                       : "token " + text(hold, "token"),
+                !hold.contains("waited_us") ? "wait unknown"
+                : waited_ns == 0
+                    ? "did not wait"
+                    : (is_run ? "waited up to " : "waited ") + format_duration(waited_ns),
+                nodes.empty()
+                    ? ""
+                    : (nodes.size() == 1 ? "node " : "moved from node ") + joined(nodes, " to "),
+                began.contains("latest_ns")
+                    ? "clock +-" + format_duration(middle_of(began) - number(began, "earliest_ns"))
+                    : "the clock was LOST"},
+               ", ");
+  }
+
+  [[nodiscard]] std::string of_gap(const json& gap) const {
+    return "gap " +
+           (gap.contains("earliest_ns") ? "from " + date(number(gap, "earliest_ns")) + " " : "") +
+           "until " + (gap.contains("latest_ns") ? date(number(gap, "latest_ns")) : "now") + ": " +
+           shown(gap, "text");
+  }
+
+ private:
+  [[nodiscard]] std::string date(Nanoseconds tai_ns, const char* format = "%F %T") const {
+    const Nanoseconds unix_ns = tai_ns - tai_offset_ns_;
+    const std::time_t seconds = unix_ns / kSecond;
+    std::tm fields{};
+    if (unix_ns <= 0 || localtime_r(&seconds, &fields) == nullptr) return "an unknown time";
+    return date_text(static_cast<double>(seconds + fields.tm_gmtoff), format) +
+           formatted(".%03d %s", static_cast<int>(unix_ns % kSecond / kMillisecond),
+                     fields.tm_zone);
+  }
+
+  [[nodiscard]] std::string ending(const json& hold) const {
+    if (!hold.contains("ended")) return "still held";
+    const json ended = member(hold, "ended");
+    const std::string state = text(hold, "state");
+    const Nanoseconds length_ns =
+        std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);
+    const char* format = length_ns < 3600 * kSecond ? "%T" : "%F %T";
+    if (state != "unknown" && state != "moved" && ended.contains("latest_ns"))
+      return state + " at " + date(middle_of(ended), format) + " after " +
+             format_duration(length_ns);
+    return (state == "unknown" ? "end unknown" : state) + ", held until " +
+           date(number(ended, "earliest_ns"), format) + " or later";
+  }
+
+  const Nanoseconds tai_offset_ns_;
+};
+
+}  // namespace
+
+int history_command(const Settings& settings, const Report& report) {
+  json question = question_for("history", settings);
+  if (!settings.at.empty()) {
+    const std::optional<Interval> at = parse_moment(settings.at);
+    if (!at) {
+      return report.fail(kExitUsage, "usage",
+                         "--at \"" + printable(settings.at) +
+                             "\" is no time such as 03:12, \"2026-03-02 03:12:45.5\", "
+                             "2026-03-02T03:12Z or \"10m ago\"");
+    }
+    if (at->earliest / kSecond > std::time(nullptr))
+      return report.fail(kExitUsage, "usage",
+                         "--at " + printable(settings.at) + " is in the future");
+    question.update(
+        {{"from_unix_ms", at->earliest / kMillisecond}, {"to_unix_ms", at->latest / kMillisecond}});
+  }
+  const AdminAnswer answer = ask_admin(settings, question);
+  if (!answer.ok()) return answer.fail(report);
+  const json& found = answer.value();
+  const HistoryText words(found);
+  std::multimap<Nanoseconds, std::string> in_order;
+  for (const json& gap : member(found, "gaps"))
+    in_order.emplace(gap.value("earliest_ns", number(gap, "latest_ns")), words.of_gap(gap));
+  if (!in_order.empty() && member(found, "holds").empty())
+    in_order.emplace(kNever, "no such hold is recorded; what happened in a gap is unknown");
+  for (const json& hold : member(found, "holds"))
+    in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
+  std::vector<std::string> lines{member(found, "truncated") == true
+                                     ? "... there are earlier holds: --limit and --at show them"
+                                     : ""};
+  for (const auto& [at_ns, line] : in_order) lines.push_back(line);
+  if (found.contains("incomplete"))
+    lines.push_back(shown(found, "incomplete") + "; copies of its records were used");
+  report.result(found, joined(lines, "\n") + (in_order.empty()
+                                                  ? std::string(lines.back().empty() ? "" : "\n") +
+                                                        "there was no such hold at that time"
+                                                  : ""));
+  return kExitOk;
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,86 @@
+#include "src/command/admin/phrases.hpp"
+
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/words.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+using nlohmann::json;
+
+std::string describe_member(const json& node) {
+  const std::string line =
+      formatted("\nnode %-4s %s  ", text(node, "node").c_str(), shown(node, "name").c_str()) +
+      counted(number(node, "slots"), "slot");
+  if (node.contains("unknown")) return line + "  unknown: " + shown(node, "unknown");
+  return line + (member(node, "ready") == true ? "  ready" : "  NOT READY") + "  clock " +
+         text(member(node, "clock"), "state") + "  " + counted(number(node, "locks"), "lock") +
+         "  " + counted(number(node, "waiters"), "waiter") + "  " +
+         counted(number(node, "sessions"), "session") + "  up " +
+         format_duration(number(node, "uptime_s") * kSecond);
+}
+
+}  // namespace
+
+json question_for(const char* command, const Settings& settings) {
+  json question{{"command", command}, {"limit", settings.limit}};
+  if (!settings.local) question["scope"] = "cluster";
+  if (!settings.key.empty()) question["key"] = settings.key;
+  if (settings.namespace_id != 0) question["namespace"] = settings.namespace_id;
+  if (!settings.of_host.empty()) question["host"] = settings.of_host;
+  if (!settings.search.empty()) question["search"] = settings.search;
+  if (const json id = json::parse(settings.of_client, nullptr, false); id.is_number_unsigned()) {
+    question["client_id"] = id;
+  } else if (!settings.of_client.empty()) {
+    question["client"] = settings.of_client;
+  }
+  return question;
+}
+
+std::string client_name(const json& client) {
+  return client.contains("name") ? shown(client, "name") : "client " + text(client, "client_id");
+}
+
+std::string name_claimant(const json& claimant) {
+  const std::string more = joined({claimant.contains("who") ? shown(claimant, "who") : "",
+                                   claimant.contains("address") ? shown(claimant, "address") : ""},
+                                  "; ");
+  return client_name(claimant) + (more.empty() ? "" : " (" + more + ")");
+}
+
+std::string describe_problems(const json& answer) {
+  std::string lines;
+  // A node of an earlier release has no list.
+  if (!answer.contains("problems") && answer.contains("not_ready_because"))
+    return "\nNOT READY " + shown(answer, "not_ready_because");
+  for (const json& problem : member(answer, "problems")) {
+    const bool stops_node = member(problem, "text") == member(answer, "not_ready_because");
+    lines += stops_node                          ? "\nNOT READY "
+             : text(problem, "level") == "error" ? "\nerror     "
+                                                 : "\nwarning   ";
+    lines += shown(problem, "text");
+    if (problem.contains("remedy")) lines += "\n          remedy: " + shown(problem, "remedy");
+  }
+  return lines;
+}
+
+std::string describe_members(const json& status) {
+  const json nodes = member(status, "nodes");
+  if (nodes.empty()) return "";
+  std::string lines;
+  int ready = 0;
+  for (const json& node : nodes) {
+    lines += describe_member(node);
+    ready += member(node, "ready") == true ? 1 : 0;
+  }
+  return "\ncluster   " + std::to_string(ready) + " of " + counted(nodes.size(), "node") +
+         " ready" + lines;
+}
+
+std::string with_unknown(const json& answer, const std::string& lines, const std::string& nothing) {
+  if (!answer.contains("incomplete")) return lines.empty() ? nothing : lines;
+  return lines + (lines.empty() ? "unknown: " : "\nthere may be more: ") +
+         shown(answer, "incomplete");
+}
+
+}  // namespace driftlock::cli

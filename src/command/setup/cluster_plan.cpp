@@ -1,0 +1,235 @@
+#include "src/command/setup/cluster_plan.hpp"
+
+#include <map>
+#include <set>
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/base/printable.hpp"
+#include "src/command/setup/keygen.hpp"
+#include "src/command/words.hpp"
+#include "src/node/config/options.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+struct PlannedNode {
+  std::string address;
+  std::string name;
+  std::string interface;
+  std::string serve;
+  std::string phc = "/dev/ptp0";
+  std::string device{};
+};
+
+// Safe as a file's name, and in a shell.
+bool is_plain_word(const std::string& word) {
+  return !word.empty() && std::isalnum(static_cast<unsigned char>(word.front())) != 0 &&
+         std::ranges::all_of(word, [](unsigned char c) {
+           return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+         });
+}
+
+std::string address_with_port(const std::string& address, std::int64_t port) {
+  return address_text(host_addresses(address).at(static_cast<std::uint16_t>(port)));
+}
+
+Result<PlannedNode> parse_node(const ClusterWish& wish, std::size_t index) {
+  const std::vector<std::string> parts = split_at_commas(wish.nodes[index]);
+  if (parts.empty()) return Error{"it needs an address"};
+  PlannedNode node{parts[0], "node" + std::to_string(index + 1), wish.interface, parts[0]};
+  const std::map<std::string, std::string*> fields{{"name=", &node.name},
+                                                   {"interface=", &node.interface},
+                                                   {"serve=", &node.serve},
+                                                   {"phc=", &node.phc},
+                                                   {"device=", &node.device}};
+  for (const std::string& part : std::span(parts).subspan(1)) {
+    const auto field = fields.find(part.substr(0, part.find('=') + 1));
+    if (field == fields.end())
+      return Error{
+          part +
+          " is none of interface=, serve=, name=, phc= and device=; blanks separate the nodes"};
+    *field->second = part.substr(field->first.size());
+  }
+  for (std::string* text : {&node.address, &node.serve}) {
+    const std::optional<SocketAddress> address = SocketAddress::parse(*text);
+    if (!address || address->is_any() || address->interface() != 0)
+      return Error{*text + " is no IPv4 or IPv6 address of a machine"};
+    *text = host_text(address->endpoint());
+  }
+  if (!is_plain_word(node.name)) return Error{"a name has letters, digits, '.', '-' and '_'"};
+  if (node.device.empty() && wish.dpdk) node.device = "net_af_xdp0";
+  const bool by_interface = node.device.starts_with("net_af_");
+  if ((by_interface || !wish.ptp.empty()) &&
+      (!is_plain_word(node.interface) || node.interface.size() > 15))
+    return Error{"DPDK and PTP need its interface: interface=NAME, or --interface"};
+  if (!node.device.empty() && !node.device.starts_with("net_af_xdp") && node.serve == node.address)
+    return Error{"this device needs an address of its own: serve=ADDRESS"};
+  if (by_interface) node.device += ",iface=" + node.interface;
+  return node;
+}
+
+std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNode& node,
+                                        std::size_t id) {
+  const auto place = [&](const char* installed) {
+    return wish.in_place ? wish.directory + "/" + node.name : installed;
+  };
+  std::vector<std::string> all{
+      "node.name=" + node.name,
+      "node.state_directory=" + (wish.in_place ? place("") + "/state" : "/var/lib/driftlock"),
+      "port.address=" + node.serve,
+      "cluster.coordinator=etcd",
+      "cluster.node_id=" + std::to_string(id),
+      "cluster.peer_address=" + node.address,
+      "cluster.key_file=" + place("/etc/driftlock") + "/cluster.key",
+      "cluster.etcd_endpoints=" + wish.etcd,
+      "auth.keys_file=" + place("/etc/driftlock") + "/keys.toml",
+      "metrics.address=" + address_with_port(node.address, 9478),
+      "admin.socket=" + place("/run/driftlock") + "/admin.sock"};
+  if (!wish.in_place)
+    all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
+                           "admin.watch_group=driftlock-watch"});
+  if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
+  if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
+  if (wish.ptp == "hardware")
+    all.insert(all.end(), {"clock.source=phc", "clock.phc_device=" + node.phc});
+  if (wish.ptp == "measure") all.emplace_back("clock.ptp4l_free_running=true");
+  all.insert(all.end(), wish.assignments.begin(), wish.assignments.end());
+  return all;
+}
+
+// Applies the assignments to `options`, and returns them as a file.
+Result<std::string> configure(const std::vector<std::string>& assignments, Options& options) {
+  std::set<std::string, std::less<>> named;
+  for (const std::string& assignment : assignments) {
+    if (const Status set = set_option(options, assignment); !set.ok()) return set.error();
+    named.insert(assignment.substr(0, assignment.find('=')));
+  }
+  // Each lcore takes a port, from port.udp_port upwards.
+  const std::int64_t lcore = options.cluster.peer_port - options.port.udp_port;
+  if (lcore >= 0 && lcore < options.port.lcores && named.insert("cluster.peer_port").second)
+    options.cluster.peer_port = options.port.udp_port - 1;
+  if (const std::vector<std::string> wrong = check_together(options); !wrong.empty())
+    return Error{joined(wrong, "; ")};
+  std::string file = "# Written by `driftlock cluster init`. All options: driftlockd --help\n";
+  for (const OptionSection& section : option_sections()) {
+    std::string lines;
+    for (const OptionRow& row : option_rows()) {
+      if (row.section() == section.name && named.contains(row.name))
+        lines += std::string(row.key()) + " = " + value_text(options, row) + "\n";
+    }
+    if (!lines.empty()) file += "\n[" + std::string(section.name) + "]\n" + lines;
+  }
+  return file;
+}
+
+// As hw/linuxptp/kernel-af-xdp.conf.
+std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
+  return std::string(
+             "[global]\nslaveOnly 1\nnetwork_transport L2\ndelay_mechanism "
+             "E2E\ntx_timestamp_timeout 50\nsummary_interval 6\ntime_stamping ") +
+         (ptp == "hardware" ? "hardware" : "software") +
+         (ptp == "measure" ? "\nfree_running 1" : "") + "\ndomainNumber " +
+         std::to_string(std::max<std::int64_t>(clock.ptp4l_domain, 0)) + "\nuds_address " +
+         clock.ptp4l_socket + "\n";
+}
+
+std::string install_script(const ClusterWish& wish, const PlannedNode& node) {
+  const std::string units =
+      (wish.ptp.empty() ? "" : "driftlock-ptp4l@" + node.interface + " ") + "driftlockd";
+  return R"sh(#!/bin/sh
+# Installs this node's files beside the package, and starts the node. With --no-start it only
+# installs. Files that are replaced are kept as NAME.~1~.
+set -eu
+cd "$(dirname "$0")"
+put() { install --compare --backup=numbered -t /etc/driftlock "$@"; }
+put -m 600 -o driftlock -g driftlock keys.toml cluster.key
+put -m 640 -g driftlock-lock client.key
+put -m 644 driftlockd.toml client.toml)sh" +
+         std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
+driftlockd --check-config /etc/driftlock/driftlockd.toml
+[ "${1:-}" != --no-start ] || exit 0
+systemctl enable )sh" +
+         units + "\nsystemctl restart " + units + "\n";
+}
+
+Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<std::string>& taken,
+                          ClusterPlan& plan) {
+  const Result<PlannedNode> parsed = parse_node(wish, index);
+  if (!parsed.ok()) return parsed.error();
+  const PlannedNode& node = parsed.value();
+  Options options = default_options();
+  const Result<std::string> file = configure(assignments_of(wish, node, index + 1), options);
+  if (!file.ok()) return file.error();
+  for (const std::string& own : std::set{node.name, node.address, told_address(options),
+                                         "the id " + std::to_string(options.cluster.node_id)}) {
+    if (!taken.insert(own).second) return Error{own + " is used twice"};
+  }
+  const std::string folder = wish.directory + "/" + node.name;
+  plan.names.push_back(node.name);
+  plan.files.push_back({node.name + "/driftlockd.toml", file.value()});
+  if (!wish.ptp.empty())
+    plan.files.push_back({node.name + "/ptp4l.conf", ptp4l_file(wish.ptp, options.clock)});
+  if (wish.in_place) {
+    plan.files.push_back({node.name + "/state/new", "", 0600});  // nobody has locked with new keys
+    if (!wish.ptp.empty())
+      plan.steps.push_back("ptp4l -f " + folder + "/ptp4l.conf -i " + node.interface);
+    plan.steps.push_back("driftlockd --config " + folder + "/driftlockd.toml");
+  } else {
+    plan.files.push_back({node.name + "/install", install_script(wish, node), 0755});
+    plan.steps.push_back("copy " + node.name + " to " + node.address + ", and run there: sudo " +
+                         node.name + "/install");
+  }
+  return options;
+}
+
+}  // namespace
+
+Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
+  if (const std::string all =
+          joined(wish.nodes, " ") + joined(wish.assignments, " ") + wish.directory + wish.etcd;
+      printable(all) != all)
+    return Error{"arguments and the directory must be UTF-8 without control characters"};
+  ClusterPlan plan;
+  std::set<std::string> taken{"client", "prometheus.yml"};
+  std::vector<std::string> servers;
+  std::vector<std::string> targets;
+  bool encrypts = false;
+  for (std::size_t i = 0; i < wish.nodes.size(); ++i) {
+    const Result<Options> options = plan_node(wish, i, taken, plan);
+    if (!options.ok()) return Error{"node " + wish.nodes[i] + ": " + options.error().message};
+    servers.push_back(address_with_port(told_address(options.value()), options->port.udp_port));
+    if (HostPort metrics; parse_host_port(options->metrics.address, metrics)) {
+      const bool is_any = parse_addresses(metrics.host).front().is_any();
+      targets.push_back(in_quotes(
+          address_with_port(is_any ? options->cluster.peer_address : metrics.host, metrics.port)));
+    }
+    encrypts = options->auth.encrypt;
+  }
+  const std::string cluster_key = format_key(random_seed()) + "\n";
+  const std::string client_key =
+      key_entry(1, "first", format_key(random_seed())) + (encrypts ? "\nencrypt = true\n" : "\n");
+  const std::string client =
+      "server = " + in_quotes(joined(servers, ",")) + "\nkey_file = " +
+      in_quotes(wish.in_place ? wish.directory + "/client/client.key" : kLocalKeyFile) + "\n";
+  const auto add_client_files = [&](const std::string& folder) {
+    plan.files.insert(plan.files.end(), {{folder + "/client.key", client_key, 0600},
+                                         {folder + "/client.toml", client}});
+  };
+  add_client_files("client");
+  for (const std::string& name : plan.names) {
+    plan.files.insert(plan.files.end(), {{name + "/cluster.key", cluster_key, 0600},
+                                         {name + "/keys.toml", client_key, 0600}});
+    if (!wish.in_place) add_client_files(name);
+  }
+  plan.files.push_back({"prometheus.yml", R"(# Put driftlock-rules.yml beside this file.
+rule_files: ["*driftlock-rules.yml"]
+scrape_configs:
+  - job_name: driftlock
+    scrape_interval: 5s
+    static_configs:
+      - targets: [)" + joined(targets, ", ") + "]\n"});
+  return plan;
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,92 @@
+#include "src/command/setup/keygen.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <cstring>
+#include <nlohmann/json.hpp>
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "hw/os/descriptor.hpp"
+#include "src/base/printable.hpp"
+#include "src/command/run/hold.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+off_t size_of_file(int descriptor) {
+  struct stat status {};
+  return fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode) ? status.st_size : 0;
+}
+
+// Above all others, so that a removed client's id does not come back at once.
+std::uint64_t free_id(const std::vector<ClientKey>& keys) {
+  return keys.empty() ? 1 : std::ranges::max(keys, {}, &ClientKey::id).id + 1;
+}
+
+// For `driftlock keygen >> FILE`.
+std::uint64_t free_id_of_output() {
+  if (size_of_file(STDOUT_FILENO) == 0) return 1;
+  const Result<std::vector<ClientKey>> keys = load_key_file("/proc/self/fd/1");
+  return keys.ok() ? free_id(keys.value()) : 1;
+}
+
+// Appends, so that the file keeps its owner. Returns the id. After an error the file is as before.
+Result<std::uint64_t> add_client(const Settings& settings, const std::string& key) {
+  const std::string& path = settings.add_to;
+  const Descriptor file(open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
+  if (!file.is_open() || flock(file.get(), LOCK_EX) != 0)
+    return Error{path + ": " + std::strerror(errno)};
+  if (const Status secret = check_secret_file(path); !secret.ok()) return secret.error();
+  const off_t size = size_of_file(file.get());
+  Result<std::vector<ClientKey>> keys = size == 0 ? std::vector<ClientKey>() : load_key_file(path);
+  if (!keys.ok()) return keys.error();
+  if (settings.name != Settings().name &&
+      std::ranges::count(*keys, settings.name, &ClientKey::name) != 0)
+    return Error{path + " has a client named " + settings.name + " already"};
+  const std::uint64_t id = settings.client_id.value_or(free_id(*keys));
+  const std::string entry = (size == 0 ? "" : "\n") + key_entry(id, settings.name, key) + "\n";
+  errno = ENOSPC;  // a short write sets none
+  const bool written =
+      write(file.get(), entry.data(), entry.size()) == std::ssize(entry) && fsync(file.get()) == 0;
+  keys = written ? load_key_file(path) : Error{path + ": " + std::strerror(errno)};
+  if (keys.ok()) return id;
+  return Error{keys.error().message + (ftruncate(file.get(), size) == 0
+                                           ? "; nothing was added"
+                                           : "; remove its last entry")};
+}
+
+}  // namespace
+
+std::string in_quotes(const std::string& text) {
+  return nlohmann::json(text).dump();
+}
+
+std::string key_entry(std::uint64_t id, const std::string& name, const std::string& key) {
+  return "[[client]]\nid = " + std::to_string(id) + "\nname = " + in_quotes(name) +
+         "\nkey = " + in_quotes(key);
+}
+
+int keygen_command(const Settings& settings, const Report& report) {
+  if (printable(settings.name) != settings.name)
+    return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
+  const std::string key = format_key(random_seed());
+  const bool adds = !settings.add_to.empty();
+  const Result<std::uint64_t> id =
+      adds ? add_client(settings, key) : settings.client_id.value_or(free_id_of_output());
+  if (!id.ok()) return report.fail(kExitUsage, "key_file", id.error().message);
+  // The shell makes `> client.key` readable for all, and clients refuse such a file.
+  if (struct stat out{};
+      adds && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)
+    fchmod(STDOUT_FILENO, 0600);
+  report.result({{"id", id.value()}, {"name", settings.name}, {"key", key}},
+                key_entry(id.value(), settings.name, key));
+  report.note(adds ? "this is the client's key file. Copy " + settings.add_to +
+                         " to every node, and run `driftlock reload-keys` there"
+                   : "for a client, add this to the node's auth.keys_file (--add FILE does that, "
+                     "with a free id) and, alone, to the client's key file; a cluster's key goes "
+                     "into cluster.key_file only; mode 600");
+  return kExitOk;
+}
+
+}  // namespace driftlock::cli

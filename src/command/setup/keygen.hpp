@@ -1,0 +1,14 @@
+// `driftlock keygen`: a fresh long-term key, as an entry for key files.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace driftlock::cli {
+
+// `text` is printable. The result is a string in TOML, and in YAML.
+[[nodiscard]] std::string in_quotes(const std::string& text);
+[[nodiscard]] std::string key_entry(std::uint64_t id, const std::string& name,
+                                    const std::string& key);
+
+}  // namespace driftlock::cli

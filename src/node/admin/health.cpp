@@ -1,0 +1,130 @@
+#include "src/node/admin/health.hpp"
+
+#include <algorithm>
+#include "src/base/time_text.hpp"
+#include "src/node/admin/cluster_problems.hpp"
+
+namespace driftlock {
+namespace {
+
+using Weight = Problem::Weight;
+
+constexpr const char* kMendClock =
+    "mend that machine's time daemon or its reference (`driftlock clock` there); the node takes "
+    "slots again by itself";
+
+void judge_clock(const NodeView& view, const ClockReading& now, Problems& problems) {
+  constexpr const char* kRemedy =
+      "start or mend the time daemon; `driftlock clock` shows the source";
+  const ClockReport report = view.clock.report();
+  const std::string trouble = report.trouble.empty() ? "" : ": " + report.trouble;
+  if (now.state == ClockState::kLost) {
+    problems.push_back({"clock_lost", Weight::kNotReady,
+                        "the node does not know what time it is (its clock is LOST)" + trouble,
+                        kRemedy});
+  } else if (now.state != ClockState::kSync &&
+             std::ranges::count(problems, 0, &Problem::peer) == 0) {
+    problems.push_back({"clock_degraded", Weight::kWarning,
+                        "the node's clock is " + std::string(to_string(now.state)) + trouble,
+                        kRemedy});
+  }
+  if (!report.evidence.contradiction.empty()) {
+    problems.push_back({"clock_contradicted", Weight::kWarning,
+                        "two clocks of this machine disagree: " + report.evidence.contradiction,
+                        kRemedy});
+  }
+}
+
+std::string clock_off_text(const GossipReport::Clock& clock) {
+  const std::string whose =
+      clock.self ? "this node's clock" : "the clock of node " + std::to_string(clock.id);
+  if (clock.stage == gossip::Stage::kReturning)
+    return whose + " was off and agrees again; the node takes slots in a few seconds";
+  const bool is_measured =
+      clock.verdict == SourceVerdict::kFalse || clock.verdict == SourceVerdict::kImprobable;
+  const std::string how = !is_measured ? " disagrees with"
+                                       : " is " + format_duration(std::abs(clock.offset_ns)) +
+                                             (clock.offset_ns > 0 ? " ahead of" : " behind");
+  return whose + how + " the other clocks, so " +
+         (clock.stage == gossip::Stage::kSuspect ? "its leases get a wider margin"
+                                                 : "the node gives up its slots");
+}
+
+void judge_gossip(const NodeView& view, Problems& problems) {
+  for (const GossipReport::Clock& clock : view.gossip->report().clocks) {
+    if (clock.stage == gossip::Stage::kNormal ||
+        (!clock.self && clock.member == gossip::MemberState::kDead))
+      continue;
+    const bool is_out =
+        clock.self && view.cluster != nullptr && clock.stage != gossip::Stage::kSuspect;
+    problems.push_back({"clock_off", is_out ? Weight::kNotReady : Weight::kWarning,
+                        clock_off_text(clock), kMendClock,
+                        static_cast<cluster::NodeId>(clock.self ? 0 : clock.id)});
+  }
+}
+
+void judge_tables(const NodeView& view, Problems& problems) {
+  const auto judge = [&](const char* cause, const std::string& what, Counter EngineGauges::*gauge,
+                         const std::string& option, std::int64_t limit) {
+    std::int64_t most = 0;
+    for (const auto& lcore : view.lcores)
+      most = std::max(most, static_cast<std::int64_t>((lcore->engine->gauges().*gauge).read()));
+    if (most * 10 <= limit * 9) return;
+    problems.push_back({cause, most >= limit ? Weight::kStopsLocks : Weight::kWarning,
+                        "the table of " + what + " has " + std::to_string(most) + " of " +
+                            std::to_string(limit) + " entries in use",
+                        "raise " + option + ", or find the client with `driftlock clients`"});
+  };
+  const Options::Limits& limits = view.options.limits;
+  judge("sessions_full", "sessions", &EngineGauges::sessions_active, "limits.sessions_max",
+        limits.sessions_max);
+  judge("locks_full", "locks", &EngineGauges::locks_in_use, "limits.locks_max", limits.locks_max);
+  judge("waiters_full", "waiters", &EngineGauges::waiters, "limits.claims_max", limits.claims_max);
+}
+
+Problem earlier_leases(const NodeView& view) {
+  const std::string& why = view.why_past_unknown;
+  return {"earlier_leases", Weight::kNotReady,
+          (why.empty() ? "" : why + ", so ") +
+              "leases that were granted before its start may still run, for " +
+              std::to_string(ready_in(view) / kSecond + 1) + " s at most" +
+              (why.empty() ? "; their holders go on" : ""),
+          "wait"};
+}
+
+}  // namespace
+
+Nanoseconds ready_in(const NodeView& view) {
+  if (is_ready(view.lcores)) return 0;
+  const auto after_ns =
+      static_cast<Nanoseconds>(view.lcores.front()->engine->gauges().ready_after_tai_ns.read());
+  return std::max<Nanoseconds>(0, saturating_add(after_ns, -view.clock.now().tai.earliest));
+}
+
+Problems judge_health(const NodeView& view) {
+  const ClockReading now = view.clock.now();
+  Problems problems;
+  if (view.gossip != nullptr) judge_gossip(view, problems);
+  judge_clock(view, now, problems);
+  if (!view.port.link_is_up())
+    problems.push_back({"link_down", Weight::kNotReady, "the link of its port is down",
+                        "check the cable, the switch and `ip link`"});
+  if (std::string disk = view.disk_trouble(); !disk.empty())
+    problems.push_back({"disk", Weight::kNotReady, std::move(disk),
+                        "make room in node.state_directory, or mend its disk"});
+  if (now.state != ClockState::kLost) {
+    if (view.cluster != nullptr) judge_cluster(view.cluster->report(), now, problems);
+    if (!is_ready(view.lcores) &&
+        std::ranges::count(problems, Weight::kNotReady, &Problem::weight) == 0)
+      problems.push_back(earlier_leases(view));
+  }
+  judge_tables(view, problems);
+  if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {
+    problems.push_back({"deadlock", Weight::kWarning, "clients wait for each other's locks",
+                        "`driftlock holders --waiting` names them; end one"});
+  }
+  std::ranges::stable_sort(problems, std::greater(), &Problem::weight);
+  return problems;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,110 @@
+#include "src/node/admin/history_answers.hpp"
+
+#include <algorithm>
+#include "src/node/admin/holder_answers.hpp"
+#include "src/node/admin/whole_cluster.hpp"
+#include "src/node/history/hold_story.hpp"
+
+namespace driftlock {
+namespace {
+
+using nlohmann::json;
+
+HoldQuery query_of(const NodeView& view, const json& question) {
+  HoldQuery query;
+  query.key = key_of_name(question.value("key", ""));
+  if (question.contains("namespace")) query.namespace_id = question["namespace"];
+  query.search = search_of(view, question);
+  query.time = {question.value("from_ns", kLongAgo), question.value("to_ns", kNever)};
+  query.limit = static_cast<std::size_t>(
+      std::clamp<std::int64_t>(question.value("limit", std::int64_t{100}), 1, 10'000));
+  return query;
+}
+
+// An end that is not known is left out.
+json interval_answer(const Interval& time) {
+  json answer = json::object();
+  if (time.earliest > 0) answer["earliest_ns"] = time.earliest;
+  if (time.latest != kNever) answer["latest_ns"] = time.latest;
+  return answer;
+}
+
+json hold_answer(const NodeView& view, const HoldStory::Whole& whole) {
+  const HoldRecord& hold = whole.hold;
+  json answer = owner_answer(view, *hold.owner);
+  answer.update({{"namespace", hold.namespace_id},
+                 {"key", hold.key},
+                 {"mode", wire::to_string(hold.mode)},
+                 {"token", hold.token},
+                 {"last_token", hold.last_token},
+                 {"count", hold.count},
+                 {"state", to_string(hold.step)},
+                 {"began", interval_answer(hold.began)}});
+  if (is_end(hold.step)) answer["ended"] = interval_answer(hold.ended);
+  if (hold.has_grant) answer["waited_us"] = hold.waited_us;
+  if (!hold.has_grant) answer["may_be_older"] = true;
+  if (view.cluster != nullptr) answer["nodes"] = whole.nodes;
+  return answer;
+}
+
+json gap_answer(const HistoryGap& gap) {
+  constexpr std::array<std::pair<const char*, const char*>, 5> kCauses{
+      {{"start", "the history begins here"},
+       {"silent", "the node has ended or is silent, and no other has its records of this time"},
+       {"overload", "there were too many holds to record them all"},
+       {"short_holds_dropped",
+        "holds that were released within a second are no longer kept (history.holds_max)"},
+       {"holds_dropped", "holds are no longer kept (history.holds_max)"}}};
+  const auto& [cause, text] =
+      kCauses[std::min(static_cast<std::size_t>(gap.cause), kCauses.size() - 1)];
+  json answer = interval_answer(gap.time);
+  answer.update(
+      {{"cause", cause},
+       {"node", gap.node},
+       {"text", (gap.node == 0 ? "" : "node " + std::to_string(gap.node) + ": ") + text}});
+  return answer;
+}
+
+}  // namespace
+
+json history_part(const NodeView& view, const json& question) {
+  const HoldQuery query = query_of(view, question);
+  // The table also has the holds whose beginning there was no room to record.
+  LockLook look(query.limit, false,
+                {.key = query.key, .search = query.search, .namespace_id = query.namespace_id});
+  for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(look);
+  std::vector<HoldRecord> held;
+  for (const LockLook::Entry& entry : look.entries()) {
+    for (const auto& holder :
+         std::span(look.holders()).subspan(entry.holder_first, entry.holder_count)) {
+      if (holder.kind == wire::ClaimantKind::kHolds) held.push_back(record_of(look, entry, holder));
+    }
+  }
+  return {{"excerpts", view.history.select(query, held)}};
+}
+
+json history_answer(const NodeView& view, const json& question) {
+  const Nanoseconds tai_offset_ns = view.clock.report().tai_offset_ns;
+  json asked = question;
+  for (const std::string end : {"from", "to"}) {
+    if (!question.contains(end + "_unix_ms")) continue;
+    const auto unix_ms = question[end + "_unix_ms"].get<std::int64_t>();
+    asked[end + "_ns"] = saturating_add(
+        std::clamp<std::int64_t>(unix_ms, 0, kNever / kMillisecond) * kMillisecond, tai_offset_ns);
+  }
+  std::vector<HoldExcerpt> excerpts;
+  json answer{{"holds", json::array()}, {"gaps", json::array()}, {"tai_offset_ns", tai_offset_ns}};
+  for (const NodeAnswer& each : gather(view, asked, history_part(view, asked))) {
+    if (!each.ok()) note_incomplete(answer, each.failure());
+    std::ranges::move(decode_excerpts(each.answer.value("excerpts", "")),
+                      std::back_inserter(excerpts));
+  }
+  const HoldStory story = join_excerpts(excerpts, query_of(view, asked));
+  for (const HoldStory::Whole& whole : story.holds)
+    answer["holds"].push_back(hold_answer(view, whole));
+  for (const HistoryGap& gap : story.gaps) answer["gaps"].push_back(gap_answer(gap));
+  answer["truncated"] = story.is_truncated;
+  return answer;
+}
+
+}  // namespace driftlock

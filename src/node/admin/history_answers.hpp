@@ -1,0 +1,14 @@
+// The admin socket's answer about who held a lock when: docs/history.md.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include "src/node/node_view.hpp"
+
+namespace driftlock {
+
+// {"command": "history"}
+[[nodiscard]] nlohmann::json history_answer(const NodeView& view, const nlohmann::json& question);
+// This node's part of it, for the node that was asked.
+[[nodiscard]] nlohmann::json history_part(const NodeView& view, const nlohmann::json& question);
+
+}  // namespace driftlock

@@ -1,0 +1,261 @@
+#include "src/node/admin/holder_answers.hpp"
+
+#include <algorithm>
+#include <bitset>
+#include <set>
+#include "src/node/admin/cluster_answers.hpp"
+#include "src/node/admin/whole_cluster.hpp"
+#include "src/wire/client_description.hpp"
+
+namespace driftlock {
+namespace {
+
+using nlohmann::json;
+using SlotBits = std::bitset<kSlotCount>;
+
+constexpr std::size_t kLocksShownMax = 100'000;
+
+std::size_t locks_wanted(const json& question) {
+  return static_cast<std::size_t>(
+      std::clamp<std::int64_t>(question.value("limit", std::int64_t{100}), 1, kLocksShownMax));
+}
+
+// The slots of which the lcores know every holder. If a lock is named, only that lock counts.
+class KnownSlots final : public EngineTask {
+ public:
+  KnownSlots(const Lcores& lcores, const LockFilter& filter)
+      : namespace_id_(filter.namespace_id.value_or(0)), key_(key_of_name(filter.key)) {
+    for (const auto& lcore : lcores) lcore->shard->ask(*this);
+  }
+
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+      if (engine.ownership().knows_holders(now, slot)) slots_.set(slot);
+    }
+    const LockKey name{namespace_id_,
+                       {reinterpret_cast<const std::uint8_t*>(key_.data()), key_.size()}};
+    if (!key_.empty() && engine.ownership().may_grant(now, name) == wire::Status::kOk)
+      slots_.set(slot_of(name));
+    return true;
+  }
+  [[nodiscard]] const SlotBits& slots() const { return slots_; }
+
+ private:
+  const std::uint16_t namespace_id_;
+  const std::string key_;
+  SlotBits slots_;
+};
+
+json holder_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry,
+                   const LockLook::Holder& holder) {
+  const ClockReading& now = look.taken_at();
+  HoldRecord hold = record_of(look, entry, holder);
+  const bool is_recorded = view.history.complete(hold);
+  json answer = owner_answer(view, *hold.owner);
+  answer.update({{"session_id", holder.session_id},
+                 {"token", holder.token},
+                 {"lease_end_ns", holder.lease_end_ns},
+                 {"since_ms", std::max<Nanoseconds>(hold.arrived_ns - instant_of(hold.began), 0) /
+                                  kMillisecond},
+                 {"permits", holder.permits}});
+  if (is_recorded && !hold.has_grant) answer["may_be_older"] = true;
+  if (holder.kind == wire::ClaimantKind::kKeptForGroup) answer["kept_for"] = "group";
+  if (holder.kind == wire::ClaimantKind::kGrantedEarly) answer["kept_for"] = "early grant";
+  if (now.state != ClockState::kLost) {
+    // As the grantor counts: until `earliest` is past the lease's end.
+    answer["remaining_ms"] =
+        std::max<Nanoseconds>(holder.lease_end_ns - now.tai.earliest, 0) / kMillisecond;
+  }
+  return answer;
+}
+
+json entry_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry) {
+  const std::span holders =
+      std::span(look.holders()).subspan(entry.holder_first, entry.holder_count);
+  json answer{{"namespace", entry.namespace_id},
+              {"key", look.name_of(entry)},
+              {"lcore", entry.lcore},
+              {"mode", holders.empty() ? "none" : entry.mode(holders.front())},
+              {"holders", json::array()},
+              {"waiters", entry.waiters}};
+  for (const LockLook::Holder& holder : holders)
+    answer["holders"].push_back(holder_answer(view, look, entry, holder));
+  if (view.cluster != nullptr) answer["node"] = view.node_id();
+  return answer;
+}
+
+json queue_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry) {
+  json queue = json::array();
+  for (const auto& waiter :
+       std::span(look.waiters()).subspan(entry.waiter_first, entry.waiter_count)) {
+    queue.push_back(owner_answer(view, {waiter.client_id, waiter.session_id,
+                                        look.text(waiter.description), waiter.address}));
+    queue.back()["waited_ms"] = waiter.waited_us / 1000;
+  }
+  return queue;
+}
+
+json deadlocks_answer(const LockLook& look) {
+  json deadlocks = json::array();
+  for (const std::vector<WaitEdge>& cycle : find_deadlocks(look.wait_edges())) {
+    json edges = json::array();
+    for (const WaitEdge& edge : cycle) {
+      const LockLook::Entry& entry = look.entries()[edge.lock];
+      edges.push_back({{"session_id", edge.waiter},
+                       {"waits_for", edge.blocker},
+                       {"namespace", entry.namespace_id},
+                       {"key", look.name_of(entry)},
+                       {"waited_ms", edge.waited_ms}});
+    }
+    deadlocks.push_back(std::move(edges));
+  }
+  return deadlocks;
+}
+
+// For each slot, the answer that has all its holders; null if there is none.
+using SlotSources = std::array<const NodeAnswer*, kSlotCount>;
+
+SlotSources sources_of(const NodeAnswers& answers) {
+  SlotSources sources{};
+  for (const NodeAnswer& each : answers) {
+    const std::string known = each.answer.value("known_slots", "");
+    for (std::size_t slot = 0; slot < kSlotCount && known.size() == kSlotCount; ++slot) {
+      if (known[kSlotCount - 1 - slot] == '1') sources[slot] = &each;
+    }
+  }
+  return sources;
+}
+
+std::string why_unknown(const NodeAnswers& answers, cluster::NodeId owner) {
+  if (owner == 0) return "this node knows of no owner";
+  const std::string who = "node " + std::to_string(owner);
+  const auto found = std::ranges::find(answers, owner, &NodeAnswer::node);
+  if (found == answers.end()) return who + " serves such locks, and was not asked";
+  if (!found->ok()) return found->failure();
+  if (!found->answer.value("serving", true)) return who + " serves no locks now";
+  return "holders from before a move or a failover may not have reclaimed at " + who + " yet";
+}
+
+void note_unknown_slots(const NodeView& view, const json& question, const NodeAnswers& answers,
+                        const SlotSources& sources, json& joined) {
+  const ClusterReport report = view.cluster != nullptr ? view.cluster->report() : ClusterReport();
+  const bool is_named = !question.value("key", "").empty();
+  const std::uint16_t named = is_named ? slot_named_by(question) : 0;
+  std::set<cluster::NodeId> owners;
+  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+    if (sources[slot] == nullptr && (!is_named || slot == named))
+      owners.insert(report.map.slots[slot].owner.node);
+  }
+  for (const cluster::NodeId owner : owners) {
+    note_incomplete(joined,
+                    view.cluster != nullptr
+                        ? why_unknown(answers, owner)
+                        : "holders from before this node's start may not have reclaimed yet");
+  }
+}
+
+// Takes from the nodes in turn, so that a limit leaves out none of them. A former owner may still
+// list a lock.
+json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
+  json::array_t locks;
+  std::size_t longest = 0;
+  for (NodeAnswer& each : answers) longest = std::max(longest, each.answer["locks"].size());
+  for (std::size_t i = 0; i < longest; ++i) {
+    for (NodeAnswer& each : answers) {
+      json& listed = each.answer["locks"];
+      if (i >= listed.size()) continue;
+      const NodeAnswer* source = sources[slot_named_by(listed[i])];
+      if (source == nullptr || source == &each) locks.push_back(std::move(listed[i]));
+    }
+  }
+  return locks;
+}
+
+}  // namespace
+
+HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
+                     const LockLook::Holder& holder) {
+  HoldRecord hold;
+  hold.namespace_id = entry.namespace_id;
+  hold.key = entry.key_text();
+  hold.token = hold.last_token = holder.token;
+  hold.mode = mode_of(holder.permits, entry.permits_max);
+  hold.has_grant = false;
+  hold.began = {0, kNever};
+  if (const ClockReading& now = look.taken_at(); now.state != ClockState::kLost) {
+    hold.arrived_ns = now.tai.middle();
+    hold.began =
+        Interval::around(hold.arrived_ns - holder.held_us * kMicrosecond, now.tai.half_width());
+  }
+  hold.owner = std::make_shared<HoldOwner>(HoldOwner{
+      holder.client_id, holder.session_id, look.text(holder.description), holder.address});
+  return hold;
+}
+
+json owner_answer(const NodeView& view, const HoldOwner& owner) {
+  json answer{{"client_id", owner.client_id},
+              {"name", view.names.of(owner.client_id)},
+              {"session_id", owner.session_id}};
+  if (owner.address.udp_port != 0) answer["address"] = address_text(owner.address);
+  const ClientDescription who = ClientDescription::of(owner.description);
+  if (!who.host.empty()) answer["host"] = who.host;
+  if (!who.process.empty()) answer["process"] = who.process;
+  if (!who.program.empty()) answer["program"] = who.program;
+  if (!who.text.empty()) answer["text"] = who.text;
+  if (!who.empty()) answer["who"] = who.for_people();
+  return answer;
+}
+
+json holders_part(const NodeView& view, const json& question) {
+  LockFilter filter{.key = question.value("key", ""),
+                    .prefix = question.value("prefix", ""),
+                    .search = search_of(view, question),
+                    .skip = question.value("skip", std::size_t{0})};
+  if (question.contains("namespace")) filter.namespace_id = question["namespace"];
+  const bool waiting = question.value("waiting", false);
+  LockLook look(locks_wanted(question), waiting, filter);
+  // A slot may come or go during the scan.
+  SlotBits known = KnownSlots(view.lcores, filter).slots();
+  for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(look);
+  known &= KnownSlots(view.lcores, filter).slots();
+  view.history.catch_up();
+  json locks = json::array();
+  for (const LockLook::Entry& entry : look.entries()) {
+    locks.push_back(entry_answer(view, look, entry));
+    if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
+  }
+  return {{"locks", std::move(locks)},
+          {"truncated", look.truncated()},
+          {"deadlocks", deadlocks_answer(look)},
+          {"known_slots", known.to_string()},
+          {"serving", view.cluster == nullptr || view.cluster->report().serving}};
+}
+
+json holders_answer(const NodeView& view, const json& question) {
+  const bool is_wide = is_for_cluster(view, question);
+  const std::size_t skip = is_wide ? question.value("skip", std::size_t{0}) : 0;
+  const std::size_t limit = locks_wanted(question);
+  if (skip > kLocksShownMax - limit)
+    return {{"error", "in a cluster, skip and limit add up to 100000 at most"}};
+  json asked = question;
+  if (is_wide) asked.update({{"skip", 0}, {"limit", skip + limit}});
+  NodeAnswers answers = gather(view, asked, holders_part(view, asked));
+  const SlotSources sources = sources_of(answers);
+  json::array_t locks = joined_locks(answers, sources);
+  json joined{{"locks", json::array()}, {"truncated", locks.size() > skip + limit}};
+  for (std::size_t i = skip; i < std::min(locks.size(), skip + limit); ++i)
+    joined["locks"].push_back(std::move(locks[i]));
+  json deadlocks = json::array();
+  std::set<cluster::NodeId> heard;
+  for (NodeAnswer& each : answers) {
+    if (each.ok()) heard.insert(each.node);
+    if (each.answer.value("truncated", false)) joined["truncated"] = true;
+    for (const json& cycle : each.answer["deadlocks"]) deadlocks.push_back(cycle);
+  }
+  note_unknown_slots(view, question, answers, sources, joined);
+  if (question.value("waiting", false))
+    add_deadlocks_of_cluster(view, heard, joined["deadlocks"] = deadlocks);
+  return joined;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,210 @@
+#include "src/node/history/hold_book.hpp"
+
+#include <algorithm>
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kGapsMax = 16;
+
+std::uint64_t hash_of(const HoldRecord& hold, std::uint64_t token = 0) {
+  const auto* key = reinterpret_cast<const std::uint8_t*>(hold.key.data());
+  return LockTable::hash_under(0, {hold.namespace_id, {key, hold.key.size()}}) + token;
+}
+
+Nanoseconds length_of(const HoldRecord& hold) {
+  return instant_of(hold.ended) - instant_of(hold.began);
+}
+
+}  // namespace
+
+bool HoldQuery::matches(const HoldRecord& hold) const {
+  return (key.empty() || key == hold.key) &&
+         namespace_id.value_or(hold.namespace_id) == hold.namespace_id &&
+         search.matches(hold.key, hold.owner->client_id, hold.owner->description,
+                        hold.owner->address);
+}
+
+HoldBook::Shelf HoldBook::shelf_for(const HoldRecord& hold) {
+  if (!is_end(hold.step)) return kLasting;
+  const bool is_short = hold.count > 1 || length_of(hold) < HoldTrail::kLongHoldNs;
+  return hold.step == HoldStep::kReleased && is_short ? kShort : kNotable;
+}
+
+const HoldRecord* HoldBook::find(const HoldRecord& hold) const {
+  const auto found = by_hold_.find(hash_of(hold, hold.token));
+  return found == by_hold_.end() ? nullptr : &found->second->hold;
+}
+
+void HoldBook::note(HoldRecord& hold) {
+  bool is_copied = false;
+  if (const auto known = by_hold_.find(hash_of(hold, hold.token)); known != by_hold_.end()) {
+    const HoldRecord& before = known->second->hold;
+    hold.inherit(before);
+    if (is_end(hold.step)) {
+      hold.mode = before.mode;
+      hold.arrived_ns = before.arrived_ns;
+    }
+    is_copied = known->second->is_copied;
+    erase(known->second);
+  }
+  const Shelf shelf = shelf_for(hold);
+  // A copy that has the beginning must get the end, under the same token.
+  const bool may_run = shelf == kShort && !is_copied && length_of(hold) < kRunHoldNs;
+  if (!may_run || !extends_run(hold)) put(hold, shelf);
+  if (shelf == kLasting) return;
+  shelves_[shelf].back().is_copied = is_copied;
+  if (may_run) {
+    runs_[hash_of(hold)] = std::prev(shelves_[kShort].end());
+  } else {
+    runs_.erase(hash_of(hold));
+  }
+}
+
+bool HoldBook::extends_run(const HoldRecord& hold) {
+  const auto found = runs_.find(hash_of(hold));
+  if (found == runs_.end()) return false;
+  HoldRecord& run = found->second->hold;
+  if (run.owner->session_id != hold.owner->session_id || run.mode != hold.mode ||
+      hold.token < run.last_token || run.count == UINT32_MAX ||
+      instant_of(hold.began) - instant_of(run.ended) >= kRunPauseNs) {
+    return false;
+  }
+  ++run.count;
+  run.last_token = hold.token;
+  run.ended = hold.ended;
+  run.waited_us = std::max(run.waited_us, hold.waited_us);
+  found->second->change = ++changes_;
+  shelves_[kShort].splice(shelves_[kShort].end(), shelves_[kShort], found->second);
+  return true;
+}
+
+void HoldBook::put(HoldRecord hold, Shelf shelf) {
+  const std::uint64_t hash = hash_of(hold, hold.token);
+  if (const auto known = by_hold_.find(hash); known != by_hold_.end()) erase(known->second);
+  std::list<Shelved>& holds = shelves_[shelf];
+  if (holds.size() >= holds_max_) {
+    if (shelf == kLasting)
+      return note_gap(HistoryGap::Cause::kOverload, {hold.arrived_ns, hold.arrived_ns});
+    const Interval& end = holds.front().hold.ended;
+    note_gap(shelf == kShort ? HistoryGap::Cause::kShortGone : HistoryGap::Cause::kAllGone,
+             {kLongAgo, end.latest == kNever ? known_until_ns_ : end.latest});
+    erase(holds.begin());
+  }
+  by_hold_[hash] = holds.insert(holds.end(), {std::move(hold), shelf, ++changes_});
+}
+
+void HoldBook::erase(Place place) {
+  by_hold_.erase(hash_of(place->hold, place->hold.token));
+  if (place->shelf == kShort) {
+    const auto run = runs_.find(hash_of(place->hold));
+    if (run != runs_.end() && run->second == place) runs_.erase(run);
+  }
+  shelves_[place->shelf].erase(place);
+}
+
+// Gaps that are close together become one, and so do the oldest if there are too many.
+void HoldBook::note_gap(HistoryGap::Cause cause, const Interval& time) {
+  const auto widen = [](Interval& gap, const Interval& by) {
+    gap = {std::min(gap.earliest, by.earliest), std::max(gap.latest, by.latest)};
+  };
+  for (HistoryGap& gap : gaps_) {
+    if (gap.cause == cause &&
+        time.overlaps({gap.time.earliest, saturating_add(gap.time.latest, kSecond)}))
+      return widen(gap.time, time);
+  }
+  gaps_.push_back({cause, time});
+  const auto first = std::ranges::find(gaps_, cause, &HistoryGap::cause);
+  const auto second = std::ranges::find(first + 1, gaps_.end(), cause, &HistoryGap::cause);
+  if (gaps_.size() <= kGapsMax || second == gaps_.end()) return;
+  widen(first->time, second->time);
+  gaps_.erase(second);
+}
+
+void HoldBook::inherit(const HoldRecord& earlier) {
+  const HoldRecord* own = find(earlier);
+  if (own == nullptr || own->has_grant || !earlier.has_grant || is_end(own->step)) return;
+  HoldRecord hold = *own;
+  hold.inherit(earlier);
+  put(std::move(hold), kLasting);
+  shelves_[kLasting].back().is_copied = true;
+}
+
+std::vector<HoldRecord> HoldBook::lasting() const {
+  std::vector<HoldRecord> holds;
+  for (const Shelved& each : shelves_[kLasting]) holds.push_back(each.hold);
+  return holds;
+}
+
+// Two kinds of holds that ended before the query's time are selected too, because they end another
+// node's record: one that came from that node, and the last one of a lock that the query names.
+HoldExcerpt HoldBook::select(const HoldQuery& query) const {
+  std::vector<const HoldRecord*> found;
+  const HoldRecord* last_before = nullptr;
+  for (const auto& shelf : shelves_) {
+    for (const Shelved& each : shelf) {
+      const HoldRecord& hold = each.hold;
+      if (hold.began.earliest > query.time.latest || !query.matches(hold)) continue;
+      const bool has_travelled = !hold.has_grant || hold.step == HoldStep::kMoved ||
+                                 hold.arrived_ns != instant_of(hold.began);
+      if (has_travelled || hold.ended.latest >= query.time.earliest) {
+        found.push_back(&hold);
+      } else if (!query.key.empty() &&
+                 (last_before == nullptr || hold.token > last_before->token)) {
+        last_before = &hold;
+      }
+    }
+  }
+  const auto is_wanted = [&query](const HoldRecord* hold) {
+    return hold->ended.latest >= query.time.earliest;
+  };
+  std::ranges::sort(found, std::greater(), [&](const HoldRecord* hold) {
+    return std::pair(is_wanted(hold), hold->began.earliest);
+  });
+  HoldExcerpt excerpt{.is_truncated = found.size() > query.limit && is_wanted(found[query.limit]),
+                      .known_until_ns = known_until_ns_,
+                      .gaps = gaps_,
+                      .holds = {}};
+  found.resize(std::min(found.size(), query.limit));
+  if (last_before != nullptr) found.push_back(last_before);
+  for (const HoldRecord* hold : found) excerpt.holds.push_back(*hold);
+  return excerpt;
+}
+
+HoldExcerpt HoldBook::changes_after(std::uint64_t change, std::size_t count_max) {
+  std::vector<Shelved*> changed;
+  for (auto& shelf : shelves_) {
+    const auto sorted = std::ssize(changed);
+    auto first = shelf.end();
+    while (first != shelf.begin() && std::prev(first)->change > change) --first;
+    for (; first != shelf.end(); ++first) changed.push_back(&*first);
+    std::ranges::inplace_merge(changed, changed.begin() + sorted, {}, &Shelved::change);
+  }
+  HoldExcerpt excerpt{
+      .last_change = change, .known_until_ns = known_until_ns_, .gaps = gaps_, .holds = {}};
+  Interval skipped{kNever, kLongAgo};
+  std::size_t needed = 0;
+  std::size_t optional = 0;
+  for (Shelved* each : changed) {
+    const bool is_needed = each->shelf != kShort || each->is_copied;
+    excerpt.is_truncated = is_needed && ++needed > count_max;
+    if (excerpt.is_truncated) break;
+    excerpt.last_change = each->change;
+    if (is_needed || ++optional <= count_max) {
+      each->is_copied = each->is_copied || each->shelf == kLasting;
+      excerpt.holds.push_back(each->hold);
+    } else {
+      skipped = {std::min(skipped.earliest, each->hold.began.earliest), known_until_ns_};
+    }
+  }
+  if (optional > count_max) excerpt.gaps.push_back({HistoryGap::Cause::kOverload, skipped});
+  return excerpt;
+}
+
+void HoldBook::copy(const HoldExcerpt& changes) {
+  if (!changes.is_truncated) known_until_ns_ = changes.known_until_ns;
+  for (const HoldRecord& hold : changes.holds) put(hold, shelf_for(hold));
+  for (const HistoryGap& gap : changes.gaps) note_gap(gap.cause, gap.time);
+}
+
+}  // namespace driftlock

@@ -1,0 +1,79 @@
+// HoldBook: the holds that one incarnation of a node has recorded, or another node's copy of them.
+// It reads no clock, and its owner guards it.
+//
+// It has three shelves of `holds_max` records: holds that last, ended ones that were long or were
+// not released, and short ones. So a busy lock does not push out what an incident is about.
+// Invariant: an ended hold that is missing lies in one of the gaps.
+#pragma once
+
+#include <array>
+#include <list>
+#include <unordered_map>
+
+#include "src/node/history/hold_record.hpp"
+#include "src/node/lcore/claim_search.hpp"
+
+namespace driftlock {
+
+struct HoldQuery {
+  std::string key;  // as the table has it; empty: any
+  std::optional<std::uint16_t> namespace_id;
+  ClaimSearch search;
+  Interval time{kLongAgo, kNever};
+  std::size_t limit = 100;  // the newest
+
+  // Ignores `time`.
+  [[nodiscard]] bool matches(const HoldRecord& hold) const;
+};
+
+class HoldBook {
+ public:
+  // Holds of one session are summed up if they are shorter, and follow each other more closely.
+  static constexpr Nanoseconds kRunHoldNs = 10 * kMillisecond;
+  static constexpr Nanoseconds kRunPauseNs = 100 * kMillisecond;
+
+  explicit HoldBook(std::size_t holds_max) : holds_max_(holds_max) {}
+  HoldBook(const HoldBook&) = delete;
+  HoldBook& operator=(const HoldBook&) = delete;
+
+  // Records a beginning or an end, and completes `hold` with what is known of it.
+  void note(HoldRecord& hold);
+  void note_gap(HistoryGap::Cause cause, const Interval& time);
+  // Lets a hold that has come from another node keep its beginning.
+  void inherit(const HoldRecord& earlier);
+  void set_known_until(Nanoseconds until_ns) { known_until_ns_ = until_ns; }
+
+  // The record with the lock and token of `hold`; null if there is none.
+  [[nodiscard]] const HoldRecord* find(const HoldRecord& hold) const;
+  [[nodiscard]] std::vector<HoldRecord> lasting() const;
+  [[nodiscard]] HoldExcerpt select(const HoldQuery& query) const;
+
+  // For a copy: up to `count_max` changed records, and as many short holds.
+  [[nodiscard]] HoldExcerpt changes_after(std::uint64_t change, std::size_t count_max);
+  void copy(const HoldExcerpt& changes);
+
+ private:
+  enum Shelf : std::uint8_t { kLasting, kNotable, kShort };
+  struct Shelved {
+    HoldRecord hold;
+    Shelf shelf = kLasting;
+    std::uint64_t change = 0;
+    bool is_copied = false;
+  };
+  using Place = std::list<Shelved>::iterator;
+
+  [[nodiscard]] static Shelf shelf_for(const HoldRecord& hold);
+  [[nodiscard]] bool extends_run(const HoldRecord& hold);
+  void put(HoldRecord hold, Shelf shelf);
+  void erase(Place place);
+
+  const std::size_t holds_max_;
+  std::array<std::list<Shelved>, 3> shelves_;         // each in the order of its changes
+  std::unordered_map<std::uint64_t, Place> by_hold_;  // by a hash of lock and token
+  std::unordered_map<std::uint64_t, Place> runs_;     // by a hash of the lock
+  std::vector<HistoryGap> gaps_;
+  std::uint64_t changes_ = 0;
+  Nanoseconds known_until_ns_ = kLongAgo;
+};
+
+}  // namespace driftlock

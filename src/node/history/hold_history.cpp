@@ -1,0 +1,184 @@
+#include "src/node/history/hold_history.hpp"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+
+#include "src/cluster/records/bytes.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::chrono::milliseconds kReadEvery{50};
+constexpr std::chrono::milliseconds kCopyEvery{250};
+constexpr std::size_t kCopiedAtOnce = 250;
+constexpr std::ptrdiff_t kGoneBooksMax = 4;
+
+std::jthread repeat(const char* name, std::chrono::milliseconds pause, std::function<void()> work) {
+  return std::jthread([name, pause, work = std::move(work)](const std::stop_token& stopping) {
+    pthread_setname_np(pthread_self(), name);
+    std::mutex mutex;
+    std::condition_variable_any never;
+    for (std::unique_lock lock(mutex); !stopping.stop_requested();) {
+      work();
+      never.wait_for(lock, stopping, pause, [] { return false; });
+    }
+  });
+}
+
+}  // namespace
+
+HoldHistory::HoldHistory(Setup setup) : setup_(std::move(setup)), own_(setup_.holds_max) {
+  for (const auto& lcore : setup_.lcores) readers_.emplace_back(*lcore);
+}
+
+void HoldHistory::start() {
+  reading_ = repeat("holds", kReadEvery, [this] {
+    const std::lock_guard held(mutex_);
+    read_trails();
+    if (read_at_.earliest > saturating_add(lossy_since_ns_, kSecond)) end_vanished_holds();
+  });
+  if (setup_.cluster != nullptr)
+    copying_ = repeat("copies", kCopyEvery, [this] { fetch_copies(); });
+}
+
+void HoldHistory::stop() {
+  if (!reading_.joinable()) return;
+  copying_ = {};
+  reading_ = {};
+  catch_up();
+}
+
+void HoldHistory::catch_up() {
+  const std::lock_guard held(mutex_);
+  read_trails();
+}
+
+void HoldHistory::read_trails() {
+  const Nanoseconds before_ns = read_at_.earliest;
+  if (const ClockReading now = setup_.now(); now.state != ClockState::kLost) {
+    read_at_ = now.tai;
+    if (complete_since_ns_ == kNever) complete_since_ns_ = now.tai.earliest;
+  }
+  own_.set_known_until(read_at_.earliest);
+  for (TrailReader& reader : readers_) {
+    for (HoldRecord& hold : reader.read()) {
+      for (const PeerBook& copy : copies_) {
+        const HoldRecord* earlier =
+            hold.step == HoldStep::kResumed ? copy.book.find(hold) : nullptr;
+        if (earlier != nullptr) hold.inherit(*earlier);
+      }
+      own_.note(hold);
+      if (setup_.log) setup_.log(hold);
+    }
+    if (!reader.take_loss()) continue;
+    const ClockReading now = setup_.now();
+    own_.note_gap(HistoryGap::Cause::kOverload,
+                  {before_ns, (now.state == ClockState::kLost ? read_at_ : now.tai).latest});
+    lossy_since_ns_ = std::min(lossy_since_ns_, before_ns);
+  }
+}
+
+// Ends the holds whose ends an lcore has dropped.
+void HoldHistory::end_vanished_holds() {
+  const Nanoseconds since_ns = std::exchange(lossy_since_ns_, kNever);
+  std::vector<HoldRecord> vanished = own_.lasting();
+  for (const TrailReader& reader : readers_) reader.remove_held(vanished);
+  read_trails();  // some have ended just now
+  for (HoldRecord& hold : vanished) {
+    const HoldRecord* known = own_.find(hold);
+    if (known == nullptr || is_end(known->step)) continue;
+    hold.step = HoldStep::kUnknown;
+    hold.ended = {std::max(since_ns, hold.began.earliest), read_at_.latest};
+    own_.note(hold);
+  }
+}
+
+bool HoldHistory::complete(HoldRecord& hold) const {
+  const std::lock_guard held(mutex_);
+  const HoldRecord* known = own_.find(hold);
+  if (known == nullptr) return false;
+  hold.inherit(*known);
+  hold.owner = std::make_shared<HoldOwner>(*hold.owner);
+  return true;
+}
+
+std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRecord>& held) {
+  const std::lock_guard guard(mutex_);
+  read_trails();
+  if (lossy_since_ns_ != kNever) end_vanished_holds();
+  std::vector<HoldExcerpt> excerpts{own_.select(query)};
+  HoldExcerpt& own = excerpts.front();
+  own.node = setup_.node;
+  own.start = setup_.start;
+  own.gaps.push_back({HistoryGap::Cause::kStart, {kLongAgo, complete_since_ns_}});
+  for (const HoldRecord& hold : held) {
+    // A younger one may have become part of a run meanwhile.
+    const bool is_old = hold.arrived_ns - instant_of(hold.began) >= HoldBook::kRunHoldNs;
+    if (is_old && own_.find(hold) == nullptr && query.matches(hold)) own.holds.push_back(hold);
+  }
+  for (const PeerBook& copy : copies_) {
+    HoldExcerpt& excerpt = excerpts.emplace_back(copy.book.select(query));
+    excerpt.node = copy.node;
+    excerpt.start = copy.start;
+    excerpt.is_copy = true;
+    excerpt.gaps.push_back({HistoryGap::Cause::kSilent, {excerpt.known_until_ns, copy.gone_ns}});
+  }
+  return encode(excerpts);
+}
+
+std::string HoldHistory::changes_for(const std::string& question) {
+  cluster::Reader reader(question);
+  const auto start = reader.get<std::uint64_t>();
+  const auto change = reader.get<std::uint64_t>();
+  const std::lock_guard held(mutex_);
+  HoldExcerpt changes = own_.changes_after(start == setup_.start ? change : 0, kCopiedAtOnce);
+  changes.start = setup_.start;
+  return encode({changes});
+}
+
+// Keeps a book for each incarnation of the other nodes, and returns what to ask them.
+std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& report) {
+  const std::lock_guard held(mutex_);
+  // A node that is cut off itself cannot tell who is gone.
+  for (PeerBook& copy : copies_) {
+    if (report.serving) copy.gone_ns = std::min(copy.gone_ns, setup_.now().tai.latest);
+  }
+  std::vector<PeerDesk::Errand> errands;
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    if (node.record.id == report.self || (!node.alive && node.slots == 0)) continue;
+    auto copy = std::ranges::find_if(copies_, [&node](const PeerBook& each) {
+      return each.node == node.record.id && each.start == node.record.start;
+    });
+    if (copy == copies_.end()) copy = copies_.emplace(copies_.end(), node.record, setup_.holds_max);
+    copy->gone_ns = kNever;
+    errands.push_back(
+        {copy->node, node.alive, cluster::Writer().put(copy->start).put(copy->last_change).take()});
+  }
+  if (std::ranges::count_if(copies_, [](const PeerBook& each) { return each.gone_ns != kNever; }) >
+      kGoneBooksMax) {
+    const auto oldest = std::ranges::min_element(copies_, {}, &PeerBook::gone_ns);
+    complete_since_ns_ = std::max(complete_since_ns_, oldest->gone_ns);
+    copies_.erase(oldest);
+  }
+  return errands;
+}
+
+void HoldHistory::fetch_copies() {
+  ClusterThread& cluster = *setup_.cluster;
+  for (const auto& [node, bytes] :
+       cluster.desk().ask(PeerTopic::kHistory, follow_peers(cluster.report()))) {
+    const std::vector<HoldExcerpt> changes = decode_excerpts(bytes);
+    const std::lock_guard held(mutex_);
+    for (PeerBook& copy : copies_) {
+      if (changes.empty() || copy.node != node || copy.start != changes.front().start) continue;
+      copy.book.copy(changes.front());
+      copy.last_change = changes.front().last_change;
+      for (const HoldRecord& hold : changes.front().holds) own_.inherit(hold);
+    }
+  }
+}
+
+}  // namespace driftlock

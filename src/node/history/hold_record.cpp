@@ -1,0 +1,133 @@
+#include "src/node/history/hold_record.hpp"
+
+#include <type_traits>
+
+#include "src/cluster/records/bytes.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::uint32_t kExcerptsMagic = 0x31484C44;  // "DLH1"
+
+// The layout, for both directions: `io` writes or reads each field.
+template <typename Io, typename Excerpts>
+void visit_excerpts(Io& io, Excerpts& excerpts) {
+  const auto fields = [&io](auto&... each) { (io.field(each), ...); };
+  io.list(excerpts, [&](auto& excerpt) {
+    fields(excerpt.node, excerpt.start, excerpt.is_copy, excerpt.is_truncated, excerpt.last_change,
+           excerpt.known_until_ns);
+    io.list(excerpt.gaps,
+            [&](auto& gap) { fields(gap.cause, gap.time.earliest, gap.time.latest); });
+    io.list(excerpt.holds, [&](auto& hold) {
+      fields(hold.namespace_id, hold.key, hold.token, hold.last_token, hold.count, hold.mode,
+             hold.step, hold.has_grant, hold.began.earliest, hold.began.latest, hold.ended.earliest,
+             hold.ended.latest, hold.waited_us, hold.arrived_ns);
+      auto& owner = io.owner(hold);
+      fields(owner.client_id, owner.session_id, owner.description, owner.address.udp_port,
+             owner.address.ipv4);
+      for (auto& byte : owner.address.ipv6) fields(byte);
+    });
+  });
+}
+
+template <typename T>
+using StoredAs = std::conditional_t<sizeof(T) == 1, std::uint8_t, T>;
+
+struct ExcerptWriter {
+  cluster::Writer bytes;
+
+  void field(const std::string& text) { bytes.text(text); }
+  template <typename T>
+  void field(const T& value) {
+    bytes.put(static_cast<StoredAs<T>>(value));
+  }
+  template <typename T, typename Visit>
+  void list(const std::vector<T>& items, const Visit& visit) {
+    bytes.put(static_cast<std::uint32_t>(items.size()));
+    for (const T& item : items) visit(item);
+  }
+  static const HoldOwner& owner(const HoldRecord& hold) { return *hold.owner; }
+};
+
+struct ExcerptReader {
+  cluster::Reader bytes;
+
+  void field(std::string& text) { text = bytes.text(); }
+  template <typename T>
+  void field(T& value) {
+    value = static_cast<T>(bytes.get<StoredAs<T>>());
+  }
+  template <typename T, typename Visit>
+  void list(std::vector<T>& items, const Visit& visit) {
+    for (auto left = bytes.get<std::uint32_t>(); left > 0 && !bytes.failed(); --left)
+      visit(items.emplace_back());
+  }
+  static HoldOwner& owner(HoldRecord& hold) {
+    return *(hold.owner = std::make_shared<HoldOwner>());
+  }
+};
+
+}  // namespace
+
+void HoldRecord::inherit(const HoldRecord& other) {
+  if (owner->description.empty() && other.owner->address.udp_port != 0) owner = other.owner;
+  if (has_grant || (!other.has_grant && other.began.latest >= began.latest)) return;
+  has_grant = other.has_grant;
+  began = other.began;
+  waited_us = other.waited_us;
+}
+
+HoldRecord record_of(const HoldEvent& event, std::shared_ptr<HoldOwner> owner) {
+  HoldRecord hold;
+  hold.namespace_id = event.name.namespace_id;
+  hold.key.assign(event.key().begin(), event.key().end());
+  hold.token = hold.last_token = event.token;
+  hold.mode = mode_of(event.permits, event.permits_max);
+  hold.step = event.step;
+  hold.has_grant = event.step == HoldStep::kGranted || event.step == HoldStep::kReissued;
+  hold.began = event.at;
+  if (event.since_us != 0 && event.step != HoldStep::kReissued && event.at.latest != kNever) {
+    // Negative after a step back of the clock, and after half of the range of since_us.
+    const auto age_us = static_cast<std::int32_t>(wrapped_us(event.at.middle()) - event.since_us);
+    const Nanoseconds age_ns = std::max(age_us, 0) * kMicrosecond;
+    hold.began = {event.at.earliest - age_ns, event.at.latest - age_ns};
+  }
+  if (is_end(event.step)) hold.ended = event.at;
+  hold.waited_us = event.waited_us;
+  hold.arrived_ns = instant_of(hold.began);
+  hold.owner = std::move(owner);
+  return hold;
+}
+
+wire::Mode mode_of(std::uint16_t permits, std::uint16_t permits_max) {
+  if (permits_max != kRwPermits) return wire::Mode::kSemaphore;
+  return permits == kRwPermits ? wire::Mode::kExclusive : wire::Mode::kShared;
+}
+
+Nanoseconds instant_of(const Interval& time) {
+  return time.latest == kNever ? time.earliest : time.middle();
+}
+
+const char* to_string(HoldStep step) {
+  constexpr std::array kNames{"held",     "held", "held",    "unknown", "moved",
+                              "released", "died", "expired", "forced",  "upgraded"};
+  const auto index = static_cast<std::size_t>(step);
+  return index < kNames.size() ? kNames[index] : "unknown";
+}
+
+std::string encode(const std::vector<HoldExcerpt>& excerpts) {
+  ExcerptWriter writer;
+  writer.bytes.put(kExcerptsMagic);
+  visit_excerpts(writer, excerpts);
+  return writer.bytes.take();
+}
+
+std::vector<HoldExcerpt> decode_excerpts(std::string_view bytes) {
+  ExcerptReader reader{cluster::Reader(bytes)};
+  std::vector<HoldExcerpt> excerpts;
+  if (reader.bytes.get<std::uint32_t>() == kExcerptsMagic) visit_excerpts(reader, excerpts);
+  if (!reader.bytes.complete()) excerpts.clear();
+  return excerpts;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,38 @@
+// TrailReader: turns one lcore's HoldTrail into records, and asks the lcore who their sessions are.
+// One control thread at a time, while the lcore runs.
+#pragma once
+
+#include <unordered_map>
+
+#include "src/node/history/hold_record.hpp"
+#include "src/node/lcore/lcore.hpp"
+
+namespace driftlock {
+
+class TrailReader {
+ public:
+  explicit TrailReader(Lcore& lcore) : lcore_(lcore) {}
+
+  // The beginnings and ends since the last call.
+  [[nodiscard]] std::vector<HoldRecord> read();
+  // Whether the lcore has dropped events since the last call.
+  [[nodiscard]] bool take_loss();
+  // Removes the holds that the lcore's table has.
+  void remove_held(std::vector<HoldRecord>& holds) const;
+
+ private:
+  struct KnownOwner {
+    std::shared_ptr<HoldOwner> owner;
+    std::uint64_t first_read = 0;
+  };
+  void describe(const std::vector<std::uint64_t>& session_ids);
+
+  Lcore& lcore_;
+  std::vector<HoldEvent> events_;
+  std::unordered_map<std::uint64_t, KnownOwner> owners_;  // by session id
+  std::vector<std::uint64_t> undescribed_;  // a description may arrive after the first grant
+  std::uint64_t reads_ = 0;
+  std::uint64_t dropped_ = 0;
+};
+
+}  // namespace driftlock

@@ -1,0 +1,91 @@
+// Node: opens the parts that talk to other nodes.
+#include <sys/random.h>
+
+#include "src/node/history/grant_log.hpp"
+#include "src/node/node.hpp"
+
+namespace driftlock {
+
+Status Node::open_gossip() {
+  if (!cluster_keys_.empty()) {
+    Result<std::unique_ptr<GossipSocket>> socket = GossipSocket::open(peer_address(options_));
+    if (!socket.ok())
+      return Error{"cluster.peer_address, cluster.peer_port: " + socket.error().message};
+    peer_socket_ = std::move(socket).value();
+  } else if (options_.gossip.address.empty()) {
+    return done();
+  }
+  GossipThread::Profiles profiles;
+  for (const auto& lcore : lcores_) {
+    if (lcore->profiles) profiles.push_back(lcore->profiles.get());
+  }
+  std::vector<SecretKey> gossip_keys;
+  for (const ClusterKeys& keys : cluster_keys_) gossip_keys.push_back(keys.gossip);
+  Result<std::unique_ptr<GossipThread>> gossip = GossipThread::open(
+      {.options = options_.gossip,
+       .epoch = life_->epoch(),
+       .own = clock_->own(),
+       .profiles = std::move(profiles),
+       .cluster_id =
+           cluster_keys_.empty() ? kNobody : static_cast<NodeId>(options_.cluster.node_id),
+       .cluster_keys = std::move(gossip_keys),
+       .cluster_socket = peer_socket_});
+  if (!gossip.ok()) return gossip.error();
+  gossip_ = std::move(gossip).value();
+  return done();
+}
+
+Status Node::open_cluster() {
+  if (cluster_keys_.empty()) return done();
+  const ssize_t random = getrandom(&start_, sizeof(start_), 0);
+  DRIFTLOCK_ASSERT(random == sizeof(start_));
+  Result<std::unique_ptr<ClusterThread>> opened = ClusterThread::open(
+      {.options = options_,
+       .name = name_,
+       .incarnation = life_->epoch(),
+       .identity = {life_->home(), start_},
+       .map_version = life_->map_version_before(),
+       .leases_before_end_tai_ns = life_->leases_before().last(),
+       .unknown_epoch = life_->floor().epoch,
+       .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
+       .voters = former_peers_.voters(),
+       .keys = cluster_keys_,
+       .lcores = lcores_,
+       .now = [this] { return clock_->now(); },
+       .epoch_seen = [this](std::uint32_t epoch,
+                            std::uint64_t map_version) { life_->see_epoch(epoch, map_version); },
+       .gossip = *gossip_,
+       .socket = *peer_socket_});
+  if (!opened.ok()) return opened.error();
+  cluster_ = std::move(opened).value();
+  return done();
+}
+
+Status Node::open_history() {
+  HoldHistory::Setup setup{
+      .lcores = lcores_,
+      .holds_max = static_cast<std::size_t>(options_.history.holds_max),
+      .now = [this] { return clock_->now(); },
+      .log = nullptr,
+      .cluster = cluster_.get(),
+      .node = static_cast<std::uint16_t>(cluster_ ? options_.cluster.node_id : 0),
+      .start = start_};
+  if (options_.log.grants)
+    setup.log = [this](const HoldRecord& hold) {
+      log_hold(*audit_, hold, names_.of(hold.owner->client_id));
+    };
+  history_ = std::make_unique<HoldHistory>(std::move(setup));
+  return done();
+}
+
+void Node::start_cluster() {
+  cluster_->start();
+  cluster_->desk().start(
+      [node = view()](cluster::NodeId from, PeerTopic topic, const std::string& question) {
+        return topic == PeerTopic::kHistory ? node.history.changes_for(question)
+                                            : answer_peer(question, node, from);
+      });
+  waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
+}
+
+}  // namespace driftlock

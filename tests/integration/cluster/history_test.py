@@ -1,0 +1,131 @@
+"""`driftlock history` against what the clients themselves have recorded, through faults."""
+
+import collections
+import concurrent.futures
+import datetime
+import os
+import random
+import signal
+import threading
+import time
+
+from harness import key_entry, until
+from service import run_cases
+
+# UNIX times: before the request, after the grant, before the release, after it.
+Hold = collections.namedtuple("Hold", "key token name asked got releasing released")
+
+
+def history(service, number, *words):
+    return service.ask(number, "history", "--limit", 10_000, *words)
+
+
+def meets(interval, answer, first_ns, last_ns):
+    offset_ns = answer["tai_offset_ns"]
+    return interval.get("earliest_ns", 0) <= last_ns + offset_ns and first_ns + offset_ns <= interval.get("latest_ns", 2**63)
+
+
+def work(client, name, holds, stop):
+    while not stop.is_set():
+        key, asked = f"job{random.randrange(8)}", time.time_ns()
+        with client.lock(key, wait=60) as lock:
+            got, token = time.time_ns(), lock.token
+            time.sleep(random.uniform(0.015, 0.08))
+            releasing = time.time_ns()
+        holds.append(Hold(key, token, name, asked, got, releasing, time.time_ns()))
+
+
+def compare(holds, answer):
+    """Every hold is told exactly, unless it touches the gap that the killed node has left."""
+    gap, = (each for each in answer["gaps"] if each["cause"] != "start")
+    assert (gap["cause"], gap["node"]) == ("silent", 3) and "earliest_ns" in gap and "latest_ns" in gap, gap
+    told = {(each["key"], each["token"]): each for each in answer["holds"]}
+    exact = 0
+    for hold in holds:
+        entry = told.pop((hold.key, hold.token), None)
+        if entry is None or entry["state"] == "unknown" or "may_be_older" in entry:
+            assert meets(gap, answer, hold.asked, hold.released), (hold, entry, gap)
+            continue
+        assert (entry["name"], entry["process"], entry["state"]) == (hold.name, str(os.getpid()), "released"), (hold, entry)
+        assert meets(entry["began"], answer, hold.asked, hold.got), (hold, entry)
+        assert meets(entry["ended"], answer, hold.releasing, hold.released), (hold, entry)
+        assert entry["began"]["latest_ns"] - entry["waited_us"] * 1000 >= hold.asked + answer["tai_offset_ns"], (hold, entry)
+        exact += 1
+    # A grant can be lost on its way when its node dies or its lock moves.
+    assert all(each["state"] != "released" or len(each["nodes"]) > 1 for each in told.values()), told
+    assert any(each.get("waited_us") for each in answer["holds"])
+    print(f"{len(holds)} holds: {exact} exact, {len(holds) - exact} in the gap; {len(told)} unknown to the clients")
+
+
+def case_agrees_with_the_clients(service):
+    entries = {f"worker{i}": key_entry(i, f"{i:02}" * 32, name=f"worker{i}") for i in range(2, 6)}
+    service.write("keys", key_entry() + "".join(entries.values()))
+    service.start_etcd()
+    service.three_nodes(cluster__ownership_ms=1500)
+    leader = service.client(term=15)
+    led = [leader.lock(f"leader{i}", wait=30) for i in range(12)]
+    began = {each["key"]: each["began"] for each in history(service, 1)["holds"]}
+    led_at, holds, stop = time.monotonic(), [], threading.Event()
+
+    def go_on():
+        wanted = len(holds) + 100
+        until("the workers go on", lambda: len(holds) > wanted)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        workers = [pool.submit(work, service.client(key=service.write(name, entry), term=15), name, holds, stop)
+                   for name, entry in entries.items()]
+        try:
+            for action in "drain", "undrain":
+                go_on()
+                service.ask(2, "cluster", action)
+                service.settled()
+            go_on()
+            service.kill(3)
+            go_on()
+            service.start(3)
+            service.settled()
+            go_on()
+        finally:
+            stop.set()
+    assert not any(worker.result() for worker in workers) and all(lock.still_held() for lock in led)
+    for number in service.nodes:
+        compare(holds, history(service, number, "--search", "job"))
+    leaders = history(service, 3, "--client", 1)["holds"]
+    assert {each["key"]: each["began"] for each in leaders} == began and len(began) == len(led), leaders
+    assert {each["state"] for each in leaders} == {"held"} and any(len(each["nodes"]) > 1 for each in leaders), leaders
+    least_ms = (time.monotonic() - led_at) * 1000
+    assert [lock["holders"][0]["since_ms"] >= least_ms for lock in service.ask(3, "holders")["locks"]] == [True] * len(led)
+    assert "moved from node" in service.command(1, "history", "--client", 1)[1]
+
+
+def case_endings_and_times(service):
+    service.write("keys", key_entry(name="backup"))
+    node = service.start(log__grants=True)
+    name = "a name that is too long for a lock's own record \033[2J"
+    with service.client().lock(name, wait=30) as first:
+        token = first.token
+        time.sleep(0.05)
+        during = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=5, minutes=30)))
+        time.sleep(0.05)
+    for term in "1s", "30s":
+        holder = service.spawn(service.command_line(1, "--description", "nightly", "lock", name, "--term", term))
+        holder.wait_for("token")
+        holder.send_signal(signal.SIGSTOP)
+    service.ask(1, "force-release", name)
+    assert [each["state"] for each in history(service, 1, name)["holds"]] == ["released", "expired", "forced"]
+    for state in "held", "expired", "forced":
+        node.wait_for(f"event=(granted|hold_ended) .*state={state} .*name=backup .*nightly.* address=127")
+    shown = service.command(1, "history", name)[1]
+    assert "\033" not in shown and "backup (" in shown and "expired at " in shown, shown
+    for at in during.isoformat(), during.astimezone().strftime("%H:%M:%S.%f"):
+        assert [each["token"] for each in history(service, 1, name, "--at", at)["holds"]] == [token], at
+    assert history(service, 1, "--at", during.astimezone().strftime("%H:%M"))["holds"][0]["token"] == token
+    assert not history(service, 1, name, "--client", "another")["holds"]
+    assert "is unknown" in service.command(1, "history", name, "--at", "1h ago")[1]
+    for wrong in "noon", "25:00", "2026-02-30 10:00", "03:12 on Mars", "2199-01-01 00:00":
+        code, said = service.command(1, "history", "--at", wrong)
+        assert code == 2 and wrong in said, said
+
+
+if __name__ == "__main__":
+    run_cases(globals())

@@ -1,0 +1,126 @@
+#include "src/node/history/hold_story.hpp"
+#include "tests/unit/lock/engine_fixture.hpp"
+
+namespace driftlock::test {
+namespace hold_history_test {
+
+HoldRecord step(const std::string& key, std::uint64_t token, HoldStep what, Nanoseconds at_ms,
+                std::uint64_t session = 1) {
+  HoldEvent event;
+  event.at = Interval::around(at_ms * kMillisecond, kMicrosecond);
+  event.token = token;
+  event.step = what;
+  event.permits = event.permits_max = kRwPermits;
+  HoldRecord hold = record_of(event, std::make_shared<HoldOwner>(HoldOwner{1, session}));
+  hold.key = key;
+  return hold;
+}
+
+void note(HoldBook& book, HoldRecord hold) {
+  book.note(hold);
+}
+
+void hold(HoldBook& book, const std::string& key, Nanoseconds from_ms, Nanoseconds to_ms,
+          std::uint64_t session = 1) {
+  note(book, step(key, from_ms, HoldStep::kGranted, from_ms, session));
+  note(book, step(key, from_ms, HoldStep::kReleased, to_ms, session));
+  book.set_known_until((to_ms + 1) * kMillisecond);
+}
+
+HoldQuery at(Nanoseconds ms) {
+  HoldQuery query;
+  query.time = {ms * kMillisecond, ms * kMillisecond};
+  return query;
+}
+
+TEST(HoldBook, ARunEndsWithAnotherSessionALongHoldOrAPause) {
+  HoldBook book(100);
+  for (const int from_ms : {10, 12, 14}) hold(book, "a", from_ms, from_ms + 1);
+  hold(book, "a", 16, 17, 2);
+  hold(book, "a", 18, 19);
+  hold(book, "a", 20, 40);
+  for (const int from_ms : {41, 43, 500}) hold(book, "a", from_ms, from_ms + 1);
+  std::vector<std::uint32_t> counts;
+  for (const auto& each : join_excerpts({book.select({})}, {}).holds)
+    counts.push_back(each.hold.count);
+  EXPECT_EQ(counts, (std::vector<std::uint32_t>{3, 1, 1, 1, 2, 1}));
+}
+
+TEST(HoldBook, ShortHoldsPushOutOnlyShortOnesAndEveryMissingOneIsInAGap) {
+  HoldBook book(50);
+  HoldBook copy(50);
+  hold(book, "long", 1, 2000);
+  std::uint64_t change = 0;
+  for (int i = 1; i <= 200; ++i) {
+    hold(book, std::to_string(i), 3000 * i, 3000 * i + 20);
+    if (i % 5 != 0) continue;
+    const HoldExcerpt changes = decode_excerpts(encode({book.changes_after(change, 3)})).at(0);
+    copy.copy(changes);
+    change = changes.last_change;
+  }
+  EXPECT_EQ(book.select({}).holds.size(), 51U);
+  for (const HoldBook* each : {&book, &copy}) {
+    EXPECT_EQ(each->select(at(1000)).holds.size(), 1U);
+    for (int i = 1; i <= 200; ++i) {
+      const HoldQuery query = at(3000 * i + 10);
+      const HoldExcerpt found = each->select(query);
+      const auto covers = [&](const HistoryGap& gap) { return gap.time.overlaps(query.time); };
+      EXPECT_TRUE(found.holds.size() == 1 || std::ranges::any_of(found.gaps, covers)) << i;
+    }
+  }
+}
+
+TEST(HoldStory, AHoldAtADeadNodeEndsWhereItWasReclaimedOrBeforeTheNextOne) {
+  HoldBook dead(10);
+  HoldBook heir(10);
+  note(dead, step("kept", 1, HoldStep::kGranted, 100));
+  note(dead, step("lost", 2, HoldStep::kGranted, 101));
+  note(heir, step("kept", 1, HoldStep::kResumed, 500));
+  note(heir, step("kept", 1, HoldStep::kExpired, 600));
+  hold(heir, "lost", 700, 800);
+  const auto states_at = [&](Nanoseconds ms, const char* key = "") {
+    HoldQuery query = at(ms);
+    query.key = key;
+    HoldExcerpt copy = dead.select(query);
+    copy.node = 3;
+    copy.is_copy = true;
+    std::string states;
+    for (const auto& each : join_excerpts({copy, heir.select(query)}, query).holds)
+      states += each.hold.key + " " + to_string(each.hold.step) + ";";
+    return states;
+  };
+  EXPECT_EQ(states_at(550), "kept expired;lost unknown;");
+  EXPECT_EQ(states_at(750), "lost released;");
+  EXPECT_EQ(states_at(900, "lost"), "");
+}
+
+TEST(HoldExcerpt, DamagedBytesAreRefused) {
+  HoldBook book(10);
+  hold(book, "a", 1, 2);
+  const std::string bytes = encode({book.select({})});
+  EXPECT_EQ(encode(decode_excerpts(bytes)), bytes);
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_TRUE(decode_excerpts(bytes.substr(0, size)).empty());
+}
+
+class HoldTrailTest : public EngineFixture {};
+
+TEST_F(HoldTrailTest, AFloodLeavesRoomForAHoldThatExpires) {
+  EngineOptions options = small_options();
+  options.has_trail = true;
+  restart(options);
+  Client stuck = open(5 * kSecond);
+  Client busy = open(60 * kSecond);
+  const std::uint64_t token = acquire(stuck, "stuck").token;
+  for (std::uint32_t i = 0; i < HoldTrail::kEvents; ++i)
+    release(busy, "hot", acquire(busy, "hot").token);
+  pass(10 * kSecond);
+  std::vector<HoldEvent> events;
+  engine->trail().take(events);
+  EXPECT_EQ(events.size() + engine->trail().dropped(), 2 * HoldTrail::kEvents + 2);
+  EXPECT_EQ(events.back().token, token);
+  EXPECT_EQ(events.back().step, HoldStep::kExpired);
+}
+
+}  // namespace hold_history_test
+}  // namespace driftlock::test
