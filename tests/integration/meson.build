@@ -47,6 +47,10 @@ test('quickstart', find_program('bash'),
   args: [files('operations/quickstart.sh'), meson.project_source_root(), meson.project_build_root()],
   suite: 'integration', timeout: 600)
 
+test('appliance', python,
+  args: [files('operations/appliance_test.py'), meson.project_source_root(), meson.project_build_root()],
+  kwargs: long_test, timeout: 900)
+
 crossed_clients = executable('crossed_clients', 'programs/crossed_clients.cpp',
   override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 

@@ -23,10 +23,11 @@ Findings examine(const Site& site, const std::string& only) {
                            check_time_sync, check_clock, check_huge_pages, check_cpu, check_irq,
                            check_bpf, check_ports, check_keys, check_etcd, check_node}) {
     for (Finding& finding : check(site)) {
+      if (!only.empty() && only != finding.check) continue;
       // Two checks report what the running node says of its clock.
-      const bool is_repeat =
-          finding.check == "node" && std::ranges::count(all, finding.what, &Finding::what) != 0;
-      if ((only.empty() || only == finding.check) && !is_repeat) all.push_back(std::move(finding));
+      if (finding.check == "node")
+        std::erase_if(all, [&](const Finding& each) { return each.what == finding.what; });
+      all.push_back(std::move(finding));
     }
   }
   return all;

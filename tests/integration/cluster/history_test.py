@@ -21,8 +21,8 @@ def history(service, number, *words):
 
 
 def meets(interval, answer, first_ns, last_ns):
-    offset_ns = answer["tai_offset_ns"]
-    return interval.get("earliest_ns", 0) <= last_ns + offset_ns and first_ns + offset_ns <= interval.get("latest_ns", 2**63)
+    first_ns, last_ns = first_ns + answer["tai_offset_ns"], last_ns + answer["tai_offset_ns"]
+    return interval.get("earliest_ns", 0) <= last_ns and first_ns <= interval.get("latest_ns", 2**63)
 
 
 def work(client, name, holds, stop):
@@ -46,10 +46,10 @@ def compare(holds, answer):
         if entry is None or entry["state"] == "unknown" or "may_be_older" in entry:
             assert meets(gap, answer, hold.asked, hold.released), (hold, entry, gap)
             continue
-        assert (entry["name"], entry["process"], entry["state"]) == (hold.name, str(os.getpid()), "released"), (hold, entry)
+        assert (entry["name"], entry["process"], entry["state"]) == (hold.name, str(os.getpid()), "released"), entry
         assert meets(entry["began"], answer, hold.asked, hold.got), (hold, entry)
         assert meets(entry["ended"], answer, hold.releasing, hold.released), (hold, entry)
-        assert entry["began"]["latest_ns"] - entry["waited_us"] * 1000 >= hold.asked + answer["tai_offset_ns"], (hold, entry)
+        assert entry["began"]["latest_ns"] - entry["waited_us"] * 1000 >= hold.asked + answer["tai_offset_ns"], entry
         exact += 1
     # A grant can be lost on its way when its node dies or its lock moves.
     assert all(each["state"] != "released" or len(each["nodes"]) > 1 for each in told.values()), told
@@ -94,7 +94,8 @@ def case_agrees_with_the_clients(service):
     assert {each["key"]: each["began"] for each in leaders} == began and len(began) == len(led), leaders
     assert {each["state"] for each in leaders} == {"held"} and any(len(each["nodes"]) > 1 for each in leaders), leaders
     least_ms = (time.monotonic() - led_at) * 1000
-    assert [lock["holders"][0]["since_ms"] >= least_ms for lock in service.ask(3, "holders")["locks"]] == [True] * len(led)
+    held_ms = [lock["holders"][0]["since_ms"] for lock in service.ask(3, "holders")["locks"]]
+    assert len(held_ms) == len(led) and min(held_ms) >= least_ms, held_ms
     assert "moved from node" in service.command(1, "history", "--client", 1)[1]
 
 

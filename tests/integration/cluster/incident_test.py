@@ -41,8 +41,10 @@ def case_any_node_answers(service):
         assert sorted(keys(number) + keys(number, "--skip", 300)) == names
         assert keys(number, "long" * 256) == ["long" * 256] and keys(number, "--search", "b/399") == ["job/399"]
         assert said(service, number, "holders", "other") == "other is free\n"
-        assert [(each["name"], each["holding"]) for each in service.ask(number, "clients")["clients"]] == [("backup", 402)]
-    for option, word in (("--client", "backup"), ("--client", 1), ("--host", socket.gethostname()), ("--host", "127.0.0.1")):
+        listed, = service.ask(number, "clients")["clients"]
+        assert (listed["name"], listed["holding"]) == ("backup", 402)
+    for option, word in (("--client", "backup"), ("--client", 1),
+                         ("--host", socket.gethostname()), ("--host", "127.0.0.1")):
         assert keys(1, far, option, word) == [far] and service.ask(1, "clients", option, word)["clients"]
         assert "no such lock" in said(service, 1, "holders", far, option, "nobody")
         assert not service.ask(1, "clients", option, "nobody")["clients"]
@@ -89,11 +91,12 @@ def case_one_judgement_of_health(service):
     problem = service.ask(3, "status")["problems"][0]
     assert (problem["cause"], problem["level"]) == ("clock_off", "error"), problem
     for number in 1, 3:
-        for shown in (service.doctor(number, "node")[1], said(service, number, "status"), said(service, number, "cluster"),
-                      web(number, "api/state"), web(3, "readyz")):
+        for shown in (service.doctor(number, "node")[1], said(service, number, "status"),
+                      said(service, number, "cluster"), web(number, "api/state"), web(3, "readyz")):
             assert " ms ahead of the other clocks" in shown and problem["remedy"] in shown, shown
         assert 'driftlock_problem{cause="clock_off"' in web(number, "metrics")
-    assert " 503 " in web(3, "readyz") and "driftlock_ready 0" in web(3, "metrics") and service.doctor(3, "node")[0] == 2
+    assert " 503 " in web(3, "readyz") and "driftlock_ready 0" in web(3, "metrics")
+    assert service.doctor(3, "node")[0] == 2
     assert " 200 " in web(1, "readyz") and service.doctor(1, "node")[0] == 1
 
     service.site(3).ask("rehearse", offset_ns=0)

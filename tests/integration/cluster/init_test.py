@@ -107,8 +107,10 @@ def case_keygen_finds_a_free_id(service):
     with keys.open("a") as file:
         subprocess.run([COMMAND, "keygen"], stdout=file, check=True)
     before = keys.read_text()
-    assert [(each["id"], each.get("name")) for each in tomllib.loads(before)["client"]] == [(1, None), (2, name), (3, "client")]
-    for words, cause in ((["--client-id", 2], "the id 2"), (["--name", name], "already"), (["--name", "a\nb"], "control")):
+    assert [(each["id"], each.get("name")) for each in tomllib.loads(before)["client"]] == [
+        (1, None), (2, name), (3, "client")]
+    for words, cause in ((["--client-id", 2], "the id 2"), (["--name", name], "already"),
+                         (["--name", "a\nb"], "control")):
         code, said = service.command(1, "keygen", "--add", keys, *words)
         assert code == 2 and cause in said and keys.read_text() == before, said
     service.ask(1, "reload-keys")
@@ -120,7 +122,8 @@ def case_check_config_refuses_what_cannot_start(service):
     run([DAEMON, "--check-config", config])
     for mistake in ("port.address=10.9.9.9", "cluster.peer_address=10.9.9.9", "metrics.address=10.9.9.9:9478",
                     "port.lcores=3", "gossip.address=0.0.0.0:4782", "probe.interface=none0", "admin.group=no-such-group",
-                    "port.device=net_af_xdp0,iface=none0 port.kind=dpdk", "clock.phc_device=/dev/none clock.source=phc",
+                    "port.device=net_af_xdp0,iface=none0 port.kind=dpdk",
+                    "clock.phc_device=/dev/none clock.source=phc",
                     f"node.state_directory={config}/state", "cluster.etcd_password_file=/nowhere cluster.etcd_user=me"):
         words = [f"--set={each}" for each in mistake.split()]
         assert mistake.split("=")[0] in run([DAEMON, "--check-config", config, *words], check=False), mistake

@@ -22,7 +22,7 @@ for run in IPv4 IPv6 IPv4-socket IPv6-socket; do
   }
   for promise in 'driftlockd ready: address=' 'alice .*starts' 'bob .*starts' 'token [0-9]+' \
     'until [0-9: -]+ [A-Z0-9+-]+ \(in ' 'stamps (tsc|hardware|software)' 'clock +SYNC +\[' \
-    'driftlock_operations_total' '^== Done'; do
+    'ms after the kill' '^  died at ' 'driftlock_operations_total' '^== Done'; do
     grep -Eq "$promise" <<<"$output" || {
       printf '%s\nthe %s run does not show: %s\n' "$output" "$run" "$promise"
       exit 1

@@ -116,8 +116,8 @@ TEST_F(HoldTrailTest, AFloodLeavesRoomForAHoldThatExpires) {
     release(busy, "hot", acquire(busy, "hot").token);
   pass(10 * kSecond);
   std::vector<HoldEvent> events;
-  engine->trail().take(events);
-  EXPECT_EQ(events.size() + engine->trail().dropped(), 2 * HoldTrail::kEvents + 2);
+  node_->trail().take(events);
+  EXPECT_EQ(events.size() + node_->trail().dropped(), 2 * HoldTrail::kEvents + 2);
   EXPECT_EQ(events.back().token, token);
   EXPECT_EQ(events.back().step, HoldStep::kExpired);
 }

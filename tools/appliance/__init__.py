@@ -1,0 +1,1 @@
+"""The appliance on one machine: see tools/quickstart."""
