@@ -201,6 +201,7 @@ std::uint32_t Sessions::witness(std::uint64_t client_id, std::uint64_t client_li
     const bool has_died = fate == wire::Fate::kDied || fate == wire::Fate::kGone;
     if (session.state == SessionState::kActive && has_died) {
       out_.gauges.sessions_died.add();
+      ledger_.sessions.origin(session).has_died = true;
       audit_end(ledger_.options.audit, AuditEvent::Kind::kDied, ledger_, index);
       leave_to_lease(index);
     }
@@ -241,7 +242,8 @@ void Sessions::give_back_claims(const ClockReading& now) {
   while (ending_ != kNil) {
     const std::uint32_t index = ending_;
     const Session& session = ledger_.sessions.at(index);
-    const HoldStep how = end_of_holds(session, now);
+    const HoldStep how =
+        ledger_.sessions.origin(session).has_died ? HoldStep::kDied : end_of_holds(session, now);
     while (!session.claims.empty()) {
       if (budget-- == 0) return;
       const std::uint32_t claim = locks.last_of_session(session.claims);

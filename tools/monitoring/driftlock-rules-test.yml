@@ -169,6 +169,23 @@ tests:
               summary: a reports node_silent of node 3
               description: "Remedy: start it."
 
+  - name: a holder hangs, and its lock moves to another node
+    interval: 15s
+    input_series:
+      - series: 'driftlock_client_finding_waiters{instance="a",client="backup",program="dump",lock="db",cause="long_wait"}'
+        values: '2x12 stale'
+      - series: 'driftlock_client_finding_waiters{instance="b",client="backup",program="dump",lock="db",cause="long_wait"}'
+        values: '_x13 2x20'
+    alert_rule_test:
+      - {eval_time: 4m, alertname: DriftlockHolderHangs, exp_alerts: []}
+      - eval_time: 6m
+        alertname: DriftlockHolderHangs
+        exp_alerts:
+          - exp_labels: {severity: warning, client: backup, program: dump, lock: db}
+            exp_annotations:
+              summary: backup (dump) does not release db
+              description: "Waiters: 2. If the program hangs, end it. A longest hold (`--hold-max`) does that by itself."
+
   - name: etcd is gone for good, and the nodes stop serving
     interval: 15s
     input_series:

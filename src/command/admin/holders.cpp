@@ -144,6 +144,9 @@ int holders_command(const Settings& settings, const Report& report) {
     lines += text(lock, "namespace") + ":" + shown(lock, "key") + "  " + text(lock, "mode") +
              "  waiting " + text(lock, "waiters") +
              (lock.contains("node") ? "  at node " + text(lock, "node") : "");
+    if (lock.contains("expected_wait_ns"))
+      lines += "  expected wait " + format_duration(number(lock, "expected_wait_ns"));
+    if (member(lock, "rising") == true) lines += "  contention is rising";
     for (const json& holder : member(lock, "holders")) lines += describe_holder(holder);
     for (const json& wait : member(lock, "queue")) lines += describe_wait(wait);
   }

@@ -37,6 +37,12 @@ std::string describe_client(const json& client) {
     line += "  score " + formatted("%.3g", client.value("score", 0.0)) + " for " +
             text(client, "cause");
   }
+  std::vector<std::string> opinions;
+  const json detectors = member(client, "detectors");
+  for (const auto& [name, score] : detectors.items())
+    opinions.push_back(name +
+                       (score.is_number() ? formatted(" %.3g", score.get<double>()) : " learning"));
+  if (!opinions.empty()) line += "  (" + joined(opinions, ", ") + ")";
   return line + (member(client, "suspect") == true ? "  SUSPECT" : "");
 }
 

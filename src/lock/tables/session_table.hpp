@@ -183,6 +183,7 @@ class SessionTable {
     std::uint32_t next_in_bucket : 25 = kLastInBucket;
     bool is_failing : 1 = false;  // by the predictor's order
     bool stands_by : 1 = false;   // it has waited as a candidate in an election
+    bool has_died : 1 = false;    // by its agent's report
   };
   // Lets visit_life() find the session until it lingers. Its client_life must be set.
   void index_by_life(std::uint32_t session);

@@ -146,6 +146,10 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
   for (const ClientFinding* finding : line.findings) {
     answer["findings"].push_back(finding_answer(*finding));
   }
+  for (std::size_t i = 0; i < kDetectorNames.size() && line.worst.session_id != 0; ++i) {
+    const std::optional<float>& opinion = line.worst.opinions[i];
+    answer["detectors"][kDetectorNames[i]] = opinion ? json(*opinion) : json();
+  }
   if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
   if (line.worst.suspect || line.worst.trend.evidence > 0.0F)
     answer["cause"] = to_string(line.worst.cause);
@@ -181,7 +185,8 @@ json clients_list_answer(const NodeView& view, const json& question) {
   }
   for (const ClientScore& score : report.worst) {
     const auto found = clients.find(score.client_id);
-    if (found != clients.end() && is_worse(score, found->second.worst)) {
+    if (found != clients.end() &&
+        (found->second.worst.session_id == 0 || is_worse(score, found->second.worst))) {
       found->second.worst = score;
     }
   }

@@ -95,6 +95,15 @@ json queue_answer(const NodeView& view, const LockLook& look, const LockLook::En
   return queue;
 }
 
+void add_forecast(const std::vector<ContendedLock>& contended, json& lock) {
+  const auto& name = lock["key"].get_ref<const std::string&>();
+  for (const ContendedLock& each : contended) {
+    if (each.name != name || lock["namespace"] != each.namespace_id) continue;
+    lock["rising"] = each.is_rising();
+    if (each.expected_wait_ns != 0) lock["expected_wait_ns"] = each.expected_wait_ns;
+  }
+}
+
 json deadlocks_answer(const LockLook& look) {
   json deadlocks = json::array();
   for (const std::vector<WaitEdge>& cycle : find_deadlocks(look.wait_edges())) {
@@ -219,9 +228,11 @@ json holders_part(const NodeView& view, const json& question) {
   for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(look);
   known &= KnownSlots(view.lcores, filter).slots();
   view.history.catch_up();
+  const std::vector<ContendedLock> contended = view.predictor.report().contended;
   json locks = json::array();
   for (const LockLook::Entry& entry : look.entries()) {
     locks.push_back(entry_answer(view, look, entry));
+    if (entry.waiters != 0) add_forecast(contended, locks.back());
     if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
   }
   return {{"locks", std::move(locks)},

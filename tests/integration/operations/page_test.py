@@ -47,6 +47,17 @@ def check_shows(browser, site, screenshots):
     until("the queue is seen to end", lambda: "Nobody waits" in text_of(browser, "#hot"))
 
 
+def check_prediction(browser, site):
+    with contextlib.ExitStack() as crowd:
+        for _ in range(8):
+            crowd.enter_context(site.client("lock", "crowded"))
+        until("rising contention", lambda: "contention is rising" in site.call("holders", "crowded"))
+        until("the page shows it", lambda: re.search(r"0:crowded.*rising", text_of(browser, "#hot")))
+        opinion = r"([-+\d.e]+|learning)"
+        until("each detector", lambda: re.search(f"forest {opinion}, svm {opinion}, trend ", site.call("clients")))
+        until("the page shows them", lambda: re.search(f"(\t{opinion}){{4}}\t", text_of(browser, "#clients")))
+
+
 def type_into(browser, field, text):
     browser.script(f"const field = document.getElementById({field!r}); field.value = {text!r};"
                    "field.dispatchEvent(new Event('input', {bubbles: true}))")
@@ -137,6 +148,7 @@ def main():
         browser = stack.enter_context(Browser(namespace))
         browser.open(URL + "/")
         check_shows(browser, site, screenshots)
+        check_prediction(browser, site)
         check_search_and_history(browser, site)
         check_clock_loss(browser, site)
         check_reads_only(site)

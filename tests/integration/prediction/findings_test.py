@@ -61,7 +61,7 @@ def case_a_silent_holder_is_named_everywhere_and_keeps_its_lock(service):
     stopped.forget()
     stopped.say("")
     stopped.wait_for("^still True")
-    assert "ask_normal 1 done" in service.command(1, "predict")[1]
+    assert re.search("asked to renew again +1 done", service.command(1, "predict")[1])
 
 
 def case_a_holder_that_is_back_is_not_called_silent(service):

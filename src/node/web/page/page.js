@@ -158,7 +158,7 @@ function show_clock(clock) {
 
 function show_hot(answer) {
   const { locks, deadlocks = [] } = answer;
-  const rows = [...locks].sort((a, b) => b.waiters - a.waiters).slice(0, 20);
+  const rows = [...locks].sort((a, b) => Boolean(b.rising) - Boolean(a.rising) || b.waiters - a.waiters).slice(0, 20);
   const most = Math.max(1, ...rows.map((lock) => lock.waiters));
   const bar = (lock) => {
     const made = element("span", { className: "bar" });
@@ -173,6 +173,8 @@ function show_hot(answer) {
     ["waiting", (lock) => count(lock.waiters), "number"],
     ["", bar, "wide-only"],
     ["longest wait", (lock) => duration(longest(lock) * 1e6), "number wide-only"],
+    ["expected wait", (lock) => (lock.expected_wait_ns ? duration(lock.expected_wait_ns) : ""), "number wide-only"],
+    ["contention", (lock) => element("span", { text: lock.rising ? "rising" : "", className: "suspect" }), "wide-only"],
   ], rows, "Nobody waits.");
   by_id("deadlocks").replaceChildren(...deadlocks.map((cycle) => element("p", {
     text: "Deadlock: " + cycle.map((edge) =>
@@ -310,6 +312,8 @@ function show_clients(answer) {
     ["silent for", (row) => (row.silent_ms === undefined ? "no clock" : duration(row.silent_ms * 1e6)), "number"],
     ["clock off by", (row) => (row.clock_off_ns ? duration(Math.abs(row.clock_off_ns)) : ""), "number wide-only"],
     ["score", (row) => row.score.toFixed(2), "number"],
+    ...["trend", "forest", "svm"].map((name) =>
+      [name, (row) => row.detectors && (row.detectors[name]?.toFixed(2) ?? "learning"), "number wide-only"]),
     ["cause", (row) => element("span", { text: row.cause ?? "", className: row.suspect ? "SUSPECT" : "" })],
   ], answer.clients, by_id("word").value ? "No such client has a session." : "No client has a session.");
   const findings = answer.clients.flatMap((row) => row.findings ?? []);
