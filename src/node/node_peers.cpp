@@ -29,7 +29,8 @@ Status Node::open_gossip() {
        .cluster_id =
            cluster_keys_.empty() ? kNobody : static_cast<NodeId>(options_.cluster.node_id),
        .cluster_keys = std::move(gossip_keys),
-       .cluster_socket = peer_socket_});
+       .cluster_socket = peer_socket_,
+       .encrypts = options_.cluster.encrypt});
   if (!gossip.ok()) return gossip.error();
   gossip_ = std::move(gossip).value();
   return done();

@@ -169,6 +169,10 @@ const char* action_text(OrderKind kind) {
       return "marked as suspect";
     case OrderKind::kRestore:
       return "trusted again";
+    case OrderKind::kStepDown:
+      return "asked to step down";
+    case OrderKind::kRecovered:
+      return "no longer about to fail";
   }
   return to_string(kind);
 }

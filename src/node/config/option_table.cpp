@@ -189,8 +189,8 @@ std::vector<OptionRow> cluster_rows() {
        "Whether nodes compact etcd's history, that of its other users too, to one revision for "
        "each 4 KiB of its quota."},
       {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), false},
-       "Whether what this node sends to `cluster.peer_port` of the others is encrypted. It takes "
-       "both kinds; the first release does not."},
+       "Whether all that this node sends to other nodes is encrypted, gossip too. It accepts both "
+       "kinds; earlier releases do not."},
   };
 }
 

@@ -76,7 +76,7 @@ void ClusterThread::take_commands() {
 }
 
 void ClusterThread::listen() {
-  std::array<std::uint8_t, std::max(wire::kDatagramBytesMax, gossip::kBytesMax)> buffer;
+  std::array<std::uint8_t, wire::kDatagramBytesMax> buffer;
   constexpr int kPerTurn = 1024;  // a flood must not keep the lease from being renewed
   for (int i = 0; i < kPerTurn; ++i) {
     const auto [length, ticks, stamp, from] = parts_.socket.receive(buffer);

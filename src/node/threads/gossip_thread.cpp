@@ -45,6 +45,12 @@ std::uint64_t random_seed_word() {
   return word;
 }
 
+std::vector<SecretKey> all_keys(const GossipOptions& options) {
+  std::vector<SecretKey> keys = options.other_keys;
+  keys.insert(keys.begin(), options.key);
+  return keys;
+}
+
 }  // namespace
 
 Result<PeerList> parse_peers(const std::string& text) {
@@ -104,9 +110,11 @@ GossipThread::GossipThread(const Parts& parts, const ClockEnsembleOptions& optio
       profiles_(parts.profiles),
       wake_(wake),
       ensemble_(options, peers, {read_ticks(), nominal_ns_per_tick()}),
-      send_([this, key = options.gossip.key](Outgoing& out) {
+      envelope_(all_keys(options.gossip), random_seed_word()),
+      send_([this, encrypts = parts.encrypts, key = options.gossip.key](Outgoing& out) {
         const std::span<const std::uint8_t> bytes =
             out.finish(key, ensemble_.scale().at(read_ticks()));
+        if (encrypts) return socket_->send(envelope_.seal(bytes), out.to.endpoint());
         socket_->send(bytes, out.to.endpoint());
       }) {}
 
@@ -186,17 +194,18 @@ void GossipThread::drain_inbox() {
   const auto arrived = std::exchange(inbox_, {});
   lock.unlock();
   for (const auto& [datagram, ticks] : arrived)
-    ensemble_.receive(datagram, ensemble_.scale().at(ticks), now_at(read_ticks()), send_);
+    ensemble_.receive(envelope_.open(datagram), ensemble_.scale().at(ticks), now_at(read_ticks()),
+                      send_);
 }
 
 void GossipThread::drain_socket() {
-  gossip::Buffer buffer;
+  std::array<std::uint8_t, wire::kDatagramBytesMax> buffer;
   constexpr int kAtOnce = 64;
   for (int i = 0; i < kAtOnce; ++i) {
     const GossipSocket::Received received = socket_->receive(buffer);
     if (received.length == 0) return;
-    ensemble_.receive({buffer.data(), received.length}, ensemble_.scale().at(received.ticks),
-                      now_at(read_ticks()), send_);
+    ensemble_.receive(envelope_.open({buffer.data(), received.length}),
+                      ensemble_.scale().at(received.ticks), now_at(read_ticks()), send_);
   }
 }
 

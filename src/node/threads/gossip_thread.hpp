@@ -15,6 +15,7 @@
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
 #include "src/gossip/clock_ensemble.hpp"
+#include "src/gossip/envelope.hpp"
 #include "src/node/config/options.hpp"
 #include "src/predict/profile.hpp"
 
@@ -71,6 +72,7 @@ class GossipThread {
     std::vector<SecretKey> cluster_keys;
     // Used if gossip.address is empty. The cluster thread reads it, and calls deliver().
     std::shared_ptr<GossipSocket> cluster_socket;
+    bool encrypts = false;
   };
   [[nodiscard]] static Result<std::unique_ptr<GossipThread>> open(const Parts& parts);
   ~GossipThread();
@@ -115,6 +117,7 @@ class GossipThread {
   const Profiles profiles_;
   const int wake_;          // eventfd: stop, or new peers
   ClockEnsemble ensemble_;  // gossip thread, as all that follows
+  GossipEnvelope envelope_;
   Gossip::Send send_;
   Nanoseconds clients_looked_ns_ = kLongAgo;
   ClientClocks clients_;

@@ -104,6 +104,22 @@ def case_one_judgement_of_health(service):
     until(lambda: causes(service, 1), lambda: causes(service, 1) == [(2, "drained")])
 
 
+def case_gossip_is_encrypted_node_by_node(service):
+    service.start_etcd()
+    service.start(1, cluster__encrypt=True)
+    service.start(2, gossip__address="127.0.0.2:4781")
+    for number in service.nodes:
+        until("both clocks are heard", lambda at=number: service.ask(at, "cluster", "--clocks")["voters"] == 2)
+    seen = {1: [], 2: []}
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP) as loopback:
+        loopback.settimeout(60)
+        for packet in (loopback.recv(2000) for _ in range(500)):
+            if packet[28:34] == b"DLK1\x01\x04":
+                seen[packet[15]].append(packet[28 + 56:])
+    # Gossip in clear has small numbers in wide fields.
+    assert {node: {bytes(6) in body for body in bodies} for node, bodies in seen.items()} == {1: {False}, 2: {True}}
+
+
 def case_hidden_locks_cannot_be_searched(service):
     service.start(metrics__show_locks=False)
     with service.client().lock("secret", wait=30):
