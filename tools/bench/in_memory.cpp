@@ -23,7 +23,7 @@
 namespace driftlock::bench {
 namespace {
 
-enum class Learning { kClients, kLocksToo };
+enum class Learning { kClients, kLocksToo, kHistory };
 
 // One for all lcores, as in a node.
 const Seqlock<ClockSnapshot>& published_clock() {
@@ -48,6 +48,7 @@ class Node {
   }
 
   void profile(bool on) { profiles_.set_recording(on); }
+  [[nodiscard]] HoldTrail& trail() { return engine_.trail(); }
   void poll() { static_cast<void>(path_.poll()); }
   [[nodiscard]] std::size_t locks_in_use() const { return engine_.locks().locks_in_use(); }
 
@@ -58,6 +59,7 @@ class Node {
   static EngineOptions options(const Population& population, Learning learning) {
     EngineOptions options;
     if (learning == Learning::kLocksToo) options.lock_events_max = 4 * kBurst;
+    options.has_trail = learning == Learning::kHistory;
     options.sessions = {sessions_max(population), LockLoad::kSlotsPerSession};
     options.locks.locks_max =
         static_cast<std::uint32_t>(std::max(population.locks, population.operations()));
@@ -180,6 +182,34 @@ void learning(benchmark::State& state) {
   state.counters["contention_p1"] = contention.quantile(0.01);
 }
 BENCHMARK(learning)->ArgName("locks")->Arg(1'000 + 24)->Arg(1'000'000);
+
+// The lock path with the history of holds by turns with none: the median of the ratios. Read after
+// each sample, the trail records every hold. After 200, about 50 ms, it overflows as in a node.
+void history(benchmark::State& state) {
+  const Population population{.locks = static_cast<std::size_t>(state.range(0))};
+  const auto without = std::make_unique<MemoryRig<Node>>(population, Learning::kClients);
+  const auto with = std::make_unique<MemoryRig<Node>>(population, Learning::kHistory);
+  without->server().profile(true);
+  with->server().profile(true);
+  std::vector<HoldEvent> events;
+  const auto warm = [](auto& rig) {
+    static_cast<void>(rig->sample());
+    return static_cast<double>(rig->sample());
+  };
+  std::vector<double> ratios;
+  for (auto _ : state) {
+    events.clear();
+    if (std::ssize(ratios) % state.range(1) == 0) with->server().trail().take(events);
+    const double bare = warm(without);
+    ratios.push_back(warm(with) / bare);
+  }
+  std::ranges::sort(ratios);
+  state.counters["ratio"] = ratios[ratios.size() / 2];
+}
+BENCHMARK(history)
+    ->ArgNames({"locks", "read_every"})
+    ->ArgsProduct({{1'000 + 24, 1'000'000}, {1, 200}})
+    ->Iterations(2000);
 
 // What the path is made of, on one datagram in the first-level cache.
 template <typename Work>
