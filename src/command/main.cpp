@@ -178,6 +178,7 @@ void add_cluster_init(CLI::App& cluster, Command& chosen) {
       ->check(CLI::IsMember({"hardware", "software", "measure"}));
   init.add_option("--set", wish->assignments, "section.key=value for every node; may be repeated")
       ->allow_extra_args(false);
+  init.add_flag("!--no-encrypt", wish->encrypts, "the nodes and the first client only sign");
   init.add_flag("--in-place", wish->in_place, "the nodes run from that directory, not from /etc");
   // A parent's callback comes after its child's.
   cluster.parse_complete_callback([&chosen, &init, wish] {
@@ -276,6 +277,8 @@ void add_commands(CLI::App& app, Settings& settings, Command& chosen) {
   CLI::App* keygen = add("keygen", "a new client's key", keygen_command);
   keygen->add_option("--name", settings.name,
                      "for people; --client-id gives the number [a free one]");
+  keygen->add_flag("!--no-encrypt", settings.encrypts,
+                   "sessions are only signed, as release 0.1.0 needs");
   keygen->add_option("--add", settings.add_to, "also append it to this key file of the nodes");
   add_probe(*add("probe", "watch the answers to this host's clients, and report to their nodes",
                  probe_command),

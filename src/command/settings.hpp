@@ -65,9 +65,10 @@ struct Settings {
   std::string of_client;
   std::string of_host;
   std::string search;
-  bool local = false;  // ask this node alone
-  std::string at;      // for `history`
-  std::string add_to;  // for `keygen`
+  bool local = false;    // ask this node alone
+  std::string at;        // for `history`
+  std::string add_to;    // for `keygen`
+  bool encrypts = true;  // for `keygen`
   std::uint32_t skip = 0;
   std::uint32_t limit = 100;
   std::uint32_t count = 5;

@@ -90,6 +90,7 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
     all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
                            "admin.watch_group=driftlock-watch"});
   if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
+  if (wish.encrypts) all.emplace_back("cluster.encrypt=true");
   if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
   if (wish.ptp == "hardware")
     all.insert(all.end(), {"clock.source=phc", "clock.phc_device=" + node.phc});
@@ -204,11 +205,10 @@ Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
       targets.push_back(in_quotes(
           address_with_port(is_any ? options->cluster.peer_address : metrics.host, metrics.port)));
     }
-    encrypts = options->auth.encrypt;
+    encrypts = wish.encrypts || options->auth.encrypt;
   }
   const std::string cluster_key = format_key(random_seed()) + "\n";
-  const std::string client_key =
-      key_entry(1, "first", format_key(random_seed())) + (encrypts ? "\nencrypt = true\n" : "\n");
+  const std::string client_key = key_entry(1, "first", format_key(random_seed()), encrypts) + "\n";
   const std::string client =
       "server = " + in_quotes(joined(servers, ",")) + "\nkey_file = " +
       in_quotes(wish.in_place ? wish.directory + "/client/client.key" : kLocalKeyFile) + "\n";

@@ -17,6 +17,7 @@ struct ClusterWish {
   std::string interface;
   std::string ptp;
   std::vector<std::string> assignments;
+  bool encrypts = true;
   bool dpdk = false;
   bool in_place = false;
 };

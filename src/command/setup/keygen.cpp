@@ -45,7 +45,8 @@ Result<std::uint64_t> add_client(const Settings& settings, const std::string& ke
       std::ranges::count(*keys, settings.name, &ClientKey::name) != 0)
     return Error{path + " has a client named " + settings.name + " already"};
   const std::uint64_t id = settings.client_id.value_or(free_id(*keys));
-  const std::string entry = (size == 0 ? "" : "\n") + key_entry(id, settings.name, key) + "\n";
+  const std::string entry =
+      (size == 0 ? "" : "\n") + key_entry(id, settings.name, key, settings.encrypts) + "\n";
   errno = ENOSPC;  // a short write sets none
   const bool written =
       write(file.get(), entry.data(), entry.size()) == std::ssize(entry) && fsync(file.get()) == 0;
@@ -62,9 +63,10 @@ std::string in_quotes(const std::string& text) {
   return nlohmann::json(text).dump();
 }
 
-std::string key_entry(std::uint64_t id, const std::string& name, const std::string& key) {
+std::string key_entry(std::uint64_t id, const std::string& name, const std::string& key,
+                      bool encrypts) {
   return "[[client]]\nid = " + std::to_string(id) + "\nname = " + in_quotes(name) +
-         "\nkey = " + in_quotes(key);
+         "\nkey = " + in_quotes(key) + (encrypts ? "\nencrypt = true" : "");
 }
 
 int keygen_command(const Settings& settings, const Report& report) {
@@ -80,7 +82,7 @@ int keygen_command(const Settings& settings, const Report& report) {
       adds && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)
     fchmod(STDOUT_FILENO, 0600);
   report.result({{"id", id.value()}, {"name", settings.name}, {"key", key}},
-                key_entry(id.value(), settings.name, key));
+                key_entry(id.value(), settings.name, key, settings.encrypts));
   report.note(adds ? "this is the client's key file. Copy " + settings.add_to +
                          " to every node, and run `driftlock reload-keys` there"
                    : "for a client, add this to the node's auth.keys_file (--add FILE does that, "

@@ -9,6 +9,6 @@ namespace driftlock::cli {
 // `text` is printable. The result is a string in TOML, and in YAML.
 [[nodiscard]] std::string in_quotes(const std::string& text);
 [[nodiscard]] std::string key_entry(std::uint64_t id, const std::string& name,
-                                    const std::string& key);
+                                    const std::string& key, bool encrypts);
 
 }  // namespace driftlock::cli

@@ -95,6 +95,7 @@ def case_bad_wishes_write_nothing(service):
     init(service, "fd00::1,phc=/dev/ptp3", "--ptp", "hardware", "-i", "eth0", "--set", "port.lcores=4")
     written = tomllib.loads((service.folder / "made/node1/driftlockd.toml").read_text())
     assert (written["clock"]["phc_device"], written["cluster"]["peer_port"]) == ("/dev/ptp3", 4779), written
+    assert written["cluster"]["encrypt"] and "encrypt = true" in (service.folder / "made/client/client.key").read_text()
     key = (service.folder / "made/node1/cluster.key").read_text()
     assert "not empty" in init(service, "10.0.0.1", check=False)
     assert [each.read_text() for each in service.folder.glob("made*/node1/cluster.key")] == [key]
@@ -105,8 +106,9 @@ def case_keygen_finds_a_free_id(service):
     service.start()
     run(["sh", "-c", 'umask 022; "$0" keygen --add "$1" --name "$2" >"$1.new"', COMMAND, keys, name])
     with keys.open("a") as file:
-        subprocess.run([COMMAND, "keygen"], stdout=file, check=True)
+        subprocess.run([COMMAND, "keygen", "--no-encrypt"], stdout=file, check=True)
     before = keys.read_text()
+    assert [each.get("encrypt") for each in tomllib.loads(before)["client"]] == [None, True, None]
     assert [(each["id"], each.get("name")) for each in tomllib.loads(before)["client"]] == [
         (1, None), (2, name), (3, "client")]
     for words, cause in ((["--client-id", 2], "the id 2"), (["--name", name], "already"),
