@@ -321,7 +321,9 @@ void RenewalPolicy::take_failing(std::span<const ClientScore> scores) {
   for (const ClientScore& score : scores) {
     if (score.index >= watches_.size()) continue;
     Watch& watch = watches_[score.index];
-    if (watch.session_id != score.session_id || (!score.is_failing && !watch.is_failing)) continue;
+    // A waiter is watched only from its first renewal on.
+    const bool is_of_another = watch.session_id != 0 && watch.session_id != score.session_id;
+    if (is_of_another || (!score.is_failing && !watch.is_failing)) continue;
     watch.is_failing = score.is_failing;
     watch.asked_to_step_down &= score.is_failing;
     orders_.push_back({.session_id = score.session_id,

@@ -125,7 +125,7 @@ def case_death_during_a_failover(service):
     point_at(service)
     service.start_agent()
     holders = start_actors(service)
-    owner = next(number for number in service.nodes if service.ask(number, "status")["holders"])
+    owner = next(number for number in service.nodes if service.ask(number, "status")["totals"]["grants"])
     client = service.client(f"127.0.0.{owner % 3 + 1}:4780")
     for holder in holders.values():
         holder.send_signal(signal.SIGSTOP)

@@ -11,6 +11,7 @@ class Speculating : public EngineFixture {
     EngineOptions options = small_options();
     options.lock_events_max = 64;
     options.locks.claims_max = 64;
+    options.namespaces.push_back({.id = 9, .advance_hit_min = 0.9});  // so all locks are logged
     restart(options);
     for (Client& client : clients_) client = open();
   }
