@@ -12,3 +12,6 @@ assert share.public_key == vectors["client_public"]
 assert share.agree(vectors["session_key"], vectors["node_public"]).close(vectors["request"]) == encrypted
 assert Seal(vectors["encryption_key"]).open(encrypted)[48:] == vectors["request"][48:]
 assert Seal(vectors["session_key"]).open(encrypted) is None
+aes = share.agree(vectors["session_key"], vectors["node_public"], aes_gcm=True)
+assert aes.close(vectors["request"]) == vectors["request_encrypted_by_aes_gcm_as_number_1"]
+assert aes.open(encrypted) is None

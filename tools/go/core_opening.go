@@ -10,12 +10,14 @@ import (
 const (
 	openHearsLosses      = 1 << 2
 	openEncrypted        = 1 << 3 // in flags and in features
+	openOffersAESGCM     = 1 << 5
 	featureSeparateHolds = 1 << 0
 	featurePacksGroups   = 1 << 2
 	featureParksWaits    = 1 << 5
 	featureTellsHolds    = 1 << 6
 	featureReclaimsMany  = 1 << 7
 	featureHearsAgents   = 1 << 8
+	featureUsesAESGCM    = 1 << 9
 	openRetryNs          = 100 * ms
 	opensMax             = 30 // then a new opening follows, with the key that the client has by now
 )
@@ -40,6 +42,9 @@ func newOpening(env *environment) *opening {
 	if o.key.encrypt {
 		o.secret = env.random(32)
 		o.record[1] |= openEncrypted
+		if hasAESGCM {
+			o.record[1] |= openOffersAESGCM
+		}
 		curve25519.ScalarBaseMult((*[32]byte)(o.record[48:]), (*[32]byte)(o.secret))
 	}
 	return o
@@ -100,7 +105,7 @@ func (o *opening) sealer(h header, answer []byte) (sealer, error) {
 	}
 	key := digest(32, o.key.secret, []byte("driftlock v1 session"), o.record[8:24], answer[16:32], answer[8:16])
 	if o.key.encrypt {
-		return newEncrypter(key, o.secret, join(answer[32:48], answer[68:84]))
+		return newEncrypter(key, o.secret, join(answer[32:48], answer[68:84]), features&featureUsesAESGCM != 0)
 	}
 	return signer(key), nil
 }

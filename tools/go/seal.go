@@ -3,6 +3,7 @@ package driftlock
 // Signing and encryption of datagrams.
 
 import (
+	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/subtle"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/crypto/blake2b"
 	"golang.org/x/crypto/chacha20poly1305"
 	"golang.org/x/crypto/curve25519"
+	"golang.org/x/sys/cpu"
 )
 
 type sealer interface {
@@ -44,12 +46,26 @@ type encrypter struct {
 	sent atomic.Uint64
 }
 
-func newEncrypter(sessionKey, secret, nodePublic []byte) (sealer, error) {
+// Without these instructions, AES is slow and its timing depends on the key.
+var hasAESGCM = cpu.X86.HasAES && cpu.X86.HasPCLMULQDQ || cpu.ARM64.HasAES && cpu.ARM64.HasPMULL
+
+func newAEAD(key []byte, aesGCM bool) (cipher.AEAD, error) {
+	if !aesGCM {
+		return chacha20poly1305.New(key)
+	}
+	block, err := aes.NewCipher(key[:16])
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCM(block)
+}
+
+func newEncrypter(sessionKey, secret, nodePublic []byte, aesGCM bool) (sealer, error) {
 	shared, err := curve25519.X25519(secret, nodePublic)
 	if err != nil {
 		return nil, err
 	}
-	aead, err := chacha20poly1305.New(digest(32, sessionKey, []byte("driftlock v1 encrypted"), shared))
+	aead, err := newAEAD(digest(32, sessionKey, []byte("driftlock v1 encrypted"), shared), aesGCM)
 	return &encrypter{aead: aead}, err
 }
 

@@ -58,9 +58,11 @@ func TestSealing(t *testing.T) {
 	readVectors(t, "encryption", &v)
 	bound := must(parseKey(fmt.Sprintf("[[client]]\nid=1\nservice='payments'\nkey='%x'", v["client_key"]), 0))
 	equal(t, bound.secret, []byte(v["client_key_for_payments"]))
-	encrypted := must(newEncrypter(v["session_key"], v["client_secret"], v["node_public"]))
+	encrypted := must(newEncrypter(v["session_key"], v["client_secret"], v["node_public"], false))
+	withAES := must(newEncrypter(v["session_key"], v["client_secret"], v["node_public"], true))
+	equal(t, withAES.seal(join(v["request"])), []byte(v["request_encrypted_by_aes_gcm_as_number_1"]))
 	equal(t, encrypted.seal(join(v["request"])), []byte(v["request_encrypted_as_number_1"]))
-	for _, keys := range []sealer{encrypted, signer(v["session_key"])} {
+	for _, keys := range []sealer{encrypted, withAES, signer(v["session_key"])} {
 		sealed := keys.seal(join(v["request"]))
 		equal(t, keys.open(sealed), []byte(v["request"][headerBytes:]))
 		for i := range sealed {

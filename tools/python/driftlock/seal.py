@@ -16,9 +16,9 @@ def _nonce(datagram: bytes) -> bytes:
 class Seal:
     """Takes the place of a session's key in wire.datagram() and wire.parse()."""
 
-    def __init__(self, key: bytes) -> None:
-        from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-        self._cipher = ChaCha20Poly1305(key)
+    def __init__(self, key: bytes, aes_gcm: bool = False) -> None:
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
+        self._cipher: AESGCM | ChaCha20Poly1305 = AESGCM(key[:16]) if aes_gcm else ChaCha20Poly1305(key)
         self._numbers = itertools.count(1)
 
     def close(self, plain: bytes) -> bytes:
@@ -47,7 +47,8 @@ class KeyShare:
         self._secret = X25519PrivateKey.from_private_bytes(secret)
         self.public_key = self._secret.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
 
-    def agree(self, session_key: bytes, node_key: bytes) -> Seal:
+    def agree(self, session_key: bytes, node_key: bytes, aes_gcm: bool = False) -> Seal:
         from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PublicKey
         shared = self._secret.exchange(X25519PublicKey.from_public_bytes(node_key))
-        return Seal(hashlib.blake2b(b"driftlock v1 encrypted" + shared, digest_size=32, key=session_key).digest())
+        key = hashlib.blake2b(b"driftlock v1 encrypted" + shared, digest_size=32, key=session_key).digest()
+        return Seal(key, aes_gcm)

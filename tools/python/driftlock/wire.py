@@ -42,12 +42,14 @@ SEPARATE_HOLDS = 1  # features of a node
 NAMES_CLIENTS = 2   # it takes descriptions, and tells them to who asks about a lock
 PACKS_GROUPS = 4    # it takes NAMES_IN_KEY
 ENCRYPTS = 8        # this session
+USES_AES_GCM = 512  # this session
 PARKS_WAITS = 32
 TELLS_HOLDS = 64
 RECLAIMS_MANY = 128
 HEARS_AGENTS = 256
 HEARS_LOSSES = 4    # flags of an open
 ENCRYPTED = 8
+OFFERS_AES_GCM = 32
 
 
 class Kind(enum.IntEnum):
@@ -361,8 +363,8 @@ def parse_reply(records):
     return Reply(op, Status(status), *rest)
 
 
-def with_public_key(open_record: bytes, key: bytes) -> bytes:
-    return bytes([open_record[0], open_record[1] | ENCRYPTED]) + open_record[2:48] + key + open_record[80:]
+def with_public_key(open_record: bytes, key: bytes, flags: int = 0) -> bytes:
+    return bytes([open_record[0], open_record[1] | ENCRYPTED | flags]) + open_record[2:48] + key + open_record[80:]
 
 
 def public_key_of(open_reply: bytes) -> bytes:
