@@ -32,6 +32,7 @@ enum {
   IP_PROTOCOL_ICMPV6 = 58,
   UDP_BYTES = 8,
   RECORD_HEAD_BYTES = 8,
+  DATAGRAM_BYTES_MIN = 160,
   // The most bytes that are parsed: two VLAN tags, the longest IPv4 header, and the first record's
   // head.
   PARSED_BYTES_MAX = ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + PROBE_WIRE_HEADER_BYTES +
@@ -105,6 +106,7 @@ struct lock_packet {
   uint32_t node_ipv6[4];
   uint32_t sequence;  // of the first record, 0 if it takes no request slot
   uint16_t node_port;
+  uint16_t following_bytes;  // of further datagrams in this packet, with segmentation offload
   uint8_t slot;
   uint8_t kind;
   uint8_t op;  // of the first record, 0 if there is none
@@ -131,6 +133,23 @@ static __always_inline uint16_t skip_tags(const uint8_t* data, const uint8_t* en
   return type;
 }
 
+static __always_inline void describe_header(const struct udp_and_lock_header* header,
+                                            struct lock_packet* packet) {
+  packet->session_id = header->session_id;
+  packet->nonce = header->nonce;
+  packet->kind = header->kind;
+  packet->op_count = header->op_count;
+}
+
+static __always_inline void describe_record(const uint8_t* record, struct lock_packet* packet) {
+  packet->sequence = 0;
+  packet->op = *record;
+  packet->slot = record[PROBE_WIRE_SLOT_AT];
+  if (packet->op != PROBE_WIRE_OP_OPEN && packet->slot != PROBE_WIRE_NO_SLOT) {
+    packet->sequence = *(const uint32_t*)(record + PROBE_WIRE_SEQUENCE_AT);
+  }
+}
+
 // Fills in all of `packet` except its addresses.
 static __always_inline enum lock_verdict describe_lock(const void* udp, int is_fragment,
                                                        const uint8_t* end,
@@ -144,8 +163,9 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
   if ((const uint8_t*)(header + 1) > end) {
     return bpf_ntohs(header->udp_length) < sizeof(*header) ? LOCK_MALFORMED : LOCK_SHORT;
   }
+  const int following = bpf_ntohs(header->udp_length) - UDP_BYTES - header->length;
   if (header->magic != PROBE_WIRE_MAGIC || header->version != PROBE_WIRE_VERSION ||
-      header->length + UDP_BYTES != bpf_ntohs(header->udp_length)) {
+      (following != 0 && (following < DATAGRAM_BYTES_MIN || header->length < DATAGRAM_BYTES_MIN))) {
     return LOCK_MALFORMED;
   }
   // If both ends use the node's port, the kind alone decides.
@@ -159,19 +179,13 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
   *packet = (struct lock_packet){0};
   packet->client.udp_port = is_request ? source_port : destination_port;
   packet->node_port = is_request ? destination_port : source_port;
-  packet->session_id = header->session_id;
-  packet->nonce = header->nonce;
-  packet->kind = header->kind;
-  packet->op_count = header->op_count;
+  packet->following_bytes = following;
+  describe_header(header, packet);
   const uint8_t* record = (const uint8_t*)(header + 1);
   if (!header->op_count) return LOCK_FOUND;
   if (record + RECORD_HEAD_BYTES > end) return LOCK_SHORT;
   if (*record == PROBE_WIRE_OP_WITNESS) return LOCK_OTHER;  // an agent's, of no session
-  packet->op = *record;
-  packet->slot = record[PROBE_WIRE_SLOT_AT];
-  if (packet->op != PROBE_WIRE_OP_OPEN && packet->slot != PROBE_WIRE_NO_SLOT) {
-    packet->sequence = *(const uint32_t*)(record + PROBE_WIRE_SEQUENCE_AT);
-  }
+  describe_record(record, packet);
   return LOCK_FOUND;
 }
 

@@ -22,6 +22,26 @@ static __always_inline enum lock_verdict find_after_pull(struct __sk_buff* skb,
   return verdict == LOCK_SHORT ? LOCK_OTHER : verdict;
 }
 
+enum { SEGMENTS_MAX = 6 };  // enough for all request slots of a session
+
+// Describes the next datagram of a packet with segmentation offload. False if there is none.
+static __always_inline int find_next_segment(struct __sk_buff* skb, struct lock_packet* packet) {
+  struct {
+    struct udp_and_lock_header header;  // without its UDP part
+    uint8_t record[RECORD_HEAD_BYTES];
+  } next;
+  if (packet->following_bytes == 0 ||
+      bpf_skb_load_bytes(skb, skb->len - packet->following_bytes - UDP_BYTES, &next,
+                         sizeof(next)) ||
+      next.header.magic != PROBE_WIRE_MAGIC || next.header.length > packet->following_bytes) {
+    return 0;
+  }
+  packet->following_bytes -= next.header.length;
+  describe_header(&next.header, packet);
+  describe_record(next.record, packet);
+  return 1;
+}
+
 SEC("tc")
 int lock_probe(struct __sk_buff* skb) {
   struct lock_packet packet;
@@ -30,7 +50,11 @@ int lock_probe(struct __sk_buff* skb) {
   if (verdict == LOCK_OTHER) return TC_ACT_UNSPEC;
   if (verdict == LOCK_SHORT) verdict = find_after_pull(skb, &packet);
   if (verdict == LOCK_FOUND) {
-    record_lock(&packet);
+    int segments = 0;
+#pragma nounroll
+    do {
+      record_lock(&packet);
+    } while (++segments < SEGMENTS_MAX && find_next_segment(skb, &packet));
   } else if (verdict != LOCK_OTHER) {
     count_verdict(verdict);
   }

@@ -2,9 +2,11 @@
 
 #include <sys/epoll.h>
 
+#include <netinet/udp.h>
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include "hw/os/control_message.hpp"
 #include "hw/os/errno_error.hpp"
 
 namespace driftlock {
@@ -33,6 +35,7 @@ Status NodePath::reconnect() {
   if (former_) epoll_ctl(poll_, EPOLL_CTL_DEL, former_->get(), nullptr);
   former_ = std::exchange(socket_, std::make_shared<const Descriptor>(std::move(fresh)));
   unanswered_ = 0;
+  has_offload_ = false;
   return done();
 }
 
@@ -54,6 +57,24 @@ Status NodePath::send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns
     held.lock();
     if (!first || !stale || !reconnect().ok()) return error;
   }
+}
+
+bool NodePath::send_segments(std::span<const std::uint8_t> datagrams, std::uint16_t segment_bytes,
+                             Nanoseconds now_ns, std::unique_lock<std::mutex>& held) {
+  if (!socket_ || unanswered_ >= kUnansweredMin) return false;  // a faulty device may drop segments
+  has_offload_ = has_offload_ || set_socket_option(*socket_, SOL_UDP, UDP_GRO, 1);
+  if (!has_offload_) return false;
+  if (unanswered_++ == 0) first_unanswered_ns_ = now_ns;
+  const std::shared_ptr<const Descriptor> socket = socket_;
+  held.unlock();
+  iovec data{const_cast<std::uint8_t*>(datagrams.data()), datagrams.size()};
+  alignas(cmsghdr) std::array<std::uint8_t, CMSG_SPACE(sizeof(segment_bytes))> control{};
+  msghdr message{};
+  message.msg_iov = &data;
+  message.msg_iovlen = 1;
+  message.msg_control = control.data();
+  add_control(message, SOL_UDP, UDP_SEGMENT, segment_bytes);
+  return sendmsg(socket->get(), &message, MSG_NOSIGNAL) >= 0;
 }
 
 Result<std::size_t> NodePath::receive(std::span<std::uint8_t> buffer) {

@@ -26,6 +26,10 @@ class NodePath {
   // the call returns.
   [[nodiscard]] Status send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns,
                             std::unique_lock<std::mutex>& held);
+  // The same with segmentation offload. If false, nothing was sent, and send() is to be used.
+  [[nodiscard]] bool send_segments(std::span<const std::uint8_t> datagrams,
+                                   std::uint16_t segment_bytes, Nanoseconds now_ns,
+                                   std::unique_lock<std::mutex>& held);
   // 0: nothing there.
   [[nodiscard]] Result<std::size_t> receive(std::span<std::uint8_t> buffer);
 
@@ -38,6 +42,7 @@ class NodePath {
   std::shared_ptr<const Descriptor>
       former_;  // for late answers, and pushes until the node has seen a new request
   std::uint32_t unanswered_ = 0;  // datagrams since the last answer, or the last new socket
+  bool has_offload_ = false;      // of socket_, for receiving
   Nanoseconds first_unanswered_ns_ = 0;
   Nanoseconds patience_ns_ = kPatienceMinNs;
 };

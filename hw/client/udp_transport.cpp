@@ -103,6 +103,18 @@ Status UdpTransport::send(const Endpoint& to, std::span<const std::uint8_t> data
   return path_to(to).send(datagram, read_clock_ns(CLOCK_MONOTONIC_COARSE), held);
 }
 
+Status UdpTransport::send_segments(const Endpoint& to, std::span<const std::uint8_t> datagrams,
+                                   std::size_t segment_bytes) {
+  {
+    const NotCancellable meanwhile;
+    std::unique_lock held(mutex_);
+    if (path_to(to).send_segments(datagrams, static_cast<std::uint16_t>(segment_bytes),
+                                  read_clock_ns(CLOCK_MONOTONIC_COARSE), held))
+      return done();
+  }
+  return Transport::send_segments(to, datagrams, segment_bytes);
+}
+
 // 0: none of them has anything.
 Result<std::size_t> UdpTransport::take(std::span<std::uint8_t> buffer, Endpoint& from) {
   const std::lock_guard held(mutex_);
@@ -186,6 +198,7 @@ Result<std::unique_ptr<Client>> connect_udp(const std::string& server, ClientOpt
     const Result<Nanoseconds> spin = spin_of_environment();
     if (!spin.ok()) return spin.error();
     options.spin_ns = spin.value();
+    options.polls_within_budget = std::getenv("DRIFTLOCK_SPIN_US") == nullptr;
   }
   if (options.session.description.empty()) {
     options.session.description = describe_process().lines();

@@ -34,6 +34,8 @@ class UdpTransport final : public SystemTransport {
   [[nodiscard]] std::vector<Endpoint> servers() const override;
   void resolve_again() override { names_.resolve_again(); }
   [[nodiscard]] Status send(const Endpoint& to, std::span<const std::uint8_t> datagram) override;
+  [[nodiscard]] Status send_segments(const Endpoint& to, std::span<const std::uint8_t> datagrams,
+                                     std::size_t segment_bytes) override;
   [[nodiscard]] Result<std::size_t> receive(std::span<std::uint8_t> buffer, Nanoseconds timeout_ns,
                                             Endpoint& from) override;
   void wake() override;

@@ -12,6 +12,8 @@
 #include <ctime>
 #include <string>
 
+#include <netinet/udp.h>
+#include "hw/os/control_message.hpp"
 #include "hw/os/monotonic_time.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
@@ -34,17 +36,6 @@ void ask_for_buffer(const Descriptor& socket, int option, int forced_option, int
     set_socket_option(socket, SOL_SOCKET, option, bytes);
 }
 
-template <typename T>
-void add_control(msghdr& message, int level, int type, const T& value) {
-  std::uint8_t* const at = static_cast<std::uint8_t*>(message.msg_control) + message.msg_controllen;
-  auto* const part = reinterpret_cast<cmsghdr*>(at);
-  part->cmsg_level = level;
-  part->cmsg_type = type;
-  part->cmsg_len = CMSG_LEN(sizeof(value));
-  wire::store(at + CMSG_LEN(0), value);
-  message.msg_controllen += CMSG_SPACE(sizeof(value));
-}
-
 }  // namespace
 
 struct SocketPort::Now {
@@ -61,15 +52,14 @@ struct SocketPort::Now {
 SocketPort::SocketPort(const SocketPortOptions& options)
     : stamping_interface_(options.stamping_interface),
       ns_per_tick_(nominal_ns_per_tick()),
-      memory_(std::make_unique<std::uint8_t[]>(std::size_t{options.buffers} * kBufferBytes)) {
+      memory_(std::make_unique<std::uint8_t[]>(std::size_t{options.buffers} * kBufferBytes)),
+      areas_(new std::uint8_t[kBurst * kAreaBytes]) {
   static_assert(kBufferBytes >= wire::kDatagramBytesMax);
   free_.reserve(options.buffers);
   for (std::size_t i = options.buffers; i-- > 0;) free_.push_back(&memory_[i * kBufferBytes]);
   for (std::size_t i = 0; i < kBurst; ++i) {
-    msghdr& message = messages_[i].msg_hdr;
-    message.msg_name = &slots_[i].address;
-    message.msg_iov = &slots_[i].data;
-    message.msg_iovlen = 1;
+    messages_[i].msg_hdr.msg_name = &slots_[i].address;
+    prepare_receive(i);
   }
 }
 
@@ -93,6 +83,7 @@ Status SocketPort::bind_socket(const SocketPortOptions& options, SocketAddress a
   ask_for_buffer(socket, SO_RCVBUF, SO_RCVBUFFORCE, options.kernel_buffer_bytes);
   ask_for_buffer(socket, SO_SNDBUF, SO_SNDBUFFORCE, options.kernel_buffer_bytes);
   set_socket_option(socket, SOL_SOCKET, SO_RXQ_OVFL, 1);
+  set_socket_option(socket, SOL_UDP, UDP_GRO, 1);
   // Without them the stamp is the TSC at the burst, and every reply says so.
   set_socket_option(socket, SOL_SOCKET, SO_TIMESTAMPING,
                     SOF_TIMESTAMPING_RX_SOFTWARE | SOF_TIMESTAMPING_SOFTWARE |
@@ -108,54 +99,69 @@ Status SocketPort::bind_socket(const SocketPortOptions& options, SocketAddress a
   return done();
 }
 
-// Lays out up to `wanted` free buffers for the kernel to fill; they leave the list when filled.
-std::size_t SocketPort::prepare_receive(std::size_t wanted) {
-  const std::size_t count = std::min({wanted, kBurst, free_.size()});
-  for (std::size_t i = 0; i < count; ++i) {
-    slots_[i].data = {free_[free_.size() - 1 - i], kBufferBytes};
-    msghdr& message = messages_[i].msg_hdr;
-    message.msg_namelen = sizeof(SocketAddress);
-    message.msg_control = slots_[i].control.data();
-    message.msg_controllen = kControlBytes;
-    message.msg_flags = 0;
-  }
-  return count;
+void SocketPort::prepare_receive(std::size_t index) {
+  Slot& slot = arrival_slots_[index];
+  slot.data = {&areas_[index * kAreaBytes], kAreaBytes};
+  msghdr& message = arrivals_[index].msg_hdr;
+  message.msg_name = &slot.address;
+  message.msg_namelen = sizeof(SocketAddress);
+  message.msg_iov = &slot.data;
+  message.msg_iovlen = 1;
+  message.msg_control = slot.control.data();
+  message.msg_controllen = kControlBytes;
 }
 
 // It goes on behind the socket that filled the last burst, so that one family starves no other.
 std::size_t SocketPort::receive(std::span<Datagram> out) {
-  std::size_t count = 0;
+  out = out.first(std::min(out.size(), free_.size()));
+  std::size_t count = split_trains(out);
   for (std::size_t i = 0; i < sockets_.size() && count < out.size(); ++i) {
     last_read_ = (last_read_ + 1) % sockets_.size();
-    count += receive_from(sockets_[last_read_], out.subspan(count));
+    receive_from(sockets_[last_read_], std::min(out.size() - count, kBurst));
+    count += split_trains(out.subspan(count));
   }
-  return count;
-}
-
-std::size_t SocketPort::receive_from(Socket& socket, std::span<Datagram> out) {
-  const std::size_t prepared = prepare_receive(out.size());
-  if (prepared == 0) return 0;
-  const int filled = recvmmsg(socket.descriptor.get(), messages_.data(),
-                              static_cast<unsigned>(prepared), MSG_DONTWAIT, nullptr);
-  if (filled <= 0) return 0;
-  const Now now = Now::read();
-  const auto count = static_cast<std::size_t>(filled);
-  for (std::size_t i = 0; i < count; ++i) {
-    Datagram& datagram = out[i];
-    datagram.payload = static_cast<std::uint8_t*>(slots_[i].data.iov_base);
-    datagram.buffer = datagram.payload;
-    datagram.length = static_cast<std::uint16_t>(messages_[i].msg_len);
-    datagram.capacity = kBufferBytes;
-    datagram.peer = slots_[i].address.endpoint();
-    read_control(socket, messages_[i].msg_hdr, now, datagram);
-  }
-  free_.resize(free_.size() - count);
   received_lately_ += count;
   counters_.received.add(count);
   return count;
 }
 
-void SocketPort::read_control(Socket& socket, msghdr& message, const Now& now, Datagram& datagram) {
+void SocketPort::receive_from(Socket& socket, std::size_t wanted) {
+  const int filled = recvmmsg(socket.descriptor.get(), arrivals_.data(),
+                              static_cast<unsigned>(wanted), MSG_DONTWAIT, nullptr);
+  if (filled <= 0) return;
+  const Now now = Now::read();
+  read_at_ticks_ = now.ticks;
+  unsplit_ = std::span(trains_).first(static_cast<std::size_t>(filled));
+  for (std::size_t i = 0; i < unsplit_.size(); ++i) {
+    Train& train = trains_[i];
+    train = {{}, {&areas_[i * kAreaBytes], arrivals_[i].msg_len}, arrivals_[i].msg_len};
+    train.next.peer = arrival_slots_[i].address.endpoint();
+    read_control(socket, arrivals_[i].msg_hdr, now, train);
+    prepare_receive(i);
+  }
+}
+
+std::size_t SocketPort::split_trains(std::span<Datagram> out) {
+  std::size_t count = 0;
+  while (count < out.size() && !unsplit_.empty()) {
+    Train& train = unsplit_.front();
+    const std::size_t length = std::min(train.segment_bytes, train.bytes.size());
+    Datagram& datagram = out[count++] = train.next;
+    datagram.buffer = datagram.payload = free_.back();
+    free_.pop_back();
+    datagram.capacity = kBufferBytes;
+    datagram.length = static_cast<std::uint16_t>(std::min(length, kBufferBytes));
+    std::copy_n(train.bytes.data(), datagram.length, datagram.payload);
+    // The stamp is the first datagram's. The others may have been sent after it was taken.
+    train.next.stamp = {read_at_ticks_, StampSource::kTsc};
+    train.bytes = train.bytes.subspan(length);
+    if (train.bytes.empty()) unsplit_ = unsplit_.subspan(1);
+  }
+  return count;
+}
+
+void SocketPort::read_control(Socket& socket, msghdr& message, const Now& now, Train& train) {
+  Datagram& datagram = train.next;
   const cmsghdr* stamped = nullptr;
   unsigned interface = 0;
   for (cmsghdr* part = CMSG_FIRSTHDR(&message); part != nullptr;
@@ -165,6 +171,9 @@ void SocketPort::read_control(Socket& socket, msghdr& message, const Now& now, D
     };
     if (is(SOL_SOCKET, SCM_TIMESTAMPING)) {
       stamped = part;
+    } else if (is(SOL_UDP, UDP_GRO)) {
+      train.segment_bytes = std::max(wire::load<unsigned>(CMSG_DATA(part)), 1U);
+      datagram.is_segment = true;
     } else if (is(SOL_SOCKET, SO_RXQ_OVFL)) {
       const auto dropped = wire::load<std::uint32_t>(CMSG_DATA(part));
       counters_.receive_drops.add(dropped - std::exchange(socket.kernel_drops_seen, dropped));
@@ -252,25 +261,48 @@ void SocketPort::address_message(const Datagram& datagram, Slot& slot, msghdr& m
   message.msg_namelen = slot.address.size();
 }
 
+// Returns the number of messages. Segments have one length, except for a shorter last one.
+std::size_t SocketPort::prepare_transmit(std::span<const Datagram> datagrams, bool may_join) {
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < datagrams.size(); ++count) {
+    const Datagram& first = datagrams[i];
+    const auto follows = [&](std::size_t at) {
+      const Datagram& next = datagrams[at];
+      return first.is_segment && next.is_segment && next.peer == first.peer &&
+             next.length <= first.length && datagrams[at - 1].length == first.length;
+    };
+    msghdr& message = messages_[count].msg_hdr;
+    address_message(first, slots_[count], message);
+    message.msg_iov = &parts_[i];
+    message.msg_iovlen = 0;
+    do {
+      parts_[i] = {datagrams[i].payload, datagrams[i].length};
+      ++message.msg_iovlen;
+    } while (++i < datagrams.size() && may_join && follows(i));
+    if (message.msg_iovlen > 1) add_control(message, SOL_UDP, UDP_SEGMENT, first.length);
+  }
+  return count;
+}
+
 // All of one family.
 void SocketPort::transmit(std::span<Datagram> datagrams) {
   const Socket& socket = datagrams.front().peer.is_ipv6() ? sockets_.back() : sockets_.front();
-  for (std::size_t i = 0; i < datagrams.size(); ++i) {
-    slots_[i].data = {datagrams[i].payload, datagrams[i].length};
-    address_message(datagrams[i], slots_[i], messages_[i].msg_hdr);
-  }
-  std::size_t next = 0;
-  for (int tries = 0; next < datagrams.size();) {
-    const int taken = sendmmsg(socket.descriptor.get(), &messages_[next],
-                               static_cast<unsigned>(datagrams.size() - next), MSG_DONTWAIT);
-    if (taken > 0) {
-      next += static_cast<std::size_t>(taken);
-      counters_.sent.add(static_cast<std::uint64_t>(taken));
-    } else if ((errno != EAGAIN && errno != ENOBUFS && errno != EINTR) ||
-               ++tries == kTransmitTries) {
+  std::span<const Datagram> rest = datagrams;
+  // After an error they go one by one: the route may not allow segmentation.
+  bool may_join = true;
+  for (int tries = 0; !rest.empty();) {
+    const auto count = static_cast<unsigned>(prepare_transmit(rest, may_join));
+    const int taken = sendmmsg(socket.descriptor.get(), messages_.data(), count, MSG_DONTWAIT);
+    for (const mmsghdr& sent :
+         std::span(messages_).first(static_cast<std::size_t>(std::max(taken, 0)))) {
+      counters_.sent.add(sent.msg_hdr.msg_iovlen);
+      rest = rest.subspan(sent.msg_hdr.msg_iovlen);
+    }
+    if (taken > 0 || std::exchange(may_join, false)) continue;
+    if ((errno != EAGAIN && errno != ENOBUFS && errno != EINTR) || ++tries == kTransmitTries) {
       // This peer cannot be reached, or the device is full: give up the first of the rest.
       counters_.send_drops.add();
-      ++next;
+      rest = rest.subspan(1);
       tries = 0;
     }
   }
@@ -289,6 +321,7 @@ void SocketPort::give_back(Datagram& datagram) {
 }
 
 bool SocketPort::wait(Nanoseconds timeout_ns) {
+  if (!unsplit_.empty()) return true;
   const bool flooded = received_lately_ >= kFloodMin && 2 * unanswered_lately_ > received_lately_;
   received_lately_ = unanswered_lately_ = 0;
   if (flooded && timeout_ns > kGatherNs) {

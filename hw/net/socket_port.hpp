@@ -72,12 +72,20 @@ class SocketPort {
 
  private:
   static constexpr std::size_t kBufferBytes = 2048;
-  static constexpr std::size_t kControlBytes = 144;
+  static constexpr std::size_t kControlBytes = 176;
+  // Receive offload joins datagrams up to 64 KiB. The rest spreads the areas over the cache.
+  static constexpr std::size_t kAreaBytes = (64 << 10) + 192;
   // What the kernel fills in or reads for one datagram of a burst.
   struct alignas(64) Slot {
     alignas(cmsghdr) std::array<std::uint8_t, kControlBytes> control{};
     SocketAddress address;
     iovec data{};
+  };
+  // Datagrams of one peer that the kernel has delivered together, and that are not handed out yet.
+  struct Train {
+    Datagram next;  // without a buffer
+    std::span<const std::uint8_t> bytes;
+    std::size_t segment_bytes = 0;
   };
   struct Socket {
     Descriptor descriptor;
@@ -88,12 +96,14 @@ class SocketPort {
 
   explicit SocketPort(const SocketPortOptions& options);
   [[nodiscard]] Status bind_socket(const SocketPortOptions& options, SocketAddress address);
-  [[nodiscard]] std::size_t receive_from(Socket& socket, std::span<Datagram> out);
-  [[nodiscard]] std::size_t prepare_receive(std::size_t wanted);
-  void read_control(Socket& socket, msghdr& message, const Now& now, Datagram& datagram);
+  void receive_from(Socket& socket, std::size_t wanted);
+  void prepare_receive(std::size_t index);
+  [[nodiscard]] std::size_t split_trains(std::span<Datagram> out);
+  void read_control(Socket& socket, msghdr& message, const Now& now, Train& train);
   [[nodiscard]] bool stamp_from_kernel(const timespec& stamp, const Now& now, ReceiveStamp& out);
   [[nodiscard]] bool stamp_from_device(const timespec& stamp, const Now& now, ReceiveStamp& out);
   void address_message(const Datagram& datagram, Slot& slot, msghdr& message) const;
+  [[nodiscard]] std::size_t prepare_transmit(std::span<const Datagram> datagrams, bool may_join);
   void transmit(std::span<Datagram> datagrams);
   void give_back(Datagram& datagram);
 
@@ -108,6 +118,13 @@ class SocketPort {
   std::vector<std::uint8_t*> free_;  // buffers; never grows beyond its first size
   std::array<Slot, kBurst> slots_{};
   std::array<mmsghdr, kBurst> messages_{};
+  std::array<iovec, kBurst> parts_{};      // of messages_
+  std::unique_ptr<std::uint8_t[]> areas_;  // one for each of arrivals_
+  std::array<Slot, kBurst> arrival_slots_{};
+  std::array<mmsghdr, kBurst> arrivals_{};
+  std::array<Train, kBurst> trains_{};
+  std::span<Train> unsplit_;
+  std::uint64_t read_at_ticks_ = 0;
   DeviceClock device_clock_;
   SocketPortCounters counters_;
 };

@@ -90,6 +90,17 @@ class Transport {
     word |= bits;
     word.notify_all();
   }
+
+  // Sends datagrams of `segment_bytes` each, of which the last may be shorter, in one system call
+  // if it can. After this, receive() may return several datagrams in the same way.
+  [[nodiscard]] virtual Status send_segments(const Endpoint& to,
+                                             std::span<const std::uint8_t> datagrams,
+                                             std::size_t segment_bytes) {
+    for (; datagrams.size() > segment_bytes; datagrams = datagrams.subspan(segment_bytes)) {
+      if (Status sent = send(to, datagrams.first(segment_bytes)); !sent.ok()) return sent;
+    }
+    return send(to, datagrams);
+  }
 };
 
 }  // namespace driftlock::client

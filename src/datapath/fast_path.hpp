@@ -17,6 +17,7 @@
 #include "src/datapath/port.hpp"
 #include "src/lock/activity.hpp"
 #include "src/lock/engine.hpp"
+#include "src/wire/seal.hpp"
 
 namespace driftlock {
 
@@ -137,6 +138,7 @@ class FastPath {
   std::array<SecretKey, kBurst> outgoing_keys_{};
   std::array<Protection, kBurst> protections_{};  // kNone: an unsigned error
   std::size_t outgoing_count_ = 0;
+  Sealer sealer_{256};
   std::uint64_t sealed_ = 0;  // datagrams that have left encrypted
   TokenBucket hints_;
   std::uint64_t received_ticks_ = 0;  // the stamp that the burst's RequestContext was read at

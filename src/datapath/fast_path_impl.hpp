@@ -117,7 +117,7 @@ const SecretKey* FastPath<P, C, O>::find_key(std::size_t index) {
 
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::decrypt(std::size_t index, const SecretKey& key) {
-  if (unseal_datagram(key, {burst_[index].payload, burst_[index].length})) return hash_keys(index);
+  if (sealer_.unseal(key, {burst_[index].payload, burst_[index].length})) return hash_keys(index);
   pending_[index].reject = wire::Reject::kBadMac;
 }
 
@@ -371,7 +371,7 @@ void FastPath<P, C, O>::send_outgoing() {
     if (protections_[i] == Protection::kSigned) {
       batch.add(i, outgoing_keys_[i], outgoing_[i].payload, outgoing_[i].length);
     } else if (protections_[i] == Protection::kEncrypted) {
-      seal_datagram(outgoing_keys_[i], ++sealed_, {outgoing_[i].payload, outgoing_[i].length});
+      sealer_.seal(outgoing_keys_[i], ++sealed_, {outgoing_[i].payload, outgoing_[i].length});
     }
   }
   batch.flush();

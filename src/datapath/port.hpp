@@ -27,6 +27,7 @@ struct Datagram {
   std::uint16_t capacity = 0;      // bytes writable at payload
   Endpoint peer;                   // received: who sent it; sent: who gets it
   std::uint8_t traffic_class = 0;  // the IP traffic class to send; not set on receive
+  bool is_segment = false;         // it arrived in one buffer with others, and may be answered so
   ReceiveStamp stamp;
   void* buffer = nullptr;  // the port's own
 };

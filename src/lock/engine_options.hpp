@@ -32,7 +32,9 @@ struct EngineOptions {
   std::uint32_t groups_max = 1024;            // group acquires whose answer is remembered
   std::uint32_t sessions_per_client_max = 0;  // 0: no limit
   std::uint32_t advances_max = 1024;          // early grants not known to be used
-  std::uint32_t lock_events_max = 0;          // capacity of the event ring; 0: no events
+  // The port is a kernel socket. A virtual device may hand unsplit segments to other ports.
+  bool takes_segments = false;
+  std::uint32_t lock_events_max = 0;  // capacity of the event ring; 0: no events
   std::vector<NamespaceOptions> namespaces;
   TimeSource time_source = TimeSource::kUnstated;  // told to whoever asks for the time
   std::uint32_t epoch = 1;                         // raised at every start; below 2^23

@@ -79,7 +79,9 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.features |= wire::kGivesPasses;
     reply.pass = gate_.pass_for({client_id, request, context});
   }
+  if (ledger_.options.takes_segments) reply.features |= wire::kTakesSegments;
   if (SessionTable::is_encrypted(session.id)) set_public_key(reply, share_.public_key());
+  if (is_for_aes_gcm(session.key)) reply.features |= wire::kUsesAesGcm;
   return reply;
 }
 
@@ -102,6 +104,8 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
                                    node_nonce(session, request.client_nonce), session.id);
   if (encrypted) {
     session.key = share_.agree(session.key, public_key_of(request)).value_or(nobodys_key(session));
+    if ((request.flags & wire::kOffersAesGcm) != 0 && has_aes_gcm())
+      session.key = for_aes_gcm(session.key);
   }
   authority_.leases.begin(index, session, request, context.now);
   authority_.roster.session_began(index);

@@ -40,6 +40,7 @@ EngineOptions Node::engine_options() const {
   engine.slots_ready_after.assign(before.longer().begin(), before.longer().end());
   engine.clock_in_doubt = !engine.horizon_only_rises && before.last() != kLongAgo;
   engine.clustered = !cluster_keys_.empty() || lcores_.size() > 1;
+  engine.takes_segments = options_.port.kind == "socket";
   engine.past_unconfirmed = life_->past_unconfirmed();
   engine.first_token = life_->floor().first_token;
   choose_ticket_keys(*life_, cluster_keys_, engine);

@@ -11,6 +11,7 @@ mac_lanes_lib = static_library('driftlock_mac_lanes', 'mac_lanes_avx2.cpp',
   cpp_args: mac_args + (host_machine.cpu_family() == 'x86_64' ? ['-mavx2', '-O3'] : []))
 
 wire_lib = static_library('driftlock_wire',
+  'aes_gcm.cpp',
   'endpoint.cpp',
   'long_name.cpp',
   'mac.cpp',
@@ -21,6 +22,7 @@ wire_lib = static_library('driftlock_wire',
   'wire.cpp',
   'witness.cpp',
   link_with: [mac_lanes_lib, mac_lanes_512_lib],
-  dependencies: [base_dep, sodium_dep, xxhash_dep, highwayhash_dep],
-  cpp_args: mac_args)
-wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, sodium_dep, xxhash_dep, highwayhash_dep])
+  dependencies: [base_dep, sodium_dep, xxhash_dep, highwayhash_dep, ipsec_mb_dep],
+  cpp_args: mac_args + (ipsec_mb_dep.found() ? ['-DDRIFTLOCK_IPSEC_MB'] : []))
+wire_dep = declare_dependency(link_with: wire_lib,
+  dependencies: [base_dep, sodium_dep, xxhash_dep, highwayhash_dep, ipsec_mb_dep])

@@ -50,6 +50,21 @@ bool unseal_datagram(const SecretKey& key, std::span<std::uint8_t> datagram) {
              datagram.data(), kClearBytes, nonce_of(datagram).data(), bytes_of(key)) == 0;
 }
 
+void Sealer::seal(const SecretKey& key, std::uint64_t number, std::span<std::uint8_t> datagram) {
+  if (!is_for_aes_gcm(key) || !aes_.is_usable()) return seal_datagram(key, number, datagram);
+  std::memcpy(&datagram[kNumberAt], &number, kNumberBytes);
+  wire::store(datagram.last(wire::kMacBytes).data(),
+              aes_.apply(AesGcm::Direction::kEncrypt, key, nonce_of(datagram),
+                         datagram.first(kClearBytes), secret_part(datagram)));
+}
+
+bool Sealer::unseal(const SecretKey& key, std::span<std::uint8_t> datagram) {
+  if (!is_for_aes_gcm(key) || !aes_.is_usable()) return unseal_datagram(key, datagram);
+  const Mac tag = aes_.apply(AesGcm::Direction::kDecrypt, key, nonce_of(datagram),
+                             datagram.first(kClearBytes), secret_part(datagram));
+  return equal_mac(tag, wire::load<Mac>(datagram.last(wire::kMacBytes).data()));
+}
+
 KeyShare::KeyShare(const SecretKey& secret) : secret_(secret) {
   crypto_scalarmult_base(public_.data(), bytes_of(secret_));
 }

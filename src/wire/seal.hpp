@@ -1,5 +1,5 @@
-// Encrypted datagrams: ChaCha20-Poly1305 (RFC 8439) in place of the MAC, under a key derived from
-// an X25519 exchange (RFC 7748). Both come from libsodium. docs/protocol.md, "Encryption".
+// Encrypted datagrams: ChaCha20-Poly1305 (RFC 8439) or AES-128-GCM in place of the MAC, under a key
+// derived from an X25519 exchange (RFC 7748). docs/protocol.md, "Encryption".
 #pragma once
 
 #include <array>
@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 
+#include "src/wire/aes_gcm.hpp"
 #include "src/wire/mac.hpp"
 
 namespace driftlock {
@@ -14,11 +15,32 @@ namespace driftlock {
 // The header and the head of the first record stay readable, for the backlog and the probe.
 inline constexpr std::size_t kClearBytes = sizeof(wire::Header) + 8;
 
-// `number` must differ for each datagram of this sender under this key. Its low 40 bits take the
-// place of the header's status and epoch.
+// With ChaCha20-Poly1305. `number` must differ for each datagram of this sender under this key. Its
+// low 40 bits take the place of the header's status and epoch.
 void seal_datagram(const SecretKey& key, std::uint64_t number, std::span<std::uint8_t> datagram);
 // Decrypts in place. If authentication fails, the bytes after kClearBytes are undefined.
 [[nodiscard]] bool unseal_datagram(const SecretKey& key, std::span<std::uint8_t> datagram);
+
+// A key names its cipher, so that sessions need no field for it: AES-128 uses only the first two
+// words, and its keys end in a zero word.
+[[nodiscard]] constexpr SecretKey for_aes_gcm(SecretKey key) {
+  key.words[3] = 0;
+  return key;
+}
+[[nodiscard]] constexpr bool is_for_aes_gcm(const SecretKey& key) {
+  return key.words[3] == 0;
+}
+
+// The two functions above, with the cipher that the key names. Owned by one thread.
+class Sealer {
+ public:
+  explicit Sealer(std::size_t aes_keys_cached = 0) : aes_(aes_keys_cached) {}
+  void seal(const SecretKey& key, std::uint64_t number, std::span<std::uint8_t> datagram);
+  [[nodiscard]] bool unseal(const SecretKey& key, std::span<std::uint8_t> datagram);
+
+ private:
+  AesGcm aes_;
+};
 
 using PublicKey = std::array<std::uint8_t, 32>;
 

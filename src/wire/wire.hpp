@@ -162,6 +162,8 @@ inline constexpr std::uint8_t kEncrypted = 8;
 // Open: `cookie` may begin with the pass that any node of the cluster gave, and an acquire may
 // follow in the same datagram.
 inline constexpr std::uint8_t kWithPass = 16;
+// Open, with kEncrypted: the client can use AES-128-GCM.
+inline constexpr std::uint8_t kOffersAesGcm = 32;
 using PassProof = std::array<std::uint8_t, 12>;
 
 struct [[gnu::packed]] OpenReply {
@@ -189,6 +191,9 @@ inline constexpr std::uint32_t kParksWaits = 32;   // takes kMayPark
 inline constexpr std::uint32_t kTellsHolds = 64;   // a renewal's answer has a HoldDigest
 inline constexpr std::uint32_t kReclaimsMany = 128;  // a reclaim may list several holds
 inline constexpr std::uint32_t kHearsAgents = 256;   // takes Op::kWitness
+inline constexpr std::uint32_t kUsesAesGcm = 512;    // this session
+inline constexpr std::uint32_t kTakesSegments =
+    1024;  // the client may use UDP segmentation offload
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.

@@ -58,7 +58,7 @@ PURE_SYMBOLS = re.compile(
     r"isnan|isinf|fmax|__popcountdi2|"  # the last is the compiler's own, without -mpopcnt
     r"crypto_generichash\w*|crypto_shorthash\w*|crypto_verify_\w+|sodium_mem\w+|sodium_increment|"
     r"crypto_aead_chacha20poly1305_ietf_\w+|crypto_scalarmult\w*|"
-    r"HighwayHash\w*|XXH\w+|"
+    r"HighwayHash\w*|XXH\w+|\w+_mb_mgr\w*|imb_\w+|"
     r"__\w*chk|__stack_chk_fail|__cxa_\w+|__gxx_personality_v0|__dso_handle|_Unwind_\w+|__tls_get_addr|"
     r"__errno_location|__libc_single_threaded|__assert_fail|_GLOBAL_OFFSET_TABLE_|__cpu_model|__cpu_indicator_init|"
     r"__(?:u?div|u?mod|mul|float\w*|fix\w*)[a-z0-9]*|"

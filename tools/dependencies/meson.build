@@ -6,6 +6,9 @@ sodium_dep = dependency('libsodium', kwargs: system)
 xxhash_dep = dependency('libxxhash', version: '>=0.8', kwargs: system)
 tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', kwargs: system)
 highwayhash_dep = cpp.find_library('highwayhash', required: get_option('highwayhash'))
+aes_gcm = get_option('aes_gcm').require(cpp.has_header_symbol('intel-ipsec-mb.h', 'init_mb_mgr_auto'),
+  error_message: 'AES-GCM needs intel-ipsec-mb 1.0 or later')
+ipsec_mb_dep = cpp.find_library('IPSec_MB', required: aes_gcm)
 with_client = get_option('client').allowed()
 
 wanted = get_option('daemon').disable_auto_if(meson.is_subproject())
@@ -51,8 +54,9 @@ with_tests = svm_dep.found() and gtest_dep.found() and gtest_main_dep.found()
 wanted = get_option('bench').disable_auto_if(meson.is_subproject() or not get_option('studies')).require(
   with_dpdk and with_bpf, error_message: 'it needs -Ddpdk=enabled -Dbpf=enabled')
 nghttp2_dep = dependency('libnghttp2', required: wanted, kwargs: system)
+libpq_dep = dependency('libpq', required: wanted, kwargs: system)
 benchmark_dep = dependency('benchmark', required: wanted, kwargs: system)
 if not with_tests
   svm_dep = cpp.find_library('svm', has_headers: 'libsvm/svm.h', required: wanted)
 endif
-with_bench = svm_dep.found() and nghttp2_dep.found() and benchmark_dep.found()
+with_bench = svm_dep.found() and nghttp2_dep.found() and libpq_dep.found() and benchmark_dep.found()

@@ -194,21 +194,31 @@ client::OperationId Client::start_acquire(Operation operation, bool reentrant, C
 }
 
 client::OperationId Client::start(const Operation& operation, Callback done) {
-  if (const Status status = usable(); !status.ok()) {
-    if (done) done(0, status.error());
-    return 0;
+  if (is_ours()) {
+    Held held(mutex_);
+    if (!stopping_) return start(held, operation, std::move(done));
   }
-  Held held(mutex_);
-  return start(held, operation, std::move(done));
+  if (done) done(0, usable().error());
+  return 0;
 }
 
 client::OperationId Client::start(Held& held, const Operation& operation, Callback done) {
-  const client::OperationId id = core_.submit(operation, clock_->read());
+  client::LocalTime now = clock_->read();
+  // What callbacks begin leaves together, in as few datagrams as will hold it: see call_back().
+  const bool is_callback = std::this_thread::get_id() == thread_.get_id();
+  const bool may_gather = done && !is_callback && watch_ != nullptr;
+  const bool gathers = may_gather && burst_.goes_on(now.local_ns, core_.primary().round_trip_ns());
+  const client::OperationId id =
+      core_.submit(operation, now, gathers ? client::Sending::kAtOnce : client::Sending::kLater);
   if (done) callbacks_[id] = std::move(done);
   ++unsent_;
   ++unwatched_;
-  // What callbacks begin leaves together, in as few datagrams as will hold it: see call_back().
-  if (std::this_thread::get_id() != thread_.get_id()) pass_on(held);
+  if (!is_callback && (!gathers || unsent_ >= kCallsAtOnce / 2)) {
+    if (gathers && receive(held, 0, now)) ++unsent_;  // answers free request slots
+    pass_on(held);
+    if (may_gather) now.local_ns = clock_->local_ns();
+  }
+  if (may_gather) burst_.started(now.local_ns);
   return id;
 }
 

@@ -24,6 +24,7 @@
 #include "src/base/result.hpp"
 #include "src/client/blocking/callers.hpp"
 #include "src/client/blocking/condition.hpp"
+#include "src/client/blocking/pacing.hpp"
 #include "src/client/blocking/thread_holds.hpp"
 #include "src/client/routing/cluster_core.hpp"
 #include "src/wire/client_description.hpp"
@@ -44,6 +45,7 @@ struct ClientOptions {
   // DRIFTLOCK_SPIN_US.
   Nanoseconds spin_ns = 0;
   std::shared_ptr<client::WillKeeper> agent;  // if null, connect_udp() uses the host's agent
+  bool polls_within_budget = false;  // see PollingBudget; connect_udp() sets it if no spin is given
 };
 
 struct LockOptions {
@@ -266,6 +268,7 @@ class Client {
              const std::stop_token& stop);
   void leave(Held& held, client::Callers::Place caller);
   void await(Held& held, client::Caller& caller, client::LocalTime now);
+  void poll_within_budget(Held& held, client::LocalTime& now);
   void receive_for_all(Held& held, client::Caller& caller, client::LocalTime now,
                        Nanoseconds until_ns = kNever);
 
@@ -305,6 +308,8 @@ class Client {
   std::string transport_error_;  // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
+  client::StartBurst burst_;
+  client::PollingBudget polling_;
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers

@@ -41,16 +41,17 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     return Error{"call_each() needs one answer for each operation"};
   if (Status status = usable(); !status.ok()) return status;
   Held held(mutex_);
-  // In parts of one datagram, so that the node works on some while the next are prepared.
-  constexpr std::size_t kPart = wire::kOpsSentMax;
-  std::array<client::Callers::Place, kCallsAtOnce / kPart> under_way;
-  std::size_t parts = (operations.size() + kPart - 1) / kPart;
+  // In parts of one system call, so that the node works on some while the next are prepared.
+  const std::size_t part = core_.primary().takes_segments() ? kCallsAtOnce / 2 : wire::kOpsSentMax;
+  std::array<client::Callers::Place, kCallsAtOnce / wire::kOpsSentMax> under_way;
+  std::size_t parts = (operations.size() + part - 1) / part;
   for (std::size_t oldest = 0, next = 0; oldest < parts; ++oldest) {
-    for (; next < std::min(parts, oldest + under_way.size()); ++next) {
-      const std::size_t at = next * kPart;
-      const std::size_t count = std::min(kPart, operations.size() - at);
+    for (; next < std::min(parts, oldest + kCallsAtOnce / part); ++next) {
+      const std::size_t at = next * part;
+      const std::size_t count = std::min(part, operations.size() - at);
       const client::LocalTime now = clock_->read();
-      const bool later = (count < kPart && callers_.any_waking()) || stop.stop_requested();
+      const bool later =
+          (count < wire::kOpsSentMax && callers_.any_waking()) || stop.stop_requested();
       under_way[next % under_way.size()] =
           begin_calls(operations.subspan(at, count), answers.subspan(at, count), now,
                       later ? Sending::kLater : Sending::kAtOnce);
@@ -62,7 +63,7 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     if (next < parts &&
         std::ranges::count(caller->answers, unreachable, &Completion::verdict) > 0) {
       parts = next;  // every further part would time out too
-      for (std::size_t at = next * kPart; at < operations.size(); ++at) {
+      for (std::size_t at = next * part; at < operations.size(); ++at) {
         answers[at] = {};
         answers[at].op = operations[at].op;
         answers[at].verdict = unreachable;
@@ -158,6 +159,15 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
   }
 }
 
+void Client::poll_within_budget(Held& held, client::LocalTime& now) {
+  const Nanoseconds from_ns = now.local_ns;
+  if (!polling_.allows(from_ns)) return;
+  while (heard_at_ns_ < from_ns && now.local_ns - from_ns < client::PollingBudget::kPollNs)
+    receive(held, 0, now);
+  polling_.spend(from_ns, now.local_ns, heard_at_ns_ >= from_ns);
+  pump(held, now);
+}
+
 // Receives until the caller's answers have come, or until it has woken other callers; the last of
 // those takes over.
 void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
@@ -166,7 +176,11 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
   receiving_ = true;
   mute(true);
   const Nanoseconds spins_until_ns = saturating_add(now.local_ns, options_.spin_ns);
-  if (unsent_ != 0) pump(held, now);
+  if (unsent_ != 0) {
+    pump(held, now);
+    if (options_.polls_within_budget && callers_.count() == 1 && caller.missing != 0)
+      poll_within_budget(held, now);
+  }
   while (caller.missing != 0 && !stopping_ && now.local_ns < until_ns) {
     receiving_until_ns_ = std::min({core_.wake_at(), now.local_ns + kSecond, until_ns});
     caller.state = Caller::State::kReceiving;

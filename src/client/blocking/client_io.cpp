@@ -9,16 +9,48 @@
 
 namespace driftlock {
 
+namespace {
+
+constexpr std::size_t kSegmentBytes = wire::datagram_bytes(wire::kOpsSentMax);
+// Half of a session's request slots, so that the node works while the client does.
+constexpr std::size_t kSegmentsSent = 3;
+// Joined answers for all request slots fit. What is cut off counts as lost.
+constexpr std::size_t kReceivedBytesMax = wire::kSlotsMax * wire::kDatagramBytesMin;
+
+std::size_t first_length_in(std::span<const std::uint8_t> datagrams) {
+  if (datagrams.size() < sizeof(wire::Header)) return datagrams.size();
+  return std::clamp<std::size_t>(wire::view<wire::Header>(datagrams.data()).length,
+                                 sizeof(wire::Header), datagrams.size());
+}
+
+Status send_all(client::Transport& transport, const Endpoint& to,
+                std::span<const std::uint8_t> datagrams, std::size_t last_bytes) {
+  if (last_bytes == datagrams.size()) return transport.send(to, datagrams);
+  if (last_bytes <= kSegmentBytes) return transport.send_segments(to, datagrams, kSegmentBytes);
+  const Status full =
+      transport.send_segments(to, datagrams.first(datagrams.size() - last_bytes), kSegmentBytes);
+  return full.ok() ? transport.send(to, datagrams.last(last_bytes)) : full;
+}
+
+}  // namespace
+
 // Sends what is due, without the mutex: the answer may be there before send() returns.
 void Client::pump(Held& held, client::LocalTime now) {
-  std::array<std::uint8_t, wire::kDatagramBytesMax> bytes;
+  std::array<std::uint8_t, kSegmentsSent * wire::kDatagramBytesMax> bytes;
   std::size_t count = 0;
   for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
-    const std::size_t length = core_.next_datagram(now, bytes, to);
+    std::size_t length = core_.next_datagram(now, bytes, to);
     if (length == 0) break;
+    std::size_t last = length;
+    while (last == kSegmentBytes && length < kSegmentsSent * kSegmentBytes) {
+      const std::size_t more = core_.next_segment(now, std::span(bytes).subspan(length), to);
+      if (more == 0) break;
+      length += last = more;
+    }
+    burst_.sent((length - last) / kSegmentBytes + 1);
     held.unlock();
-    const Status sent = transport_->send(to, {bytes.data(), length});
+    const Status sent = send_all(*transport_, to, {bytes.data(), length}, last);
     held.lock();
     if (!sent.ok()) transport_error_ = sent.error().message;
     // Stop here, or this thread would keep sending other threads' new requests one by one.
@@ -56,9 +88,9 @@ void Client::hand_out(Held& held) {
   callers_.notify(held);
 }
 
-// Receives one datagram and sets `now`. False if none came.
+// Receives once and sets `now`. False if nothing came.
 bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
-  std::array<std::uint8_t, wire::kDatagramBytesMax + 64> buffer;
+  std::array<std::uint8_t, kReceivedBytesMax> buffer;
   Endpoint from;
   unwatched_ = 0;
   held.unlock();
@@ -70,7 +102,12 @@ bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now,
   if (!received.ok()) transport_error_ = received.error().message;
   if (!received.ok() || received.value() == 0) return false;
   transport_error_.clear();
-  core_.receive(from, {buffer.data(), received.value()}, now);
+  for (auto rest = std::span(buffer).first(received.value()); !rest.empty();) {
+    const std::size_t length = first_length_in(rest);
+    core_.receive(from, rest.first(length), now);
+    burst_.received();
+    rest = rest.subspan(length);
+  }
   heard_at_ns_ = now.local_ns;
   return true;
 }

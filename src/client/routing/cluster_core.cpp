@@ -88,7 +88,7 @@ bool ClusterCore::is_closed() const {
 }
 
 bool ClusterCore::idle() const {
-  return routed_.empty() && homeless_.empty() &&
+  return routed_.empty() && homeless_.empty() && !limits_.has_ending() &&
          std::all_of(links_.begin(), links_.end(),
                      [](const auto& link) { return link->core().idle(); });
 }
@@ -233,6 +233,7 @@ void ClusterCore::give_up(Route routed, const LocalTime& now) {
 }
 
 void ClusterCore::finish(Route routed, Completion&& completion) {
+  limits_.take(routed->operation, completion, 0, routed->submitted_ns);
   completion.id = routed->id;
   completions_.push_back(std::move(completion));
   routed_.erase(routed);
@@ -359,6 +360,12 @@ std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint
   return 0;
 }
 
+std::size_t ClusterCore::next_segment(const LocalTime& now, std::span<std::uint8_t> out,
+                                      const Endpoint& to) {
+  Link& link = link_to(to, now);
+  return link.core().takes_segments() ? link.touch().next_datagram(now, out) : 0;
+}
+
 void ClusterCore::receive(const Endpoint& from, std::span<const std::uint8_t> datagram,
                           const LocalTime& now) {
   for (std::size_t i = 0; i < links_.size(); ++i) {
@@ -402,7 +409,12 @@ void ClusterCore::end_overlong_holds(const LocalTime& now) {
   };
   const Nanoseconds delay_ns =
       std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
-  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost))
+  const auto is_held = [this](std::uint64_t token) {
+    return homeless_.contains(token) || std::ranges::any_of(links_, [token](const auto& link) {
+             return link->core().holds(token);
+           });
+  };
+  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, is_held))
     submit(release, now);
 }
 

@@ -85,6 +85,9 @@ class ClusterCore {
   // The session that answers for the client: the first that is open.
   [[nodiscard]] const SessionCore& primary() const;
   [[nodiscard]] SessionCounters counters() const;
+  // The next datagram for the node of the last one, if it takes them in one buffer; else 0 bytes.
+  [[nodiscard]] std::size_t next_segment(const LocalTime& now, std::span<std::uint8_t> out,
+                                         const Endpoint& to);
   // What an agent needs to end all sessions of this client; see SessionCore::will().
   [[nodiscard]] std::optional<Will> will() const;
   // Changes whenever will() may have changed, or a session has begun.

@@ -11,6 +11,11 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
     if (hold != holds_.end()) hold->token = answer.reply.token;
     return;
   }
+  if (operation.op == wire::Op::kRelease && ending_ != 0) {
+    const auto hold = std::ranges::find(holds_, operation.token, &LimitedHold::token);
+    if (hold != holds_.end() && hold->is_over && hold->release_ns == kNever)
+      due_ns_ = hold->release_ns = now_ns;
+  }
   const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);
   const auto add = [&](const std::shared_ptr<LockView>& view, const LockName& name,
@@ -26,24 +31,28 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
 }
 
 std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
-                                          const std::function<void(std::uint64_t)>& lost) {
+                                          const std::function<void(std::uint64_t)>& lost,
+                                          const std::function<bool(std::uint64_t)>& is_held) {
   std::vector<Operation> releases;
   due_ns_ = kNever;
+  ending_ = 0;
   for (LimitedHold& hold : std::exchange(holds_, {})) {
-    if (hold.release_ns == kNever && hold.view->state(now_ns) == HolderState::kLost) {
+    if (!hold.is_over && hold.view->state(now_ns) == HolderState::kLost) {
       if (!hold.view->limit().was_seen_passed()) continue;  // it has ended in another way
       hold.release_ns = now_ns + lock_delay_ns;
+      hold.is_over = true;
       lost(hold.token);
     }
+    if (hold.is_over && !is_held(hold.token)) continue;
+    if (hold.is_over) ++ending_;
     if (now_ns >= hold.release_ns) {
       Operation& release = releases.emplace_back();
       release.op = wire::Op::kRelease;
       release.name = hold.name;
       release.token = hold.token;
-      continue;
+      hold.release_ns = kNever;
     }
-    due_ns_ =
-        std::min(due_ns_, hold.release_ns != kNever ? hold.release_ns : hold.view->limit().at_ns());
+    due_ns_ = std::min(due_ns_, hold.is_over ? hold.release_ns : hold.view->limit().at_ns());
     holds_.push_back(std::move(hold));
   }
   // Both keep the scans rare if there are many holds.

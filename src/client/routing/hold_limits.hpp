@@ -22,22 +22,27 @@ class HoldLimits {
       take_grants(operation, answer, namespace_max_ns, now_ns);
   }
   [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
+  [[nodiscard]] bool has_ending() const { return ending_ != 0; }
   // Calls lost(token) for each hold that has passed its limit. Returns the releases that are due.
+  // A re-entered hold is released again after each answer, for as long as is_held(token).
   [[nodiscard]] std::vector<Operation> expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
-                                              const std::function<void(std::uint64_t)>& lost);
+                                              const std::function<void(std::uint64_t)>& lost,
+                                              const std::function<bool(std::uint64_t)>& is_held);
 
  private:
   struct LimitedHold {
     std::shared_ptr<LockView> view;
     LockName name;
     std::uint64_t token = 0;
-    Nanoseconds release_ns = kNever;  // set once the limit has passed
+    Nanoseconds release_ns = kNever;  // kNever while a release is unanswered, too
+    bool is_over = false;
   };
   void take_grants(const Operation& operation, const Completion& answer,
                    Nanoseconds namespace_max_ns, Nanoseconds now_ns);
 
   std::vector<LimitedHold> holds_;  // released ones stay until the next expire()
   std::size_t sweep_at_ = 0;        // with so many, expire() is due at once
+  std::size_t ending_ = 0;
   Nanoseconds due_ns_ = kNever;
 };
 

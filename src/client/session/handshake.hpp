@@ -31,6 +31,8 @@ class Handshake {
     request.term_ns = options.term_ns;
     request.lock_delay_ms = options.lock_delay_ms;
     if (share_) set_public_key(request, share_->public_key());
+    // A session with a fixed term is resumed by another program, which may lack AES-GCM.
+    if (share_ && !options.fixed_term && has_aes_gcm()) request.flags |= wire::kOffersAesGcm;
     return request;
   }
   // Nothing if the session was to be encrypted and the node cannot do that.
@@ -41,7 +43,8 @@ class Handshake {
     if (!share_) return Channel(reply.session_id, key, false);
     const std::optional<SecretKey> agreed = share_->agree(key, public_key_of(reply));
     if ((reply.features & wire::kEncrypts) == 0 || !agreed) return std::nullopt;
-    return Channel(reply.session_id, *agreed, true);
+    const bool uses_aes = (reply.features & wire::kUsesAesGcm) != 0;
+    return Channel(reply.session_id, uses_aes ? for_aes_gcm(*agreed) : *agreed, true);
   }
 
  private:

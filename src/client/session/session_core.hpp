@@ -164,6 +164,7 @@ class SessionCore {
   [[nodiscard]] bool holds(std::uint64_t token) const {
     return held_.contains(held_.newest(token));
   }
+  [[nodiscard]] bool takes_segments() const { return (features_ & wire::kTakesSegments) != 0; }
   [[nodiscard]] bool holds_once(std::uint64_t token) const {
     const HeldLock* held = held_.find(token);
     return held != nullptr && held->depth == 1;

@@ -48,5 +48,25 @@ TEST(Seal, ADatagramKeepsItsLengthAndEveryByteCounts) {
   EXPECT_TRUE(unseal_datagram(key("encryption_key"), datagram));
 }
 
+TEST(Seal, AesGcmFitsTheVectorWhileKeysEvictEachOther) {
+  if (!has_aes_gcm()) GTEST_SKIP() << "this build or processor has no AES-GCM";
+  const SecretKey ours = for_aes_gcm(key("encryption_key"));
+  const SecretKey other = for_aes_gcm(key("session_key"));
+  Sealer sealer(1);
+  std::vector<std::uint8_t> datagram = bytes("request");
+  datagram.resize(datagram.size() + wire::kMacBytes);
+  sealer.seal(ours, 1, datagram);
+  ASSERT_EQ(datagram, bytes("request_encrypted_by_aes_gcm_as_number_1"));
+  for (std::size_t i = 0; i < datagram.size(); ++i) {
+    std::vector<std::uint8_t> changed = datagram;
+    changed[i] ^= 1;
+    EXPECT_FALSE(sealer.unseal(ours, changed)) << i;
+    EXPECT_FALSE(sealer.unseal(other, changed = datagram));
+    EXPECT_TRUE(sealer.unseal(ours, changed = datagram));
+  }
+  EXPECT_TRUE(
+      sealer.unseal(key("encryption_key"), datagram = bytes("request_encrypted_as_number_1")));
+}
+
 }  // namespace seal_test
 }  // namespace driftlock

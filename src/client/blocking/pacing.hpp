@@ -1,0 +1,44 @@
+// When a client holds requests back to fill datagrams, and when it polls for an answer.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+#include "src/base/time.hpp"
+
+namespace driftlock::client {
+
+// Nagle's algorithm (RFC 896), for operations that a program begins in a tight loop: while a
+// datagram of the loop is unanswered, they wait for its answer or its retry.
+class StartBurst {
+ public:
+  [[nodiscard]] bool goes_on(Nanoseconds now_ns, Nanoseconds round_trip_ns) {
+    if (now_ns - started_ns_ > kGapNs || round_trip_ns > kRoundTripMaxNs) unanswered_ = 0;
+    return unanswered_ != 0;
+  }
+  void started(Nanoseconds now_ns) { started_ns_ = now_ns; }
+  void sent(std::size_t datagrams) { unanswered_ += datagrams; }
+  void received() { unanswered_ -= unanswered_ != 0 ? 1 : 0; }
+
+ private:
+  static constexpr Nanoseconds kGapNs = 2 * kMicrosecond;  // less than sending takes
+  static constexpr Nanoseconds kRoundTripMaxNs = 500 * kMicrosecond;
+  Nanoseconds started_ns_ = 0;
+  std::size_t unanswered_ = 0;
+};
+
+// Polling saves the wake-up of an idle processor. This limits it to 2% of the time, and to 0.3% if
+// answers come too late for it.
+class PollingBudget {
+ public:
+  static constexpr Nanoseconds kPollNs = 150 * kMicrosecond;
+  [[nodiscard]] bool allows(Nanoseconds now_ns) const { return now_ns >= next_ns_; }
+  void spend(Nanoseconds from_ns, Nanoseconds to_ns, bool was_answered) {
+    next_ns_ = to_ns + (was_answered ? 50 * std::min(to_ns - from_ns, kPollNs) : 50 * kMillisecond);
+  }
+
+ private:
+  Nanoseconds next_ns_ = 0;
+};
+
+}  // namespace driftlock::client
