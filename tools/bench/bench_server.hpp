@@ -65,7 +65,8 @@ struct BenchNode {
   Seqlock<ClockSnapshot> published;
   NodeClock clock{published};
   ProfileTable profiles{engine.options().sessions.sessions_max};
-  ShardObserver observer{&profiles, nullptr};
+  Speculator speculator{ContentionOptions{}, true, &memory};
+  ShardObserver observer{&profiles, engine.options().lock_events_max != 0 ? &speculator : nullptr};
   FastPathCounters counters;
   Backlog<P> backlog;
   FastPath<Backlog<P>, NodeClock, ShardObserver> path;

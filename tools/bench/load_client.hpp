@@ -47,6 +47,13 @@ class LoadClient {
     return answers;
   }
 
+  // Drops the answers that are under way, so that the port can carry another load.
+  void drain() {
+    for (const std::uint64_t end = read_ticks() + ticks_of_ms(kLostMs); read_ticks() < end;) {
+      if (port_.receive({burst_.data(), 1}) != 0) port_.release(burst_[0]);
+    }
+  }
+
   void close_sessions() {
     for (std::size_t session = 0; session < load_.sessions(); ++session) {
       Datagram datagram;

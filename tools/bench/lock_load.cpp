@@ -59,6 +59,7 @@ std::size_t LockLoad::write_open(std::size_t index, std::uint8_t* payload) {
   request.cookie = sessions_[index].cookie;
   request.term_ns = options_.term_ns;
   if (options_.encrypt) set_public_key(request, share_.public_key());
+  if (has_aes_gcm()) request.flags |= wire::kOffersAesGcm;
   wire::store(wire::record(payload, 0), request);
   wire::Header header;
   header.session_id = options_.client_id;
@@ -83,6 +84,7 @@ void LockLoad::take_open_reply(std::size_t index, const std::uint8_t* payload, s
   session.key =
       derive_session_key(options_.client_key, session.nonce, reply.node_nonce, reply.session_id);
   if (options_.encrypt) session.key = share_.agree(session.key, public_key_of(reply)).value();
+  if ((reply.features & wire::kUsesAesGcm) != 0) session.key = for_aes_gcm(session.key);
 }
 
 std::size_t LockLoad::protect(const SessionState& session, wire::Header header,
@@ -91,7 +93,7 @@ std::size_t LockLoad::protect(const SessionState& session, wire::Header header,
   header.op_count = static_cast<std::uint8_t>(operations);
   header.length = static_cast<std::uint16_t>(wire::datagram_bytes(operations));
   wire::store(payload, header);
-  seal_datagram(session.key, ++sealed_, {payload, header.length});
+  sealer_.seal(session.key, ++sealed_, {payload, header.length});
   return header.length;
 }
 
@@ -144,7 +146,7 @@ std::size_t LockLoad::take(const std::uint8_t* payload, std::size_t length) {
     std::array<std::uint8_t, wire::kDatagramBytesMax> plain;
     if (options_.encrypt) {
       std::memcpy(plain.data(), payload, length);
-      const bool genuine = unseal_datagram(sessions_[session_of(lane)].key, {plain.data(), length});
+      const bool genuine = sealer_.unseal(sessions_[session_of(lane)].key, {plain.data(), length});
       DRIFTLOCK_ASSERT(genuine);
       payload = plain.data();
     }

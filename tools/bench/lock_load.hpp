@@ -85,6 +85,7 @@ class LockLoad {
 
   LoadOptions options_;
   KeyShare share_{options_.client_key};
+  mutable Sealer sealer_{256};
   mutable std::uint64_t sealed_ = 0;
   std::size_t lanes_per_session_;
   std::mt19937_64 random_;

@@ -58,12 +58,15 @@ foreach name, program : {'hot_lock': bench_hot_lock, 'open_loop': bench_open_loo
 endforeach
 
 # Beside other lock services: peers.py.
-bench_pairs = executable('bench_pairs',
-  'peers/etcd_peer.cpp', 'peers/grpc_connection.cpp', 'peers/library_peer.cpp', 'peers/loopback.cpp',
-  'peers/main.cpp',
-  'peers/node_peer.cpp', 'peers/scripted_peer.cpp',
-  override_options: ['unity=off'],  # the peers use the same local names
-  dependencies: [bench_load_dep, bench_rig_deps, hw_client_dep, nghttp2_dep])
+bench_peers_lib = static_library('driftlock_bench_peers',
+  'peers/etcd_peer.cpp', 'peers/grpc_connection.cpp', 'peers/loopback.cpp', 'peers/scripted_peer.cpp',
+  dependencies: [bench_load_dep, bench_rig_deps, nghttp2_dep])
+bench_pairs = executable('bench_pairs', 'peers/library_peer.cpp', 'peers/main.cpp', 'peers/node_peer.cpp',
+  link_with: bench_peers_lib, dependencies: [bench_load_dep, bench_rig_deps, hw_client_dep])
+bench_turns = executable('bench_turns', 'peers/turns.cpp',
+  link_with: bench_peers_lib, dependencies: [bench_rig_deps, libdriftlock_dep, libpq_dep])
+test('bench_turns', find_program('python3'), args: [files('turns.py'), driftlockd, driftlock_exe],
+  env: {'ROUNDS': '1'}, depends: bench_turns, suite: 'bench', is_parallel: false, timeout: 300)
 
 # That they run; what they say of a busy machine is of no interest.
 foreach transport : ['rings', 'af_xdp', 'socket']

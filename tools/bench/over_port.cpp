@@ -27,6 +27,7 @@ struct Options {
   std::size_t batch = 1;                           // operations in each
   int slices = 150;                                // of each kind
   bool encrypted = false;
+  bool contention = false;
   bool standby = false;
   std::string json;
 };
@@ -164,6 +165,7 @@ nlohmann::json compare(PortPair<P>& ports, const Options& options, std::size_t o
     found.lock.push_back(run_slice(server, client, Mode::kLock));
     found.unprofiled.push_back(run_slice(server, client, Mode::kUnprofiled));
   }
+  client.drain();
   return summary(options, outstanding, found, client.lost());
 }
 
@@ -182,6 +184,31 @@ void compare_standby(PortPair<P>& ports, const Options& options, std::size_t out
   }
 }
 
+// The lock path with a setting, as a share of the path without it. The two take short turns,
+// because the machine's speed changes from second to second. Returns the last turn with the
+// setting.
+template <Port P>
+nlohmann::json compare_by_turns(PortPair<P>& ports, Options options, std::size_t outstanding,
+                                const std::string& name, bool encrypt,
+                                const EngineOptions& engine) {
+  constexpr int kSlicesPerTurn = 3;
+  const int turns = std::max(std::exchange(options.slices, kSlicesPerTurn) / kSlicesPerTurn, 1);
+  std::vector<double> shares;
+  std::vector<double> rates;
+  nlohmann::json line;
+  for (int turn = 0; turn < turns; ++turn) {
+    const double plain = compare(ports, options, outstanding, false)["lock_per_second"]["p50"];
+    line = compare(ports, options, outstanding, encrypt, engine);
+    shares.push_back(rates.emplace_back(line["lock_per_second"]["p50"]) / std::max(plain, 1.0));
+  }
+  line["lock_per_second"] = spread(rates);
+  line[name + "_over_plain"] = quantile(shares, 0.5);
+  print_rate(name.c_str(), line, "lock_per_second");
+  print_spread("of plain", spread(shares), 3);
+  std::printf("  %d rounds\n", turns);
+  return line;
+}
+
 int run(const Options& options) {
   nlohmann::json lines = nlohmann::json::array();
   with_ports(options.ports, [&]<typename P>(PortPair<P>& ports) {
@@ -189,13 +216,14 @@ int run(const Options& options) {
     for (const std::size_t outstanding : options.outstanding) {
       lines.push_back(compare(ports, options, outstanding, false));
       print(lines.back());
-      const double plain = lines.back()["lock_per_second"]["p50"];
       if (options.standby) compare_standby(ports, options, outstanding, lines);
-      if (!options.encrypted) continue;
-      nlohmann::json& line = lines.emplace_back(compare(ports, options, outstanding, true));
-      line["encrypted_over_plain"] = line["lock_per_second"]["p50"].get<double>() / plain;
-      std::printf("encrypted, %.3f of plain: ", line["encrypted_over_plain"].get<double>());
-      print(line);
+      if (options.encrypted)
+        lines.push_back(compare_by_turns(ports, options, outstanding, "encrypted", true, {}));
+      if (!options.contention) continue;
+      EngineOptions learning;
+      learning.lock_events_max = 4096;
+      lines.push_back(
+          compare_by_turns(ports, options, outstanding, "forecasting", false, learning));
     }
   });
   write_results(options.json, lines);
@@ -220,6 +248,8 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_flag("--encrypted", options.encrypted,
                "each comparison once more, with encrypted sessions");
+  app.add_flag("--contention", options.contention,
+               "each comparison once more, with contention forecasts");
   app.add_flag("--standby", options.standby,
                "each comparison twice more, in a cluster without and with standbys");
   if (sodium_init() < 0) return 1;

@@ -55,6 +55,8 @@ RATIOS = [
     (RATE, "C++, pipelined", "driftlock, kernel socket, saturated"),
     (RATE, "minimal, 60 under way", "driftlock, kernel socket, saturated"),
     (RATE, "C++, pipelined", "redis, saturated"),
+    (RATE, "C++, pipelined", "memcached, saturated"),
+    (RATE, "C++, 240 begun", "C++, pipelined"),
     (RATE, "C++, pipelined, sleeping", "redis, saturated"),
     (RATE, "C++, 32 threads", "Redis, 32 threads"),
     (RATE, "C++, 16,000 begun", "C++, 240 begun"),

@@ -28,13 +28,16 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
     def over(name: str, arguments: str) -> list[object]:
         return [HERE / "over_port.py", program(name), *arguments.split()]
 
+    installed = build / "src/node/driftlockd", build / "tools/driftlock/driftlock"
     ports = "rings", "af_xdp"
     return {
         "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3,
                    "--json", out / "peers.json"]],
+        "turns": [[HERE / "turns.py", *installed]],
+        "deaths": [[HERE / "deaths.py", *installed]],
         "engine": [[program("in_memory")]],
         "ports": [over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports]
-        + [over("over_port", "rings --slices 60 --standby --outstanding 32")],
+        + [over("over_port", "rings --slices 60 --standby --contention --outstanding 32")],
         "encryption": [over("over_port", f"{port} --slices 60 --encrypted") for port in ports],
         "overload": [over("overload", f"{port} --load 3 --seconds 4") for port in ("rings", "socket")],
         "hot-lock": [over("hot_lock", "rings --waiters 100000")],

@@ -5,7 +5,10 @@
 #include <string_view>
 #include <vector>
 
+#include <unistd.h>
+#include <sstream>
 #include "tools/bench/peers/grpc_connection.hpp"
+#include "tools/bench/peers/locker.hpp"
 #include "tools/bench/rig.hpp"
 
 namespace driftlock::bench {
@@ -13,7 +16,7 @@ namespace {
 
 constexpr std::uint64_t kLeaseId = 4780;
 constexpr std::uint64_t kLeaseSeconds = 60;
-constexpr std::string_view kToken = "0123456789abcdef";  // who holds it
+constexpr std::string_view kHolder = "0123456789abcdef";  // who holds it
 
 // Protocol buffers, as far as these few messages go: fields that are numbers or bytes.
 std::string varint(std::uint64_t value) {
@@ -31,12 +34,12 @@ std::string field(unsigned number, std::string_view bytes) {
 std::string acquire(const std::string& key) {
   // Compare: the key's create revision equals 0, which is to say that there is no such key.
   const std::string is_free = field(1, 0) + field(2, 1) + field(3, key) + field(5, 0);
-  const std::string put = field(1, key) + field(2, kToken) + field(3, kLeaseId);
+  const std::string put = field(1, key) + field(2, kHolder) + field(3, kLeaseId);
   return field(1, is_free) + field(2, field(2, put));
 }
 std::string release(const std::string& key) {
   // Compare: the key's value equals what was put.
-  const std::string is_held = field(1, 0) + field(2, 3) + field(3, key) + field(7, kToken);
+  const std::string is_held = field(1, 0) + field(2, 3) + field(3, key) + field(7, kHolder);
   return field(1, is_held) + field(2, field(3, field(1, key)));
 }
 
@@ -80,6 +83,24 @@ void grant_lease(GrpcConnection& connection) {
 }
 
 }  // namespace
+
+Locker etcd_locker(std::uint16_t tcp_port, const std::string& name, std::uint64_t lease_s) {
+  const auto ask = [connection = std::make_shared<GrpcConnection>(tcp_port)](
+                       const char* path, const std::string& message) {
+    GrpcCall call;
+    call.path = path;
+    call.message = message;
+    connection->start(call);
+    static_cast<void>(connection->wait());
+    if (call.answer.empty()) give_up(call.path + ": " + call.error);
+  };
+  const auto lease = static_cast<std::uint64_t>(getpid());
+  ask("/etcdserverpb.Lease/LeaseGrant", field(1, lease_s) + field(2, lease));
+  std::ostringstream key;
+  key << name << '/' << std::hex << lease;
+  return {[ask, lock = field(1, name) + field(2, lease)] { ask("/v3lockpb.Lock/Lock", lock); },
+          [ask, unlock = field(1, key.str())] { ask("/v3lockpb.Lock/Unlock", unlock); }};
+}
 
 Pairs run_etcd_peer(std::uint16_t tcp_port, const Pressure& pressure) {
   std::vector<std::unique_ptr<GrpcConnection>> connections;

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <vector>
 
+#include "tools/bench/peers/locker.hpp"
 #include "tools/bench/peers/loopback.hpp"
 #include "tools/bench/rig.hpp"
 
@@ -15,7 +16,7 @@ namespace driftlock::bench {
 namespace {
 
 constexpr const char* kToken = "0123456789abcdef";  // who holds it
-constexpr const char* kTermMs = "30000";
+constexpr const char* kTermMs = "5000";
 // The release that Redis documents for SET NX: only what is still one's own.
 constexpr const char* kReleaseScript =
     "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
@@ -200,6 +201,23 @@ const ScriptedLock kZooKeeper = {
                            .number(-1, 4),
                        Jute().number(2, 4).number(0, 8).number(0, 4));
     }};
+
+Locker scripted_locker(const ScriptedLock& lock, std::uint16_t tcp_port, const std::string& name) {
+  const auto succeeds = [socket = connect_loopback(tcp_port)](const Exchange& exchange) {
+    send_to(socket, exchange.request);
+    std::array<char, 128> answer;
+    const ssize_t bytes = recv(socket, answer.data(), answer.size(), 0);
+    if (bytes <= 0) give_up("the server hung up");
+    return std::string_view(answer.data(), static_cast<std::size_t>(bytes)) == exchange.answer;
+  };
+  if (!succeeds(lock.greet())) give_up("the server does not greet");
+  return {[succeeds, acquire = lock.acquire(name)] {
+            while (!succeeds(acquire)) usleep(1000);
+          },
+          [succeeds, release = lock.release(name)] {
+            if (!succeeds(release)) give_up("the lock was lost");
+          }};
+}
 
 Pairs run_scripted_peer(const ScriptedLock& lock, std::uint16_t tcp_port,
                         const Pressure& pressure) {

@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""What a blocking program waits for: an acquire, and the hand-over of a contended lock. Medians, in microseconds.
+
+usage: [ROUNDS=5] turns.py DRIFTLOCKD DRIFTLOCK [single] [cluster]
+"""
+
+import os
+import statistics
+from typing import Any
+
+from services import PORTS, encrypt_sessions, start_peers, start_three_etcds, support, turns
+
+LOADS = {"acquire, 100 a second": "acquire 10000", "acquire, in a loop": "acquire 0",
+         **{f"hand-over, {count} processes": f"pass {count}" for count in (2, 8, 64)}}
+
+
+def compare(title: str, services: list[str]) -> None:
+    print(f"{title:<24}", *(f"{name:>10}" for name in services), " of the best peer")
+    for load, words in LOADS.items():
+        rounds = [[float(support.run([*turns(name), str(number), *words.split()])) for name in services]
+                  for number in range(int(os.environ.get("ROUNDS", "5")))]
+        medians = [statistics.median(each) for each in zip(*rounds, strict=True)]
+        print(f"{load:<24}", *(f"{each:>10.1f}" for each in medians), f"{medians[0] / min(medians[1:]):>17.2f}")
+
+
+def case_single(service: Any) -> None:
+    encrypt_sessions(service)
+    service.start()
+    start_peers(service)
+    compare("one node, us", ["driftlock", *PORTS])
+
+
+def case_cluster(service: Any) -> None:
+    encrypt_sessions(service)
+    start_three_etcds(service)
+    service.three_nodes()
+    compare("three nodes, us", ["driftlock", "etcd"])
+
+
+if __name__ == "__main__":
+    support.run_cases(globals())
