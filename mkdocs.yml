@@ -24,6 +24,7 @@ nav:
   - Guides:
       - Clients: clients.md
       - Python client: tools/python/README.md
+      - Deaths, step-downs and hangs: agent.md
       - Operations: operations.md
       - Running a cluster: cluster.md
       - Networks and ports: network.md

@@ -120,13 +120,14 @@ std::vector<OptionRow> namespace_rows() {
            namespaces.rules, "",
            "rules ID: key=value, ...; ID: ... with the keys policy (wait, fence), "
            "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
-           "sessions_max and acquires_per_second_max",
+           "sessions_max, acquires_per_second_max and hold_max_ms",
            is_rules),
        "As `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. `policy=fence`: whatever "
        "the locks guard refuses old fencing tokens, so a lock may be taken from its holder at "
        "once by a take-over. `revoke=silent`, with `policy=fence`: also from a holder that asked "
        "for no term and does not answer, even if it only pauses. `predict`: how far prediction may "
        "go, at most. `suspect_one_in`: as predict.silence_one_in, for holders of such locks. "
+       "`hold_max_ms`: the longest hold without an extension; clients enforce it. "
        "`locks_max`, "
        "`sessions_max`: locks of the namespace, and sessions that have asked for some, at once; "
        "`acquires_per_second_max`: a second's worth may come at once. What is beyond is answered "

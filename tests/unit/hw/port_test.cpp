@@ -3,6 +3,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "hw/client/udp_transport.hpp"
 #include "hw/net/socket_port.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/wire/wire.hpp"
@@ -126,6 +127,28 @@ TEST(SocketPort, SaysWhatToDoWhereThePortIsTaken) {
   const auto second = SocketPort::open({.ipv4 = kLoopback, .udp_port = first->udp_port()});
   ASSERT_FALSE(second.ok());
   EXPECT_NE(second.error().message.find("port free?"), std::string::npos);
+}
+
+TEST(Segments, AreSplitWithSafeStampsAndAnsweredTogether) {
+  const auto port = SocketPort::open({.ipv4 = INADDR_LOOPBACK}).value();
+  const auto client = UdpTransport::open("127.0.0.1:" + std::to_string(port->udp_port())).value();
+  std::vector<std::uint8_t> sent(2500);
+  for (std::size_t i = 0; i < sent.size(); ++i) sent[i] = static_cast<std::uint8_t>(i / 10);
+  Endpoint node = client->servers().front();
+  ASSERT_TRUE(client->send_segments(node, sent, 1000).ok());
+  std::array<Datagram, 3> datagrams;
+  for (Datagram& each : datagrams) {
+    ASSERT_TRUE(port->wait(60 * kSecond));
+    ASSERT_EQ(port->receive({&each, 1}), 1U);
+  }
+  EXPECT_EQ(datagrams[1].length, 1000);
+  EXPECT_EQ(datagrams[2].length, 500);
+  EXPECT_EQ(datagrams[1].stamp.source, StampSource::kTsc);
+  port->send(datagrams);
+  std::vector<std::uint8_t> answered(4000);
+  answered.resize(client->receive(answered, 60 * kSecond, node).value());
+  EXPECT_EQ(answered, sent);
+  EXPECT_EQ(port->counters().sent.read(), 3U);
 }
 
 }  // namespace port_test
