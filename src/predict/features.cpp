@@ -99,6 +99,13 @@ void ClientTrends::add_host(const ClientSample& sample) {
       ++idle_reports_ % kIdleReports == 0) {
     add(Feature::kThrottled, rough_log2(host_.throttled * (kSecond / HostSigns::kWhole)), at_ns);
   }
+  // Throttling is no passing burst if the quota was cut to a third lately.
+  const auto quota = static_cast<float>(host_.processor_limit);
+  former_quota_ = std::max(quota, former_quota_ * (1.0F - 1.0F / kUsualSamples));
+  if (host_.throttled > 0 && quota > 0.0F && 3.0F * quota <= former_quota_) {
+    float& evidence = trend_of(Feature::kThrottled).evidence;
+    evidence = std::min(evidence + 2.0F * kStepMax, kEvidenceMax);
+  }
   const std::uint16_t stall = std::max({host_.memory_stall, host_.io_stall, host_.processor_stall});
   add(Feature::kPressure, share(stall, HostSigns::kWhole), at_ns);
   add(Feature::kRunQueue, rough_log2(host_.run_queue_ms * kMillisecond), at_ns);

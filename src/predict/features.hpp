@@ -74,6 +74,7 @@ class ClientTrends {
   MemoryTrend memory_;
   HostSigns host_;
   Nanoseconds host_ns_ = 0;
+  float former_quota_ = 0.0F;  // the highest, fading
   std::uint32_t idle_reports_ = 0;
 };
 

@@ -25,6 +25,7 @@ void MemoryTrend::add(float share, Nanoseconds at_ns) {
     rises_ = 0;
   } else if (share > peak_ + kRiseMin) {
     if (rises_++ == 0) {
+      first_rise_ = share;
       base_ = peak_;
       since_ns_ = at_ns_;
     }
@@ -51,7 +52,14 @@ float MemoryTrend::seconds_left() const {
   return std::max(1.0F - peak_, kRiseMin) / (peak_ - base_) * grown_s();
 }
 
+// Collectors let a heap grow to about twice its live size, and collect before it nears the limit.
+bool MemoryTrend::may_be_garbage() const {
+  constexpr float kCollectedShare = 0.85F;
+  return share_ < std::min(2.0F * first_rise_, kCollectedShare);
+}
+
 float MemoryTrend::urgency() const {
+  if (may_be_garbage()) return 0.0F;
   return 2.0F * grown_s() / seconds_left();
 }
 
@@ -60,7 +68,8 @@ bool MemoryTrend::is_critical() const {
   constexpr float kNearShare = 0.75F;
   constexpr float kNearSeconds = 60.0F;
   constexpr float kLastSeconds = 4.0F;  // a report, a scoring and a hand-over
-  return seconds_left() <= (share_ >= kNearShare ? kNearSeconds : kLastSeconds);
+  return !may_be_garbage() &&
+         seconds_left() <= (share_ >= kNearShare ? kNearSeconds : kLastSeconds);
 }
 
 }  // namespace driftlock

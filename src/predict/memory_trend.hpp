@@ -26,6 +26,7 @@ class MemoryTrend {
   [[nodiscard]] bool is_critical() const;
 
  private:
+  [[nodiscard]] bool may_be_garbage() const;
   [[nodiscard]] float grown_s() const;
 
   Nanoseconds at_ns_ = 0;
@@ -33,7 +34,8 @@ class MemoryTrend {
   Nanoseconds rose_ns_ = 0;  // the last rise of the peak
   float share_ = 0.0F;
   float peak_ = 0.0F;
-  float base_ = 0.0F;  // the peak at since_ns_
+  float first_rise_ = 0.0F;  // the share after the first rise of this growth
+  float base_ = 0.0F;        // the peak at since_ns_
   std::uint32_t rises_ = 0;
 };
 

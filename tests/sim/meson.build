@@ -42,6 +42,8 @@ if get_option('mutants')
     depends: test_mutants, suite: 'mutations', timeout: 3600)
 endif
 if with_bench
+  test('prediction_recordings', find_program('python3'),
+    args: [files('../integration/prediction/recordings_test.py'), driftlock_eval], suite: 'eval')
   # Gossip and fusion: exits 1 where the fused bound misses the truth.
   test('fusion', driftlock_eval,
     args: ['fusion', '--nodes', '3,4,7,10,30', '--correlation', '0,0.9', '--seeds', '4'],

@@ -84,16 +84,14 @@ void Supervisor::tell_command(int signal) const {
   }
 }
 
-void Supervisor::tell_all(int signal) const {
-  for (const ProcessEntry& each : descendants_of(getpid())) kill(each.pid, signal);
-}
-
 void Supervisor::end_all() {
   if (ending_) return;
   ending_ = true;
   kill_at_ns_ = local_now_ns() + limits_.grace_ns;
-  tell_all(SIGTERM);
-  tell_all(SIGCONT);  // one that is stopped could not hear it
+  for (const ProcessEntry& each : descendants_of(getpid())) {
+    kill(each.pid, SIGTERM);
+    kill(each.pid, SIGCONT);  // a stopped process handles no signal
+  }
 }
 
 void Supervisor::lose_lease(const std::string& why) {

@@ -32,7 +32,6 @@ class Supervisor {
  private:
   void heed(const Signals::Arrived& signal);
   void tell_command(int signal) const;  // it, and what is still in its process group
-  void tell_all(int signal) const;
   void end_all();
   void lose_lease(const std::string& why);
   void look_at_front();

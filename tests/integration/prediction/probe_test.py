@@ -208,6 +208,24 @@ def check_pairs(program, client_program, spaces, hook):
     sys.exit(f"{hook}: p50 or p99 differs by more than 5% in each of {ROUNDS_MAX} rounds")
 
 
+def segments():
+    """Three requests in one system call, with segmentation offload."""
+    sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    sock.settimeout(60)
+    sock.setsockopt(socket.SOL_UDP, 103, 160)  # UDP_SEGMENT
+    sock.sendto(b"".join(datagram(REQUEST, 7, (90_000 + n) << BEHAVIOUR_BITS) for n in range(3)), (NODE_ADDRESS, PORT))
+    for _ in range(3):
+        sock.recv(2048)
+
+
+def check_segments(program, spaces):
+    watch = Watch(program, spaces.client)
+    inside(spaces.client, sys.executable, __file__, "segments").wait()
+    seen = watch.read()["clients"][0]
+    expect("segments", (seen["requests"], seen["replies"], seen["unmatched"]), (3, 3, 0))
+    watch.close()
+
+
 def check_bounds(program, spaces):
     """Maps of 64 clients and 64 flights take 300 of each, and say what they lost."""
     watch = Watch(program, spaces.node, sample_every=0, clients=64, flights=64)
@@ -250,8 +268,8 @@ def check_manners(program, spaces):
 
 
 def main():
-    if sys.argv[1:] in (["serve"], ["crowd"]):
-        return {"serve": serve, "crowd": crowd}[sys.argv[1]]()
+    if sys.argv[1:] in (["serve"], ["crowd"], ["segments"]):
+        return {"serve": serve, "crowd": crowd, "segments": segments}[sys.argv[1]]()
     if len(sys.argv) != 3:
         sys.exit("usage: probe_test.py PROBE_WATCH PROBE_CLIENT")
     if os.geteuid() != 0:
@@ -263,6 +281,7 @@ def main():
             server.stdout.readline()
             for hook in ("tc", "xdp"):
                 check_pairs(sys.argv[1], sys.argv[2], spaces, hook)
+            check_segments(sys.argv[1], spaces)
             check_bounds(sys.argv[1], spaces)
             check_manners(sys.argv[1], spaces)
         finally:
