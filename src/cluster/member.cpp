@@ -43,7 +43,7 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
   lease_end_wanted_ns_ = lease_end_wanted_tai_ns;
   check_lease(now);
   due_.step_ns = saturating_add(middle, kIdleNs);
-  if (now.state == ClockState::kLost) return;  // no lease can be judged: what there is runs out
+  if (now.state == ClockState::kLost) return;  // without a clock, the present lease runs out
   switch (phase_) {
     case MemberPhase::kReading:
       if (!open_.waits_for(Purpose::kRead) && middle >= due_.request_ns) begin_read(now);
@@ -132,7 +132,7 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   open.outdated = past_.is_ahead_of(map_.version);
   request.then = request.otherwise = {keys_.map(), keys_.nodes(), identity};
   if (purpose == Purpose::kRead) return request;
-  request.then.erase(request.then.begin());  // the map is what it was, or what this makes it
+  request.then.erase(request.then.begin());  // the map is the old one, or this request's
   request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};
   return request;
 }
@@ -184,7 +184,7 @@ void Member::answered(const CoordinatorAnswer& answer) {
     round_trip_ns_ = std::clamp<Nanoseconds>(
         saturating_add(now.tai.latest, -asked->begun_latest_ns), 0, options_.grace_ns);
   }
-  // Promises tell this version, even if the answer is set aside below.
+  // Promises report this version, even if the answer is discarded below.
   if (answer.succeeded) past_.map_version = std::max(past_.map_version, asked->map.version);
   if (phase_ == MemberPhase::kPutBack || phase_ == MemberPhase::kOusted) return;
   if (has_gone_back(*asked, answer)) return was_put_back();
@@ -196,7 +196,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
                     const ClockReading& now) {
   DRIFTLOCK_MARK("renewed-in-an-earlier-state",
                  answer.succeeded && asked.outdated && asked.purpose == Purpose::kRenew);
-  // If a newer map was known, only a restored coordinator can apply what is bound to this one.
+  // If a newer map was known, only a restored coordinator can accept a swap of this one.
   if (answer.succeeded && asked.outdated && asked.purpose != Purpose::kRead) {
     return was_put_back();
   }
@@ -211,7 +211,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
     past_.skips_epochs = false;
     notes_.joined();
   }
-  // A watch may have told of a newer map already.
+  // A watch may have reported a newer map already.
   if (answer.succeeded && asked.map.version != 0 && answer.revision > revisions_.map) {
     take_map(asked.map, answer.revision);
   }
@@ -263,7 +263,7 @@ void Member::applied(const PendingRequest& asked, std::int64_t revision, const C
     case Purpose::kRemove:
     case Purpose::kMove:
     case Purpose::kKeep:
-      return;  // what was read says it all
+      return;  // the read has settled it
   }
 }
 

@@ -115,7 +115,7 @@ class Member {
   void leave();  // after a drain: deletes this node's record
   // Takes that node's vote away, and deletes its record if it is silent and owns nothing.
   void remove(NodeId node);
-  // Clients say that they do not reach that node: it is told, and checks with its own clients.
+  // Forwards clients' reports that a node is unreachable to that node, which checks them.
   void report_unreachable(NodeId node);
   [[nodiscard]] bool take_yield_hint() { return std::exchange(yield_hint_, false); }
 
@@ -137,7 +137,7 @@ class Member {
   }
   [[nodiscard]] bool lapsed() const { return lease_.lapsed(); }
   [[nodiscard]] const NodeRecord& self() const { return self_; }
-  // Where clients find the node of this id: elsewhere once this one has ended its service.
+  // The clients' address for this node id. After this node's service it may be a successor's.
   [[nodiscard]] const NodeRecord& in_service() const {
     return phase_ == MemberPhase::kOusted ? other_ : self_;
   }
@@ -148,7 +148,7 @@ class Member {
   [[nodiscard]] Nanoseconds confirmed_at() const { return lease_.written().asked_at_ns; }
   // Of the last request that the coordinator answered.
   [[nodiscard]] Nanoseconds round_trip() const { return round_trip_ns_; }
-  // What keeps this node from being a member, or the coordinator from answering; empty: nothing.
+  // Why this node is no member, or the coordinator does not answer; empty if all is well.
   [[nodiscard]] const std::string& trouble() const { return notes_.trouble(); }
   [[nodiscard]] bool next_note(Note& note) { return notes_.next(note); }
   [[nodiscard]] const MemberOptions& options() const { return options_; }
@@ -157,7 +157,7 @@ class Member {
   // Reasons to give all slots away.
   enum Unfit : std::uint8_t { kIsDrained, kClockIsOff, kDiskIsBehind, kIsUnreached, kUnfitCount };
   enum class Yielding : std::uint8_t { kNo, kEnginesRun, kEnginesStopped };
-  // The newest that the coordinator has told, in all and of each key.
+  // The newest revisions that the coordinator has reported, overall and for each key.
   struct Revisions {
     std::int64_t newest = 0;
     std::int64_t map = 0;
@@ -203,7 +203,7 @@ class Member {
   void begin_anew();
   void end_service(const NodeRecord& other, const std::string& why);
 
-  // member_reading.cpp: what the coordinator tells
+  // member_reading.cpp: the coordinator's answers and events
   void absorb(const CoordinatorAnswer& answer);
   void absorb_map(const KeyValue& pair);
   void take_map(const SlotMap& map, std::int64_t revision);

@@ -14,8 +14,8 @@ bool Member::is_stuck(const ClockReading& now) const {
   return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns);
 }
 
-// A node that asks for no promise still tells its map, epochs and horizon: the coordinator may have
-// forgotten them.
+// A node that asks for no promise still reports its map, epochs and horizon: the coordinator may
+// have forgotten them.
 void Member::ask_peers(const ClockReading& now) {
   due_.question_ns = now.tai.middle() + options_.renew_ns;
   const bool may_count = lease_.is_in_force(now) || newest_version() == map_.version;

@@ -1,4 +1,4 @@
-// Member: what the coordinator tells, in answers and by its watch.
+// Member: handles the coordinator's answers and watch events.
 #include <algorithm>
 
 #include "src/base/mark.hpp"

@@ -1,7 +1,7 @@
 // Locks held beyond the life of the command that took them. The session's key is in a file that
-// only its user can read, $XDG_RUNTIME_DIR/driftlock/NAMESPACE-KEY.json, or where there is no such
-// directory in one of the user's own elsewhere; nobody renews the session, so the lock ends with
-// the lease unless `driftlock unlock` is earlier.
+// only its user can read, $XDG_RUNTIME_DIR/driftlock/NAMESPACE-KEY.json, or in another private
+// directory if that one does not exist. Nobody renews the session, so the lock ends with the lease
+// or with `driftlock unlock`.
 #pragma once
 
 #include <cstdint>

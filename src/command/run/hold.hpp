@@ -32,7 +32,7 @@ struct Taken {
 [[nodiscard]] Taken take(Client& client, const Settings& settings, Signals& signals,
                          const Report& report);
 
-// Somebody who holds a lock or waits for it, for people.
+// Describes a holder or waiter in words.
 [[nodiscard]] std::string describe_claimant(const Claimant& claimant);
 
 int lock_command(const Settings& settings, const Report& report);

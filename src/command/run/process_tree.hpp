@@ -19,7 +19,7 @@ struct ProcessEntry {
 [[nodiscard]] std::vector<ProcessEntry> descendants_of(pid_t root);
 // Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.
 [[nodiscard]] bool has_children();
-// '?' where there is no such process.
+// '?' if there is no such process.
 [[nodiscard]] char process_state(pid_t pid);
 
 // To be repeated until nothing is left: a process that is being ended may still start another.

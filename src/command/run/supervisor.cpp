@@ -56,8 +56,8 @@ void Supervisor::reap() {
   }
 }
 
-// Where the command has ended by itself, what it leaves behind runs on outside the lock. Where it
-// was made to end, that ends too.
+// If the command exits by itself, its background processes keep running without the lock. If it was
+// stopped, they are stopped too.
 bool Supervisor::is_over() {
   if (!ended_) return false;
   const bool made_to_end = asked_ || ending_ || WIFSIGNALED(status_);
@@ -73,7 +73,7 @@ void Supervisor::heed(const Signals::Arrived& signal) {
     suspended_ = signal.number == SIGTSTP;
     front_stopped_at_ns_ = kNever;
   }
-  if (!signal.by_process) return;  // the terminal tells the command itself
+  if (!signal.by_process) return;  // the terminal signals the command directly
   asked_ |= ends_program(signal.number);
   tell_command(signal.number);
 }
@@ -100,8 +100,8 @@ void Supervisor::lose_lease(const std::string& why) {
   end_all();
 }
 
-// Stopped otherwise than by the terminal's key, the front answers for nothing any more: after a
-// lease's time it counts as failed, as any other holder that is paused.
+// If the front is stopped other than by Ctrl-Z, it counts as failed after one term, like any paused
+// holder.
 void Supervisor::look_at_front() {
   if (suspended_ || lost_lease_ || process_state(front_) != 'T') {
     front_stopped_at_ns_ = kNever;

@@ -31,7 +31,7 @@ class Supervisor {
 
  private:
   void heed(const Signals::Arrived& signal);
-  void tell_command(int signal) const;  // it, and what is still in its process group
+  void tell_command(int signal) const;  // also signals its process group
   void end_all();
   void lose_lease(const std::string& why);
   void look_at_front();
@@ -51,10 +51,10 @@ class Supervisor {
   int status_ = 0;
   bool ended_ = false;         // the command itself
   bool asked_ = false;         // to end, by a signal
-  bool ending_ = false;        // all of it is to end
+  bool ending_ = false;        // the whole tree is being stopped
   bool killing_ = false;       // all of it is made to
-  bool out_of_reach_ = false;  // what is left may not be signalled
-  bool suspended_ = false;     // by the terminal's key, as the front has told
+  bool out_of_reach_ = false;  // this user may not signal the remaining processes
+  bool suspended_ = false;     // by Ctrl-Z, as the front reported
   bool lost_lease_ = false;
   bool was_overlong_ = false;
   bool stepped_down_ = false;

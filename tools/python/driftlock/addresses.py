@@ -67,7 +67,7 @@ class ServerNames:
 
 class OwnerAddresses:
     """Translates the words by which nodes name owners. A client keeps to the family by which a node first
-    answered it, where the owner has that family."""
+    answered it, if the owner has that family."""
 
     def __init__(self) -> None:
         self._first: Endpoint = "", 0
@@ -77,7 +77,7 @@ class OwnerAddresses:
         self._first = node
 
     def learn(self, word: int, ipv6: bytes) -> Endpoint | None:
-        """What a map says of an owner; `ipv6` is empty where its node is of a version that knows none."""
+        """Records an owner from a map. `ipv6` is empty if its node is too old to have one."""
         if word == 0:
             return None
         if any(ipv6) and self._wants_ipv6(word):
@@ -89,7 +89,7 @@ class OwnerAddresses:
         return self._mapped[word]
 
     def word(self, owner: Endpoint) -> int:
-        """0 where no map has named the owner."""
+        """0 if no map has named the owner."""
         if not is_ipv6(owner):
             return int(wire.word_of(owner))
         return next((word for word, endpoint in list(self._mapped.items()) if endpoint == owner), 0)

@@ -1,4 +1,4 @@
-"""What a program may pass, checked before anything is sent: one wrong argument costs one call."""
+"""Checks arguments before anything is sent, so that a wrong one fails only its own call."""
 
 import math
 import warnings
@@ -32,7 +32,7 @@ def lock_mode(mode: Any) -> Mode:
 
 
 def permits(wanted: Any, of_all: Any, mode: Mode) -> tuple[int, int]:
-    """What a semaphore is asked for; 0 and 0 for a lock."""
+    """The permits and size of a semaphore; 0 and 0 for a lock."""
     numbers = []
     for number in (wanted, of_all):
         if isinstance(number, bool) or number != int(number):
@@ -90,7 +90,7 @@ def text_name(key: str) -> str:
 
 
 def key_bytes(key: str | bytes) -> bytes:
-    """By what nodes know the lock of that name."""
+    """The key under which nodes know this lock."""
     return key_of_name(name_bytes(key))
 
 

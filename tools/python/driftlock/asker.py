@@ -14,7 +14,7 @@ _spare_variables: list[ContextVar[object]] = []
 
 
 class Runner(NamedTuple):
-    """What runs the calling code. These are objects, not ids: the system reuses the id of a finished thread."""
+    """The caller's thread or task. These are objects, not ids: the system reuses the id of a finished thread."""
     thread: object
     task: Any  # of an event loop
     job: Any   # of a ThreadPoolExecutor
@@ -28,7 +28,7 @@ def current_runner() -> Runner:
             job = frame.f_locals["self"]
             break
         frame = frame.f_back  # type: ignore[assignment]
-    loop = asyncio._get_running_loop()  # None where no event loop runs in this thread
+    loop = asyncio._get_running_loop()  # None if no event loop runs in this thread
     task = None if loop is None else asyncio.current_task(loop)
     return Runner(_threads.__dict__.setdefault("identity", object()), task, job)
 

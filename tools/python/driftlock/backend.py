@@ -1,4 +1,4 @@
-"""Backend: what speaks the protocol for a Client. There are two, native.py and pure.py."""
+"""Backend: the protocol implementation behind a Client. There are two, native.py and pure.py."""
 
 from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol

@@ -1,4 +1,4 @@
-"""libdriftlock's functions for this package (src/api/python_binding.cpp), where the library is installed."""
+"""libdriftlock's functions for this package (src/api/python_binding.cpp), if the library is installed."""
 
 import ctypes
 import functools
@@ -91,7 +91,7 @@ def load() -> bool:
 
 
 class Connection:
-    """A client of the library, and a thread that tells of answers that took a while."""
+    """A client of the library, and a thread that delivers late answers."""
     pointer: int | None = None
     _library = library
 

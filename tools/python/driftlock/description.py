@@ -1,4 +1,4 @@
-"""What this program tells nodes of itself, for people who ask who has a lock. It travels signed, but not encrypted:
+"""Describes this program to nodes, for display. The description is encrypted only if the session is, and
 the environment's DRIFTLOCK_TELL names what may be told, some of host, process, program and text, or "none"."""
 
 import os

@@ -1,4 +1,4 @@
-"""Leader election: who has a lock leads; those who stand for it wait for it, and others watch who has it."""
+"""Leader election: the lock's holder leads, candidates wait for the lock, and others watch it."""
 
 import math
 import time

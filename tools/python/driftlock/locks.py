@@ -56,7 +56,7 @@ class Lock:
         return self._left_ns() / 1e9
 
     def check(self) -> None:
-        """Raises LockLost where it is not sure to be held."""
+        """Raises LockLost unless the lock is certainly held."""
         if not self.still_held():
             raise self._lost()
 
@@ -92,7 +92,7 @@ class Lock:
         self.check()
 
     def release(self) -> Residuals:
-        """Gives it back, by any thread; Residuals. Raises LockLost where it was not held any more."""
+        """Releases the lock, from any thread, and returns Residuals. Raises LockLost if it was no longer held."""
         try:
             grant = self._usable_grant()
             if not self._leave(grant):
@@ -119,14 +119,14 @@ class Lock:
         return grant
 
     def _leave(self, grant: Grant) -> bool:
-        """True if the node is to hear of it."""
+        """True if the release must be sent to the node."""
         self._over = True
         return self._client._grants.leave(grant, self)
 
     def _give_up(self) -> None:
         """Ends this Lock. A hold whose release the node has not acknowledged is released in the background."""
         grant = self._grant
-        if grant is None or self._client._is_forked():  # what a fork has copied is the parent's
+        if grant is None or self._client._is_forked():  # after a fork, the lock belongs to the parent
             return
         self._last_token, self._grant = grant.hold.token, None
         if self._leave(grant):

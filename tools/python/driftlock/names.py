@@ -12,7 +12,7 @@ _BEGINNING_MAX = KEY_BYTES_MAX - 1 - 2 * _DIGEST_BYTES
 
 
 def key_of_name(name: bytes) -> bytes:
-    """The name itself where it fits a key; else its beginning, "~" and a digest of all of it."""
+    """The name itself if it fits a key; else its beginning, "~" and a digest of all of it."""
     if len(name) <= KEY_BYTES_MAX:
         return name
     beginning = _BEGINNING_MAX

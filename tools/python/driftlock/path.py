@@ -67,7 +67,7 @@ class Path:
             each.close()
 
     def _send(self, datagram: bytes) -> bool:
-        """False where a new socket may help."""
+        """False if a new socket may help."""
         if not self.sockets:
             return False
         try:

@@ -26,7 +26,7 @@ class Seal:
         return clear + self._cipher.encrypt(_nonce(clear), plain[_CLEAR_BYTES:], clear)
 
     def open(self, datagram: bytes) -> bytes | None:
-        """Without its tag; None where it is not genuine."""
+        """Without its tag; None if it is not genuine."""
         from cryptography.exceptions import InvalidTag
         clear = datagram[:_CLEAR_BYTES]
         try:

@@ -1,4 +1,4 @@
-"""LockState: who has a lock and who waits for it, as a node tells whoever may read in the namespace."""
+"""LockState: who has a lock and who waits for it, as a node reports it."""
 
 import struct
 from typing import NamedTuple
@@ -12,7 +12,7 @@ _KINDS = {1: "holds", 2: "waits", 3: "kept for a group", 4: "granted early"}
 
 
 class Claimant(NamedTuple):
-    """Somebody who holds a lock or waits for it; texts are "" where it has not said them."""
+    """Somebody who holds a lock or waits for it; texts are empty if it has sent none."""
     kind: str  # "holds", "waits", "kept for a group" that waits for other locks, or "granted early"
     client_id: int
     session_id: int
@@ -70,7 +70,7 @@ def lock_state(reply: wire.Reply, page: bytes) -> LockState:
 
 
 def parse_claimants(text: bytes) -> tuple[Claimant, ...]:
-    """Holders first, then who waits, in order of arrival."""
+    """Holders first, then waiters, in order of arrival."""
     found, at = [], 0
     while at + _CLAIMANT.size <= len(text):
         kind, length, _, client, session, token, _, since_ms, ipv4, port, ipv6 = _CLAIMANT.unpack_from(text, at)

@@ -40,7 +40,7 @@ class Core:
         self._locking.submit(operation)
 
     def cancel(self, operation: Operation) -> None:
-        """Ends an operation without an answer. What it is granted later is released."""
+        """Ends an operation without an answer. A later grant is released."""
         self._operations.finish(operation, None)
 
     def release(self, acquire: Operation, operation: Operation) -> None:
@@ -97,7 +97,7 @@ class Core:
             return
         successors, self._successors = self._successors, {}
         if self.context.settings.lock_delay_ms and self._locking.has_lost_locks:
-            return  # a lost lock is to stay taken for its delay
+            return  # a lost lock must stay taken for its delay
         for node in successors:
             self._locking.submit(Operation(Op.RECLAIM_COMPLETE, node=node, argument=self.router.map.version,
                                            patience_ns=_TELLING_NS))

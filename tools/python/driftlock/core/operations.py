@@ -31,7 +31,7 @@ class Rules(Protocol):
         """Finishes the operation, unless it is to be asked again."""
 
     def clean_up(self, operation: Operation, call: Call, reply: Reply) -> None:
-        """Undoes what a call has brought about that the program does not get."""
+        """Undoes the effect of a call whose result the program does not get."""
 
     def finished(self, operation: Operation) -> None:
         """It has left `active`."""

@@ -57,7 +57,7 @@ class Outbox:
             self._wake(name)
 
     def call(self, place: int) -> None:
-        """The request that is parked there is to be asked again."""
+        """Queues the request that is parked at this place."""
         if place in self.parked:
             self.add(self.parked[place])
 

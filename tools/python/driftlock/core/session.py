@@ -28,7 +28,7 @@ class Session:
         self.id, self.features, self.term_ns = opened.reply.session_id, opened.reply.features, opened.reply.term_ns
         self.epoch, self.lease = opened.epoch, opened.lease
         self.client_key, self.hold_max_ns = opened.client_key, opened.reply.hold_max_ms * MS
-        self.map_version = 0  # the newest that the node has told
+        self.map_version = 0  # the newest that the node has reported
         self.calls: dict[Call, None] = {}  # in flight
         self.slots: list[Call | None] = [None] * opened.reply.slots
         self.is_doubted = False  # an unsigned error says that the node does not know the session
@@ -171,7 +171,7 @@ class Session:
         is_renewed = reply.status == Status.OK
         self.term_ns = reply.term_ns or self.term_ns
         self._renew_ns = min(self._renew_ns, self._next_renewal(3 if is_renewed else 10))
-        if is_renewed and reply.token not in (0, self._heard_loss):  # the node tells one lost hold at a time
+        if is_renewed and reply.token not in (0, self._heard_loss):  # the node reports one lost hold at a time
             self._heard_loss, self._renew_ns = reply.token, 0
 
     def _next_renewal(self, part: int) -> int:
