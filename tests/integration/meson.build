@@ -236,7 +236,8 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'e
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
                         'trust': 'security'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, kwargs: long_test, timeout: 600)
+    env: {'STORM': cluster_storm.full_path(), 'HOLD_MANY': hold_many.full_path()}, depends: [cluster_storm, hold_many],
+    kwargs: long_test, timeout: 600)
 endforeach
 
 test('findings', python, args: [files('prediction/findings_test.py'), driftlockd, driftlock_exe],

@@ -94,6 +94,11 @@ HoldStory join_excerpts(const std::vector<HoldExcerpt>& excerpts, const HoldQuer
     story.holds.erase(story.holds.begin(),
                       story.holds.end() - static_cast<std::ptrdiff_t>(query.limit));
   }
+  if (story.is_truncated && !story.holds.empty()) {
+    const Nanoseconds first_ns = story.holds.front().hold.began.earliest;
+    std::erase_if(story.gaps,
+                  [first_ns](const HistoryGap& gap) { return gap.time.latest < first_ns; });
+  }
   return story;
 }
 

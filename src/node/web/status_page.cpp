@@ -73,7 +73,8 @@ std::string StatusPage::search_json(const std::string& word, std::int64_t from_u
   const Nanoseconds now_ns =
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
   if (!lock.owns_lock() || !searches_.take(now_ns, 5.0, 10.0)) return "";
-  json question{{"scope", "cluster"}, {"search", word}, {"limit", 50}};
+  json question{
+      {"scope", "cluster"}, {"search", word}, {"limit", word.empty() && to_unix_ms == 0 ? 5 : 50}};
   if (to_unix_ms != 0)
     question.update({{"from_unix_ms", from_unix_ms}, {"to_unix_ms", to_unix_ms}});
   std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);

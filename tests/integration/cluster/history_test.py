@@ -128,5 +128,18 @@ def case_endings_and_times(service):
         assert code == 2 and wrong in said, said
 
 
+def case_more_ends_at_once_than_can_be_recorded(service):
+    service.start(limits__locks_max=30_000, port__idle_after_us=200_000)
+    many = [os.environ["HOLD_MANY"], "127.0.0.1:4780", service.folder / "client", 20_000, "default-term"]
+    assert service.spawn(many).wait(120) == 0
+    until("its session is closed", lambda: service.ask(1, "status")["locks"] == 0)
+    answer = history(service, 1, "--search", "c/2")
+    states = [each["state"] for each in answer["holds"]]
+    assert states and set(states) <= {"released", "unknown"}, set(states)
+    is_whole = states.count("released") == sum(str(i).startswith("2") for i in range(20_000))
+    assert is_whole or "overload" in [each["cause"] for each in answer["gaps"]], answer["gaps"]
+    print(collections.Counter(states))
+
+
 if __name__ == "__main__":
     run_cases(globals())

@@ -14,6 +14,7 @@ import tempfile
 import time
 
 from cluster_world import CLIENT_NET, GRACE_S, NODES, Cluster, address, argument_parser, need_etcd
+from harness import until
 from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
@@ -35,7 +36,7 @@ def restart_as(cluster, number, driftlockd, with_ipv6):
     cluster.settings = {}
     if with_ipv6:
         add_address(cluster.namespaces[number - 1], cluster.links[number, CLIENT_NET].left, f"fd00:77::{number}/64")
-        cluster.settings = {"port.address": f"{address(CLIENT_NET, number)},fd00:77::{number}"}
+        cluster.settings = {"port.address": f"{address(CLIENT_NET, number)},fd00:77::{number}", "gossip.address": ""}
     cluster.start_node(number)
     cluster.wait_balanced(range(1, NODES + 1))
 
@@ -46,6 +47,14 @@ def check_all(cluster, storm, holders, when):
     assert count > 0 and lost == double == 0, cluster.story() + storm.output
     for version, holder in holders.items():
         check(cluster, holder, f"{when}: {version} Python")
+
+
+def check_answers(cluster, upgraded):
+    """Node 1 compares its clock with those of both releases, and calls the locks of an old node unknown."""
+    site = cluster.sites[1]
+    until("all clocks are heard", lambda: site.ask("clocks")["voters"] == NODES)
+    until("what is unknown", lambda: site.ask("holders", scope="cluster").get("incomplete", "").count("earlier release")
+          == NODES - upgraded)
 
 
 def upgrade(arguments, old_node, new_node):
@@ -63,6 +72,7 @@ def upgrade(arguments, old_node, new_node):
         for number in range(1, NODES + 1):
             restart_as(cluster, number, new_node, with_ipv6=True)
             check_all(cluster, storm, holders, f"node {number} upgraded")
+            check_answers(cluster, number)
         restart_as(cluster, 1, old_node, with_ipv6=False)
         check_all(cluster, storm, holders, "node 1 taken back")
         time.sleep(GRACE_S)

@@ -220,7 +220,7 @@ def case_manage(site):
             code, said = site.run_client("clients")
             assert code == 0 and "test  id 1  sessions 1" in said, said
             code, said = site.run_client("top", "--once")
-            assert code == 0 and re.search(r"^CLIENT .*\n1 ", said, re.M), said
+            assert code == 0 and re.search(r"^CLIENT .*\ntest ", said, re.M), said
             code, said = site.run_client("force-release", "stuck", "--token", "1")
             assert code != 0 and "nobody by that token" in said, said
             code, said = site.run_client("force-release", "stuck")

@@ -11,7 +11,7 @@ export function duration(ns) {
   for (const [unit, length] of [["days", 86400e9], ["h", 3600e9], ["min", 60e9], ["s", 1e9], ["ms", 1e6], ["µs", 1e3]]) {
     if (size >= length) return `${Number((ns / length).toPrecision(3))} ${unit}`;
   }
-  return `${Math.round(ns)} ns`;
+  return ns === 0 ? "0" : `${Math.round(ns)} ns`;
 }
 const count = (value) => value.toLocaleString("en", { maximumFractionDigits: 2 });
 
