@@ -31,7 +31,7 @@ def main() -> int:
     sources = [name for name in new if not name.startswith("tests/") or name.startswith("tests/lint/")]
     print(f"{len(new)} files, {len(sources)} of them sources", flush=True)
     fine = run(["flake8", "--isolated", f"--max-line-length={LINE_LENGTH}", *new], top)
-    bases = ":".join(str(top / each) for each in (str(CLIENT), "tests/lint", "tools/eval/scenarios"))
+    bases = ":".join(str(top / each) for each in (str(CLIENT), "tests/lint", "tools/bench", "tools/eval/scenarios"))
     fine &= run(["env", f"MYPYPATH={bases}", "mypy", "--disallow-untyped-defs",
                  "--follow-imports=silent", "--explicit-package-bases", "--cache-dir=/dev/null", *sources], top)
     return 0 if fine and new else 1

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The time from a holder's death to the next grant, and what the agent costs. Needs a build with tests.
 
 usage: [ROUNDS=100] deaths.py DRIFTLOCKD DRIFTLOCK [deaths] [agent]
@@ -31,6 +31,7 @@ PSYCOPG = """import sys, psycopg2
 connection = psycopg2.connect(host="127.0.0.1", user="postgres")
 connection.cursor().execute("SELECT pg_advisory_lock(%s)", sys.argv[1:])
 input("granted\\n")"""
+TRACE = 'mount -t tracefs none /sys/kernel/tracing; exec bpftrace -B line -e "$0"'
 NAMES = itertools.count(1)
 
 
@@ -44,7 +45,7 @@ def memory_killer(service: Any) -> Kill:
     group = Group("memory", "deaths")
     service.callback(group.remove)
     group.limit_memory(4 << 20)
-    tracer = service.spawn(["bpftrace", "-B", "line", "-e", r"""interval:s:1 { printf("ready\n"); }
+    tracer = service.spawn(["unshare", "--mount", "sh", "-c", TRACE, r"""interval:s:1 { printf("ready\n"); }
                             tracepoint:oom:mark_victim { printf("victim %d %llu\n", pid, nsecs); }"""])
     tracer.wait_for("ready")
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What a blocking program waits for: an acquire, and the hand-over of a contended lock. Medians, in microseconds.
 
 usage: [ROUNDS=5] turns.py DRIFTLOCKD DRIFTLOCK [single] [cluster]

@@ -12,9 +12,11 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
     return;
   }
   if (operation.op == wire::Op::kRelease && ending_ != 0) {
-    const auto hold = std::ranges::find(holds_, operation.token, &LimitedHold::token);
-    if (hold != holds_.end() && hold->is_over && hold->release_ns == kNever)
-      due_ns_ = hold->release_ns = now_ns;
+    // By name, since a conversion may have changed the token.
+    for (LimitedHold& hold : holds_) {
+      if (hold.is_over && hold.release_ns == kNever && hold.name == operation.name)
+        due_ns_ = hold.release_ns = now_ns;
+    }
   }
   const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);

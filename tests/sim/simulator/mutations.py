@@ -111,8 +111,8 @@ MUTATIONS = [
         (EARLY, "  if (grant.end_ns < now.tai.earliest) {",
          "  if (grant.end_ns < now.tai.earliest || (MUTANT && grant.wanted_since_ns != kLongAgo)) {")]),
     ("advance-used-past-its-end", "the client takes and holds a grant in advance that is over", [
-        ("src/client/lease_view.hpp", "while (local_ns >= until_ns) {",
-         "while (!MUTANT && local_ns >= until_ns) {"),
+        ("src/client/lease_view.hpp", "early_end_.has_passed(local_ns) ||",
+         "(!MUTANT && early_end_.has_passed(local_ns)) ||"),
         (TAKING, "now.local_ns + round_trips_ns + kMarginNs >= early.until_ns) {",
          "(!MUTANT && now.local_ns + round_trips_ns + kMarginNs >= early.until_ns)) {")]),
     ("advance-out-of-date", "the client takes a grant in advance older than what it has seen since", [

@@ -58,7 +58,7 @@ class AgentLink:
 
     def follow(self, core: Core) -> None:
         """Call it in each turn, before a new session asks for a lock."""
-        version = [core.router.map, *(link.session for link in core.router.links.values())]
+        version: list[object] = [core.router.map, *(link.session for link in core.router.links.values())]
         if version != self._version:
             self._version, self._will, self._is_delivered = version, _will_of(core) or self._will, False
         elif core.context.now_ns < self._check_ns:
