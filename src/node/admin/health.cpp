@@ -112,11 +112,12 @@ Problems judge_health(const NodeView& view) {
   if (std::string disk = view.disk_trouble(); !disk.empty())
     problems.push_back({"disk", Weight::kNotReady, std::move(disk),
                         "make room in node.state_directory, or mend its disk"});
-  if (now.state != ClockState::kLost) {
-    if (view.cluster != nullptr) judge_cluster(view.cluster->report(), now, problems);
-    if (!is_ready(view.lcores) &&
-        std::ranges::count(problems, Weight::kNotReady, &Problem::weight) == 0)
-      problems.push_back(earlier_leases(view));
+  if (now.state != ClockState::kLost && view.cluster != nullptr) {
+    ClusterReport report = view.cluster->report();
+    report.serving = now.tai.latest < report.serve_until_ns;  // also if the cluster thread hangs
+    judge_cluster(report, now, problems);
+  } else if (now.state != ClockState::kLost && !is_ready(view.lcores)) {
+    problems.push_back(earlier_leases(view));
   }
   judge_tables(view, problems);
   if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {

@@ -84,6 +84,7 @@ def case_agrees_with_the_clients(service):
             go_on()
             service.start(3)
             service.settled()
+            assert service.ask(3, "status")["ready"], "its slots came back with their holders"
             go_on()
         finally:
             stop.set()

@@ -123,8 +123,8 @@ def case_check_config_refuses_what_cannot_start(service):
     config = service.configure(1, cluster__coordinator="etcd")
     run([DAEMON, "--check-config", config])
     for mistake in ("port.address=10.9.9.9", "cluster.peer_address=10.9.9.9", "metrics.address=10.9.9.9:9478",
-                    "port.lcores=3", "gossip.address=0.0.0.0:4782", "probe.interface=none0", "admin.group=no-such-group",
-                    "port.device=net_af_xdp0,iface=none0 port.kind=dpdk",
+                    "port.lcores=3", "gossip.address=0.0.0.0:4782", "probe.interface=none0",
+                    "admin.group=no-such-group", "port.device=net_af_xdp0,iface=none0 port.kind=dpdk",
                     "clock.phc_device=/dev/none clock.source=phc", f"node.state_directory={config}/state",
                     "cluster.etcd_password_file=/nowhere cluster.etcd_user=me"):
         words = [f"--set={each}" for each in mistake.split()]
