@@ -77,7 +77,7 @@ void add_common_options(CLI::App& app, Settings& settings, std::string& config) 
   app.add_option("--namespace,-n", settings.namespace_id, "number of the namespace [0]")
       ->envname("DRIFTLOCK_NAMESPACE");
   app.add_option("--description", settings.description,
-                 "for people who ask who has the lock; signed, not encrypted");
+                 "for people who ask who has the lock; encrypted if the session is");
   add_duration(app, "--timeout", settings.timeout_ns, "how long to wait for an answer [5s]");
   app.add_option("--admin", settings.admin, "the node's admin socket");
   app.add_flag("--json", settings.json, "one JSON object per line");

@@ -37,6 +37,11 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
       term_us(request.term_ns == 0 ? options_.term_default_ns : request.term_ns);
   if (request.term_ns != 0) terms.kind = TermKind::kAsked;
   if ((request.flags & wire::kFixedTerm) != 0) terms.kind = TermKind::kFixed;
+  // No program is left to enforce the longest hold of a detached lock.
+  const Nanoseconds hold_max_ns =
+      ledger_.namespaces.options(request.namespace_id).hold_max_ms * kMillisecond;
+  if (terms.kind == TermKind::kFixed && hold_max_ns != 0)
+    terms.wanted_us = session.term_us = std::min(session.term_us, term_us(hold_max_ns));
   session.lock_delay_ms = static_cast<std::uint16_t>(
       std::min<std::uint32_t>(request.lock_delay_ms, wire::kLockDelayMsMax));
   extend(session, now, session.term_us);

@@ -182,6 +182,7 @@ def case_step_down(service):
     assert not any(state(each).asked for each in holders.values())
     service.spawn([*failing.prefix(), sys.executable, "-c", LEAK])
     waiters["lead"].wait_for("locked", 60)
+    service.nodes[1].wait_for("a holder is asked to step down")
     runner.wait_for("asked")
     for name, holder in holders.items():
         until(f"{name} is asked", lambda its=holder: state(its).asked)
@@ -209,7 +210,7 @@ def case_longest_hold(service):
     service.start(namespaces__rules="7: hold_max_ms=500", **LONG_TERM)
     point_at(service)
     holders = start_actors(service, hold_max_ms=6000)
-    runner = command(service, "run", "run", "--hold-max", "6s", "--", "sh", "-c",
+    runner = command(service, "run", "run", "--hold-max", "6s", "--", sys.argv[2], "run", "inner", "--", "sh", "-c",
                      'for _ in 1 2 3 4 5 6 7; do "$0" extend; sleep 1; done; echo hangs; sleep 600', sys.argv[2])
     while "hangs" not in runner.output:
         assert runner.running() and all(state(each, "extend").held for each in holders.values()), runner.output
@@ -218,6 +219,8 @@ def case_longest_hold(service):
         for name, holder in limited.items():
             service.client(namespace=namespace).lock(name, wait=60)
             assert not state(holder, "extend").held, name
+    assert service.command(1, "-n", 7, "lock", "detached", "--detach", "--term", "10m")[0] == 0
+    service.client(namespace=7).lock("detached", wait=60)
     assert runner.wait() == 123 and "held for too long" in runner.output, runner.output
 
 

@@ -138,7 +138,8 @@ Error Client::unanswered(const Completion& completion) const {
   }
   const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;
   return Error{reason + " from " + options_.node_name + " for " + seconds(completion.took_ns) +
-               "; whether it has acted on the " + wire::to_string(completion.op) + " is not known"};
+               "; whether it has acted on the " + wire::to_string(completion.op) + " is not known" +
+               (core_.map_version() != 0 ? ". Does every node have this client's key?" : "")};
 }
 
 Result<Completion> Client::resolve(const Completion& completion) const {

@@ -28,9 +28,9 @@ std::size_t make_room_for_clients() {
 }
 
 Result<std::unique_ptr<Probe>> attach_probe(const Settings& settings) {
-  if (settings.interface.empty()) return std::unique_ptr<Probe>();
   const Result<ProbeOptions> options = probe_options(settings);
   if (!options.ok()) return options.error();
+  if (settings.interface.empty()) return std::unique_ptr<Probe>();
   return Probe::attach(settings.interface, options.value());
 }
 

@@ -11,9 +11,20 @@
 #include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
+namespace {
+
+bool write_to_pipe(const char* path) {
+  const Descriptor pipe(open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC));
+  struct stat status {};
+  return pipe.is_open() && fstat(pipe.get(), &status) == 0 && S_ISFIFO(status.st_mode) &&
+         write(pipe.get(), "\n", 1) == 1;
+}
+
+}  // namespace
 
 // A path, unlike an inherited descriptor, survives programs that close their descriptors.
 Extensions::Extensions() {
+  if (const char* const outer = std::getenv("DRIFTLOCK_EXTEND")) outer_ = outer;
   std::array<int, 2> ends{-1, -1};
   if (pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0) return;
   read_ = Descriptor(ends[0]);
@@ -25,7 +36,9 @@ Extensions::Extensions() {
 
 bool Extensions::take() {
   std::array<char, 4096> ignored;
-  return read(read_.get(), ignored.data(), ignored.size()) > 0;
+  if (read(read_.get(), ignored.data(), ignored.size()) <= 0) return false;
+  if (!outer_.empty()) write_to_pipe(outer_.c_str());
+  return true;
 }
 
 int extend_command(const Settings&, const Report& report) {
@@ -35,11 +48,7 @@ int extend_command(const Settings&, const Report& report) {
         kExitUsage, "usage",
         "`driftlock extend` works only within a command of `driftlock run` or `lead`");
   }
-  const Descriptor pipe(open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC));
-  struct stat status {};
-  if (pipe.is_open() && fstat(pipe.get(), &status) == 0 && S_ISFIFO(status.st_mode) &&
-      write(pipe.get(), "\n", 1) == 1)
-    return kExitOk;
+  if (write_to_pipe(path)) return kExitOk;
   return report.fail(kExitLost, "lost",
                      errno_error("`driftlock run` has ended, or is another user's").message);
 }

@@ -2,6 +2,7 @@
 // path is in DRIFTLOCK_EXTEND, by itself or by `driftlock extend`.
 #pragma once
 
+#include <string>
 #include "hw/os/descriptor.hpp"
 
 namespace driftlock::cli {
@@ -15,6 +16,7 @@ class Extensions {
   [[nodiscard]] bool take();
 
  private:
+  std::string outer_;  // the pipe of an enclosing `driftlock run`, which is extended too
   Descriptor read_;
   Descriptor write_;
 };

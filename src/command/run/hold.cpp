@@ -34,7 +34,9 @@ client::Operation acquire_of(const Settings& settings) {
     operation.permits_max = settings.permits_max;
   }
   operation.wait_ns = settings.wait_ns;
-  operation.hold_max_ns = settings.hold_max_ns;
+  // The grace between SIGTERM and SIGKILL comes after --hold-max.
+  operation.hold_max_ns =
+      saturating_add(settings.hold_max_ns, std::min(settings.grace_ns, settings.hold_max_ns / 9));
   operation.stands_by = settings.lead;
   operation.patience_ns = settings.timeout_ns;
   return operation;
@@ -223,6 +225,9 @@ int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   bool warned = false;
   for (;;) {
     const Nanoseconds left = lock.remaining_ns();
+    if (lock.hold_left_ns() <= 0)
+      return report.fail(kExitLost, "lost",
+                         printable(lock.key()) + " was held for the namespace's hold_max_ms");
     if (left == 0) {
       return report.fail(kExitLost, "lost", "the lease of " + printable(lock.key()) + " was lost");
     }
@@ -267,9 +272,11 @@ int lock_command(const Settings& settings, const Report& report) {
   const nlohmann::json object{{"locked", settings.key},      {"namespace", settings.namespace_id},
                               {"token", lock.token()},       {"lease_end_ns", lock.lease_end_ns()},
                               {"term_ns", client.term_ns()}, {"detached", false}};
-  report.result(object, "locked " + printable(settings.key) + "  token " +
-                            std::to_string(lock.token()) + "  lease until " +
-                            format_until(lock.remaining_ns()) + ", renewed until Ctrl-C");
+  report.result(
+      object, "locked " + printable(settings.key) + "  token " + std::to_string(lock.token()) +
+                  "  lease until " + format_until(lock.remaining_ns()) +
+                  (lock.hold_left_ns() == kNever ? ", renewed until Ctrl-C"
+                                                 : ", renewed up to the namespace's hold_max_ms"));
   return hold(client, *taken.lock, report, signals);
 }
 

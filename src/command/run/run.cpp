@@ -117,8 +117,10 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
     stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
-        (supervisor.was_overlong() ? printable(settings.key) + " was held for too long"
-                                   : "the lease of " + printable(settings.key) + " was lost") +
+        (supervisor.was_overlong()
+             ? printable(settings.key) +
+                   " was held for too long (--hold-max, or the namespace's hold_max_ms)"
+             : "the lease of " + printable(settings.key) + " was lost") +
             "; the command was stopped");
   }
   const Result<wire::Status> answer = client.unlock(lock);

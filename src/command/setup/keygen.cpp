@@ -74,9 +74,11 @@ int keygen_command(const Settings& settings, const Report& report) {
     return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
   const std::string key = format_key(random_seed());
   const bool adds = !settings.add_to.empty();
+  const bool creates = adds && access(settings.add_to.c_str(), F_OK) != 0;
   const Result<std::uint64_t> id =
       adds ? add_client(settings, key) : settings.client_id.value_or(free_id_of_output());
   if (!id.ok()) return report.fail(kExitUsage, "key_file", id.error().message);
+  if (creates) report.note(settings.add_to + " did not exist: it is new, and has only this client");
   // The shell makes `> client.key` readable for all, and clients refuse such a file.
   if (struct stat out{};
       adds && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)

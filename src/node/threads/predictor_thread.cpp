@@ -198,7 +198,14 @@ void PredictorThread::look() {
     RenewalPolicy& policy = policies_[i];
     Shard& shard = *lcores_[i]->shard;
     OrderOutcome outcome;
-    while (shard.next_outcome(outcome)) policy.take_outcome(outcome, now_ns);
+    while (shard.next_outcome(outcome)) {
+      policy.take_outcome(outcome, now_ns);
+      if (outcome.kind == OrderKind::kStepDown && outcome.result == OrderResult::kDone &&
+          std::exchange(last_asked_to_step_down_, outcome.session_id) != outcome.session_id) {
+        log_line(LogLevel::kInfo, "a holder is asked to step down",
+                 {{"session", std::to_string(outcome.session_id)}});
+      }
+    }
     policy.turn(*lcores_[i]->profiles, now_ns,
                 [&shard](const SessionOrder& order) { return shard.order(order); });
     log_records(policy);

@@ -78,6 +78,7 @@ class PredictorThread {
   std::unique_ptr<Predictor> predictor_;
   std::unique_ptr<SampleRecorder> recorder_;  // null: nothing is recorded
   FindingLog finding_log_;
+  std::uint64_t last_asked_to_step_down_ = 0;  // a session; its repeats are not logged
   QueueTrends queue_trends_;
   std::vector<RenewalPolicy> policies_;      // by lcore; none: nobody is profiled
   std::atomic<PredictionMode> wanted_mode_;  // writer: control threads; reader: this one
