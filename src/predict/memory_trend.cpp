@@ -25,7 +25,7 @@ void MemoryTrend::add(float share, Nanoseconds at_ns) {
     rises_ = 0;
   } else if (share > peak_ + kRiseMin) {
     if (rises_++ == 0) {
-      first_rise_ = share;
+      first_rise_ = (peak_ + share) / 2.0F;
       base_ = peak_;
       since_ns_ = at_ns_;
     }

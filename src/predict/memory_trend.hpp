@@ -34,7 +34,7 @@ class MemoryTrend {
   Nanoseconds rose_ns_ = 0;  // the last rise of the peak
   float share_ = 0.0F;
   float peak_ = 0.0F;
-  float first_rise_ = 0.0F;  // the share after the first rise of this growth
+  float first_rise_ = 0.0F;  // the share halfway through the first rise of this growth
   float base_ = 0.0F;        // the peak at since_ns_
   std::uint32_t rises_ = 0;
 };

@@ -126,6 +126,14 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
     completion.verdict = Verdict::kSessionLost;
     return answer(std::move(completion));
   }
+  if (limits_.has_ending() && operation.op == wire::Op::kRelease &&
+      limits_.is_ending(operation.token)) {
+    Completion completion;
+    completion.op = completion.reply.op = operation.op;
+    completion.reply.status = wire::Status::kRevoked;
+    completion.unheard = true;
+    return answer(std::move(completion));
+  }
   const OperationId id = ++last_id_;
   dispatch(routed_.add(id, operation, now.local_ns), now, sending);
   return id;
@@ -233,7 +241,6 @@ void ClusterCore::give_up(Route routed, const LocalTime& now) {
 }
 
 void ClusterCore::finish(Route routed, Completion&& completion) {
-  limits_.take(routed->operation, completion, 0, routed->submitted_ns);
   completion.id = routed->id;
   completions_.push_back(std::move(completion));
   routed_.erase(routed);
@@ -409,13 +416,18 @@ void ClusterCore::end_overlong_holds(const LocalTime& now) {
   };
   const Nanoseconds delay_ns =
       std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
-  const auto is_held = [this](std::uint64_t token) {
-    return homeless_.contains(token) || std::ranges::any_of(links_, [token](const auto& link) {
-             return link->core().holds(token);
-           });
+  IdIndex<bool> changing;
+  for (const Routed& each : routed_) changing.set(each.operation.token, true);
+  const auto left_of = [&](std::uint64_t token) {
+    using enum HoldLimits::Left;
+    if (changing.find(token) != nullptr) return kChanging;
+    for (const auto& link : links_) {
+      if (link->core().holds(token)) return link->core().is_releasing(token) ? kChanging : kHeld;
+    }
+    return homeless_.contains(token) ? kHeld : kNothing;
   };
-  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, is_held))
-    submit(release, now);
+  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, left_of))
+    dispatch(routed_.add(++last_id_, release, now.local_ns), now);
 }
 
 Nanoseconds ClusterCore::wake_at() const {

@@ -11,13 +11,6 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
     if (hold != holds_.end()) hold->token = answer.reply.token;
     return;
   }
-  if (operation.op == wire::Op::kRelease && ending_ != 0) {
-    // By name, since a conversion may have changed the token.
-    for (LimitedHold& hold : holds_) {
-      if (hold.is_over && hold.release_ns == kNever && hold.name == operation.name)
-        due_ns_ = hold.release_ns = now_ns;
-    }
-  }
   const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);
   const auto add = [&](const std::shared_ptr<LockView>& view, const LockName& name,
@@ -32,9 +25,15 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
     add(answer.group[i].lock, operation.group[i].name, answer.group[i].token);
 }
 
+bool HoldLimits::is_ending(std::uint64_t token) const {
+  return std::ranges::any_of(
+      holds_, [token](const LimitedHold& hold) { return hold.is_over && hold.token == token; });
+}
+
 std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
                                           const std::function<void(std::uint64_t)>& lost,
-                                          const std::function<bool(std::uint64_t)>& is_held) {
+                                          const std::function<Left(std::uint64_t)>& left_of) {
+  constexpr Nanoseconds kAgainNs = 10 * kMillisecond;
   std::vector<Operation> releases;
   due_ns_ = kNever;
   ending_ = 0;
@@ -45,15 +44,16 @@ std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_d
       hold.is_over = true;
       lost(hold.token);
     }
-    if (hold.is_over && !is_held(hold.token)) continue;
+    const Left left = hold.is_over ? left_of(hold.token) : Left::kHeld;
+    if (left == Left::kNothing) continue;
     if (hold.is_over) ++ending_;
-    if (now_ns >= hold.release_ns) {
+    if (now_ns >= hold.release_ns && left == Left::kHeld) {
       Operation& release = releases.emplace_back();
       release.op = wire::Op::kRelease;
       release.name = hold.name;
       release.token = hold.token;
-      hold.release_ns = kNever;
     }
+    if (now_ns >= hold.release_ns) hold.release_ns = now_ns + kAgainNs;
     due_ns_ = std::min(due_ns_, hold.is_over ? hold.release_ns : hold.view->limit().at_ns());
     holds_.push_back(std::move(hold));
   }

@@ -14,6 +14,8 @@ namespace driftlock::client {
 
 class HoldLimits {
  public:
+  enum class Left : std::uint8_t { kNothing, kChanging, kHeld };
+
   // Call it with every answer, before the program sees that. `namespace_max_ns` is 0 without a
   // limit.
   void take(const Operation& operation, const Completion& answer, Nanoseconds namespace_max_ns,
@@ -23,18 +25,21 @@ class HoldLimits {
   }
   [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
   [[nodiscard]] bool has_ending() const { return ending_ != 0; }
+  // If true, only expire() may release the hold.
+  [[nodiscard]] bool is_ending(std::uint64_t token) const;
   // Calls lost(token) for each hold that has passed its limit. Returns the releases that are due.
-  // A re-entered hold is released again after each answer, for as long as is_held(token).
+  // A re-entered hold is released one level at a time: a surplus release could take the level of an
+  // acquire whose answer is still on its way.
   [[nodiscard]] std::vector<Operation> expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
                                               const std::function<void(std::uint64_t)>& lost,
-                                              const std::function<bool(std::uint64_t)>& is_held);
+                                              const std::function<Left(std::uint64_t)>& left_of);
 
  private:
   struct LimitedHold {
     std::shared_ptr<LockView> view;
     LockName name;
     std::uint64_t token = 0;
-    Nanoseconds release_ns = kNever;  // kNever while a release is unanswered, too
+    Nanoseconds release_ns = kNever;
     bool is_over = false;
   };
   void take_grants(const Operation& operation, const Completion& answer,

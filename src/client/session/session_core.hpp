@@ -165,6 +165,10 @@ class SessionCore {
     return held_.contains(held_.newest(token));
   }
   [[nodiscard]] bool takes_segments() const { return (features_ & wire::kTakesSegments) != 0; }
+  [[nodiscard]] bool is_releasing(std::uint64_t token) const {
+    const HeldLock* held = held_.find(held_.newest(token));
+    return held != nullptr && held->releasing != 0;
+  }
   [[nodiscard]] bool holds_once(std::uint64_t token) const {
     const HeldLock* held = held_.find(token);
     return held != nullptr && held->depth == 1;

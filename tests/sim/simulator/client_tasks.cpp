@@ -192,6 +192,8 @@ void SimClient::record_answer(Task& task, const Completion& completion) {
   // Nobody says that it was held until then: another may have taken it over, or its new owner did
   // not find it held any more.
   if (completion.unheard && (task.fenced || completion.tries > 1)) return;
+  // The hold has passed its limit. The library releases it at a time that the program does not see.
+  if (completion.unheard && completion.reply.status == Status::kRevoked) return;
   // By policy `fence` who has not heard of a take-over may take its lock up again at a new owner,
   // who cannot know of it either. Its token is refused by what the lock guards, as the oracle has
   // it.

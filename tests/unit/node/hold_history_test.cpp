@@ -52,7 +52,7 @@ TEST(HoldBook, ShortHoldsPushOutOnlyShortOnesAndEveryMissingOneIsInAGap) {
   hold(book, "long", 1, 2000);
   std::uint64_t change = 0;
   for (int i = 1; i <= 200; ++i) {
-    hold(book, std::to_string(i), 3000 * i, 3000 * i + 20);
+    hold(book, std::to_string(i), 3000L * i, 3000L * i + 20);
     if (i % 5 != 0) continue;
     const HoldExcerpt changes = decode_excerpts(encode({book.changes_after(change, 3)})).at(0);
     copy.copy(changes);

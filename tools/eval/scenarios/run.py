@@ -18,7 +18,7 @@ import sys
 
 import fleet
 import leaders
-import report
+import tables
 import takeover
 from stage import Stage
 
@@ -61,7 +61,7 @@ def main() -> None:
             if arguments.what == "leaders":
                 return print(leaders.hand_over(stage, arguments.each, arguments.seed))
             fleet.record(stage, arguments.clients, arguments.each, 60 * arguments.minutes, arguments.seed)
-    print(report.report(build / "tools/eval/driftlock-eval", folder))
+    print(tables.report(build / "tools/eval/driftlock-eval", folder))
     print(f"\nplot: {folder / 'warnings.svg'}")
 
 
