@@ -115,7 +115,7 @@ def case_agent(service: Any) -> None:
     encrypt_sessions(service)
     service.start(limits__sessions_max=2 * processes)
     agent = service.start_agent()
-    script = f'trap "kill \$(jobs -p)" TERM; for n in $(seq {processes}); do "$0" $n 0 <&0 & done; wait'
+    script = rf'trap "kill \$(jobs -p)" TERM; for n in $(seq {processes}); do "$0" $n 0 <&0 & done; wait'
     holders = service.enter_context(Talker(["bash", "-c", script, *actor(build() / "tests/clients", "c")]))
     support.until(lambda: holders.output[-2000:], lambda: holders.output.count("granted") == processes)
     time.sleep(2)
