@@ -75,7 +75,8 @@ void ClusterCore::forget_unopened() {
 std::optional<Will> ClusterCore::will() const {
   std::optional<Will> will = primary().will();
   if (!will) return will;
-  if (map_.version() != 0) will->nodes = owners();
+  will->nodes = owners();
+  std::erase(will->nodes, Endpoint{});  // there if no slot has an owner
   for (const auto& link : links_) {
     if (link->core().is_open() && std::ranges::count(will->nodes, link->endpoint) == 0)
       will->nodes.push_back(link->endpoint);
