@@ -8,7 +8,7 @@ namespace {
 constexpr Nanoseconds kRepeatMinNs = 5 * kMillisecond;
 constexpr Nanoseconds kRepeatMaxNs = 10 * kSecond;
 constexpr Nanoseconds kGiveUpNs = 3600 * kSecond;  // the longest lease has ended by then
-// A node at which the client had no session gets only the first reports, and then one in so many.
+// A node at which the client had no session gets the first reports, then only a few.
 constexpr std::uint32_t kFirstReports = 3;
 constexpr std::uint32_t kReportsPerSearch = 16;
 

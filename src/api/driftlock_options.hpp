@@ -101,7 +101,7 @@ struct lock_options {
   std::uint16_t permits = 1;
   std::uint16_t permits_max = 0;        // above 0: a semaphore of this size
   std::stop_token stop{};               // ends the wait with errc::cancelled
-  std::chrono::nanoseconds hold_max{};  // lost after so long without held_lock::extend(); 0: never
+  std::chrono::nanoseconds hold_max{};  // longest hold without held_lock::extend(); 0: no limit
   bool stands_by = false;  // as a candidate in an election: a long wait raises no alert
 };
 

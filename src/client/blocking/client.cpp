@@ -205,7 +205,7 @@ client::OperationId Client::start(const Operation& operation, Callback done) {
 
 client::OperationId Client::start(Held& held, const Operation& operation, Callback done) {
   client::LocalTime now = clock_->read();
-  // What callbacks begin leaves together, in as few datagrams as will hold it: see call_back().
+  // call_back() sends the operations that callbacks begin, in shared datagrams.
   const bool is_callback = std::this_thread::get_id() == thread_.get_id();
   const bool may_gather = done && !is_callback && watch_ != nullptr;
   const bool gathers = may_gather && burst_.goes_on(now.local_ns, core_.primary().round_trip_ns());

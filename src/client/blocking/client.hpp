@@ -56,7 +56,7 @@ struct LockOptions {
   Nanoseconds hold_ns = 0;      // how long it will be held; 0 = as learned from earlier holds
   bool reentrant = true;        // the holding thread may lock again; if false, it waits for itself
   std::stop_token stop = {};    // ends the wait: kCancelled
-  Nanoseconds hold_max_ns = 0;  // the lock is lost after so long without Lock::extend(); 0 = never
+  Nanoseconds hold_max_ns = 0;  // the longest hold without Lock::extend(); 0 = no limit
   bool stands_by = false;       // as a candidate in an election: a long wait is no finding
 };
 

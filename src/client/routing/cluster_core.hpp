@@ -88,7 +88,7 @@ class ClusterCore {
   // The next datagram for the node of the last one, if it takes them in one buffer; else 0 bytes.
   [[nodiscard]] std::size_t next_segment(const LocalTime& now, std::span<std::uint8_t> out,
                                          const Endpoint& to);
-  // What an agent needs to end all sessions of this client; see SessionCore::will().
+  // Lets an agent end all sessions of this client; see SessionCore::will().
   [[nodiscard]] std::optional<Will> will() const;
   // Changes whenever will() may have changed, or a session has begun.
   [[nodiscard]] std::uint64_t will_version() const;

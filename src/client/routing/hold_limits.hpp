@@ -46,7 +46,7 @@ class HoldLimits {
                    Nanoseconds namespace_max_ns, Nanoseconds now_ns);
 
   std::vector<LimitedHold> holds_;  // released ones stay until the next expire()
-  std::size_t sweep_at_ = 0;        // with so many, expire() is due at once
+  std::size_t sweep_at_ = 0;        // above this many holds, expire() is due at once
   std::size_t ending_ = 0;
   Nanoseconds due_ns_ = kNever;
 };

@@ -1,4 +1,4 @@
-// What several commands ask and say in the same words.
+// Questions and messages that several commands share.
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -42,7 +42,7 @@ client::Operation acquire_of(const Settings& settings) {
   return operation;
 }
 
-// Whoever holds the lock now; "another" if the node does not say.
+// Names the lock's current holder; "another" if the node does not say.
 std::string holder_of(Client& client, const Settings& settings) {
   const Result<LockClaims> claims = client.who(settings.key);
   if (!claims.ok() || claims->holders == 0 || claims->claimants.empty()) return "another";
