@@ -54,7 +54,9 @@ def configure(site, kind, interface):
     port = 'kind = "socket"' if kind == "socket" else (
         f'kind = "dpdk"\ndevice = "net_{kind}0,iface={interface}"')
     site.server = f"{NODE}:4780"
-    site.configure(f'[port]\n{port}\naddress = "{NODE}"\n[clock]\ntrust_unsynchronized = true\n')
+    # The history of the honest holds is small, so that it is full before the memory is measured.
+    site.configure(f'[port]\n{port}\naddress = "{NODE}"\n[clock]\ntrust_unsynchronized = true\n'
+                   '[history]\nholds_max = 100\n')
 
 
 def figures(site):
