@@ -22,7 +22,7 @@ static __always_inline enum lock_verdict find_after_pull(struct __sk_buff* skb,
   return verdict == LOCK_SHORT ? LOCK_OTHER : verdict;
 }
 
-enum { SEGMENTS_MAX = 6 };  // enough for all request slots of a session
+enum { SEGMENTS_MAX = 22 };  // enough for all request slots of a session
 
 // Describes the next datagram of a packet with segmentation offload. False if there is none.
 static __always_inline int find_next_segment(struct __sk_buff* skb, struct lock_packet* packet) {

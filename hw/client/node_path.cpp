@@ -61,7 +61,8 @@ Status NodePath::send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns
 
 bool NodePath::send_segments(std::span<const std::uint8_t> datagrams, std::uint16_t segment_bytes,
                              Nanoseconds now_ns, std::unique_lock<std::mutex>& held) {
-  if (!socket_ || unanswered_ >= kUnansweredMin) return false;  // a faulty device may drop segments
+  // A faulty device may drop segments. A pipeline sends several times within one tick of the clock.
+  if (!socket_ || (unanswered_ >= kUnansweredMin && now_ns > first_unanswered_ns_)) return false;
   has_offload_ = has_offload_ || set_socket_option(*socket_, SOL_UDP, UDP_GRO, 1);
   if (!has_offload_) return false;
   if (unanswered_++ == 0) first_unanswered_ns_ = now_ns;

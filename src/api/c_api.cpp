@@ -227,7 +227,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
     return fail(DRIFTLOCK_INVALID, "server and key_file must be set");
   }
   if (options.slots == 1 || options.slots > wire::kSlotsMax)
-    return fail(DRIFTLOCK_INVALID, "slots is 2 to 64, not " + std::to_string(options.slots));
+    return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
   std::optional<std::uint64_t> id;
   if (options.client_id != 0) id = options.client_id;
   const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);

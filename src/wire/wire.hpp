@@ -33,7 +33,9 @@ inline constexpr std::size_t kOpsMax =
     14;  // 48 + 14 * 96 + 16 = 1408 bytes: fits an Ethernet frame
 // The limit for senders: 1216 bytes fit an MTU of 1280, over IPv6 too.
 inline constexpr std::size_t kOpsSentMax = 12;
-inline constexpr std::size_t kSlotsMax = 64;
+inline constexpr std::size_t kSlotsMax = 255;
+// Waits use only the first request slots, for which the answer to a renewal has one bit each.
+inline constexpr std::size_t kWaitSlotsMax = 64;
 inline constexpr std::uint8_t kNoSlot = 0xFF;
 inline constexpr std::uint32_t kUnknownError = 0xFFFFFFFF;
 

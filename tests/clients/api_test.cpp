@@ -149,7 +149,7 @@ TEST_F(Api, OneBadNameKeepsAllPipelinedLocksFromBeingAskedFor) {
   EXPECT_EQ(errors, std::vector<std::error_code>(2, errc::invalid));
   EXPECT_FALSE(try_lock("good"));
   EXPECT_TRUE(service.try_lock_each({}, errors).empty());
-  EXPECT_TRUE(throws("2 to 64", [&] { service = driftlock::connect({.slots = 65}); }));
+  EXPECT_TRUE(throws("2 to 255", [&] { service = driftlock::connect({.slots = 256}); }));
 }
 
 TEST_F(Api, AReleaseNeedNotWait) {

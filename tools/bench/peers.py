@@ -117,7 +117,7 @@ class Node:
 
     def __init__(self, program, kind):
         self.name = f"driftlock, {self.TRANSPORTS[kind]}"
-        # A datagram has 14 operations; the library's sessions have up to 64 under way.
+        # A datagram has 14 operations; the library's sessions have up to 255 under way.
         self._by_library = kind in ("library", "asleep")
         self.pressures = [(1, 240)] if self._by_library else [(5, 12), (8, 14), (32, 14)]
         self._program = program
@@ -158,7 +158,7 @@ state_directory = "{folder}/state"
 [port]
 {port}
 [limits]
-slots_per_session = {64 if self._by_library else 16}
+slots_per_session = {255 if self._by_library else 16}
 [clock]
 trust_unsynchronized = true
 [auth]

@@ -214,7 +214,7 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
   if (done) callbacks_[id] = std::move(done);
   ++unsent_;
   ++unwatched_;
-  if (!is_callback && (!gathers || unsent_ >= kCallsAtOnce / 2)) {
+  if (!is_callback && (!gathers || unsent_ >= pipeline().part)) {
     if (gathers && receive(held, 0, now)) ++unsent_;  // answers free request slots
     pass_on(held);
     if (may_gather) now.local_ns = clock_->local_ns();

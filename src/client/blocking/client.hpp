@@ -25,6 +25,7 @@
 #include "src/client/blocking/callers.hpp"
 #include "src/client/blocking/condition.hpp"
 #include "src/client/blocking/pacing.hpp"
+#include "src/client/blocking/receive_buffers.hpp"
 #include "src/client/blocking/thread_holds.hpp"
 #include "src/client/routing/cluster_core.hpp"
 #include "src/wire/client_description.hpp"
@@ -210,7 +211,7 @@ class Client {
   // all that have not started; releases among them continue in the background.
   [[nodiscard]] Status call_each(std::span<const client::Operation> operations,
                                  std::span<Completion> answers, const std::stop_token& stop = {});
-  static constexpr std::size_t kCallsAtOnce = 5 * wire::kOpsSentMax;
+  static constexpr std::size_t kCallsAtOnce = client::PipelineShape::kOperationsMax;
   // Without blocking: `done` gets the answer, on the client's thread. A kOk of an acquire becomes a
   // Lock by adopt().
   client::OperationId start(const client::Operation& operation, Callback done);
@@ -248,6 +249,9 @@ class Client {
   // so the last one sends for all.
   [[nodiscard]] bool is_gathering() const {
     return callers_.any_waking() && unsent_ < wire::kOpsSentMax;
+  }
+  [[nodiscard]] client::PipelineShape pipeline() const {
+    return {core_.primary().request_slots(), core_.primary().takes_segments()};
   }
   void pump(Held& held, client::LocalTime now);
   void hand_out(Held& held);
@@ -304,6 +308,7 @@ class Client {
   CachedMap<client::OperationId, Callback> callbacks_{memory_};
   std::vector<Completion> to_call_back_;
   std::vector<client::Event> to_tell_;
+  client::ReceiveBuffers buffers_{options_.session.slots};
   client::ThreadHolds holds_;
   std::string transport_error_;  // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;

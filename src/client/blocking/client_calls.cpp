@@ -41,12 +41,11 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     return Error{"call_each() needs one answer for each operation"};
   if (Status status = usable(); !status.ok()) return status;
   Held held(mutex_);
-  // In parts of one system call, so that the node works on some while the next are prepared.
-  const std::size_t part = core_.primary().takes_segments() ? kCallsAtOnce / 2 : wire::kOpsSentMax;
+  const auto [part, parts_at_once] = pipeline();
   std::array<client::Callers::Place, kCallsAtOnce / wire::kOpsSentMax> under_way;
   std::size_t parts = (operations.size() + part - 1) / part;
   for (std::size_t oldest = 0, next = 0; oldest < parts; ++oldest) {
-    for (; next < std::min(parts, oldest + kCallsAtOnce / part); ++next) {
+    for (; next < std::min(parts, oldest + parts_at_once); ++next) {
       const std::size_t at = next * part;
       const std::size_t count = std::min(part, operations.size() - at);
       const client::LocalTime now = clock_->read();

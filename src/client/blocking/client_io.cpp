@@ -12,10 +12,6 @@ namespace driftlock {
 namespace {
 
 constexpr std::size_t kSegmentBytes = wire::datagram_bytes(wire::kOpsSentMax);
-// Half of a session's request slots, so that the node works while the client does.
-constexpr std::size_t kSegmentsSent = 3;
-// Joined answers for all request slots fit. What is cut off counts as lost.
-constexpr std::size_t kReceivedBytesMax = wire::kSlotsMax * wire::kDatagramBytesMin;
 
 std::size_t first_length_in(std::span<const std::uint8_t> datagrams) {
   if (datagrams.size() < sizeof(wire::Header)) return datagrams.size();
@@ -36,14 +32,14 @@ Status send_all(client::Transport& transport, const Endpoint& to,
 
 // Sends what is due, without the mutex: the answer may be there before send() returns.
 void Client::pump(Held& held, client::LocalTime now) {
-  std::array<std::uint8_t, kSegmentsSent * wire::kDatagramBytesMax> bytes;
+  std::array<std::uint8_t, client::PipelineShape::kSegmentsMax * wire::kDatagramBytesMax> bytes;
   std::size_t count = 0;
   for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
     std::size_t length = core_.next_datagram(now, bytes, to);
     if (length == 0) break;
     std::size_t last = length;
-    while (last == kSegmentBytes && length < kSegmentsSent * kSegmentBytes) {
+    while (last == kSegmentBytes && length / kSegmentBytes * wire::kOpsSentMax < pipeline().part) {
       const std::size_t more = core_.next_segment(now, std::span(bytes).subspan(length), to);
       if (more == 0) break;
       length += last = more;
@@ -90,7 +86,8 @@ void Client::hand_out(Held& held) {
 
 // Receives once and sets `now`. False if nothing came.
 bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
-  std::array<std::uint8_t, kReceivedBytesMax> buffer;
+  client::ReceiveBuffers::Buffer memory = buffers_.take();
+  const std::span buffer(memory.get(), buffers_.bytes());
   Endpoint from;
   unwatched_ = 0;
   held.unlock();
@@ -98,11 +95,12 @@ bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now,
   while (--tries > 0 && received.ok() && received.value() == 0)
     received = transport_->receive(buffer, timeout_ns, from);
   held.lock();
+  buffers_.give_back(std::move(memory));  // nobody can take it before the mutex is unlocked
   now = clock_->read();
   if (!received.ok()) transport_error_ = received.error().message;
   if (!received.ok() || received.value() == 0) return false;
   transport_error_.clear();
-  for (auto rest = std::span(buffer).first(received.value()); !rest.empty();) {
+  for (auto rest = buffer.first(received.value()); !rest.empty();) {
     const std::size_t length = first_length_in(rest);
     core_.receive(from, rest.first(length), now);
     burst_.received();

@@ -5,8 +5,27 @@
 #include <cstddef>
 
 #include "src/base/time.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::client {
+
+// A pipeline is sent in parts of one system call, so that the node works on some parts while the
+// client prepares the next.
+struct PipelineShape {
+  static constexpr std::size_t kSegmentsMax = 5;
+  static constexpr std::size_t kPartMax = kSegmentsMax * wire::kOpsSentMax;
+  static constexpr std::size_t kOperationsMax = 4 * kPartMax;
+
+  PipelineShape(std::size_t request_slots, bool takes_segments) {
+    const std::size_t operations =
+        std::clamp(request_slots, kPartMax, kOperationsMax) / kPartMax * kPartMax;
+    part = takes_segments ? std::min(operations / 2, kPartMax) : wire::kOpsSentMax;
+    parts = operations / part;
+  }
+
+  std::size_t part = 0;   // operations
+  std::size_t parts = 0;  // under way
+};
 
 // Nagle's algorithm (RFC 896), for operations that a program begins in a tight loop: while a
 // datagram of the loop is unanswered, they wait for its answer or its retry.

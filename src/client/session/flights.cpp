@@ -15,16 +15,19 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   const wire::Op op = operation.op;
   if (op == wire::Op::kRenew) return is_busy(0) ? kNoSlot : 0;
   const std::uint64_t others = free_others();
-  const auto found = static_cast<std::size_t>(std::countr_zero(others));  // none: kNoSlot
-  if (!wire::may_wait(op)) return others == 0 && !renewing && !is_busy(0) ? 0 : found;
-  if (operation.wait_ns == 0 || others == 0) return found;
+  if (others == 0) {
+    const std::size_t brief = operation.wait_ns == 0 ? free_brief_slot() : kNoSlot;
+    return brief == kNoSlot && !wire::may_wait(op) && !renewing && !is_busy(0) ? 0 : brief;
+  }
+  const auto found = static_cast<std::size_t>(std::countr_zero(others));
+  if (!wire::may_wait(op) || operation.wait_ns == 0) return found;
   if (!is_crowded() || must_park(operation) || (has_parking_ && must_poll(operation))) return found;
   const auto count = static_cast<std::size_t>(std::popcount(others));
   const bool same = any([&operation](const Flight& flight) {
     return flight.wait_ns > 0 && flight.record.op == wire::Op::kAcquire &&
            name_in(flight.record) == operation.name;
   });
-  const std::size_t needed = std::max(same ? slots_.size() / 2 : 0, free_to_wait());
+  const std::size_t needed = std::max(same ? wait_slots() / 2 : 0, free_to_wait());
   return count >= needed ? found : kNoSlot;
 }
 
@@ -41,9 +44,9 @@ bool Flights::has_room(Need need, bool renewing) const {
     case Need::kBeside:
       return beside_.size() < kBesideMax || std::ranges::count(beside_, 0U, &Flight::id) != 0;
     case Need::kAnySlot:
-      return free_others() != 0 || (!renewing && !is_busy(0));
+      return free_others() != 0 || free_brief_slot() != kNoSlot || (!renewing && !is_busy(0));
     case Need::kSlotToTry:
-      return free_others() != 0;
+      return free_others() != 0 || free_brief_slot() != kNoSlot;
     case Need::kSlotToWait:
       return static_cast<std::size_t>(std::popcount(free_others())) >=
              (has_parking_ ? 1 : free_to_wait());
@@ -55,14 +58,13 @@ bool Flights::has_room(Need need, bool renewing) const {
 
 void Flights::place(std::size_t slot) {
   Flight& flight = slots_[slot].flight;
-  const std::uint64_t bit = std::uint64_t{1} << slot;
   const wire::Op op = flight.record.op;
   const bool acquires = op == wire::Op::kAcquire || op == wire::Op::kAcquireGroup;
-  busy_ |= bit;
-  unsent_ |= bit;
-  if (op == wire::Op::kRelease) releasing_ |= bit;
-  if (op == wire::Op::kConvert) converting_ |= bit;
-  if (acquires && (flight.record.flags & wire::kOwnHold) == 0) taking_again_ |= bit;
+  busy_.insert(slot);
+  unsent_.insert(slot);
+  if (op == wire::Op::kRelease) releasing_.insert(slot);
+  if (op == wire::Op::kConvert) converting_.insert(slot);
+  if (acquires && (flight.record.flags & wire::kOwnHold) == 0) taking_again_.insert(slot);
   give_up_ns_ = std::min(give_up_ns_, flight.give_up_ns);
   flight.record.slot = static_cast<std::uint8_t>(slot);
   flight.record.sequence = ++slots_[slot].sequence;
@@ -70,11 +72,11 @@ void Flights::place(std::size_t slot) {
 
 OperationId Flights::end(Flight& flight) {
   if (const std::size_t slot = flight.record.slot; in_slot(slot) == &flight) {
-    busy_ &= ~(std::uint64_t{1} << slot);
-    unsent_ &= busy_;
-    releasing_ &= busy_;
-    converting_ &= busy_;
-    taking_again_ &= busy_;
+    busy_.erase(slot);
+    unsent_.erase(slot);
+    releasing_.erase(slot);
+    converting_.erase(slot);
+    taking_again_.erase(slot);
   }
   return std::exchange(flight.id, 0);
 }
@@ -94,6 +96,31 @@ bool Flights::place_beside(const Flight& flight) {
   return true;
 }
 
+void Flights::find_due(Nanoseconds local_ns) {
+  due_ns_ = kNever;
+  busy_.any([&](std::size_t slot) {
+    const Nanoseconds at_ns = slots_[slot].flight.next_send_ns;
+    if (at_ns <= local_ns) {
+      unsent_.insert(slot);
+    } else {
+      due_ns_ = std::min(due_ns_, at_ns);
+    }
+    return false;
+  });
+}
+
+Nanoseconds Flights::wake_at(bool may_send) const {
+  // With this many flights, an early wake-up costs less than the exact time.
+  if (may_send && busy_.exceeds_first_word() && unsent_.empty())
+    return std::min(due_ns_, give_up_ns_);
+  Nanoseconds at_ns = kNever;
+  for_each([&](const Flight& flight) {
+    if (may_send) at_ns = std::min(at_ns, flight.next_send_ns);
+    if (flight.asker != Asker::kNobody) at_ns = std::min(at_ns, flight.give_up_ns);
+  });
+  return at_ns;
+}
+
 void Flights::ask_again(Nanoseconds local_ns) {
   for_each([&](Flight& flight) {
     if (!flight.is_unanswered() || flight.tries < 2) return;
@@ -109,15 +136,15 @@ bool goes_first(wire::Op earlier, wire::Op later) {
 
 bool Flights::must_end_before(const Operation& operation, bool passes_release) const {
   DRIFTLOCK_MARK("taken-again-during-a-conversion", operation.op == wire::Op::kAcquire &&
-                                                        converting_ != 0 &&
+                                                        !converting_.empty() &&
                                                         may_change(operation.name));
   const bool after_releases = !passes_release && goes_first(wire::Op::kRelease, operation.op);
   const bool after_conversions = goes_first(wire::Op::kConvert, operation.op);
-  const std::uint64_t first =
-      (after_releases ? releasing_ : 0) | (after_conversions ? converting_ : 0);
-  return any_in(first, [&name = operation.name](const Flight& flight) {
+  const auto is_same = [&name = operation.name](const Flight& flight) {
     return flight.record.namespace_id == name.namespace_id && flight.record.key == name.bytes;
-  });
+  };
+  return (after_releases && any_in(releasing_, is_same)) ||
+         (after_conversions && any_in(converting_, is_same));
 }
 
 bool Flights::ask_for(const wire::AcquireRequest& named) const {
@@ -137,9 +164,10 @@ bool Flights::may_take_again(const LockName& name) const {
 }
 
 bool Flights::may_change(const LockName& name) const {
-  return any_in(releasing_ | converting_, [&name](const Flight& flight) {
+  const auto changes = [&name](const Flight& flight) {
     return flight.state != FlightState::kQueued && name_in(flight.record) == name;
-  });
+  };
+  return any_in(releasing_, changes) || any_in(converting_, changes);
 }
 
 }  // namespace driftlock::client

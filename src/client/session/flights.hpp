@@ -1,6 +1,7 @@
 // Flights: the operations under way, each in one of the session's request slots, or beside them if
 // it needs none. Slot 0 is kept from acquires, which may occupy a slot for as long as they wait, so
-// that a renewal or a release never waits behind them. Owned by one thread.
+// that a renewal or a release never waits behind them. Slots from wire::kWaitSlotsMax on take
+// only operations that are answered at once. Owned by one thread.
 #pragma once
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "src/client/session/flight.hpp"
+#include "src/client/session/request_slot_set.hpp"
 
 namespace driftlock::client {
 
@@ -37,11 +39,12 @@ class Flights {
   void begin(std::size_t slots) {
     slots_.assign(slots, {});
     beside_.clear();
-    busy_ = unsent_ = releasing_ = converting_ = taking_again_ = 0;
+    busy_ = unsent_ = releasing_ = converting_ = taking_again_ = {};
   }
   // Shrinks to the number of request slots that the node has granted. The removed ones must be
   // unused.
   void limit_slots(std::size_t slots) { slots_.resize(slots); }
+  [[nodiscard]] std::size_t slot_count() const { return slots_.size(); }
   void set_parking(bool is_offered) { has_parking_ = is_offered; }
   // Whether a wait that is sent now must leave its request slot again. Waits keep half at most.
   [[nodiscard]] bool must_park(const Operation& operation) const {
@@ -113,20 +116,26 @@ class Flights {
     flight.next_send_ns = local_ns;
     due_ns_ = std::min(due_ns_, local_ns);
   }
-  // Calls visit(flight) for each that is to be sent by now. It stays due until send_at().
-  template <typename Visit>
-  void for_each_due(Nanoseconds local_ns, Visit&& visit) {
-    const auto check = [&](Flight& flight) {
-      if (flight.next_send_ns <= local_ns) visit(flight);
+  // Calls send(flight) for each that is due, until it returns false because the datagram is full.
+  // If it returns true, it has called send_at().
+  template <typename Send>
+  void send_due(Nanoseconds local_ns, Send&& send) {
+    if (local_ns >= due_ns_) find_due(local_ns);
+    bool is_full = unsent_.any([&](std::size_t slot) {
+      Flight& flight = slots_[slot].flight;
+      if (flight.next_send_ns <= local_ns && !send(flight)) return true;
       due_ns_ = std::min(due_ns_, flight.next_send_ns);
-    };
-    std::uint64_t left = std::exchange(unsent_, 0);
-    if (local_ns >= due_ns_) {
-      due_ns_ = kNever;
-      return for_each(check);
+      unsent_.erase(slot);
+      return false;
+    });
+    for (Flight& flight : beside_) {
+      if (flight.id == 0) continue;
+      is_full = is_full || (flight.next_send_ns <= local_ns && !send(flight));
+      due_ns_ = std::min(due_ns_, flight.next_send_ns);
     }
-    for (; left != 0; left &= left - 1) check(slots_[std::countr_zero(left)].flight);
   }
+  // No flight is overdue earlier or, if `may_send`, due earlier.
+  [[nodiscard]] Nanoseconds wake_at(bool may_send) const;
 
   void give_up_by(Flight& flight, Nanoseconds local_ns) {
     flight.give_up_ns = std::min(flight.give_up_ns, local_ns);
@@ -164,14 +173,25 @@ class Flights {
   };
   static constexpr std::size_t kBesideMax = 16;
 
-  [[nodiscard]] bool is_busy(std::size_t slot) const { return (busy_ >> slot & 1U) != 0; }
-  // The mask of free request slots, without slot 0.
+  [[nodiscard]] bool is_busy(std::size_t slot) const { return busy_.contains(slot); }
+  [[nodiscard]] std::size_t wait_slots() const {
+    return std::min(slots_.size(), wire::kWaitSlotsMax);
+  }
+  // A free slot that waits cannot use, or kNoSlot.
+  [[nodiscard]] std::size_t free_brief_slot() const {
+    static_assert(wire::kWaitSlotsMax == RequestSlotSet::kWordBits);
+    const std::size_t slot = busy_.first_later_gap();
+    return slot < slots_.size() ? slot : kNoSlot;
+  }
+  void find_due(Nanoseconds local_ns);
+  // The mask of free request slots that waits can use.
   [[nodiscard]] std::uint64_t free_others() const {
-    return ~busy_ & (~std::uint64_t{0} >> (wire::kSlotsMax - slots_.size())) & ~std::uint64_t{1};
+    return ~busy_.first_word() & (~std::uint64_t{0} >> (wire::kWaitSlotsMax - wait_slots())) &
+           ~std::uint64_t{1};
   }
   [[nodiscard]] bool is_crowded() const {
     return static_cast<std::size_t>(std::popcount(free_others())) <
-           std::max<std::size_t>(slots_.size() / 2, 2);
+           std::max<std::size_t>(wait_slots() / 2, 2);
   }
   // The number of request slots that must be free before a wait gets one.
   [[nodiscard]] std::size_t free_to_wait() const {
@@ -180,28 +200,26 @@ class Flights {
 
   template <typename Self, typename Visit>
   static void visit_all(Self& self, Visit& visit) {
-    for (std::uint64_t left = self.busy_; left != 0; left &= (left - 1) & self.busy_) {
-      visit(self.slots_[std::countr_zero(left)].flight);
-    }
+    self.busy_.any([&](std::size_t slot) {
+      visit(self.slots_[slot].flight);
+      return false;
+    });
     for (auto& flight : self.beside_) {
       if (flight.id != 0) visit(flight);
     }
   }
 
   template <typename Match>
-  [[nodiscard]] bool any_in(std::uint64_t slots, Match&& match) const {
-    for (; slots != 0; slots &= slots - 1) {
-      if (match(slots_[std::countr_zero(slots)].flight)) return true;
-    }
-    return false;
+  [[nodiscard]] bool any_in(const RequestSlotSet& slots, Match&& match) const {
+    return slots.any([&](std::size_t slot) { return match(slots_[slot].flight); });
   }
 
   std::vector<Slot> slots_;
-  std::uint64_t busy_ = 0;  // one bit per request slot; the next masks are subsets
-  std::uint64_t unsent_ = 0;
-  std::uint64_t releasing_ = 0;
-  std::uint64_t converting_ = 0;
-  std::uint64_t taking_again_ = 0;   // acquires that re-enter an existing hold
+  RequestSlotSet busy_;  // the next sets are subsets
+  RequestSlotSet unsent_;
+  RequestSlotSet releasing_;
+  RequestSlotSet converting_;
+  RequestSlotSet taking_again_;      // acquires that re-enter an existing hold
   Nanoseconds give_up_ns_ = kNever;  // no flight is overdue earlier
   Nanoseconds due_ns_ = kNever;      // no flight is due earlier, except those in unsent_
   bool has_parking_ = false;

@@ -150,7 +150,7 @@ class HeldLocks {
 
  private:
   static constexpr std::size_t kReissuedMax = 64;
-  static constexpr std::size_t kSpareViewsMax = 256;
+  static constexpr std::size_t kSpareViewsMax = 1024;
 
   static std::string_view key_text(const wire::Request& record) {
     const std::span<const std::uint8_t> key = record.key_bytes();

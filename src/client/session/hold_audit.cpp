@@ -24,7 +24,8 @@ bool HoldAudit::has_old_request(std::uint64_t waiting_slots) const {
   if (!outbox_.empty() && outbox_.pending().front().is_urgent) return true;
   return flights_.any([&](const Flight& flight) {
     if (flight.record.slot == wire::kNoSlot || flight.record.op == wire::Op::kRenew) return false;
-    if ((waiting_slots >> flight.record.slot & 1U) != 0) return false;
+    if (flight.record.slot < wire::kWaitSlotsMax && (waiting_slots >> flight.record.slot & 1U) != 0)
+      return false;
     return flight.first_sent_ns <= compared_ns_ || flight.asker != Asker::kProgram;
   });
 }

@@ -181,10 +181,7 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
 
 Nanoseconds SessionCore::wake_at() const {
   Nanoseconds at = opening_.active ? opening_.next_send_ns : kNever;
-  flights_.for_each([&](const Flight& flight) {
-    if (phase_ != Phase::kOpening) at = std::min(at, flight.next_send_ns);  // else with the open
-    if (flight.asker != Asker::kNobody) at = std::min(at, flight.give_up_ns);
-  });
+  at = std::min(at, flights_.wake_at(phase_ != Phase::kOpening));  // else they go with the open
   at = std::min(at, outbox_.due_ns());
   if (phase_ != Phase::kOpen) return at;
   at = std::min(at, early_.wake_at());

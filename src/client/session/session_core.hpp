@@ -164,6 +164,7 @@ class SessionCore {
   [[nodiscard]] bool holds(std::uint64_t token) const {
     return held_.contains(held_.newest(token));
   }
+  [[nodiscard]] std::size_t request_slots() const { return flights_.slot_count(); }
   [[nodiscard]] bool takes_segments() const { return (features_ & wire::kTakesSegments) != 0; }
   [[nodiscard]] bool is_releasing(std::uint64_t token) const {
     const HeldLock* held = held_.find(held_.newest(token));

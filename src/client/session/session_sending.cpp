@@ -223,16 +223,15 @@ void SessionCore::repeat_while_queued(Flight& flight, const LocalTime& now) {
 std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
   std::array<OperationId, wire::kOpsMax> ids{};
   std::size_t count = 0;
-  bool full = false;
-  flights_.for_each_due(now.local_ns, [&](Flight& flight) {
-    full = full || (count > 0 && count + 1 + flight.more.size() > wire::kOpsSentMax);
-    if (full) return;
+  flights_.send_due(now.local_ns, [&](Flight& flight) {
+    if (count > 0 && count + 1 + flight.more.size() > wire::kOpsSentMax) return false;
     mark_sent(flight, now);
     ids[count] = flight.id;
     wire::store(wire::record(out.data(), count++), flight.record);
     for (const wire::More& more : flight.more) {
       wire::store(wire::record(out.data(), count++), more);
     }
+    return true;
   });
   if (count == 0) return 0;
   const std::size_t bytes = wire::datagram_bytes(count);

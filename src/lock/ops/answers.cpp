@@ -26,7 +26,8 @@ void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
                                            const RequestSlot& renewal, wire::Reply& reply) {
   reply.waiters = renewal.evictions;
   reply.ticket = ledger.sessions.at(session).holds;
-  for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count; ++i) {
+  for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count && i < wire::kWaitSlotsMax;
+       ++i) {
     if (ledger.sessions.slot(session, i).state == SlotState::kWaiting)
       reply.sigma_ns |= std::uint64_t{1} << i;
   }

@@ -87,7 +87,7 @@ std::vector<OptionRow> table_rows() {
   return {
       {"limits.sessions_max", DRIFTLOCK_NUMBER(limits.sessions_max, 1 << 14, 1, 1 << 24),
        "Sessions at once."},
-      {"limits.slots_per_session", DRIFTLOCK_NUMBER(limits.slots_per_session, 16, 1, 64),
+      {"limits.slots_per_session", DRIFTLOCK_NUMBER(limits.slots_per_session, 16, 1, 255),
        "Operations that one session may have under way. The client libraries need 2 or more."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},

@@ -22,10 +22,11 @@ class DueFlights : public ::testing::Test {
   // Each that is sent is to be repeated 100 ns later.
   Ids send(Nanoseconds now_ns, std::size_t at_most = 8) {
     Ids sent;
-    flights.for_each_due(now_ns, [&](Flight& flight) {
-      if (sent.size() == at_most) return;
+    flights.send_due(now_ns, [&](Flight& flight) {
+      if (sent.size() == at_most) return false;
       sent.push_back(flight.id);
       flights.send_at(flight, now_ns + 100);
+      return true;
     });
     return sent;
   }
@@ -57,6 +58,31 @@ TEST_F(DueFlights, IncludeOneThatIsHurriedAndNoneThatHasEnded) {
   EXPECT_EQ(send(10), Ids{});
   flights.send_at(hurried, 20);
   EXPECT_EQ(send(20), Ids{1});
+}
+
+TEST_F(DueFlights, FillAllRequestSlotsButWaitOnlyInTheFirst) {
+  for (const std::size_t count : {64, 65, 128, 255}) {
+    flights.begin(count);
+    flights.set_parking(true);
+    Operation attempt;
+    attempt.op = wire::Op::kAcquire;
+    Operation wait = attempt;
+    wait.wait_ns = kSecond;
+    Ids placed;
+    for (std::size_t slot = 1; slot < count; ++slot) {
+      ASSERT_EQ(flights.free_slot(attempt, false), slot);
+      ASSERT_EQ(flights.free_slot(wait, false),
+                slot < wire::kWaitSlotsMax ? slot : Flights::kNoSlot);
+      placed.push_back(place(slot, 0).id);
+    }
+    EXPECT_FALSE(flights.has_room(Need::kSlotToTry, false));
+    EXPECT_EQ(send(0, count), placed);
+    EXPECT_LE(flights.wake_at(true), 100);
+    EXPECT_EQ(send(100, count), placed);
+    EXPECT_EQ(flights.wake_at(true), 200);
+    flights.end(*flights.in_slot(count - 1));
+    EXPECT_EQ(flights.free_slot(attempt, false), count - 1);
+  }
 }
 
 }  // namespace client_flights_test
