@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/prefetch.hpp"
+
 namespace driftlock {
 
 template <typename Value>
@@ -22,6 +24,7 @@ class IdIndex {
     const Place& place = places_[place_of(id)];
     return place.used ? &place.value : nullptr;
   }
+  void prefetch(std::uint64_t id) const { driftlock::prefetch(&places_[home_of(id)]); }
   void set(std::uint64_t id, Value value) {
     if (4 * size_ >= places_.size()) grow();
     Place& place = places_[place_of(id)];

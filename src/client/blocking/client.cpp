@@ -142,8 +142,8 @@ Error Client::unanswered(const Completion& completion) const {
                (core_.map_version() != 0 ? ". Does every node have this client's key?" : "")};
 }
 
-Result<Completion> Client::resolve(const Completion& completion) const {
-  if (completion.verdict == Verdict::kAnswered) return completion;
+Result<Completion> Client::resolve(Completion&& completion) const {
+  if (completion.verdict == Verdict::kAnswered) return std::move(completion);
   return unanswered(completion);
 }
 
@@ -204,22 +204,19 @@ client::OperationId Client::start(const Operation& operation, Callback done) {
 }
 
 client::OperationId Client::start(Held& held, const Operation& operation, Callback done) {
-  client::LocalTime now = clock_->read();
+  const Nanoseconds now_ns = clock_->local_ns();
   // call_back() sends the operations that callbacks begin, in shared datagrams.
   const bool is_callback = std::this_thread::get_id() == thread_.get_id();
   const bool may_gather = done && !is_callback && watch_ != nullptr;
-  const bool gathers = may_gather && burst_.goes_on(now.local_ns, core_.primary().round_trip_ns());
-  const client::OperationId id =
-      core_.submit(operation, now, gathers ? client::Sending::kAtOnce : client::Sending::kLater);
-  if (done) callbacks_[id] = std::move(done);
+  const bool gathers = may_gather && (core_.has_deferred() ||
+                                      burst_.goes_on(now_ns, core_.primary().round_trip_ns()));
+  const auto deferred = is_callback || gathers ? core_.defer(operation, now_ns) : std::nullopt;
+  const client::OperationId id = deferred ? *deferred : core_.submit(operation, clock_->read());
+  if (done) callbacks_.emplace(id, std::move(done));
   ++unsent_;
   ++unwatched_;
-  if (!is_callback && (!gathers || unsent_ >= pipeline().part)) {
-    if (gathers && receive(held, 0, now)) ++unsent_;  // answers free request slots
-    pass_on(held);
-    if (may_gather) now.local_ns = clock_->local_ns();
-  }
-  if (may_gather) burst_.started(now.local_ns);
+  if (!is_callback && !deferred) pass_on(held);
+  if (may_gather) burst_.started(deferred ? now_ns : clock_->local_ns());
   return id;
 }
 

@@ -242,6 +242,13 @@ class Client {
   Client(ClientOptions options, std::unique_ptr<client::Transport> transport,
          std::unique_ptr<client::LocalClock> clock);
 
+  struct Completed {
+    Completed(Callback&& done, Completion&& completion)
+        : id(completion.id), callback(std::move(done)), answer(std::move(completion)) {}
+    client::OperationId id;
+    Callback callback;
+    Result<Completion> answer;
+  };
   // A function that takes a Held may unlock it temporarily.
   using Held = std::unique_lock<client::BriefMutex>;
 
@@ -290,7 +297,7 @@ class Client {
                            const Completion& granted);
   [[nodiscard]] Status wait_until_open();
   [[nodiscard]] Error unanswered(const Completion& completion) const;
-  [[nodiscard]] Result<Completion> resolve(const Completion& completion) const;
+  [[nodiscard]] Result<Completion> resolve(Completion&& completion) const;
   void release_later(const Lock& lock);
   // The key is a valid name.
   [[nodiscard]] client::Operation named(wire::Op op, std::string_view key) const;
@@ -306,7 +313,8 @@ class Client {
   client::Callers callers_{*transport_};
   BlockCache memory_;
   CachedMap<client::OperationId, Callback> callbacks_{memory_};
-  std::vector<Completion> to_call_back_;
+  std::vector<Completed> to_call_back_;
+  std::vector<Completed> calling_back_;  // only the client's thread uses it
   std::vector<client::Event> to_tell_;
   client::ReceiveBuffers buffers_{options_.session.slots};
   client::ThreadHolds holds_;

@@ -107,7 +107,7 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
   if (!answered) callbacks_.emplace(id, std::move(late));
   leave(held, caller);
   if (!answered) return std::nullopt;
-  return resolve(answer);
+  return resolve(std::move(answer));
 }
 
 client::Callers::Place Client::begin_calls(std::span<const Operation> operations,

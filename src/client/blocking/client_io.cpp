@@ -70,8 +70,10 @@ void Client::hand_out(Held& held) {
       if (--caller->missing != 0) return;
       if (caller->state == client::Caller::State::kReceiving) transport_->wake();
       callers_.wake(*caller);
-    } else if (callbacks_.contains(completion.id)) {
-      to_call_back_.push_back(std::move(completion));
+    } else if (auto entry = callbacks_.extract(completion.id)) {
+      Result<Completion>& answer =
+          to_call_back_.emplace_back(std::move(entry.mapped()), std::move(completion)).answer;
+      if (answer->verdict != client::Verdict::kAnswered) answer = unanswered(*answer);
     }
   });
   client::Event event;

@@ -7,8 +7,6 @@
 namespace driftlock {
 namespace {
 
-using client::Completion;
-
 constexpr Nanoseconds kSleepMax = kSecond;
 // For this time after an answer, the I/O thread wakes more often than a request is repeated. So a
 // caller that starts an operation need not wake it.
@@ -78,25 +76,14 @@ void Client::sleep(Held& held) {
 // Callbacks run without the mutex, so that they may start further operations.
 void Client::call_back(Held& held) {
   if (to_call_back_.empty() && to_tell_.empty()) return;
-  struct Completed {
-    client::OperationId id;
-    Callback callback;
-    Result<Completion> answer;
-  };
-  std::vector<Completed> completed;
-  completed.reserve(to_call_back_.size());
-  for (const Completion& each : to_call_back_) {
-    auto entry = callbacks_.extract(each.id);
-    if (entry) completed.push_back({each.id, std::move(entry.mapped()), resolve(each)});
-  }
-  to_call_back_.clear();
+  calling_back_.swap(to_call_back_);
   const std::vector<client::Event> events = std::exchange(to_tell_, {});
   held.unlock();
   for (const client::Event& each : events) options_.on_event(each);
-  for (Completed& each : completed) {
+  for (Completed& each : calling_back_) {
     if (each.callback) each.callback(each.id, std::move(each.answer));
   }
-  completed.clear();  // a callback may own a Lock
+  calling_back_.clear();  // a callback may own a Lock
   held.lock();
   if (!stopping_) pump(held, clock_->read());
 }

@@ -12,14 +12,15 @@ namespace driftlock::client {
 // A pipeline is sent in parts of one system call, so that the node works on some parts while the
 // client prepares the next.
 struct PipelineShape {
-  static constexpr std::size_t kSegmentsMax = 5;
+  static constexpr std::size_t kSegmentsMax = 7;
   static constexpr std::size_t kPartMax = kSegmentsMax * wire::kOpsSentMax;
-  static constexpr std::size_t kOperationsMax = 4 * kPartMax;
+  static constexpr std::size_t kOperationsMax = 3 * kPartMax;
+  static constexpr std::size_t kOperationsMin = wire::kWaitSlotsMax;
 
   PipelineShape(std::size_t request_slots, bool takes_segments) {
-    const std::size_t operations =
-        std::clamp(request_slots, kPartMax, kOperationsMax) / kPartMax * kPartMax;
-    part = takes_segments ? std::min(operations / 2, kPartMax) : wire::kOpsSentMax;
+    const std::size_t operations = std::clamp(request_slots, kOperationsMin, kOperationsMax);
+    // Request slot 0 takes no acquire.
+    part = takes_segments ? std::min((operations - 1) / 2, kPartMax) : wire::kOpsSentMax;
     parts = operations / part;
   }
 

@@ -59,6 +59,7 @@ Link& ClusterCore::link_to(const Endpoint& endpoint, const LocalTime& now) {
 }
 
 void ClusterCore::close(const LocalTime& now) {
+  dispatch_deferred(now);
   closing_ = true;
   routed_.for_each_due(kNever, [this](Route routed) {
     Completion completion;
@@ -120,6 +121,7 @@ SessionCounters ClusterCore::counters() const {
 }
 
 OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
+  if (routed_.has_deferred()) dispatch_deferred(now);
   if (closing_) {  // a session that ends takes nothing on, and nobody knows which will be next
     Completion completion;
     completion.op = operation.op;
@@ -146,6 +148,7 @@ bool ClusterCore::has_completion() const {
 }
 
 void ClusterCore::cancel(OperationId id, const LocalTime& now) {
+  dispatch_deferred(now);
   const auto routed = routed_.find(id);
   if (routed == routed_.end()) return;
   if (routed->link == nullptr) return finish_cancelled(routed, now);
@@ -217,6 +220,7 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   routed->there = routed->link->touch().submit(operation, now, sending);
   operation.wait_ns = wait_ns;  // the session has what is left of it
   routed->link->ours.set(routed->there, routed);
+  routed->link->ours.prefetch(routed->there + 1);
   if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;
 }
 
@@ -256,6 +260,7 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   if (ours == nullptr) return false;
   const Route routed = *ours;
   link.ours.erase(completion.id);
+  link.ours.prefetch(completion.id + 2);
   if (try_again(routed, completion, now)) return false;
   // Its lock moved meanwhile, and was not taken up where it went.
   const bool moved = routed->operation.op == wire::Op::kRelease && routed->tries > 1;
@@ -352,6 +357,15 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
 std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out,
                                        Endpoint& to) {
   turn(now);
+  for (;;) {
+    const bool was_fed = routed_.has_deferred() && feed_sessions(now);
+    if (const std::size_t bytes = next_of_sessions(now, out, to); bytes != 0 || !was_fed)
+      return bytes;
+  }
+}
+
+std::size_t ClusterCore::next_of_sessions(const LocalTime& now, std::span<std::uint8_t> out,
+                                          Endpoint& to) {
   for (std::size_t i = 0; i < links_.size(); ++i) {
     Link& link = *links_[i];
     if (link.settled() && now.local_ns < link.wake_at()) continue;
@@ -370,7 +384,9 @@ std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint
 std::size_t ClusterCore::next_segment(const LocalTime& now, std::span<std::uint8_t> out,
                                       const Endpoint& to) {
   Link& link = link_to(to, now);
-  return link.core().takes_segments() ? link.touch().next_datagram(now, out) : 0;
+  if (!link.core().takes_segments()) return 0;
+  feed_sessions(now);
+  return link.touch().next_datagram(now, out);
 }
 
 void ClusterCore::receive(const Endpoint& from, std::span<const std::uint8_t> datagram,
@@ -426,14 +442,17 @@ void ClusterCore::end_overlong_holds(const LocalTime& now) {
     }
     return homeless_.contains(token) ? kHeld : kNothing;
   };
-  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, left_of))
+  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, left_of)) {
+    dispatch_deferred(now);
     dispatch(routed_.add(++last_id_, release, now.local_ns), now);
+  }
 }
 
 Nanoseconds ClusterCore::wake_at() const {
   Nanoseconds at = kNever;
   for (const auto& link : links_) at = std::min(at, link->wake_at());
   if (closing_) return at;  // nothing else is looked after any more
+  if (routed_.has_deferred()) at = std::min(at, deferred_until_ns());
   return std::min({at, next_server_at_ns_, homeless_.due_ns(), limits_.due_ns(), routed_.due_ns(),
                    fetch_.wake_at()});
 }

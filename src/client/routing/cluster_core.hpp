@@ -39,6 +39,10 @@ class ClusterCore {
 
   OperationId submit(const Operation& operation, const LocalTime& now,
                      Sending sending = Sending::kLater);
+  // Like submit(), for one of many operations: it only joins a queue, from which next_datagram()
+  // takes it. Nothing if the operation must be submitted instead.
+  [[nodiscard]] std::optional<OperationId> defer(const Operation& operation, Nanoseconds local_ns);
+  [[nodiscard]] bool has_deferred() const { return routed_.has_deferred(); }
   // Completes an acquire from an early grant, if there is one, without a datagram.
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
@@ -104,6 +108,11 @@ class ClusterCore {
   [[nodiscard]] Link& open_link();
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   void dispatch(Route routed, const LocalTime& now, Sending sending = Sending::kLater);
+  [[nodiscard]] Nanoseconds deferred_until_ns() const;
+  bool feed_sessions(const LocalTime& now);
+  void dispatch_deferred(const LocalTime& now);
+  [[nodiscard]] std::size_t next_of_sessions(const LocalTime& now, std::span<std::uint8_t> out,
+                                             Endpoint& to);
   void collect(const LocalTime& now);
   void collect_locks(Link& link, const LocalTime& now);
   void collect(Link& link, const LocalTime& now);

@@ -7,7 +7,7 @@ namespace driftlock::client {
 
 std::optional<Completion> ClusterCore::take_advance(const Operation& operation,
                                                     const LocalTime& now) {
-  if (links_.empty() || closing_) return std::nullopt;
+  if (links_.empty() || closing_ || routed_.has_deferred()) return std::nullopt;
   const Endpoint owner = owner_of(operation.name);
   const auto link = std::ranges::find_if(links_, [&](const auto& each) {
     return map_.version() == 0 ? each->core().is_open() : each->endpoint == owner;

@@ -1,5 +1,6 @@
 client_routing_lib = static_library('driftlock_client_routing',
   'cluster_core.cpp',
+  'cluster_deferring.cpp',
   'cluster_early_grants.cpp',
   'cluster_moves.cpp',
   'cluster_outcomes.cpp',

@@ -1,5 +1,5 @@
-// Routes: the program's operations that have no answer yet, oldest first. Each is in a session, or
-// waits to be sent again.
+// Routes: the program's operations that have no answer yet, oldest first. Each is in a session,
+// waits to be sent again, or is deferred. The deferred ones are the newest.
 #pragma once
 
 #include <algorithm>
@@ -37,22 +37,34 @@ class Routes {
   [[nodiscard]] Route begin() { return all_.begin(); }
   [[nodiscard]] Route end() { return all_.end(); }
   [[nodiscard]] Route find(OperationId id) {
+    // Only a cancel looks for a route, so the index is brought up to date here.
+    for (auto each = end(); each != begin() && (--each)->id > last_indexed_;)
+      by_id_.set(each->id, each);
+    if (!empty()) last_indexed_ = all_.back().id;
     const Route* found = by_id_.find(id);
     return found == nullptr ? end() : *found;
   }
 
+  // Requires that ids rise.
   Route add(OperationId id, const Operation& operation, Nanoseconds now_ns) {
     const auto routed = all_.emplace(end(), id, operation);
     routed->submitted_ns = now_ns;
-    by_id_.set(id, routed);
     if (operation.op == wire::Op::kConvert) ++conversions_;
     return routed;
   }
   void erase(Route routed) {
     if (routed->operation.op == wire::Op::kConvert) --conversions_;
-    by_id_.erase(routed->id);
+    if (routed->id <= last_indexed_) by_id_.erase(routed->id);
     all_.erase(routed);
   }
+
+  // Requires that `routed` is the newest.
+  void defer(Route routed) {
+    if (!has_deferred()) first_deferred_ = routed;
+  }
+  [[nodiscard]] bool has_deferred() const { return first_deferred_ != all_.end(); }
+  [[nodiscard]] Nanoseconds deferred_since_ns() const { return first_deferred_->submitted_ns; }
+  [[nodiscard]] Route take_deferred() { return first_deferred_++; }
 
   void retry_at(Routed& routed, Nanoseconds at_ns) {
     routed.retry_at_ns = at_ns;
@@ -82,7 +94,9 @@ class Routes {
 
  private:
   CachedList<Routed> all_;
+  Route first_deferred_ = all_.end();
   IdIndex<Route> by_id_;
+  OperationId last_indexed_ = 0;
   std::size_t conversions_ = 0;
   Nanoseconds due_ns_ = kNever;  // no retry is due earlier
 };

@@ -56,7 +56,8 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
     if (record.mode == wire::Mode::kExclusive) held->record.mode = record.mode;
     return held->view;
   }
-  HeldLock& held = held_[grant.token];
+  static const HeldLock kBlank;  // copying is quicker than the compiler's zeroing
+  HeldLock& held = held_.emplace(std::uint64_t{grant.token}, kBlank).first->second;
   digest_ += digest_of_hold(grant.token);
   held.record = record;
   if (!ended_exclusive_.empty() && std::erase(ended_exclusive_, grant.token) != 0)

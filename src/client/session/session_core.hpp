@@ -165,6 +165,13 @@ class SessionCore {
     return held_.contains(held_.newest(token));
   }
   [[nodiscard]] std::size_t request_slots() const { return flights_.slot_count(); }
+  // If all request slots are busy and few operations wait for one: when an answer should have freed
+  // one. Otherwise kLongAgo.
+  [[nodiscard]] Nanoseconds expects_room_by_ns() const {
+    const bool is_full = is_open() && !flights_.has_room(Need::kSlotToTry, true) &&
+                         outbox_.pending().size() < wire::kOpsSentMax;
+    return is_full ? saturating_add(heard_local_ns_, options_.retry_min_ns) : kLongAgo;
+  }
   [[nodiscard]] bool takes_segments() const { return (features_ & wire::kTakesSegments) != 0; }
   [[nodiscard]] bool is_releasing(std::uint64_t token) const {
     const HeldLock* held = held_.find(held_.newest(token));

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <future>
+#include <latch>
 
 #include "hw/client/connect.hpp"
 #include "hw/client/key_file.hpp"
@@ -63,6 +64,7 @@ class BlockingCalls : public ::testing::TestWithParam<std::string> {
     const ClientEnvironment told = client_environment().value();
     ClientOptions options = patient_options();
     if (GetParam() == "spinning") options.spin_ns = 50 * kMicrosecond;
+    if (GetParam() == "all_slots") options.session.slots = wire::kSlotsMax;
     auto plain = std::make_unique<WithoutWatch>(told.server);
     if (GetParam() == "port") {
       port_ = SocketPort::open({.ipv4 = INADDR_LOOPBACK}).value();
@@ -186,6 +188,31 @@ TEST_P(BlockingCalls, AnotherCallerReceivesOnceTheFirstIsStopped) {
   EXPECT_EQ(first.get()->status, wire::Status::kCancelled);
   client_->unlock_nowait(lock);
   EXPECT_EQ(second.get()->status, kOk);
+}
+
+TEST_P(BlockingCalls, ManyThatAreBegunAtOnceAreAllAnswered) {
+  constexpr int kCount = 600;
+  const auto left = std::make_shared<std::latch>(kCount);
+  const auto released = [left](auto, const Result<client::Completion>& answer) {
+    EXPECT_EQ(answer->reply.status, kOk);
+    left->count_down();
+  };
+  client::Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.patience_ns = 60 * kSecond;
+  for (int i = 0; i < kCount; ++i) {
+    operation.name_lock(0, GetParam() + "/begun/" + std::to_string(i));
+    operation.wait_ns = i % 7 == 0 ? operation.patience_ns : 0;
+    client_->start(operation,
+                   [this, released, release = operation](auto, const auto& answer) mutable {
+                     EXPECT_EQ(answer->reply.status, kOk);
+                     release.op = wire::Op::kRelease;
+                     release.wait_ns = 0;
+                     release.token = answer->reply.token;
+                     client_->start(release, released);
+                   });
+  }
+  left->wait();
 }
 
 TEST_P(BlockingCalls, CallbacksRunOnOneThreadWhoeverReceives) {
@@ -324,7 +351,7 @@ TEST_P(BlockingCalls, LockAndUnlockDoNotAllocateAfterTheFirst) {
 #endif
 
 INSTANTIATE_TEST_SUITE_P(Over, BlockingCalls,
-                         ::testing::Values("udp", "spinning", "port", "without_watch"),
+                         ::testing::Values("udp", "all_slots", "spinning", "port", "without_watch"),
                          [](const auto& each) { return each.param; });
 
 }  // namespace

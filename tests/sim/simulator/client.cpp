@@ -69,7 +69,7 @@ void SimClient::start() {
   trace("starts");
   const SecretKey seed{{random_.next(), random_.next(), random_.next(), random_.next()}};
   if (plan_.core.empty()) {
-    core_ = std::make_unique<LibraryCore>(plan_.session, seed, plan_.servers);
+    core_ = std::make_unique<LibraryCore>(plan_.session, seed, plan_.servers, plan_.index % 3 == 2);
   } else {
     core_ = std::make_unique<PipedCore>(events_, plan_.core, plan_.session,
                                         static_cast<std::uint32_t>(random_.next()), plan_.servers);

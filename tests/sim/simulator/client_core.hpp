@@ -31,13 +31,16 @@ class ClientCore {
 class LibraryCore final : public ClientCore {
  public:
   LibraryCore(const client::SessionOptions& options, const SecretKey& seed,
-              const std::vector<Endpoint>& servers)
-      : core_(options, seed, servers) {}
+              const std::vector<Endpoint>& servers, bool defers)
+      : core_(options, seed, servers), defers_(defers) {}
 
   void open(Time now) override { core_.open(now); }
   void close(Time now) override { core_.close(now); }
   client::OperationId submit(const client::Operation& operation, Time now,
                              client::Sending sending) override {
+    if (defers_) {
+      if (const auto id = core_.defer(operation, now.local_ns)) return *id;
+    }
     return core_.submit(operation, now, sending);
   }
   void cancel(client::OperationId id, Time now) override { core_.cancel(id, now); }
@@ -61,6 +64,7 @@ class LibraryCore final : public ClientCore {
 
  private:
   client::ClusterCore core_;
+  const bool defers_;  // as a program does that begins many operations
 };
 
 }  // namespace driftlock::sim

@@ -92,7 +92,8 @@ struct Relay {
   std::array<double, 256> took_ns{};
 };
 
-// Holds for 1 ms, and asks again only after another process has had its turn.
+// Holds for 0.5 to 1.5 ms, and asks again only after another process has had its turn. With a fixed
+// time, polling waiters would fall into step with the releases.
 void take_turns(const Locker& lock, Relay& relay, unsigned processes) {
   for (++relay.connected; relay.connected < processes;) usleep(10'000);
   for (const Nanoseconds end_ns = boottime_ns() + kRoundNs; !relay.is_over;) {
@@ -102,7 +103,7 @@ void take_turns(const Locker& lock, Relay& relay, unsigned processes) {
     if (!relay.is_over) {
       relay.took_ns[turn] = static_cast<double>(now_ns - relay.released_ns);
       relay.is_over = ++relay.turns == relay.took_ns.size() || (turn >= 8 && now_ns > end_ns);
-      usleep(1000);
+      usleep(static_cast<unsigned>(500 + turn * 618 % 1000));
     }
     relay.released_ns = boottime_ns();
     lock.release();
