@@ -105,27 +105,30 @@ class FastPath {
   void prefetch_locks(std::size_t index);
   void prefetch_places(std::size_t index);
   template <typename View>
-  void serve(std::size_t index, RequestContext& context, const View& view);
+  [[gnu::always_inline]] inline void serve(std::size_t index, RequestContext& context,
+                                           const View& view);
   void serve_open(const Datagram& datagram, const RequestContext& context);
   void serve_witness(std::size_t index, const RequestContext& context);
   void serve_first_acquire(std::uint8_t* record, std::uint64_t session_id,
                            const RequestContext& context);
-  void serve_operations(const Datagram& datagram, const Pending& pending,
-                        const RequestContext& context);
+  [[gnu::always_inline]] inline void serve_operations(const Datagram& datagram,
+                                                      const Pending& pending,
+                                                      const RequestContext& context);
   void serve_group(std::uint8_t* record, std::uint32_t session, const wire::Request& request,
                    std::size_t more_count, const RequestContext& context);
   void reject(std::size_t index);
   [[nodiscard]] bool may_hint();
   // Writes the node's clock into the header, and queues the datagram for signing and sending.
-  void finish(const Datagram& datagram, const SecretKey& key, bool encrypted,
-              const ClockReading& received);
+  [[gnu::always_inline]] inline void finish(const Datagram& datagram, const SecretKey& key,
+                                            bool encrypted, const ClockReading& received);
   void push_waiting(const ClockReading& now, std::uint64_t now_ticks);
   void send_outgoing();
   void state_residence();
   void run_task(const ClockReading& now);
   void run_orders(const ClockReading& now);
-  void observe(const Session& session, std::uint32_t session_index, std::uint64_t key_hash,
-               const wire::Reply& reply, const RequestContext& context);
+  [[gnu::always_inline]] inline void observe(const Session& session, std::uint32_t session_index,
+                                             std::uint64_t key_hash, const wire::Reply& reply,
+                                             const RequestContext& context);
 
   P& port_;
   const C& clock_;

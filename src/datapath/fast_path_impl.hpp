@@ -183,9 +183,8 @@ void FastPath<P, C, O>::serve(std::size_t index, RequestContext& context, const 
 }
 
 template <Port P, Clock C, Observer O>
-[[gnu::flatten]] void FastPath<P, C, O>::serve_operations(const Datagram& datagram,
-                                                          const Pending& pending,
-                                                          const RequestContext& context) {
+void FastPath<P, C, O>::serve_operations(const Datagram& datagram, const Pending& pending,
+                                         const RequestContext& context) {
   const Session& session = engine_.sessions().at(pending.session);
   for (std::size_t op = 0; op < pending.op_count; ++op) {
     std::uint8_t* record = wire::record(datagram.payload, op);

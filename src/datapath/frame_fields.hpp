@@ -56,12 +56,15 @@ struct WordSum {
 inline std::uint64_t sum_of(const std::uint8_t* at, std::size_t left, std::uint64_t start) {
   constexpr std::size_t kWord = sizeof(std::uint64_t);
   WordSum sum{start};
-  for (; left >= 4 * kWord; left -= 4 * kWord, at += 4 * kWord) {
+  for (const std::uint8_t* const end = at + left / (4 * kWord) * (4 * kWord); at != end;
+       at += 4 * kWord) {
     sum.add(wire::load<std::uint64_t>(at));
     sum.add(wire::load<std::uint64_t>(at + kWord));
     sum.add(wire::load<std::uint64_t>(at + 2 * kWord));
     sum.add(wire::load<std::uint64_t>(at + 3 * kWord));
   }
+  left %= 4 * kWord;
+  if (left == 0) return halves(sum.low) + sum.carries;  // as in every datagram with records
   for (; left >= kWord; left -= kWord, at += kWord) sum.add(wire::load<std::uint64_t>(at));
   // A loop instead of a call, which would make every caller save its registers.
   for (std::size_t i = 0; i < left; ++i) sum.add(std::uint64_t{at[i]} << (8 * i));

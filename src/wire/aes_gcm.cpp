@@ -7,6 +7,8 @@
 
 #include <cstdlib>
 
+#include "src/base/assert.hpp"
+
 namespace driftlock {
 
 AesGcm::AesGcm(std::size_t keys) : cache_(keys != 0 && has_aes_gcm() ? keys : 0) {}
@@ -40,6 +42,8 @@ bool has_aes_gcm() {
 Mac AesGcm::apply(Direction direction, const SecretKey& key, const Nonce& nonce,
                   std::span<const std::uint8_t> clear, std::span<std::uint8_t> text) {
   static_assert(sizeof(gcm_key_data) <= sizeof(ExpandedKey::tables));
+  const IMB_MGR* const functions = manager();
+  DRIFTLOCK_ASSERT(functions != nullptr);
   // The place depends on a word that is no part of the cipher's key.
   ExpandedKey& cached = cache_[key.words[2] & (cache_.size() - 1)];
   auto* const tables = reinterpret_cast<gcm_key_data*>(cached.tables.data());
@@ -48,11 +52,11 @@ Mac AesGcm::apply(Direction direction, const SecretKey& key, const Nonce& nonce,
     difference |= cached.key.words[i] ^ key.words[i];
   if (difference != 0) {
     cached.key = key;
-    IMB_AES128_GCM_PRE(manager(), key.words.data(), tables);
+    IMB_AES128_GCM_PRE(functions, key.words.data(), tables);
   }
   gcm_context_data context;
   Mac tag;
-  const auto run = direction == Direction::kEncrypt ? manager()->gcm128_enc : manager()->gcm128_dec;
+  const auto run = direction == Direction::kEncrypt ? functions->gcm128_enc : functions->gcm128_dec;
   run(tables, &context, text.data(), text.data(), text.size(), nonce.data(), clear.data(),
       clear.size(), tag.data(), tag.size());
   return tag;

@@ -28,6 +28,7 @@ class SipState {
   }
   [[nodiscard]] std::uint64_t finish() {
     c_ ^= 0xFF;
+#pragma GCC unroll 4
     for (int i = 0; i < 4; ++i) round();
     return a_ ^ b_ ^ c_ ^ d_;
   }

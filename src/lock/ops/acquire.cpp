@@ -116,8 +116,9 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   }
   if (slot.status == Status::kOk && slot.state == SlotState::kAnswered) {
     extend_lease(session, now);
+  } else {
+    ledger_.forget_if_idle(lock, key_hash);
   }
-  ledger_.forget_if_idle(lock, key_hash);
 }
 
 // Acquires a lock that the session already holds, or was granted early.
