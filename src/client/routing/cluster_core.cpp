@@ -8,6 +8,7 @@ namespace driftlock::client {
 namespace {
 
 constexpr std::uint32_t kRedirectsAtOnce = 3;
+constexpr Nanoseconds kLastAnswerNs = 250 * kMillisecond;
 
 const LockName& first_lock_of(const Operation& operation) {
   const bool is_group = operation.op == wire::Op::kAcquireGroup && !operation.group.empty();
@@ -216,9 +217,15 @@ void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) 
   const bool watches = operation.op == wire::Op::kQuery && wait_ns > 0;  // it must stay one
   if (wait_ns != kNever)
     operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, watches ? 1 : 0);
+  // Asking again does not start the timeout again, but leaves time for one answer.
+  const Nanoseconds patience_ns = operation.patience_ns;
+  if (spent_ns > wait_ns && changes_nothing_held(operation.op))
+    operation.patience_ns =
+        std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
   routed->sessions_lost = routed->link->core().counters().sessions_lost;
   routed->there = routed->link->touch().submit(operation, now, sending);
-  operation.wait_ns = wait_ns;  // the session has what is left of it
+  operation.wait_ns = wait_ns;  // the session has what is left of both
+  operation.patience_ns = patience_ns;
   routed->link->ours.set(routed->there, routed);
   routed->link->ours.prefetch(routed->there + 1);
   if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;

@@ -75,16 +75,21 @@ Nanoseconds wait_left(const Flight& flight, const LocalTime& now) {
   return std::max<Nanoseconds>(flight.wait_ns - (now.local_ns - flight.submitted_ns), 1);
 }
 
-void allow_parking(const Submission& asked, const Operation& operation, Flight& flight,
-                   const LocalTime& now) {
+// The time in the outbox counts as waited.
+void shorten_wait(Flight& acquire, const LocalTime& now) {
+  if (acquire.wait_ns == 0 || acquire.wait_ns == kNever) return;
+  acquire.wait_ns = wait_left(acquire, now);
+  wire::as<wire::AcquireRequest>(acquire.record).wait_ns =
+      static_cast<std::uint64_t>(acquire.wait_ns);
+}
+
+void allow_parking(const Submission& asked, const Operation& operation, Flight& flight) {
   flight.parkable = operation;
   flight.record.flags |= wire::kMayPark;
   if (asked.place == 0) return;
   flight.place = asked.place;
-  flight.wait_ns = wait_left(flight, now);
   auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
   acquire.flags |= wire::kFromPlace;
-  acquire.wait_ns = static_cast<std::uint64_t>(flight.wait_ns);
   acquire.predicted_release_ns = static_cast<std::int64_t>(asked.place);
 }
 
@@ -163,8 +168,8 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
     bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
-  if (asked.place != 0 || flights_.must_park(operation))
-    allow_parking(asked, operation, flight, now);
+  if (operation.op == wire::Op::kAcquire) shorten_wait(flight, now);
+  if (asked.place != 0 || flights_.must_park(operation)) allow_parking(asked, operation, flight);
   if (operation.op == wire::Op::kAcquireGroup && operation.wait_ns > 0)
     set_group_wait(operation, flights_.must_poll(operation), flight, now);
   flights_.place(slot);

@@ -15,6 +15,35 @@ TEST_F(ClientInCluster, LocksFollowTheirSlots) {
   EXPECT_EQ(revoked_, 0);
 }
 
+TEST_F(ClientInCluster, TheTimeoutDoesNotStartAgainWhenTheSessionIsLost) {
+  begin(12);
+  for (Node& node : nodes_) node.up = false;
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(20);
+  operation.patience_ns = 2 * kSecond;
+  const client::OperationId id = client_->submit(operation, now());
+  run(2100 * kMillisecond);
+  ASSERT_EQ(done_.back().id, id);
+  EXPECT_EQ(done_.back().verdict, client::Verdict::kUnreachable);
+  EXPECT_GE(done_.back().took_ns, operation.patience_ns);
+}
+
+TEST_F(ClientInCluster, TheTimeBeforeAWaitIsSentCountsAsWaited) {
+  begin(12);
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(0);
+  operation.own_hold = true;
+  operation.wait_ns = 300 * kMillisecond;
+  const client::OperationId id = client_->submit(operation, now());
+  now_ns_ += 200 * kMillisecond;
+  run(150 * kMillisecond);
+  ASSERT_EQ(done_.back().id, id);
+  EXPECT_EQ(done_.back().reply.status, wire::Status::kTimeout);
+  EXPECT_GE(done_.back().took_ns, operation.wait_ns);
+}
+
 TEST_F(ClientInCluster, TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed) {
   const auto told = [this](std::size_t node) {
     return nodes_[node].counters.operations[static_cast<int>(wire::Op::kReclaimComplete)][0].read();
