@@ -230,7 +230,11 @@ bool DpdkPort::accept(rte_mbuf* mbuf, std::uint64_t now, Datagram& datagram) {
   datagram.length = view.payload_length;
   datagram.capacity =
       static_cast<std::uint16_t>(mbuf->buf_len - rte_pktmbuf_headroom(mbuf) - view.payload_offset);
-  datagram.peer = view.peer;
+  // Field by field, as they were just written: a wider load would wait for those stores.
+  datagram.peer.ipv4 = view.peer.ipv4;
+  datagram.peer.udp_port = view.peer.udp_port;
+  datagram.peer.mac = view.peer.mac;
+  datagram.peer.ipv6 = view.peer.ipv6;
   datagram.stamp = {now, StampSource::kTsc};
   datagram.buffer = mbuf;
   if (traits_.stamp_flag != 0 && (mbuf->ol_flags & traits_.stamp_flag) != 0 &&
