@@ -29,15 +29,14 @@ def write(path, text):
     path.chmod(0o755 if text.startswith("#!") else 0o644)
 
 
-def install_debian(root, debs):
+def install_debian(root, wanted):
     mirror = run(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: bookworm"]).split()[0]
     # In a mount namespace of its own: nothing stays mounted in a folder that will be removed.
     run(["unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", str(root), mirror], timeout_s=1800)
-    wanted = [each.strip() for deb in debs for each in run(["dpkg-deb", "-f", deb, "Depends"]).split(",")]
     write(root / "usr/sbin/policy-rc.d", "#!/bin/sh\nexit 101\n")
     apt = ["chroot", str(root), "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-y", "--no-install-recommends",
            "-o", "Dpkg::Options::=--force-unsafe-io"]
-    run([*apt, "satisfy", *PACKAGES.split(), *(each for each in wanted if "driftlock" not in each)], timeout_s=1800)
+    run([*apt, "satisfy", *wanted], timeout_s=1800)
     run([*apt, "clean"])
     (root / "usr/sbin/policy-rc.d").unlink()
     write(root / "usr/local/bin/lab-shell", SHELL)
@@ -64,10 +63,13 @@ def build(folder, debs):
     """Returns the paths of kernel, initramfs and disk."""
     unpacked, kernel = image.unpack_kernel(folder)
     initramfs, disk = f"{folder}/debian.cpio", f"{folder}/debian.img"
-    if not os.path.exists(disk):
+    needed = [each.strip() for deb in debs for each in run(["dpkg-deb", "-f", deb, "Depends"]).split(",")]
+    wanted = sorted({*PACKAGES.split(), *(each for each in needed if "driftlock" not in each)})
+    installed = pathlib.Path(folder) / "debian.packages"
+    if not os.path.exists(disk) or not installed.exists() or installed.read_text().splitlines() != wanted:
         root = pathlib.Path(folder) / "debian"
         shutil.rmtree(root, ignore_errors=True)
-        install_debian(root, debs)
+        install_debian(root, wanted)
         [modules] = glob.glob(f"{unpacked}/lib/modules/*")
         version = os.path.basename(modules)
         shutil.copytree(modules, root / "lib/modules" / version, copy_function=os.link)
@@ -75,6 +77,7 @@ def build(folder, debs):
         make_initramfs(root, version, initramfs)
         run(["mkfs.ext4", "-qF", "-d", str(root), disk + ".new", "2G"], timeout_s=600)
         os.rename(disk + ".new", disk)
+        installed.write_text("\n".join(wanted))
         shutil.rmtree(root)
     return kernel, initramfs, disk
 

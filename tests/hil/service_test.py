@@ -84,6 +84,19 @@ class Appliance:
         print(f"{what}: {stamps.total()} of {CLIENTS} answered, stamps {dict(stamps)}; ssh goes on", flush=True)
 
 
+def with_the_agent(node):
+    """As the packages leave them, with control groups of version 2, and a holder that is another user."""
+    node.serve("")
+    node.must("""systemctl is-active driftlock-agent; install -m 600 -o nobody /etc/driftlock/client.key /run/job.key
+        systemd-run --unit job --uid nobody driftlock --key-file /run/job.key --timeout 60s lock job --term 60s""")
+    until("it holds", lambda: "process" in node.guest.run("driftlock holders job"), 120)
+    node.must("systemctl freeze job")
+    until("it is named", lambda: "is frozen" in node.guest.run("driftlock --json clients"), 120)
+    node.must("kill -KILL $(systemctl show -P MainPID job)")
+    until("its death is witnessed", lambda: "died" in node.guest.run("driftlock history job"), 120)
+    print("the installed agent reports a frozen holder, and its death", flush=True)
+
+
 def over_af_xdp(node, login):
     def by_queue():
         return [int(count) for count in re.findall(r"rx_queue_\d+_packets: (\d+)", node.must("ethtool -S eth0"))]
@@ -150,6 +163,7 @@ def main():
         guest.wait_until_up()
         node = Appliance(guest, wire, folder, driftlock)
         node.install()
+        with_the_agent(node)
         with node.login() as login:
             for over in (over_af_xdp, over_socket, over_vfio):
                 over(node, login)
