@@ -83,8 +83,8 @@ typedef struct driftlock_options {
   driftlock_event_callback on_event; /* may be null */
   void* user;                        /* for on_event */
   uint32_t lock_delay_ms; /* extra time that locks stay taken after an expiry; 60000 at most */
-  /* For people who ask who has a lock, beside host, process and program; may be null. Sent signed,
-   * not encrypted; the environment's DRIFTLOCK_TELL names what may be told at all. */
+  /* For people who ask who has a lock, beside host, process and program; may be null. Encrypted
+   * only if the session is; the environment's DRIFTLOCK_TELL names what may be told at all. */
   const char* description;
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
   int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
@@ -118,7 +118,8 @@ const char* driftlock_version(void);
 /* Opens a session. Without options, as the environment says: DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE,
  * DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE, else 127.0.0.1:4780 and /etc/driftlock/client.key. */
 int driftlock_connect(const driftlock_options* options, driftlock_client** client);
-/* Closes it: every lock is released. Null is allowed. */
+/* Closes it: every lock is released, and pending callbacks get DRIFTLOCK_NO_ANSWER or
+ * DRIFTLOCK_CANCELLED. Null is allowed. */
 void driftlock_disconnect(driftlock_client* client);
 
 /* Blocking. `options` may be null: exclusive, without waiting. */

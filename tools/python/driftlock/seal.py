@@ -43,7 +43,7 @@ class KeyShare:
             from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
             from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
         except ImportError:
-            raise DriftlockError("encryption needs the Python package `cryptography`") from None
+            raise DriftlockError("encryption needs the Python package `cryptography`, or libdriftlock") from None
         self._secret = X25519PrivateKey.from_private_bytes(secret)
         self.public_key = self._secret.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
 
