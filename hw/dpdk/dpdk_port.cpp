@@ -10,6 +10,7 @@
 
 #include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
+#include "src/base/prefetch.hpp"
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
@@ -47,6 +48,18 @@ frame::Interface interface_of(const DpdkPortOptions& options, std::uint16_t lcor
                               const DpdkDevice& device) {
   return {device.traits().mac, options.ipv4, static_cast<std::uint16_t>(options.udp_port + lcore),
           options.vlan, options.ipv6};
+}
+
+// An answer is written over its request, so the cache lines are fetched for writing at once.
+#if defined(__x86_64__)
+[[gnu::target("prfchw")]]
+#endif
+void prefetch_for_answers(std::span<rte_mbuf* const> mbufs) {
+  for (const rte_mbuf* mbuf : mbufs) prefetch(mbuf);
+  for (const rte_mbuf* mbuf : mbufs) {
+    for (std::size_t at = 0; at < mbuf->data_len; at += RTE_CACHE_LINE_SIZE)
+      prefetch(rte_pktmbuf_mtod(mbuf, const char*) + at);
+  }
 }
 
 }  // namespace
@@ -168,9 +181,7 @@ std::size_t DpdkPort::receive(std::span<Datagram> out) {
   if (received == 0) return 0;
   const std::uint64_t now = read_ticks();
   if (traits_.stamp_source == StampSource::kHardware) device_map_ = device_->stamps()->map();
-  for (std::uint16_t i = 0; i < received; ++i) {
-    rte_prefetch0(rte_pktmbuf_mtod(mbufs[i], void*));
-  }
+  prefetch_for_answers(std::span(mbufs).first(received));
   std::size_t count = 0;
   for (std::uint16_t i = 0; i < received; ++i) {
     if (accept(mbufs[i], now, out[count])) ++count;
