@@ -441,13 +441,16 @@ void ClusterCore::end_overlong_holds(const LocalTime& now) {
       std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
   IdIndex<bool> changing;
   for (const Routed& each : routed_) changing.set(each.operation.token, true);
-  const auto left_of = [&](std::uint64_t token) {
+  const auto left_of = [&](const LockName& name, std::uint64_t token) {
     using enum HoldLimits::Left;
     if (changing.find(token) != nullptr) return kChanging;
     for (const auto& link : links_) {
       if (link->core().holds(token)) return link->core().is_releasing(token) ? kChanging : kHeld;
     }
-    return homeless_.contains(token) ? kHeld : kNothing;
+    if (homeless_.contains(token)) return kHeld;
+    // An unanswered acquire may have a level of this hold at the node.
+    const auto asks = [&name](const auto& link) { return link->core().is_asking_for(name); };
+    return std::ranges::any_of(links_, asks) ? kChanging : kNothing;
   };
   for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, left_of)) {
     dispatch_deferred(now);

@@ -15,6 +15,8 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);
   const auto add = [&](const std::shared_ptr<LockView>& view, const LockName& name,
                        std::uint64_t token) {
+    // A late answer to an acquire that had re-entered the hold: that level ends too.
+    if (view != nullptr && has_ending() && is_ending(token)) return view->lose();
     if (max_ns == kNever || view == nullptr || view->limit().at_ns() != kNever) return;
     view->set_limit(max_ns, now_ns);
     holds_.push_back({view, name, token});
@@ -32,7 +34,7 @@ bool HoldLimits::is_ending(std::uint64_t token) const {
 
 std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
                                           const std::function<void(std::uint64_t)>& lost,
-                                          const std::function<Left(std::uint64_t)>& left_of) {
+                                          const LeftOf& left_of) {
   constexpr Nanoseconds kAgainNs = 10 * kMillisecond;
   std::vector<Operation> releases;
   due_ns_ = kNever;
@@ -44,7 +46,7 @@ std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_d
       hold.is_over = true;
       lost(hold.token);
     }
-    const Left left = hold.is_over ? left_of(hold.token) : Left::kHeld;
+    const Left left = hold.is_over ? left_of(hold.name, hold.token) : Left::kHeld;
     if (left == Left::kNothing) continue;
     if (hold.is_over) ++ending_;
     if (now_ns >= hold.release_ns && left == Left::kHeld) {

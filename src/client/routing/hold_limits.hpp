@@ -15,6 +15,7 @@ namespace driftlock::client {
 class HoldLimits {
  public:
   enum class Left : std::uint8_t { kNothing, kChanging, kHeld };
+  using LeftOf = std::function<Left(const LockName&, std::uint64_t token)>;
 
   // Call it with every answer, before the program sees that. `namespace_max_ns` is 0 without a
   // limit.
@@ -32,7 +33,7 @@ class HoldLimits {
   // acquire whose answer is still on its way.
   [[nodiscard]] std::vector<Operation> expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,
                                               const std::function<void(std::uint64_t)>& lost,
-                                              const std::function<Left(std::uint64_t)>& left_of);
+                                              const LeftOf& left_of);
 
  private:
   struct LimitedHold {

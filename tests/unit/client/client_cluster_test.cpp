@@ -44,6 +44,34 @@ TEST_F(ClientInCluster, TheTimeBeforeAWaitIsSentCountsAsWaited) {
   EXPECT_GE(done_.back().took_ns, operation.wait_ns);
 }
 
+TEST_F(ClientInCluster, ALateGrantOfAHoldThatPassedItsLimitIsLost) {
+  begin(12);
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(20);
+  operation.hold_max_ns = 20 * kMillisecond;
+  client_->submit(operation, now());
+  run(kMillisecond);
+  Operation release = operation;
+  release.op = wire::Op::kRelease;
+  release.token = done_.back().reply.token;
+
+  Node& owner = nodes_[slot(20) % 2];
+  owner.unheard = [](wire::Op op) { return op == wire::Op::kAcquire; };
+  operation.hold_max_ns = 0;
+  const client::OperationId again = client_->submit(operation, now());
+  run(100 * kMillisecond);
+  client_->submit(release, now());  // the library has released this level already
+  run(20 * kMillisecond);
+  owner.unheard = [](wire::Op) { return false; };
+  for (int i = 0; i < 1000 && done_.back().id != again; ++i) run(kMillisecond);
+  ASSERT_EQ(done_.back().id, again);
+  EXPECT_EQ(done_.back().lock->state(now_ns_), HolderState::kLost);
+  run(100 * kMillisecond);
+  EXPECT_EQ(held_at_nodes(), 12U);
+  EXPECT_TRUE(client_->idle());
+}
+
 TEST_F(ClientInCluster, TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed) {
   const auto told = [this](std::size_t node) {
     return nodes_[node].counters.operations[static_cast<int>(wire::Op::kReclaimComplete)][0].read();
