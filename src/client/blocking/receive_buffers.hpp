@@ -20,7 +20,7 @@ class ReceiveBuffers {
     give_back(allocate());  // for a caller
   }
 
-  // What is cut off counts as lost.
+  // Answers that do not fit are dropped, and their requests are sent again.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] Buffer take() {
     if (free_.empty()) return allocate();
