@@ -73,7 +73,7 @@ void EarlyLocks::give_back_elsewhere(const wire::Request& recall, wire::Status s
 }
 
 bool EarlyLocks::is_asked_for(const wire::AcquireRequest& named, const Flights& flights) const {
-  return flights.ask_for(named) || outbox_.asks_for(named);
+  return flights.ask_for(name_in(named)) || outbox_.asks_for(named);
 }
 
 std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation,

@@ -147,8 +147,8 @@ bool Flights::must_end_before(const Operation& operation, bool passes_release) c
          (after_conversions && any_in(converting_, is_same));
 }
 
-bool Flights::ask_for(const wire::AcquireRequest& named) const {
-  return any([name = name_in(named)](const Flight& flight) { return flight.asks_for(name); });
+bool Flights::ask_for(const LockName& name) const {
+  return any([&name](const Flight& flight) { return flight.asks_for(name); });
 }
 
 bool Flights::is_queueing(const LockName& name) const {

@@ -159,7 +159,7 @@ class Flights {
 
   // Whether a flight must end before `operation` is sent; see goes_first().
   [[nodiscard]] bool must_end_before(const Operation& operation, bool passes_release = false) const;
-  [[nodiscard]] bool ask_for(const wire::AcquireRequest& named) const;
+  [[nodiscard]] bool ask_for(const LockName& name) const;
   // Whether a flight may still raise the hold's depth at the node. A reclaim resets the depth, so
   // the order of the two must be known.
   [[nodiscard]] bool may_take_again(const LockName& name) const;

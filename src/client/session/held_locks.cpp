@@ -56,7 +56,8 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
     if (record.mode == wire::Mode::kExclusive) held->record.mode = record.mode;
     return held->view;
   }
-  static const HeldLock kBlank;  // copying is quicker than the compiler's zeroing
+  // Copying is quicker than zeroing. It is never destroyed: a client may run during exit().
+  static const HeldLock& kBlank = *new HeldLock;
   HeldLock& held = held_.emplace(std::uint64_t{grant.token}, kBlank).first->second;
   digest_ += digest_of_hold(grant.token);
   held.record = record;

@@ -18,7 +18,8 @@ class Outcomes {
   // The caller fills in the rest.
   Completion& add(OperationId id, wire::Op op, Verdict verdict, Nanoseconds took_ns) {
     if (op == wire::Op::kPlace) op = wire::Op::kAcquire;  // see Outbox::end_wait()
-    static const Completion kBlank;  // copying is quicker than the compiler's zeroing
+    // Copying is quicker than zeroing. It is never destroyed: a client may run during exit().
+    static const Completion& kBlank = *new Completion;
     Completion& completion = completions_.emplace_back(kBlank);
     completion.id = id;
     completion.op = op;

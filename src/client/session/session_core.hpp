@@ -178,9 +178,7 @@ class SessionCore {
     return held != nullptr && held->releasing != 0;
   }
   // Whether an acquire of the lock lacks its final answer.
-  [[nodiscard]] bool is_asking_for(const LockName& name) const {
-    return flights_.any([&name](const Flight& flight) { return flight.asks_for(name); });
-  }
+  [[nodiscard]] bool is_asking_for(const LockName& name) const { return flights_.ask_for(name); }
   [[nodiscard]] bool holds_once(std::uint64_t token) const {
     const HeldLock* held = held_.find(token);
     return held != nullptr && held->depth == 1;
