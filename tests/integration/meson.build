@@ -33,7 +33,7 @@ probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
 probe_client = executable('probe_client', 'programs/probe_client.cpp',
   override_options: wiring, dependencies: [datapath_dep])
 test('probe', python, args: [files('prediction/probe_test.py'), probe_watch, probe_client],
-  suite: 'integration', timeout: 120)
+  suite: 'integration', kwargs: alone, timeout: 120)
 
 test('probe_report', python,
   args: [files('prediction/probe_report_test.py'), driftlockd, driftlock_exe],
@@ -232,16 +232,15 @@ test('python_cluster_ipv6', python,
   env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)
 
 # A whole service on a loopback of its own.
+slow_log = shared_module('slow_log', 'programs/slow_log.c')
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
-                        'trust': 'security'}
+                        'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    env: {'STORM': cluster_storm.full_path(), 'HOLD_MANY': hold_many.full_path()}, depends: [cluster_storm, hold_many],
-    kwargs: long_test, timeout: 600)
+    env: {'STORM': cluster_storm.full_path(), 'HOLD_MANY': hold_many.full_path(), 'SLOW_LOG': slow_log.full_path()},
+    depends: [cluster_storm, hold_many, slow_log], kwargs: long_test, timeout: 600)
 endforeach
 
-test('findings', python, args: [files('prediction/findings_test.py'), driftlockd, driftlock_exe],
-  kwargs: long_test, timeout: 300)
 foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_path()}
   test(name, python, args: [files('prediction/sticky_test.py'), driftlockd, driftlock_exe],
     env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "src/base/printable.hpp"
+#include "src/node/log/background_log.hpp"
 #include "src/node/log/log_budget.hpp"
 
 namespace driftlock {
@@ -113,6 +114,8 @@ bool set_log_level(const std::string& level) {
 void log_line(LogLevel level, std::string_view message, std::span<const LogField> fields) {
   spdlog::logger* logger = spdlog::default_logger_raw();
   if (!logger->should_log(level_of(level))) return;
+  if (BackgroundLog* background = BackgroundLog::of_this_thread())
+    return background->add(level, message, fields);
   // The audit log has a budget for each kind of event.
   const std::optional<std::uint64_t> left_out = message == "audit" ? 0 : budget.take(message);
   if (!left_out) return;

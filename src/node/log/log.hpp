@@ -16,7 +16,7 @@ namespace driftlock {
 enum class LogLevel { kDebug, kInfo, kWarning, kError };
 
 struct LogField {
-  std::string_view key;
+  std::string_view key;  // a literal
   std::string value;
 };
 

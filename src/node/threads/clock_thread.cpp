@@ -7,6 +7,7 @@
 #include "hw/clock/system_clock_source.hpp"
 #include "hw/clock/vmclock_source.hpp"
 #include "hw/os/tick_counter.hpp"
+#include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -106,6 +107,7 @@ void ClockThread::start() {
   }
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "clock");
+    BackgroundLog background_log;
     run(stopping);
   });
 }

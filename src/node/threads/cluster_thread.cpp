@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -19,6 +20,7 @@ ClusterThread::~ClusterThread() {
 void ClusterThread::start() {
   thread_ = std::thread([this] {
     pthread_setname_np(pthread_self(), "cluster");
+    BackgroundLog background_log;
     run();
   });
   if (!parts_.options.cluster.standby) return;
@@ -58,6 +60,7 @@ void ClusterThread::run() {
       log({warning, true});
     }
     publish();
+    write_log();
     if (node_.has_stopped()) return;
     const std::array descriptors{parts_.socket.descriptor(), waker_};
     etcd_.wait(descriptors, node_.wait_ns());
@@ -111,8 +114,10 @@ void ClusterThread::send(const Endpoint& to, std::vector<std::uint8_t> datagram)
   parts_.socket.send(datagram, to);
 }
 
-void ClusterThread::log(const cluster::Note& note) {
-  log_line(note.trouble ? LogLevel::kWarning : LogLevel::kInfo, "cluster: " + note.text);
+// Follows publish(), so that `status` and `doctor` know whatever the log says.
+void ClusterThread::write_log() {
+  for (const cluster::Note& note : std::exchange(unlogged_, {}))
+    log_line(note.trouble ? LogLevel::kWarning : LogLevel::kInfo, "cluster: " + note.text);
 }
 
 cluster::ClusterHost::ClockVerdict ClusterThread::judge_clock(bool owns_slots) {

@@ -112,7 +112,7 @@ class ClusterThread final : private cluster::ClusterHost {
   void ask_coordinator(const cluster::CoordinatorRequest& request) override {
     etcd_.begin(request);
   }
-  void log(const cluster::Note& note) override;
+  void log(const cluster::Note& note) override { unlogged_.push_back(note); }
   [[nodiscard]] Nanoseconds disk_horizon() const override {
     return disk_horizon_ns_.load(std::memory_order_relaxed);
   }
@@ -127,6 +127,7 @@ class ClusterThread final : private cluster::ClusterHost {
   void listen();
   void suspect_key(const Endpoint& from);
   void publish();
+  void write_log();
   void wake() const;
 
   const Parts parts_;
@@ -138,6 +139,7 @@ class ClusterThread final : private cluster::ClusterHost {
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;
+  std::vector<cluster::Note> unlogged_;
 
   std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
   mutable std::mutex mutex_;  // guards what follows

@@ -13,6 +13,7 @@
 
 #include "hw/client/key_file.hpp"
 #include "hw/os/tick_counter.hpp"
+#include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -126,6 +127,7 @@ GossipThread::~GossipThread() {
 void GossipThread::start() {
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "gossip");
+    BackgroundLog background_log;
     run(stopping);
   });
 }

@@ -165,11 +165,13 @@ void PredictorThread::survey() {
   const PredictionMode mode = policies_.front().mode();
   std::vector<ClientFinding> findings;
   if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode);
-  finding_log_.follow(findings);
   queue_trends_.add(survey_queues(lcores_));
-  const std::lock_guard lock(mutex_);
-  report_.findings = std::move(findings);
-  report_.contended = queue_trends_.locks();
+  {
+    const std::lock_guard lock(mutex_);
+    report_.findings = findings;
+    report_.contended = queue_trends_.locks();
+  }
+  finding_log_.follow(findings);  // last, so that the metrics have whatever the log says
 }
 
 void PredictorThread::follow(PredictionMode wanted) {

@@ -5,7 +5,7 @@ import time
 
 from netns import run
 from harness import until
-from service import NEXT_CLUSTER_KEY, run_cases
+from service import NEXT_CLUSTER_KEY, run_cases, slow_log
 
 
 def certificate(service, name, purposes):
@@ -134,11 +134,28 @@ def case_filled_by_others(service):
     until("a lock", service.grants)
 
 
+def case_renewals_do_not_wait_for_the_log(service):
+    service.start_etcd()
+    blocked = service.folder / "blocked"
+    node = service.start(before=[*slow_log(), f"SLOW_LOG_FLAG={blocked}"])
+    node.wait_for("joined as node")
+    blocked.touch()
+    service.etcd.send_signal(signal.SIGSTOP)
+    until("the node has something to log", lambda: "trouble" in service.ask(1, "cluster"))
+    service.etcd.send_signal(signal.SIGCONT)
+    renews(service)
+    until("a lock", service.grants)
+    assert "answers again" not in node.output
+    blocked.unlink()
+    node.wait_for("answers again")
+
+
 def case_doctor_asks_the_node(service):
     service.start_etcd()
     service.three_nodes()
     doctor_finds(service, 1, "node", 0, "grants locks")
-    service.start(4, cluster__key_file=service.write("wrong", NEXT_CLUSTER_KEY)).wait_for("cluster.key_file")
+    service.start(4, slow_log(), cluster__key_file=service.write("wrong", NEXT_CLUSTER_KEY))
+    service.nodes[4].wait_for("cluster.key_file")
     doctor_finds(service, 4, "node", 2, "cluster.key_file")
     assert len(service.ask(1, "cluster")["nodes"]) == 3
     service.nodes[3].send_signal(signal.SIGSTOP)

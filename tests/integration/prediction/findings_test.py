@@ -8,7 +8,7 @@ import urllib.request
 
 from netns import Talker
 from harness import until
-from service import driftlock, key_entry, run_cases
+from service import driftlock, key_entry, run_cases, slow_log
 
 HOLDER = """
 import sys
@@ -33,7 +33,7 @@ def holder(service, lock, term=0.0, description=""):
 
 def wait_behind(service, lock):
     waiter = service.spawn(service.command_line(1, "run", lock, "--wait", "60s", "--", "echo", "granted"))
-    until("somebody waits", lambda: service.ask(1, "status")["waiters"] > 0)
+    service.site(1).wait_for_a_waiter()
     return waiter
 
 
@@ -44,7 +44,8 @@ def findings(service, cause):
 
 def case_a_silent_holder_is_named_everywhere_and_keeps_its_lock(service):
     service.write("keys", key_entry(name="backup-3"))
-    node = service.start(predict__interval_ms=100, lease__term_default_ms=6000, namespaces__rules="0: policy=fence")
+    node = service.start(before=slow_log(), predict__interval_ms=100, lease__term_default_ms=10_000,
+                         namespaces__rules="0: policy=fence")
     stopped = holder(service, "w0", description='<b>"night"\x1b[2J')
     wait_behind(service, "w0")
     stopped.send_signal(signal.SIGSTOP)
@@ -61,7 +62,7 @@ def case_a_silent_holder_is_named_everywhere_and_keeps_its_lock(service):
     stopped.forget()
     stopped.say("")
     stopped.wait_for("^still True")
-    assert re.search("asked to renew again +1 done", service.command(1, "predict")[1])
+    until("it is counted", lambda: re.search("asked to renew again +1 done", service.command(1, "predict")[1]))
 
 
 def case_a_holder_that_is_back_is_not_called_silent(service):

@@ -108,6 +108,9 @@ class Site:
         for record in self.folder.glob("driftlock*/*.json"):
             record.unlink()
 
+    def wait_for_a_waiter(self):
+        until("somebody waits", lambda: self.ask("status")["waiters"] > 0)
+
     def ask(self, command, **fields):
         """One question at the admin socket."""
         with socket.socket(socket.AF_UNIX) as admin:

@@ -24,6 +24,11 @@ def processor_seconds(process):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def slow_log():
+    """For Service.start(before=...): shows if a node logs something before its answers know of it."""
+    return ["env", f"LD_PRELOAD={os.environ['SLOW_LOG']}"]
+
+
 class Service(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
@@ -117,7 +122,8 @@ class Service(contextlib.ExitStack):
     def settled(self):
         for number in self.nodes:
             until("all nodes are known", lambda at=number: len(self.ask(at, "cluster")["nodes"]) == len(self.nodes))
-        self.ask(list(self.nodes)[-1], "cluster", "settled", "--wait", "40s")
+        for number in reversed(self.nodes):
+            self.ask(number, "cluster", "settled", "--wait", "40s")
 
     def command_line(self, number, *words, key="client", socket=None):
         return [sys.argv[2], "--admin", f"{self.folder}/{socket or f'n{number}.sock'}", "--server",
