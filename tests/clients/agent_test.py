@@ -18,7 +18,7 @@ import time
 
 from actors import LANGUAGES, actor
 from harness import fetch, metric, until
-from netns import Talker
+from netns import Talker, run
 from service import key_entry, run_cases
 from toolchains import TOP, call
 
@@ -67,6 +67,11 @@ def group(service, controller):
     return made
 
 
+def pidfds(process):
+    """ls fails if the process closes another descriptor meanwhile."""
+    return run(["ls", "-l", f"/proc/{process.pid}/fd"], check=False).count("pidfd")
+
+
 def kill_and_take(holders, client):
     for holder in holders.values():
         holder.send_signal(signal.SIGKILL)
@@ -105,7 +110,7 @@ def case_agent_comes_late_and_restarts(service):
     holders = start_actors(service)
     for is_last in False, True:
         agent = service.start_agent()
-        until("all have registered", lambda of=agent.pid: call("ls", "-l", f"/proc/{of}/fd").count("pidfd") == 5)
+        until("all have registered", lambda of=agent: pidfds(of) == 5)
         if not is_last:
             agent.send_signal(signal.SIGKILL)
             agent.wait()

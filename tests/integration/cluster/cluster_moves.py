@@ -72,7 +72,7 @@ def skew(cluster, _):
     cluster.rehearse(2, offset_ns=50_000_000)
     cluster.nodes[2].wait_for("clock adjustment.*stage=outside", timeout_s=60)
     until(cluster.story, lambda: owned(cluster, 1).get(2, 0) == 0)
-    assert "with their holders" in cluster.nodes[2].output, cluster.story()
+    cluster.nodes[2].wait_for("with their holders")
     cluster.rehearse(2, offset_ns=0)
     cluster.wait_balanced(range(1, NODES + 1))
 
@@ -90,8 +90,10 @@ def etcd_gone(cluster, storm):
     Whoever holds a lease keeps it to its end, and loses it then."""
     for process in cluster.etcd.values():
         process.send_signal(signal.SIGSTOP)
-    for node in cluster.nodes.values():
-        node.wait_for("nothing is served until", timeout_s=GRACE_S + 30)
+    time.sleep(GRACE_S)  # until then, promises can end a lapse
+    for number, node in cluster.nodes.items():
+        until("it has stopped serving", lambda at=number: not json.loads(cluster.ask(at, "cluster"))["serving"])
+        node.wait_for("nothing is served until")
     refused = locked(cluster, "2s")
     assert refused.returncode != 0 and "not_ready" in refused.stderr, refused
     for process in cluster.etcd.values():

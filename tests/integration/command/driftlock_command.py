@@ -11,7 +11,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 
 from harness import Site, until
 
@@ -60,18 +59,23 @@ def answers(bench):
     assert ended.returncode == 5 and "No space left" in ended.stderr, ended
     with bench.client("lock", "busy") as holder:
         holder.wait_for("locked busy")
-        with bench.client("lock", "busy", "--timeout", "100ms") as waiter:
+        with bench.client("lock", "busy", "--timeout", "2s") as waiter:
             assert f"process {holder.pid} on" in waiter.wait_for("still waiting for busy.*--wait").string
 
 
+def wait_for_file(path):
+    return f"until test -e {path}; do sleep 0.05; done"
+
+
 def contends(bench):
-    with bench.client("run", "a", "--", "sh", "-c", "echo first; sleep 1; echo last") as first:
+    go, last = bench.folder / "go", bench.folder / "last"
+    with bench.client("run", "a", "--", "sh", "-c", f"echo first; {wait_for_file(go)}; touch {last}") as first:
         first.wait_for("first")
         assert bench.call_json("lock", "a", "--try", code=1)[0]["error"] == "busy"
         bench.call("run", "a", "--wait", "100ms", "--", "true", code=124)
-        with bench.client("run", "a", "--", "sh", "-c", "echo second") as second:
-            second.wait_for("second")
-            assert "last" in first.output
+        with bench.client("run", "a", "--", "test", "-e", last) as second:
+            bench.wait_for_a_waiter()
+            go.touch()
             assert exit_of(second) == 0
         assert exit_of(first) == 0
 
@@ -79,12 +83,14 @@ def contends(bench):
 def shows_who_waits(bench):
     # Each holds one lock and waits, inside, for the other's.
     nested = [COMMAND, "run", "{inner}", "--", "true"]
+    both_hold = bench.folder / "both-hold"
     with bench.client("run", "x", "--", "sh", "-c",
-                     "echo ready; sleep 0.3; exec " + " ".join(nested).format(inner="y")) as one, \
+                     f"echo ready; {wait_for_file(both_hold)}; exec " + " ".join(nested).format(inner="y")) as one, \
          bench.client("run", "y", "--", "sh", "-c",
-                     "echo ready; sleep 0.3; exec " + " ".join(nested).format(inner="x")) as two:
+                     f"echo ready; {wait_for_file(both_hold)}; exec " + " ".join(nested).format(inner="x")) as two:
         one.wait_for("ready")
         two.wait_for("ready")
+        both_hold.touch()
         until("one waits", lambda: "waiting: test (" in bench.call("holders", "--waiting"))
         os.kill(one.pid, signal.SIGTERM)
         exit_of(one)
@@ -154,7 +160,7 @@ def interrupts(bench):
     with bench.client("lock", "s") as holder:
         holder.wait_for("locked s")
         with bench.client("lock", "s") as waiter:
-            time.sleep(0.3)
+            bench.wait_for_a_waiter()
             os.kill(waiter.pid, signal.SIGINT)
             assert exit_of(waiter) == 130
         os.kill(holder.pid, signal.SIGINT)

@@ -144,7 +144,7 @@ def leaves_what_is_ignored(bench):
         with subprocess.Popen(["nohup", COMMAND, "run", "n", "--", "echo", "had it"], stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL, stdin=subprocess.DEVNULL, text=True,
                               env={**os.environ, **bench.environment}) as waiter:
-            time.sleep(0.5)
+            bench.wait_for_a_waiter()
             waiter.send_signal(signal.SIGHUP)
             time.sleep(0.3)
             os.kill(holder.pid, signal.SIGTERM)

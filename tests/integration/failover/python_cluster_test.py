@@ -16,7 +16,7 @@ from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 def main():
     need_etcd()
-    arguments = argument_parser(term_ms=30_000).parse_args()
+    arguments = argument_parser(term_ms=30_000, ownership_ms=1000).parse_args()
     os.environ["PYTHONPATH"] = PACKAGE
     with tempfile.TemporaryDirectory() as folder, Cluster(arguments, folder) as cluster:
         everybody = range(1, NODES + 1)

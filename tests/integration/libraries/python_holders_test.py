@@ -79,6 +79,7 @@ def case_an_interrupt_leaves_nothing(service: Service) -> None:
             while signal.getitimer(signal.ITIMER_REAL)[0]:
                 with guard:
                     pass
+            signal.setitimer(signal.ITIMER_REAL, 0)  # getitimer() rounds its last microsecond down to 0
         gc.collect()
         other.lock("job", wait=30).release()
 
