@@ -13,6 +13,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "src/base/prefetch.hpp"
+
 namespace driftlock {
 
 class BlockCache {
@@ -31,6 +33,7 @@ class BlockCache {
     Block*& head = free_[bytes / kStep];
     if (head == nullptr) return ::operator new((bytes / kStep + 1) * kStep);
     --kept_;
+    if (head->next != nullptr) prefetch(head->next, bytes);
     return std::exchange(head, head->next);
   }
   void deallocate(void* block, std::size_t bytes) {

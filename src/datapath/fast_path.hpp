@@ -95,7 +95,6 @@ class FastPath {
     std::array<std::uint32_t, wire::kOpsMax> likely_locks{};
   };
 
-  void prefetch_payload(std::size_t index) const;
   void parse(std::size_t index);
   void authenticate(std::size_t received);
   // Null for an agent's report. Null, with the reject reason set, if there is no key.

@@ -18,7 +18,7 @@ FastPath<P, C, O>::FastPath(P& port, const C& clock, Engine& engine, O& observer
 template <Port P, Clock C, Observer O>
 std::size_t FastPath<P, C, O>::poll() {
   const std::size_t received = port_.receive(burst_);
-  for (std::size_t i = 0; i < received; ++i) prefetch_payload(i);
+  for (std::size_t i = 0; i < received; ++i) prefetch(burst_[i].payload, burst_[i].length);
   const std::uint64_t now_ticks = clock_.ticks();
   const auto view = clock_.view();
   const ClockReading now = view.at(now_ticks);
@@ -45,15 +45,6 @@ std::size_t FastPath<P, C, O>::poll() {
   counters_.polls.add();
   if (received == 0) counters_.polls_idle.add();
   return received;
-}
-
-template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::prefetch_payload(std::size_t index) const {
-  constexpr std::size_t kLine = 64;
-  const Datagram& datagram = burst_[index];
-  for (std::size_t at = 0; at < datagram.length; at += kLine) {
-    prefetch(datagram.payload + at);
-  }
 }
 
 template <Port P, Clock C, Observer O>

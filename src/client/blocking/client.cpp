@@ -178,7 +178,7 @@ client::OperationId Client::start_acquire(Operation operation, bool reentrant, C
     const std::lock_guard held(mutex_);
     if (auto again = stopping_ ? std::nullopt : holds_.take_again(thread, operation)) {
       const client::OperationId id = core_.answer(*std::move(again));
-      callbacks_.emplace(id, std::move(done));
+      callbacks_.add(id, std::move(done));
       wake_thread();
       return id;
     }
@@ -212,7 +212,7 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
                                       burst_.goes_on(now_ns, core_.primary().round_trip_ns()));
   const auto deferred = is_callback || gathers ? core_.defer(operation, now_ns) : std::nullopt;
   const client::OperationId id = deferred ? *deferred : core_.submit(operation, clock_->read());
-  if (done) callbacks_.emplace(id, std::move(done));
+  if (done) callbacks_.add(id, std::move(done));
   ++unsent_;
   ++unwatched_;
   if (!is_callback && !deferred) pass_on(held);

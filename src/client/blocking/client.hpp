@@ -21,6 +21,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "src/base/id_queue.hpp"
 #include "src/base/result.hpp"
 #include "src/client/blocking/callers.hpp"
 #include "src/client/blocking/condition.hpp"
@@ -46,7 +47,7 @@ struct ClientOptions {
   // DRIFTLOCK_SPIN_US.
   Nanoseconds spin_ns = 0;
   std::shared_ptr<client::WillKeeper> agent;  // if null, connect_udp() uses the host's agent
-  bool polls_within_budget = false;  // see PollingBudget; connect_udp() sets it if no spin is given
+  bool polls_within_budget = false;  // see AnswerPolling; connect_udp() sets it if no spin is given
 };
 
 struct LockOptions {
@@ -285,6 +286,7 @@ class Client {
 
   // client_thread.cpp: the client's own thread.
   void run();
+  [[nodiscard]] bool drain(Held& held, client::LocalTime& now);
   void sleep(Held& held);
   void call_back(Held& held);
   void wake_thread();
@@ -311,8 +313,7 @@ class Client {
   client::Condition changed_;
   client::ClusterCore core_;
   client::Callers callers_{*transport_};
-  BlockCache memory_;
-  CachedMap<client::OperationId, Callback> callbacks_{memory_};
+  IdQueue<Callback> callbacks_;
   std::vector<Completed> to_call_back_;
   std::vector<Completed> calling_back_;  // only the client's thread uses it
   std::vector<client::Event> to_tell_;
@@ -322,7 +323,7 @@ class Client {
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;
-  client::PollingBudget polling_;
+  client::AnswerPolling polling_;
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers

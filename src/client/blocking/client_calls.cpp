@@ -104,7 +104,7 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
   receive_for_all(held, *caller, now, saturating_add(now.local_ns, within_ns));
   const bool answered = caller->missing == 0;
   caller->answers = {};
-  if (!answered) callbacks_.emplace(id, std::move(late));
+  if (!answered) callbacks_.add(id, std::move(late));
   leave(held, caller);
   if (!answered) return std::nullopt;
   return resolve(std::move(answer));
@@ -159,9 +159,9 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
 }
 
 void Client::poll_within_budget(Held& held, client::LocalTime& now) {
-  const Nanoseconds from_ns = now.local_ns;
-  if (!polling_.allows(from_ns)) return;
-  while (heard_at_ns_ < from_ns && now.local_ns - from_ns < client::PollingBudget::kPollNs)
+  if (!polling_.allows(now.local_ns)) return;
+  const Nanoseconds from_ns = clock_->local_ns();  // with cold caches, sending takes long
+  while (heard_at_ns_ < from_ns && now.local_ns - from_ns < client::AnswerPolling::kPollNs)
     receive(held, 0, now);
   polling_.spend(from_ns, now.local_ns, heard_at_ns_ >= from_ns);
   pump(held, now);

@@ -39,7 +39,7 @@ void Client::pump(Held& held, client::LocalTime now) {
     std::size_t length = core_.next_datagram(now, bytes, to);
     if (length == 0) break;
     std::size_t last = length;
-    while (last == kSegmentBytes && length / kSegmentBytes * wire::kOpsSentMax < pipeline().part) {
+    while (last == kSegmentBytes && length / kSegmentBytes < pipeline().segments()) {
       const std::size_t more = core_.next_segment(now, std::span(bytes).subspan(length), to);
       if (more == 0) break;
       length += last = more;
@@ -70,9 +70,9 @@ void Client::hand_out(Held& held) {
       if (--caller->missing != 0) return;
       if (caller->state == client::Caller::State::kReceiving) transport_->wake();
       callers_.wake(*caller);
-    } else if (auto entry = callbacks_.extract(completion.id)) {
+    } else if (auto callback = callbacks_.take(completion.id)) {
       Result<Completion>& answer =
-          to_call_back_.emplace_back(std::move(entry.mapped()), std::move(completion)).answer;
+          to_call_back_.emplace_back(*std::move(callback), std::move(completion)).answer;
       if (answer->verdict != client::Verdict::kAnswered) answer = unanswered(*answer);
     }
   });

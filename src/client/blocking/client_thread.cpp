@@ -38,10 +38,8 @@ void Client::run() {
   Held held(mutex_);
   while (!stopping_) {
     client::LocalTime now = clock_->read();
-    // Drain the socket, so that the callbacks' new operations leave together. Do so even if a
-    // caller is receiving, since it may be stuck in a signal handler.
-    constexpr int kAtOnce = 64;
-    for (int count = 0; count < kAtOnce && receive(held, 0, now);) ++count;
+    // Even if a caller is receiving, since it may be stuck in a signal handler.
+    const bool is_drained = drain(held, now);
     if (now.local_ns >= core_.search_at()) {
       transport_->resolve_again();
       core_.search(transport_->servers(), now);
@@ -49,11 +47,24 @@ void Client::run() {
     if (options_.agent != nullptr) options_.agent->check();
     pump(held, now);
     call_back(held);
-    if (!stopping_ && to_call_back_.empty() && to_tell_.empty() && !core_.has_completion())
+    if (is_drained && !stopping_ && to_call_back_.empty() && to_tell_.empty() &&
+        !core_.has_completion())
       sleep(held);
   }
   hand_out(held);
   call_back(held);
+}
+
+// Receives several answers, so that the operations that follow them share datagrams. If operations
+// wait for request slots, it stops at about one part of a pipeline: the node then works on the next
+// part while this thread reads the other answers. Returns whether the socket is empty.
+bool Client::drain(Held& held, client::LocalTime& now) {
+  constexpr int kReceivesMax = 64;
+  for (int count = 0; count < kReceivesMax; ++count) {
+    if (!receive(held, 0, now)) return true;
+    if (core_.has_deferred() && 2 * core_.completions_collected() > pipeline().part) break;
+  }
+  return false;
 }
 
 void Client::sleep(Held& held) {

@@ -12,8 +12,8 @@ namespace driftlock::client {
 // A pipeline is sent in parts of one system call, so that the node works on some parts while the
 // client prepares the next.
 struct PipelineShape {
-  static constexpr std::size_t kSegmentsMax = 7;
-  static constexpr std::size_t kPartMax = kSegmentsMax * wire::kOpsSentMax;
+  static constexpr std::size_t kSegmentsMax = 8;
+  static constexpr std::size_t kPartMax = (kSegmentsMax - 1) * wire::kOpsSentMax;
   static constexpr std::size_t kOperationsMax = 3 * kPartMax;
   static constexpr std::size_t kOperationsMin = wire::kWaitSlotsMax;
 
@@ -23,6 +23,9 @@ struct PipelineShape {
     part = takes_segments ? std::min((operations - 1) / 2, kPartMax) : wire::kOpsSentMax;
     parts = operations / part;
   }
+
+  // Datagrams in one system call. The last has room for the request slots that fill no part.
+  [[nodiscard]] std::size_t segments() const { return part / wire::kOpsSentMax + 1; }
 
   std::size_t part = 0;   // operations
   std::size_t parts = 0;  // under way
@@ -47,18 +50,23 @@ class StartBurst {
   std::size_t unanswered_ = 0;
 };
 
-// Polling saves the wake-up of an idle processor. This limits it to 2% of the time, and to 0.3% if
-// answers come too late for it.
-class PollingBudget {
+// A caller that polls for its answer saves the wake-up of an idle processor. This limits polling to
+// 2% of the time, and to 0.4% if the answers come too late for it. Unused time accumulates for up
+// to kSavingNs, so that one late answer does not make the next callers sleep.
+class AnswerPolling {
  public:
-  static constexpr Nanoseconds kPollNs = 150 * kMicrosecond;
-  [[nodiscard]] bool allows(Nanoseconds now_ns) const { return now_ns >= next_ns_; }
+  static constexpr Nanoseconds kPollNs = 200 * kMicrosecond;  // from the end of sending
+  static constexpr Nanoseconds kSavingNs = 200 * kMillisecond;
+
+  [[nodiscard]] bool allows(Nanoseconds now_ns) const { return now_ns >= paid_at_ns_; }
   void spend(Nanoseconds from_ns, Nanoseconds to_ns, bool was_answered) {
-    next_ns_ = to_ns + (was_answered ? 50 * std::min(to_ns - from_ns, kPollNs) : 50 * kMillisecond);
+    const Nanoseconds polled_ns = std::min(to_ns - from_ns, kPollNs);  // more is a preemption
+    paid_at_ns_ =
+        std::max(paid_at_ns_, from_ns - kSavingNs) + polled_ns * (was_answered ? 50 : 250);
   }
 
  private:
-  Nanoseconds next_ns_ = 0;
+  Nanoseconds paid_at_ns_ = kLongAgo;  // when enough time has passed for all polling so far
 };
 
 }  // namespace driftlock::client

@@ -67,6 +67,7 @@ class ClusterCore {
     for (; !completions_.empty(); completions_.pop_front()) take(completions_.front());
   }
   [[nodiscard]] bool has_completion() const;
+  [[nodiscard]] std::size_t completions_collected() const { return completions_.size(); }
   [[nodiscard]] bool next_event(Event& event);
 
   // The local time at which all nodes will have been silent for too long. Call search() then, with

@@ -55,7 +55,7 @@ class Routes {
   void erase(Route routed) {
     if (routed->operation.op == wire::Op::kConvert) --conversions_;
     if (routed->id <= last_indexed_) by_id_.erase(routed->id);
-    all_.erase(routed);
+    expect(all_.erase(routed));
   }
 
   // Requires that `routed` is the newest.
@@ -64,7 +64,10 @@ class Routes {
   }
   [[nodiscard]] bool has_deferred() const { return first_deferred_ != all_.end(); }
   [[nodiscard]] Nanoseconds deferred_since_ns() const { return first_deferred_->submitted_ns; }
-  [[nodiscard]] Route take_deferred() { return first_deferred_++; }
+  [[nodiscard]] Route take_deferred() {
+    expect(std::next(first_deferred_));
+    return first_deferred_++;
+  }
 
   void retry_at(Routed& routed, Nanoseconds at_ns) {
     routed.retry_at_ns = at_ns;
@@ -93,6 +96,11 @@ class Routes {
   }
 
  private:
+  // Routes are mostly visited in order, and a long queue of them does not stay in the cache.
+  void expect(Route next) {
+    if (next != end()) prefetch(&*next, sizeof(Routed));
+  }
+
   CachedList<Routed> all_;
   Route first_deferred_ = all_.end();
   IdIndex<Route> by_id_;

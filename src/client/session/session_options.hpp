@@ -15,7 +15,7 @@ struct SessionOptions {
   std::uint64_t client_id = 0;
   SecretKey client_key;
   std::uint64_t life = 0;     // nonce prefix of all sessions of one client; 0: one per session
-  std::uint8_t slots = 16;    // 2 to 64: operations under way at once, one kept for renewals
+  std::uint8_t slots = 16;    // 2 to 255: operations under way, one kept for renewals
   Nanoseconds term_ns = 0;    // lease term wanted; 0 = the node's default
   bool fixed_term = false;    // the node must not adapt the term; requests to renew go unanswered
   double drift_bound = 1e-3;  // local clock's worst rate error, against the node's clock

@@ -6,6 +6,7 @@
 
 #include "src/base/block_cache.hpp"
 #include "src/base/id_index.hpp"
+#include "src/base/id_queue.hpp"
 
 namespace driftlock {
 namespace containers_test {
@@ -47,6 +48,37 @@ TEST(BlockCache, GivesAFreedBlockToTheNextOfItsSize) {
   CachedList<int> other(other_memory);
   EXPECT_NE(reinterpret_cast<std::uintptr_t>(&other.emplace_back(3)), address);
   EXPECT_EQ(reinterpret_cast<std::uintptr_t>(&first.emplace_back(2)), address);
+}
+
+TEST(IdQueue, GivesWhatAMapGives) {
+  std::mt19937_64 random(1);
+  for (const std::uint64_t reach : {2, 9, 300}) {
+    IdQueue<std::uint64_t> queue;
+    std::map<std::uint64_t, std::uint64_t> expected;
+    for (std::uint64_t step = 1000; step < 9000; ++step) {
+      const std::uint64_t added = step ^ 3U;  // falling, in runs of four
+      queue.add(added, 7 * added);
+      expected[added] = 7 * added;
+      for (int i = 0; i < 4; ++i) {
+        const bool takes_oldest = i == 0 && step % 3 == 0;
+        const std::uint64_t id = takes_oldest ? expected.begin()->first : added - random() % reach;
+        const auto entry = expected.extract(id);
+        ASSERT_EQ(queue.take(id), entry ? std::optional(entry.mapped()) : std::nullopt);
+        ASSERT_EQ(queue.empty(), expected.empty());
+      }
+    }
+  }
+}
+
+TEST(IdQueue, DoesNotGrowBehindAValueThatStays) {
+  IdQueue<int> queue;
+  queue.add(1, 1);
+  for (std::uint64_t id = 2; id < 10'000; ++id) {
+    queue.add(id, 2);
+    ASSERT_EQ(queue.take(id), 2);
+  }
+  EXPECT_LE(queue.capacity(), 8U);
+  EXPECT_EQ(queue.take(1), 1);
 }
 
 }  // namespace containers_test

@@ -1,0 +1,66 @@
+// When a caller polls for its answer, and how a pipeline is divided. Time is simulated.
+#include <gtest/gtest.h>
+
+#include "src/client/blocking/pacing.hpp"
+
+namespace driftlock::client {
+namespace client_pacing_test {
+
+struct PolledShares {
+  double of_calls = 0;
+  double of_time = 0;
+};
+
+// Call number i gets its answer after round_trip_us(i).
+template <typename RoundTrip>
+PolledShares call_with_pauses(Nanoseconds pause_ns, const RoundTrip& round_trip_us) {
+  constexpr Nanoseconds kRunNs = 20 * kSecond;
+  AnswerPolling polling;
+  int calls = 0;
+  double polls = 0;
+  double polled_ns = 0;
+  for (Nanoseconds now_ns = 0; now_ns < kRunNs; ++calls) {
+    const Nanoseconds wait_ns = round_trip_us(calls) * kMicrosecond;
+    if (polling.allows(now_ns)) {
+      const Nanoseconds poll_ns = std::min(wait_ns, AnswerPolling::kPollNs);
+      polling.spend(now_ns, now_ns + poll_ns, poll_ns == wait_ns);
+      polled_ns += static_cast<double>(poll_ns);
+      ++polls;
+    }
+    now_ns += wait_ns + pause_ns;
+  }
+  return {polls / calls, polled_ns / kRunNs};
+}
+
+TEST(AnswerPolling, ACalmCallerKeepsPollingAfterALateAnswer) {
+  const auto sometimes_late = [](int call) { return call % 10 == 0 ? 900 : 90; };
+  EXPECT_EQ(call_with_pauses(10 * kMillisecond, sometimes_late).of_calls, 1.0);
+}
+
+TEST(AnswerPolling, ABusyCallerPollsForTwoPercentOfTheTime) {
+  EXPECT_NEAR(call_with_pauses(0, [](int) { return 100; }).of_time, 0.02, 0.0003);
+}
+
+TEST(AnswerPolling, ACallerOfADistantNodeHardlyPolls) {
+  EXPECT_NEAR(call_with_pauses(0, [](int) { return 900; }).of_time, 0.004, 0.0001);
+}
+
+TEST(AnswerPolling, APreemptionCostsNoMoreThanALateAnswer) {
+  AnswerPolling polling;
+  polling.spend(0, kSecond, false);
+  EXPECT_TRUE(polling.allows(kSecond));
+}
+
+TEST(PipelineShape, APartFitsOneSystemCall) {
+  for (std::size_t slots = 0; slots <= wire::kSlotsMax; ++slots) {
+    for (const bool takes_segments : {false, true}) {
+      const PipelineShape shape(slots, takes_segments);
+      EXPECT_LE(shape.segments(), PipelineShape::kSegmentsMax);
+      EXPECT_GE(shape.segments() * wire::kOpsSentMax, shape.part);
+      EXPECT_LE(shape.parts * shape.part, PipelineShape::kOperationsMax);
+    }
+  }
+}
+
+}  // namespace client_pacing_test
+}  // namespace driftlock::client
