@@ -238,7 +238,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   made->timeout_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
   driftlock::ClientOptions client_options;
   driftlock::use_key(key.value(), options.key_file, client_options.session);
-  if (options.slots != 0) client_options.session.slots = static_cast<std::uint8_t>(options.slots);
+  client_options.session.slots = static_cast<std::uint8_t>(options.slots);
   client_options.session.term_ns = options.term_ns;
   client_options.session.lock_delay_ms = options.lock_delay_ms;
   client_options.session.take_advances = options.early_grants != 0;

@@ -263,7 +263,9 @@ bool Engine::admit(std::uint32_t session_index, const Request& request, std::uin
                    const RequestContext& context, Reply& reply) {
   const Session& session = ledger_.sessions.at(session_index);
   if (request.slot >= session.slot_count) {
-    reply.status = Status::kBadRequest;
+    // A session that has ended may have been wide.
+    reply.status =
+        session.state == SessionState::kActive ? Status::kBadRequest : Status::kNoSession;
     return false;
   }
   const RequestSlot& slot = ledger_.sessions.slot(session_index, request.slot);
@@ -407,6 +409,7 @@ std::uint32_t Engine::ask_sessions(std::uint32_t cursor, std::uint32_t records) 
 
 void Engine::update_gauges(const ClockReading& now) {
   out_.gauges.sessions_active.set(ledger_.sessions.active());
+  out_.gauges.sessions_wide.set(ledger_.sessions.wide_sessions());
   out_.gauges.locks_in_use.set(ledger_.locks.locks_in_use());
   out_.gauges.waiters.set(ledger_.waiters());
   out_.gauges.holders.set(ledger_.holders());

@@ -12,6 +12,7 @@ namespace driftlock {
 // Fields are current counts unless marked as totals.
 struct EngineGauges {
   Counter sessions_active;
+  Counter sessions_wide;
   Counter locks_in_use;
   Counter waiters;
   Counter holders;

@@ -74,6 +74,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
                    wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany | wire::kHearsAgents;
+  if (ledger_.options.sessions.wide_sessions_max != 0) reply.features |= wire::kAddsSlots;
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
     reply.features |= wire::kGivesPasses;
@@ -159,6 +160,7 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   Session& session = ledger_.sessions.at(index);
   slot.granted.token = out_.losses.next(index, request.heard_loss);
   slot.evictions = claims_.waits.tell_evictions(index);
+  ledger_.sessions.widen(index, request.slots);
   out_.gauges.holds_repaired.add(request.repairs);
   authority_.leases.want_term(index, request.term_ns);
   session.term_us = authority_.roster.allow_term(index, authority_.leases.wanted_us(index));

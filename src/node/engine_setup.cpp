@@ -15,6 +15,7 @@ EngineOptions Node::engine_options() const {
   EngineOptions engine;
   engine.sessions.sessions_max = u32(limits.sessions_max);
   engine.sessions.slots_per_session = u32(limits.slots_per_session);
+  engine.sessions.wide_sessions_max = u32(limits.wide_sessions_max);
   engine.locks.locks_max = u32(limits.locks_max);
   engine.locks.claims_max = u32(limits.claims_max);
   engine.locks.long_keys_max = u32(limits.long_keys_max);

@@ -89,7 +89,8 @@ struct [[gnu::packed, gnu::may_alias]] ReclaimFields {
 };
 struct [[gnu::packed, gnu::may_alias]] RenewFields {
   std::uint8_t repairs = 0;  // holds that the client has repaired since its last renewal
-  std::array<std::uint8_t, 4> reserved{};
+  std::uint8_t slots = 0;    // request slots wanted; see kAddsSlots
+  std::array<std::uint8_t, 3> reserved{};
   std::uint64_t term_ns = 0;     // wanted; 0 = as it was
   std::uint64_t heard_loss = 0;  // the token that the last renewal answered; see kHearsLosses
 };

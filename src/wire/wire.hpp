@@ -116,7 +116,7 @@ struct [[gnu::packed, gnu::may_alias]] Reply {
   std::int64_t lease_end_ns = 0;  // acquire, renew: stop when your `latest` reaches it
   std::int64_t term_ns = 0;   // acquire, renew: the lease's term, counted from sending by a client
                               // whose clock is not synchronized
-  std::uint32_t holders = 0;  // query, busy; time: a TimeSource
+  std::uint32_t holders = 0;  // query, busy; time: a TimeSource; renew: request slots
   std::uint32_t waiters = 0;  // query: queue's length; queued: those ahead
   std::int64_t earliest_ns = 0;  // time: hard bound at receipt
   std::int64_t latest_ns = 0;
@@ -195,7 +195,8 @@ inline constexpr std::uint32_t kReclaimsMany = 128;  // a reclaim may list sever
 inline constexpr std::uint32_t kHearsAgents = 256;   // takes Op::kWitness
 inline constexpr std::uint32_t kUsesAesGcm = 512;    // this session
 inline constexpr std::uint32_t kTakesSegments =
-    1024;  // the client may use UDP segmentation offload
+    1024;                                          // the client may use UDP segmentation offload
+inline constexpr std::uint32_t kAddsSlots = 2048;  // a renewal may ask for more request slots
 static_assert(sizeof(OpenReply) == kRecordBytes);
 
 // Whether an acquire that follows this open is carried out. It would be in clear text.

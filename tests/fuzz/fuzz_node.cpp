@@ -68,7 +68,7 @@ class Node {
  private:
   static EngineOptions options() {
     EngineOptions options;
-    options.sessions = {.sessions_max = 3, .slots_per_session = kSlots};
+    options.sessions = {.sessions_max = 3, .slots_per_session = kSlots, .wide_sessions_max = 1};
     options.locks = {.locks_max = 4, .claims_max = 6, .long_keys_max = 2, .hash_seed = 1};
     options.node_secret = {{5, 6, 7, 8}};
     options.term_max_ns = 60 * kSecond;

@@ -146,7 +146,8 @@ class Node:
     def running(self, space, folder):
         keys = pathlib.Path(folder) / "keys.toml"
         keys.touch(mode=0o600)
-        keys.write_text(f'[[client]]\nid = 1\nname = "bench"\nkey = "{os.urandom(32).hex()}"\n')
+        keys.write_text(f'[[client]]\nid = 1\nname = "bench"\nkey = "{os.urandom(32).hex()}"\n'
+                        f"encrypt = {str(self._by_library).lower()}\n")
         config = pathlib.Path(folder) / "driftlockd.toml"
         with VethPair(space, None, space, None) as veth:
             run(["ip", "link", "set", veth.left, "address", MAC], space)
@@ -157,8 +158,6 @@ new_service = true
 state_directory = "{folder}/state"
 [port]
 {port}
-[limits]
-slots_per_session = {255 if self._by_library else 16}
 [clock]
 trust_unsynchronized = true
 [auth]

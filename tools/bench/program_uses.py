@@ -29,8 +29,6 @@ USES = [
     Use(LIBRARY, "C++, nowait", "--nowait"),
     Use(LIBRARY, "C++, nowait, polling", f"--nowait {POLLS}"),
     Use(LIBRARY, "C++, pipelined", "--batch 1024"),  # as many as the peers get at once
-    Use(LIBRARY, "C++, pipelined, encrypted", "--batch 1024 --encrypted"),
-    Use(LIBRARY, "C++, pipelined, defaults", "--batch 1024 --encrypted --slots 16"),
     Use(LIBRARY, "C++, 240 pipelined", f"--batch 240 {POLLS}"),
     Use(LIBRARY, "C++, 32 threads", "--connections 32"),
     Use(LIBRARY, "C++, 240 begun", "--batch 240 --callbacks"),
@@ -60,8 +58,6 @@ RATIOS = [
     (RATE, "minimal, 60 under way", "driftlock, kernel socket, saturated"),
     (RATE, "C++, pipelined", "redis, saturated"),
     (RATE, "C++, pipelined", "memcached, saturated"),
-    (RATE, "C++, pipelined, encrypted", "memcached, saturated"),
-    (RATE, "C++, pipelined, defaults", "memcached, saturated"),
     (RATE, "C++, 1,024 begun", "C++, pipelined"),
     (RATE, "C++, 240 begun", "C++, 240 pipelined"),
     (RATE, "C++, pipelined, sleeping", "redis, saturated"),
@@ -74,9 +70,9 @@ RATIOS = [
 
 def print_uses(lines: list[dict[str, Any]]) -> None:
     found = {name: figures for line in lines for name, figures in line["programs"].items()}
-    print(f"\n{'from a program':<26} {'acquire, p50':>14} {'pairs/s':>10} {'processor, a pair':>20}")
+    print(f"\n{'from a program':<24} {'acquire, p50':>14} {'pairs/s':>10} {'processor, a pair':>20}")
     for name, each in found.items():
-        print(f"{name:<26} {each[TIME]:>11.1f} us {each[RATE]:>10,.0f} {each['processor_us_per_pair']:>17.1f} us")
+        print(f"{name:<24} {each[TIME]:>11.1f} us {each[RATE]:>10,.0f} {each['processor_us_per_pair']:>17.1f} us")
     for line in lines:
         found |= {line["service"]: line["one_at_a_time"], line["service"] + ", saturated": line["saturated"]}
     print()

@@ -31,7 +31,7 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
     installed = build / "src/node/driftlockd", build / "tools/driftlock/driftlock"
     ports = "rings", "af_xdp"
     return {
-        "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3,
+        "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3, "--rounds", 9,
                    "--json", out / "peers.json"]],
         "turns": [[HERE / "turns.py", *installed]],
         "deaths": [[HERE / "deaths.py", *installed]],

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What a blocking program waits for: an acquire, and the hand-over of a contended lock. Medians, in microseconds.
 
-usage: [ROUNDS=5] turns.py DRIFTLOCKD DRIFTLOCK [single] [cluster]
+usage: [ROUNDS=9] turns.py DRIFTLOCKD DRIFTLOCK [single] [cluster]
 """
 
 import os
@@ -18,7 +18,7 @@ def compare(title: str, services: list[str]) -> None:
     print(f"{title:<24}", *(f"{name:>10}" for name in services), " of the best peer")
     for load, words in LOADS.items():
         rounds = [[float(support.run([*turns(name), str(number), *words.split()])) for name in services]
-                  for number in range(int(os.environ.get("ROUNDS", "5")))]
+                  for number in range(int(os.environ.get("ROUNDS", "9")))]
         medians = [statistics.median(each) for each in zip(*rounds, strict=True)]
         print(f"{load:<24}", *(f"{each:>10.1f}" for each in medians), f"{medians[0] / min(medians[1:]):>17.2f}")
 

@@ -317,7 +317,7 @@ class Client {
   std::vector<Completed> to_call_back_;
   std::vector<Completed> calling_back_;  // only the client's thread uses it
   std::vector<client::Event> to_tell_;
-  client::ReceiveBuffers buffers_{options_.session.slots};
+  client::ReceiveBuffers buffers_{options_.session.slots_max()};
   client::ThreadHolds holds_;
   std::string transport_error_;  // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;

@@ -16,7 +16,9 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   if (op == wire::Op::kRenew) return is_busy(0) ? kNoSlot : 0;
   const std::uint64_t others = free_others();
   if (others == 0) {
-    const std::size_t brief = operation.wait_ns == 0 ? free_brief_slot() : kNoSlot;
+    const bool is_brief =
+        op != wire::Op::kAcquireGroup && (operation.wait_ns == 0 || must_park(operation));
+    const std::size_t brief = is_brief ? free_brief_slot() : kNoSlot;
     return brief == kNoSlot && !wire::may_wait(op) && !renewing && !is_busy(0) ? 0 : brief;
   }
   const auto found = static_cast<std::size_t>(std::countr_zero(others));
@@ -36,6 +38,7 @@ Need need_of(const Operation& operation) {
   if (!wire::uses_slot(op)) return Need::kBeside;
   if (op == wire::Op::kRenew || op == wire::Op::kConvert) return Need::kOwnRule;
   if (!wire::may_wait(op)) return Need::kAnySlot;
+  if (op == wire::Op::kAcquireGroup) return Need::kSlotForGroup;
   return operation.wait_ns == 0 ? Need::kSlotToTry : Need::kSlotToWait;
 }
 
@@ -45,11 +48,14 @@ bool Flights::has_room(Need need, bool renewing) const {
       return beside_.size() < kBesideMax || std::ranges::count(beside_, 0U, &Flight::id) != 0;
     case Need::kAnySlot:
       return free_others() != 0 || free_brief_slot() != kNoSlot || (!renewing && !is_busy(0));
+    case Need::kSlotToWait:
+      if (!has_parking_)
+        return static_cast<std::size_t>(std::popcount(free_others())) >= free_to_wait();
+      [[fallthrough]];
     case Need::kSlotToTry:
       return free_others() != 0 || free_brief_slot() != kNoSlot;
-    case Need::kSlotToWait:
-      return static_cast<std::size_t>(std::popcount(free_others())) >=
-             (has_parking_ ? 1 : free_to_wait());
+    case Need::kSlotForGroup:
+      return free_others() != 0;
     case Need::kOwnRule:
       break;
   }

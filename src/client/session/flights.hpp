@@ -1,7 +1,8 @@
 // Flights: the operations under way, each in one of the session's request slots, or beside them if
 // it needs none. Slot 0 is kept from acquires, which may occupy a slot for as long as they wait, so
-// that a renewal or a release never waits behind them. Slots from wire::kWaitSlotsMax on take
-// only operations that are answered at once. Owned by one thread.
+// that a renewal or a release never waits behind them. Slots from wait_slots() on take only
+// operations that are answered at once. They take no groups either: the node keeps a group's record
+// until its slot is used again. Owned by one thread.
 #pragma once
 
 #include <algorithm>
@@ -23,12 +24,13 @@ namespace driftlock::client {
 // The kind of request slot that an operation needs.
 enum class Need : std::uint8_t {
   kBeside,
-  kAnySlot,     // it is answered at once
-  kSlotToTry,   // not slot 0
-  kSlotToWait,  // neither slot 0 nor the last free one
-  kOwnRule,     // a renewal or a conversion; they are few
+  kAnySlot,       // it is answered at once
+  kSlotToTry,     // not slot 0
+  kSlotToWait,    // neither slot 0 nor the last free one
+  kSlotForGroup,  // below Flights::wait_slots()
+  kOwnRule,       // a renewal or a conversion; they are few
 };
-inline constexpr std::size_t kNeeds = 5;
+inline constexpr std::size_t kNeeds = 6;
 [[nodiscard]] Need need_of(const Operation& operation);
 
 class Flights {
@@ -37,14 +39,21 @@ class Flights {
 
   // Starts a new session, or resumes one from its last sequence numbers.
   void begin(std::size_t slots) {
-    slots_.assign(slots, {});
+    slots_.clear();
+    limit_slots(slots);
     beside_.clear();
     busy_ = unsent_ = releasing_ = converting_ = taking_again_ = {};
   }
   // Shrinks to the number of request slots that the node has granted. The removed ones must be
   // unused.
-  void limit_slots(std::size_t slots) { slots_.resize(slots); }
+  void limit_slots(std::size_t slots) {
+    slots_.resize(slots);
+    wait_slots_ = std::min(slots, wire::kWaitSlotsMax);
+  }
+  // Grows to `slots`. References to flights become invalid.
+  void widen(std::size_t slots) { slots_.resize(std::max(slots, slots_.size())); }
   [[nodiscard]] std::size_t slot_count() const { return slots_.size(); }
+  [[nodiscard]] std::size_t wait_slots() const { return wait_slots_; }
   void set_parking(bool is_offered) { has_parking_ = is_offered; }
   // Whether a wait that is sent now must leave its request slot again. Waits keep half at most.
   [[nodiscard]] bool must_park(const Operation& operation) const {
@@ -174,18 +183,15 @@ class Flights {
   static constexpr std::size_t kBesideMax = 16;
 
   [[nodiscard]] bool is_busy(std::size_t slot) const { return busy_.contains(slot); }
-  [[nodiscard]] std::size_t wait_slots() const {
-    return std::min(slots_.size(), wire::kWaitSlotsMax);
-  }
-  // A free slot that waits cannot use, or kNoSlot.
+  // A free slot from wait_slots() on, or kNoSlot.
   [[nodiscard]] std::size_t free_brief_slot() const {
-    static_assert(wire::kWaitSlotsMax == RequestSlotSet::kWordBits);
-    const std::size_t slot = busy_.first_later_gap();
+    const std::size_t slot = busy_.first_gap_from(wait_slots_);
     return slot < slots_.size() ? slot : kNoSlot;
   }
   void find_due(Nanoseconds local_ns);
   // The mask of free request slots that waits can use.
   [[nodiscard]] std::uint64_t free_others() const {
+    static_assert(wire::kWaitSlotsMax == RequestSlotSet::kWordBits);
     return ~busy_.first_word() & (~std::uint64_t{0} >> (wire::kWaitSlotsMax - wait_slots())) &
            ~std::uint64_t{1};
   }
@@ -195,7 +201,7 @@ class Flights {
   }
   // The number of request slots that must be free before a wait gets one.
   [[nodiscard]] std::size_t free_to_wait() const {
-    return std::min<std::size_t>(2, slots_.size() - 1);
+    return std::min<std::size_t>(2, wait_slots_ - 1);
   }
 
   template <typename Self, typename Visit>
@@ -215,6 +221,7 @@ class Flights {
   }
 
   std::vector<Slot> slots_;
+  std::size_t wait_slots_ = 0;
   RequestSlotSet busy_;  // the next sets are subsets
   RequestSlotSet unsent_;
   RequestSlotSet releasing_;

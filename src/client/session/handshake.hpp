@@ -25,7 +25,7 @@ class Handshake {
     if (options.fixed_term) request.flags |= wire::kFixedTerm;
     if (options.take_advances) request.flags |= wire::kTakesAdvances;
     request.namespace_id = options.namespace_id;
-    request.slots = options.slots;
+    request.slots = options.slots_at_open();
     request.client_nonce = client_nonce_;
     request.cookie = cookie_;
     request.term_ns = options.term_ns;

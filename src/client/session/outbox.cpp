@@ -183,7 +183,8 @@ bool Outbox::asks_for(const wire::AcquireRequest& named) const {
     return client::asks_for(each.second->operation, named);
   };
   return std::ranges::any_of(lines_[static_cast<std::size_t>(Need::kSlotToTry)], asks) ||
-         std::ranges::any_of(lines_[static_cast<std::size_t>(Need::kSlotToWait)], asks);
+         std::ranges::any_of(lines_[static_cast<std::size_t>(Need::kSlotToWait)], asks) ||
+         std::ranges::any_of(lines_[static_cast<std::size_t>(Need::kSlotForGroup)], asks);
 }
 
 }  // namespace driftlock::client

@@ -186,8 +186,8 @@ class Outbox {
   BlockCache memory_;
   List pending_{memory_};
   // One queue per Need. Only the first of a group of waits is queued here.
-  std::array<Line, kNeeds> lines_{Line(memory_), Line(memory_), Line(memory_), Line(memory_),
-                                  Line(memory_)};
+  std::array<Line, kNeeds> lines_{Line(memory_), Line(memory_), Line(memory_),
+                                  Line(memory_), Line(memory_), Line(memory_)};
   Groups groups_{memory_};
   CachedOrderedMap<std::pair<Nanoseconds, Rank>, List::iterator> by_due_{memory_};
   IdIndex<List::iterator> by_id_;

@@ -14,7 +14,10 @@ class Renewals {
   Renewals(const SessionLease& lease, Flights& flights, Outbox& outbox, NonceSource& nonces)
       : lease_(lease), flights_(flights), outbox_(outbox), nonces_(nonces) {}
 
-  void begin_session(const LocalTime& now) {
+  // A renewal may ask for `slots_max` request slots.
+  void begin_session(std::uint8_t slots_max, const LocalTime& now) {
+    slots_on_offer_ = slots_max > flights_.slot_count() ? slots_max : 0;
+    slots_wanted_ = 0;
     heard_loss_ = 0;
     answered(true, now.local_ns);
   }
@@ -56,6 +59,16 @@ class Renewals {
   }
   [[nodiscard]] std::uint64_t heard_loss() const { return heard_loss_; }
 
+  // The first time that all request slots are busy, a renewal asks for more at once. If the node
+  // has none, the regular renewals keep asking.
+  void ask_for_slots_if_full(const LocalTime& now) {
+    if (slots_on_offer_ == 0 || is_under_way_ || flights_.has_room(Need::kSlotToTry, false)) return;
+    slots_wanted_ = std::exchange(slots_on_offer_, 0);
+    due_ns_ = now.local_ns;
+  }
+  [[nodiscard]] std::uint8_t slots_on_offer() const { return slots_on_offer_; }
+  [[nodiscard]] std::uint8_t slots_wanted() const { return slots_wanted_; }
+
  private:
   [[nodiscard]] Flight* in_flight() {
     Flight* first = flights_.in_slot(0);
@@ -69,6 +82,8 @@ class Renewals {
   Nanoseconds due_ns_ = kNever;
   Nanoseconds last_sent_ns_ = 0;
   std::uint64_t heard_loss_ = 0;
+  std::uint8_t slots_on_offer_ = 0;  // 0 once they are wanted
+  std::uint8_t slots_wanted_ = 0;
   bool has_new_loss_ = false;
   bool is_under_way_ = false;
 };

@@ -23,11 +23,12 @@ class RequestSlotSet {
   [[nodiscard]] std::uint64_t first_word() const { return words_[0]; }
   [[nodiscard]] bool exceeds_first_word() const { return (words_[1] | words_[2] | words_[3]) != 0; }
 
-  // The lowest absent slot after the first word; wire::kSlotsMax if there is none.
-  [[nodiscard]] std::size_t first_later_gap() const {
-    std::size_t word = 1;
-    while (~words_[word] == 0) ++word;
-    return word * kWordBits + std::countr_one(words_[word]);
+  // The lowest absent slot from `slot` on; wire::kSlotsMax if there is none.
+  [[nodiscard]] std::size_t first_gap_from(std::size_t slot) const {
+    std::size_t word = slot / kWordBits;
+    std::uint64_t taken = words_[word] | (bit_of(slot) - 1);
+    while (~taken == 0) taken = words_[++word];
+    return word * kWordBits + std::countr_one(taken);
   }
 
   // Calls match(slot) in ascending order until it returns true. It may erase any slot.

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
+#include <vector>
 
 #include "src/client/operation.hpp"
 #include "src/client/session/session_lease.hpp"
@@ -20,8 +22,15 @@ struct SentDatagram {
 
 class SentDatagrams {
  public:
+  // An answer to a datagram that is no longer kept tells neither the time nor a query's result.
+  void keep_at_least(std::size_t count) {
+    if (count <= ring_.size()) return;
+    std::ranges::rotate(ring_, ring_.begin() + static_cast<std::ptrdiff_t>(wrap(next_)));
+    next_ = ring_.size();
+    ring_.resize(std::bit_ceil(count));
+  }
   SentDatagram& add(std::uint64_t nonce, const LocalTime& now) {
-    SentDatagram& sent = ring_[next_++ % ring_.size()];
+    SentDatagram& sent = ring_[wrap(next_++)];
     sent = {};
     sent.nonce = nonce;
     sent.moment = {now.local_ns, now.tai_ns};
@@ -29,7 +38,7 @@ class SentDatagrams {
   }
   [[nodiscard]] SentDatagram* find(std::uint64_t nonce) {
     for (std::size_t age = 1; nonce != 0 && age <= ring_.size(); ++age) {
-      SentDatagram& sent = ring_[(next_ - age) % ring_.size()];
+      SentDatagram& sent = ring_[wrap(next_ - age)];
       if (sent.nonce == nonce) return &sent;
     }
     return nullptr;
@@ -41,7 +50,9 @@ class SentDatagrams {
   }
 
  private:
-  std::array<SentDatagram, 64> ring_{};
+  [[nodiscard]] std::size_t wrap(std::size_t index) const { return index & (ring_.size() - 1); }
+
+  std::vector<SentDatagram> ring_ = std::vector<SentDatagram>(64);  // size: a power of two
   std::size_t next_ = 0;
 };
 

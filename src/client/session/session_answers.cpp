@@ -195,7 +195,10 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     DRIFTLOCK_MARK("released-where-the-slot-came-back", reply.op == wire::Op::kRelease);
     reply.status = wire::Status::kMoving;
   }
+  DRIFTLOCK_MARK("answered-in-an-added-slot", reply.slot >= flights_.wait_slots());
   settle(*flight, unless_moved(*flight, reply, held_), now);
+  if (reply.op == wire::Op::kRenew && reply.status == wire::Status::kOk)
+    flights_.widen(std::min<std::size_t>(reply.holders, renewals_.slots_wanted()));
 }
 
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,

@@ -17,7 +17,7 @@ SessionCore::SessionCore(const SessionOptions& options, const SecretKey& seed, B
       moves_(held_, flights_, outbox_, outcomes_),
       audit_(held_, flights_, outbox_, moves_),
       introductions_(options.description, outbox_) {
-  DRIFTLOCK_ASSERT(options.slots >= 2 && options.slots <= wire::kSlotsMax);
+  DRIFTLOCK_ASSERT(options.slots != 1);
   DRIFTLOCK_ASSERT(options.drift_bound >= 0.0 && options.drift_bound < 0.5);
 }
 
@@ -98,6 +98,7 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
   const bool is_next = sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.empty();
   if (!is_next || !assign(submission, operation, kNoRecord, now))
     outbox_.add(submission, operation);
+  if (phase_ == Phase::kOpen) renewals_.ask_for_slots_if_full(now);
   return submission.id;
 }
 

@@ -164,7 +164,10 @@ class SessionCore {
   [[nodiscard]] bool holds(std::uint64_t token) const {
     return held_.contains(held_.newest(token));
   }
-  [[nodiscard]] std::size_t request_slots() const { return flights_.slot_count(); }
+  // Includes those that the session has not asked for yet.
+  [[nodiscard]] std::size_t request_slots() const {
+    return std::max<std::size_t>(flights_.slot_count(), renewals_.slots_on_offer());
+  }
   // If all request slots are busy and few operations wait for one: when an answer should have freed
   // one. Otherwise kLongAgo.
   [[nodiscard]] Nanoseconds expects_room_by_ns() const {

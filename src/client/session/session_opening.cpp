@@ -111,9 +111,9 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   open_refusal_.reset();
   opening_.handshake = {};
   if (std::exchange(opening_.pass, std::nullopt) && !flights_.empty()) {
-    flights_.limit_slots(std::min(reply.slots, options_.slots));
+    flights_.limit_slots(std::min(reply.slots, options_.slots_at_open()));
   } else {
-    flights_.begin(std::min(reply.slots, options_.slots));
+    flights_.begin(std::min(reply.slots, options_.slots_at_open()));
   }
   pass_proof_ = reply.pass;
   hints_ = 0;
@@ -132,7 +132,7 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   }
   lease_.learn(reply.lease_end_ns, reply.term_ns);
   extend_lease(now);
-  renewals_.begin_session(now);
+  renewals_.begin_session((features_ & wire::kAddsSlots) != 0 ? options_.slots_max() : 0, now);
   introductions_.begin_session(now);
   if (reclaiming_ > 0) return;
   announced_ = lease_.view()->state(now.local_ns);

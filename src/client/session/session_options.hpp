@@ -14,8 +14,9 @@ namespace driftlock::client {
 struct SessionOptions {
   std::uint64_t client_id = 0;
   SecretKey client_key;
-  std::uint64_t life = 0;     // nonce prefix of all sessions of one client; 0: one per session
-  std::uint8_t slots = 16;    // 2 to 255: operations under way, one kept for renewals
+  std::uint64_t life = 0;  // nonce prefix of all sessions of one client; 0: one per session
+  // The most operations under way, 2 to 255, of which one is kept for renewals. 0 = as needed.
+  std::uint8_t slots = 0;
   Nanoseconds term_ns = 0;    // lease term wanted; 0 = the node's default
   bool fixed_term = false;    // the node must not adapt the term; requests to renew go unanswered
   double drift_bound = 1e-3;  // local clock's worst rate error, against the node's clock
@@ -33,6 +34,9 @@ struct SessionOptions {
   // follows its key file.
   std::function<void(SessionOptions&)> refresh_key;
   std::uint16_t namespace_id = 0;  // whose longest hold applies
+
+  [[nodiscard]] std::uint8_t slots_at_open() const { return slots != 0 ? slots : 16; }
+  [[nodiscard]] std::uint8_t slots_max() const { return slots != 0 ? slots : wire::kSlotsMax; }
 };
 
 // The state that another process needs to resume a session, for a lock that outlives its program.

@@ -45,7 +45,7 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
   if (flights_.empty() && !pending.empty() &&
       may_go_with_open(pending.front().operation, options_)) {
     features_ = pass.features;
-    flights_.begin(options_.slots);
+    flights_.begin(options_.slots_at_open());
     const PendingOperation& first = pending.front();
     if (assign(first, first.operation, first.ready, now)) outbox_.erase(pending.begin());
   }

@@ -196,8 +196,10 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
             lease_.node_clock().at(now.local_ns).middle() - flight.waited_ns;
       }
     } else if (flight.record.op == wire::Op::kRenew) {
-      wire::as<wire::RenewRequest>(flight.record).heard_loss = renewals_.heard_loss();
-      wire::as<wire::RenewRequest>(flight.record).repairs = audit_.take_repairs();
+      auto& renewal = wire::as<wire::RenewRequest>(flight.record);
+      renewal.heard_loss = renewals_.heard_loss();
+      renewal.slots = renewals_.slots_wanted();
+      renewal.repairs = audit_.take_repairs();
     } else if (flight.record.op == wire::Op::kConvert) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {
@@ -243,6 +245,7 @@ std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t>
   const std::uint64_t nonce = nonces_.next();
   write_header(out, channel_.session_id(), nonce, count, epoch_, now);
   channel_.protect(out.first(bytes), nonces_);
+  sent_.keep_at_least(2 * flights_.slot_count());  // a datagram and a repeat for each
   sent_.add(nonce, now).records = ids;
   return bytes;
 }

@@ -25,6 +25,7 @@ void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
 [[gnu::noinline]] void write_session_state(const Ledger& ledger, std::uint32_t session,
                                            const RequestSlot& renewal, wire::Reply& reply) {
   reply.waiters = renewal.evictions;
+  reply.holders = ledger.sessions.at(session).slot_count;
   reply.ticket = ledger.sessions.at(session).holds;
   for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count && i < wire::kWaitSlotsMax;
        ++i) {
@@ -101,7 +102,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
   if (session.state == SessionState::kFree || !session.has_client()) return false;
   switch (ref.what) {
     case PushRef::What::kAnswer:
-      return write_late_answer(ref, push);
+      return ref.slot < session.slot_count && write_late_answer(ref, push);
     case PushRef::What::kRevoked:
       push.reply = wire::Reply{};
       push.reply.status = Status::kRevoked;

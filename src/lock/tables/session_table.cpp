@@ -8,11 +8,10 @@ SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
                kLastInBucket, memory),
       sessions_(limits.sessions_max, memory),
       origins_(limits.sessions_max, memory),
-      slots_(std::size_t{limits.sessions_max} * limits.slots_per_session, memory),
-      slots_per_session_(limits.slots_per_session),
+      slots_(limits.sessions_max, limits.slots_per_session,
+             std::min(limits.wide_sessions_max, limits.sessions_max), memory),
       epoch_(static_cast<std::uint16_t>(epoch)) {
   DRIFTLOCK_ASSERT(limits.sessions_max > 0 && limits.sessions_max <= kSessionsMax);
-  DRIFTLOCK_ASSERT(limits.slots_per_session > 0 && limits.slots_per_session <= wire::kSlotsMax);
   for (std::uint32_t i = limits.sessions_max; i-- > 0;) {
     sessions_[i].next = free_head_;
     free_head_ = i;
@@ -38,12 +37,15 @@ std::uint32_t SessionTable::allocate(bool encrypted) {
   session.first_end_s = 0;
   session.id = (std::uint64_t{epoch_} << (2 * kIndexBits)) | (generation << kIndexBits) | index;
   if (encrypted) session.id |= kEncryptedBit;
-  for (std::size_t i = 0; i < slots_per_session_; ++i) {
-    slots_[index * slots_per_session_ + i] = RequestSlot{};
-  }
+  slots_.clear_own(index);
   ++active_;
   used_ = std::max(used_, index + 1);
   return index;
+}
+
+void SessionTable::widen(std::uint32_t session, std::uint8_t count) {
+  if (count > sessions_[session].slot_count && slots_.widen(session, count))
+    sessions_[session].slot_count = count;
 }
 
 // A bucket has a limit, so that no client can make the walk long. A session that does not fit ends
@@ -74,6 +76,9 @@ void SessionTable::linger(std::uint32_t index) {
   Session& session = sessions_[index];
   DRIFTLOCK_ASSERT(session.claims.empty());
   session.state = SessionState::kLingering;
+  session.slot_count =
+      std::min(session.slot_count, static_cast<std::uint8_t>(slots_.per_session()));
+  slots_.narrow(index);
   session.next = kNil;
   if (linger_tail_ != kNil) {
     sessions_[linger_tail_].next = index;

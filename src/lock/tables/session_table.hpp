@@ -14,67 +14,13 @@
 #include "src/base/prefetch.hpp"
 #include "src/base/time.hpp"
 #include "src/lock/tables/lock_table.hpp"
+#include "src/lock/tables/request_slots.hpp"
 #include "src/wire/endpoint.hpp"
 #include "src/wire/hold_digest.hpp"
 #include "src/wire/mac.hpp"
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
-
-enum class SlotState : std::uint8_t {
-  kEmpty,           // nothing came yet
-  kAnswered,        // `status` is the answer
-  kWaiting,         // the answer is kQueued until the claim is granted or given up; `status` is
-                    // kDeadlock once it has been seen in a cycle of waits
-  kCancelledAhead,  // cancelled before it arrived: whatever comes with this number is kCancelled
-};
-
-// What a request slot remembers, by operation and outcome. This form is for a grant, or for a
-// cancel with the token that it gave back. If an acquire finds the node not ready, `ticket` is the
-// end of earlier leases, TAI.
-struct GrantAnswer {
-  std::uint64_t token = 0;
-  std::uint64_t ticket = 0;
-};
-struct ReleaseAnswer {
-  Nanoseconds clock_residual_ns;
-  Nanoseconds behaviour_residual_ns;
-};
-struct ParkedAnswer {
-  std::uint64_t place;
-  std::uint32_t evictions;  // see Waits::tell_evictions()
-  std::uint32_t is_deadlocked;
-};
-struct ElsewhereAnswer {   // kWrongOwner
-  std::uint64_t endpoint;  // wire::endpoint_word() of the owner; 0 = not known
-  // The epoch of the lock's slot. If `endpoint` is 0: the token under which the new owner keeps
-  // this acquire's grant, or 0 if it was not granted.
-  std::uint64_t epoch_or_token;
-};
-
-struct RequestSlot {
-  std::uint32_t sequence = 0;
-  std::uint32_t digest = 0;  // of the request, to detect a repeat with different content
-  union {
-    GrantAnswer granted{};
-    ReleaseAnswer released;
-    ElsewhereAnswer elsewhere;
-    ParkedAnswer parked;
-  };
-  union {
-    std::uint32_t waiter = kNil;  // the claim, while an acquire or a convert waits
-    std::uint32_t group;          // of a group acquire, at any time
-    std::uint32_t evictions;      // renewal: see Waits::tell_evictions()
-    std::uint32_t lock_size;      // acquire, kModeConflict: the permits of the lock as it is in use
-    std::uint32_t reissued_low;   // acquire, granted: low half of the token it has by now
-    std::uint32_t former_low;     // convert, granted: low half of the token before
-  };
-  wire::Op op = wire::Op::kNone;
-  wire::Status status = wire::Status::kOk;
-  wire::Mode mode = wire::Mode::kExclusive;
-  SlotState state = SlotState::kEmpty;
-};
-static_assert(sizeof(RequestSlot) == 32);
 
 enum class SessionState : std::uint8_t {
   kFree,
@@ -135,6 +81,7 @@ class SessionTable {
   struct Limits {
     std::uint32_t sessions_max = 1024;
     std::uint32_t slots_per_session = 16;
+    std::uint32_t wide_sessions_max = 0;  // see RequestSlots
   };
 
   SessionTable(const Limits& limits, std::uint32_t epoch, std::pmr::memory_resource* memory);
@@ -156,13 +103,15 @@ class SessionTable {
     driftlock::prefetch(lines + sizeof(Session) / 2);
   }
   void prefetch_slot(std::uint32_t session, std::uint8_t slot) const {
-    if (slot < slots_per_session_)
-      driftlock::prefetch(&slots_[session * slots_per_session_ + slot]);
+    if (slot < slots_.per_session()) driftlock::prefetch(&slots_.at(session, slot));
   }
 
   // A record with a fresh id, active and otherwise blank; kNil if none is free.
   [[nodiscard]] std::uint32_t allocate(bool encrypted = false);
-  // An ended session without claims keeps answering until its record is reused.
+  // Raises an active session's slot_count to `count`, unless too many sessions are wide.
+  void widen(std::uint32_t session, std::uint8_t count);
+  // An ended session without claims keeps answering until its record is reused. It is no longer
+  // wide.
   void linger(std::uint32_t session);
 
   [[nodiscard]] static std::uint32_t index_of(const Session& session) {
@@ -171,10 +120,10 @@ class SessionTable {
   [[nodiscard]] Session& at(std::uint32_t session) { return sessions_[session]; }
   [[nodiscard]] const Session& at(std::uint32_t session) const { return sessions_[session]; }
   [[nodiscard]] RequestSlot& slot(std::uint32_t session, std::uint8_t slot) {
-    return slots_[session * slots_per_session_ + slot];
+    return slots_.at(session, slot);
   }
   [[nodiscard]] const RequestSlot& slot(std::uint32_t session, std::uint8_t slot) const {
-    return slots_[session * slots_per_session_ + slot];
+    return slots_.at(session, slot);
   }
   // Data that few requests need. Kept out of the record, whose two cache lines every request reads.
   struct Origin {
@@ -200,8 +149,9 @@ class SessionTable {
     return origins_[index_of(session.id)];
   }
   [[nodiscard]] std::uint32_t slots_per_session() const {
-    return static_cast<std::uint32_t>(slots_per_session_);
+    return static_cast<std::uint32_t>(slots_.per_session());
   }
+  [[nodiscard]] std::uint32_t wide_sessions() const { return slots_.wide_sessions(); }
   [[nodiscard]] std::uint32_t capacity() const {
     return static_cast<std::uint32_t>(sessions_.size());
   }
@@ -232,8 +182,7 @@ class SessionTable {
   std::pmr::vector<std::uint32_t> buckets_;  // by client_life: the first session
   std::pmr::vector<Session> sessions_;
   std::pmr::vector<Origin> origins_;
-  std::pmr::vector<RequestSlot> slots_;
-  std::size_t slots_per_session_;
+  RequestSlots slots_;
   std::uint16_t epoch_;
   std::uint32_t free_head_ = kNil;
   std::uint32_t linger_head_ = kNil;  // oldest first

@@ -88,7 +88,10 @@ std::vector<OptionRow> table_rows() {
       {"limits.sessions_max", DRIFTLOCK_NUMBER(limits.sessions_max, 1 << 14, 1, 1 << 24),
        "Sessions at once."},
       {"limits.slots_per_session", DRIFTLOCK_NUMBER(limits.slots_per_session, 16, 1, 255),
-       "Operations that one session may have under way. The client libraries need 2 or more."},
+       "Operations that every session may have under way. The client libraries need 2 or more."},
+      {"limits.wide_sessions_max", DRIFTLOCK_NUMBER(limits.wide_sessions_max, 256, 0, 65535),
+       "Sessions that may have up to 255 operations under way, at 8 KiB each. A busy client asks "
+       "for that, and keeps it until its session ends."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},
       {"limits.claims_max", DRIFTLOCK_NUMBER(limits.claims_max, 1 << 16, 1, 1 << 28),

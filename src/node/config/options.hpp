@@ -48,6 +48,7 @@ struct Options {
   struct Limits {
     std::int64_t sessions_max = 0;
     std::int64_t slots_per_session = 0;
+    std::int64_t wide_sessions_max = 0;
     std::int64_t locks_max = 0;
     std::int64_t claims_max = 0;
     std::int64_t long_keys_max = 0;

@@ -18,7 +18,7 @@ def main():
         bench, port = Site.on_loopback(directory), free_port()
         with open(bench.config, "a", encoding="utf-8") as settings:
             settings.write("[lease]\nterm_default_ms = 30000\n")  # no renewal among the calls that are counted
-            settings.write("[limits]\nslots_per_session = 255\n")
+            settings.write("[limits]\nslots_per_session = 100\n")  # all_slots opens with these, and borrows the rest
         os.environ.update(bench.environment)
         with bench.daemon() as node, \
                 Process([relay, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1", "3", "3", "10"]):

@@ -65,8 +65,8 @@ void PipedCore::open(Time now) {
   wire::store(key.data(), options_.client_key);
   std::ostringstream line;
   line << "open " << hex_of(key) << ' ' << options_.client_id << ' ' << ++seed_ << ' '
-       << int{options_.slots} << ' ' << options_.term_ns << ' ' << options_.lock_delay_ms << ' '
-       << options_.take_advances << ' ' << std::lround(options_.drift_bound * 1e6);
+       << int{options_.slots_at_open()} << ' ' << options_.term_ns << ' ' << options_.lock_delay_ms
+       << ' ' << options_.take_advances << ' ' << std::lround(options_.drift_bound * 1e6);
   for (const Endpoint& server : servers_)
     line << ' ' << wire::endpoint_word(server.ipv4, server.udp_port);
   has_told_closed_ = false;

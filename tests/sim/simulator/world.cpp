@@ -128,7 +128,9 @@ NodePlan World::node_plan() {
   NodePlan plan;
   plan.clustered = plan.engine.clustered = options_.nodes > 1;
   plan.engine.has_standby = options_.has_standbys();
-  plan.engine.sessions = {256, 8};
+  plan.engine.sessions = {256, 8, 2};
+  // With fewer request slots than most clients want, sessions become wide.
+  if (options_.seed % 4 == 3 && !options_.survive) plan.engine.sessions.slots_per_session = 3;
   plan.engine.locks.locks_max = 64;
   plan.engine.locks.claims_max = 128;
   plan.engine.locks.long_keys_max = 16;

@@ -68,10 +68,14 @@ TEST_F(DueFlights, FillAllRequestSlotsButWaitOnlyInTheFirst) {
     attempt.op = wire::Op::kAcquire;
     Operation wait = attempt;
     wait.wait_ns = kSecond;
+    Operation group;
+    group.op = wire::Op::kAcquireGroup;
     Ids placed;
     for (std::size_t slot = 1; slot < count; ++slot) {
       ASSERT_EQ(flights.free_slot(attempt, false), slot);
-      ASSERT_EQ(flights.free_slot(wait, false),
+      ASSERT_EQ(flights.free_slot(wait, false), slot);
+      ASSERT_TRUE(slot < wire::kWaitSlotsMax || flights.must_park(wait));
+      ASSERT_EQ(flights.free_slot(group, false),
                 slot < wire::kWaitSlotsMax ? slot : Flights::kNoSlot);
       placed.push_back(place(slot, 0).id);
     }

@@ -28,12 +28,15 @@ struct Faults {
 
 class ClientWorld {
  public:
-  explicit ClientWorld(std::uint64_t seed = 1) : random_(seed) { start_node(1); }
+  explicit ClientWorld(std::uint64_t seed = 1, SessionTable::Limits sessions = {16, 8})
+      : random_(seed), sessions_(sessions) {
+    start_node(1);
+  }
 
   // A node that restarts takes tickets until the leases of its life before are over.
   void start_node(std::uint32_t epoch, Nanoseconds ready_after_tai_ns = kLongAgo) {
     EngineOptions options;
-    options.sessions = {16, 8};
+    options.sessions = sessions_;
     options.locks.locks_max = 64;
     options.locks.claims_max = 64;
     options.epoch = epoch;
@@ -159,6 +162,7 @@ class ClientWorld {
   }
 
   std::mt19937_64 random_;
+  SessionTable::Limits sessions_;
   Nanoseconds now_ns_ = 0;
   Keyring keyring_{{{kClientId, "test", kClientKey}}};
   SetClock clock_;

@@ -9,7 +9,7 @@ namespace driftlock::test {
 
 class SessionFixture : public ::testing::Test {
  protected:
-  SessionFixture() {
+  explicit SessionFixture(SessionTable::Limits sessions = {16, 8}) : world(1, sessions) {
     core.open(world.now());
     other.open(world.now());
     EXPECT_TRUE(world.run(kSecond, [this] { return core.is_open() && other.is_open(); }));

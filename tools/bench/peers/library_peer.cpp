@@ -87,8 +87,6 @@ Pairs run_library_peer(const NodeAddress& address, const Pressure& pressure,
                        const LibraryUse& use) {
   ClientOptions options;
   use_key(or_give_up(load_client_key(address.key_file, std::nullopt)), "", options.session);
-  options.session.slots = use.slots;
-  options.session.encrypt = options.session.encrypt || use.encrypted;
   options.spin_ns = use.spin_us * kMicrosecond;
   std::optional<ClientDevice> device;
   if (!address.device.empty()) device.emplace(address);

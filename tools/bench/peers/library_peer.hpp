@@ -1,15 +1,12 @@
 // A running driftlockd, as a program meets it: through one client of the C++ library.
 #pragma once
 
-#include "src/wire/wire.hpp"
 #include "tools/bench/peers/node_peer.hpp"
 
 namespace driftlock::bench {
 
 struct LibraryUse {
   std::int64_t spin_us = 0;
-  std::uint8_t slots = wire::kSlotsMax;
-  bool encrypted = false;
   bool nowait = false;     // releases do not wait for their answers
   bool callbacks = false;  // a batch is begun by start(), not by call_each()
 };

@@ -71,8 +71,6 @@ int run(int argc, char** argv) {
   driftlock->add_flag("--library", library, "as a program would, by the C++ library");
   LibraryUse use;
   driftlock->add_option("--spin-us", use.spin_us, "the library polls for so long before it sleeps");
-  driftlock->add_option("--slots", use.slots, "request slots")->check(CLI::Range(2, 255));
-  driftlock->add_flag("--encrypted", use.encrypted, "the library encrypts with any key");
   driftlock->add_flag("--nowait", use.nowait, "the library's releases do not wait");
   driftlock->add_flag("--callbacks", use.callbacks, "the library begins a batch without blocking");
   driftlock->callback([&] {
