@@ -4,6 +4,11 @@ func acquires(op uint8) bool     { return op == opAcquire || op == opAcquireGrou
 func mayWait(op uint8) bool      { return acquires(op) || op == opConvert }
 func isUnnumbered(op uint8) bool { return among(op, opQuery, opSlotMap, opDescribe, opReclaimComplete) }
 
+// isNewWork reports whether an overloaded node drops the operation before renewals and releases.
+func isNewWork(op uint8) bool {
+	return acquires(op) || among(op, opQuery, opSlotMap, opHeld, opDescribe)
+}
+
 // A call is one request in one session.
 type call struct {
 	op       uint8

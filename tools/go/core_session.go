@@ -82,10 +82,7 @@ func (s *session) send(to netip.AddrPort) int64 {
 	wakeNs := least(s.lease.untilNs, s.fillOwnSlot())
 	var batch []*call
 	var records []byte
-	for _, c := range s.calls {
-		if c.dueNs > s.env.nowNs {
-			continue
-		}
+	for _, c := range s.due() {
 		if batch != nil && len(records)+len(c.records) > recordsMax*recordBytes {
 			s.transmit(to, batch, records)
 			batch, records = nil, nil
@@ -99,6 +96,21 @@ func (s *session) send(to netip.AddrPort) int64 {
 		wakeNs = least(wakeNs, c.dueNs)
 	}
 	return wakeNs
+}
+
+// due returns the calls to send now. New work comes last, because the node ranks an encrypted datagram by its first record.
+func (s *session) due() []*call {
+	var upkeep, newWork []*call
+	for _, c := range s.calls {
+		switch {
+		case c.dueNs > s.env.nowNs:
+		case isNewWork(c.op):
+			newWork = append(newWork, c)
+		default:
+			upkeep = append(upkeep, c)
+		}
+	}
+	return append(upkeep, newWork...)
 }
 
 func (s *session) fillOwnSlot() int64 {

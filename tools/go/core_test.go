@@ -74,6 +74,17 @@ func (s *script) hold(t *testing.T) *hold {
 	return o.holds[0]
 }
 
+func TestARenewalLeadsItsDatagram(t *testing.T) {
+	s := newScript()
+	s.setTime(scriptTermNs / 2)
+	s.ask(opAcquire, 0)
+	s.step()
+	equal(t, len(s.nodes[0].session.sent), 1)
+	for _, each := range s.nodes[0].session.sent {
+		equal(t, []uint8{each.calls[0].op, each.calls[1].op}, []uint8{opRenew, opAcquire})
+	}
+}
+
 func TestALateGrantOfAFormerOwnerIsReleased(t *testing.T) {
 	s := newScript()
 	o := s.ask(opAcquire, 0)

@@ -230,13 +230,22 @@ void SessionCore::repeat_while_queued(Flight& flight, const LocalTime& now) {
 std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
   std::array<OperationId, wire::kOpsMax> ids{};
   std::size_t count = 0;
+  bool has_upkeep = false;
   flights_.send_due(now.local_ns, [&](Flight& flight) {
     if (count > 0 && count + 1 + flight.more.size() > wire::kOpsSentMax) return false;
     mark_sent(flight, now);
-    ids[count] = flight.id;
-    wire::store(wire::record(out.data(), count++), flight.record);
+    const std::size_t at = count++;
+    ids[at] = flight.id;
+    wire::store(wire::record(out.data(), at), flight.record);
     for (const wire::More& more : flight.more) {
       wire::store(wire::record(out.data(), count++), more);
+    }
+    // An overloaded node ranks an encrypted datagram by its first operation.
+    if (!has_upkeep && wire::is_upkeep(flight.record.op)) {
+      has_upkeep = true;
+      std::rotate(ids.begin(), ids.begin() + at, ids.begin() + count);
+      std::rotate(wire::record(out.data(), 0), wire::record(out.data(), at),
+                  wire::record(out.data(), count));
     }
     return true;
   });

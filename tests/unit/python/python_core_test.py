@@ -90,6 +90,10 @@ class Waits(Scripted):
         self.assertEqual([(each.key, each.argument) for each in self.sent(after_ns=30)],
                          [(b"held", TOKEN), (b"try", 0), (b"timed", 70), (b"endless", NEVER)])
 
+    def test_a_renewal_leads_its_datagram(self):
+        self.ask(wait_ns=NEVER)
+        self.assertEqual([each.op for each in self.sent(after_ns=TERM_NS // 2)], [Op.RENEW, Op.ACQUIRE])
+
     def test_a_crowd_at_one_lock_holds_up_no_other(self):
         for _ in range(1000):
             self.ask(b"hot", NEVER)

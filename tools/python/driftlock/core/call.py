@@ -13,6 +13,7 @@ Fields = dict[str, Any]  # arguments of wire.request()
 ACQUIRES = Op.ACQUIRE, Op.ACQUIRE_GROUP
 MAY_WAIT = *ACQUIRES, Op.CONVERT
 UNNUMBERED = Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED  # these need no request slot
+NEW_WORK = *ACQUIRES, Op.QUERY, Op.TIME, Op.DESCRIBE, *wire.PAGED  # an overloaded node drops these first
 ASK_AGAIN = Status.WRONG_OWNER, Status.MOVING, Status.SESSION_ENDED
 
 

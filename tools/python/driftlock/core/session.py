@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from .. import wire
 from ..addresses import Endpoint
 from ..wire import NO_SLOT, Kind, Op, Reply, Status
-from .call import MAY_WAIT, Call, Fields
+from .call import MAY_WAIT, NEW_WORK, Call, Fields
 from .context import MS, NEVER, Context
 from .opening import Opened
 
@@ -101,6 +101,7 @@ class Session:
             self.start(call, call.prepare() or {}, _OWN_SLOT)
 
     def _transmit(self, address: Endpoint, calls: list[Call]) -> None:
+        calls.sort(key=lambda call: call.op in NEW_WORK)  # the node ranks an encrypted datagram by its first record
         context, nonce = self._context, self._context.nonce()
         longest_ns = min(_LAST_RETRY_NS, max(self.term_ns // 10, _PAUSE_NS))
         for call in calls:
