@@ -88,7 +88,7 @@ typedef struct driftlock_options {
   const char* description;
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
   int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
-  size_t slots; /* the most operations under way at once: 2 to 255; 0 = as needed */
+  size_t slots;        /* the most operations under way at once: 2 to 255; 0 = as needed */
 } driftlock_options;
 
 typedef struct driftlock_lock_options {

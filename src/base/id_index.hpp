@@ -18,6 +18,10 @@ class IdIndex {
  public:
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
+  // After this, up to `count` values need no allocation.
+  void reserve(std::size_t count) {
+    while (4 * count >= places_.size()) grow();
+  }
 
   // Null if it is not there. Valid until the next change.
   [[nodiscard]] const Value* find(std::uint64_t id) const {

@@ -25,7 +25,7 @@ class SentDatagrams {
   // An answer to a datagram that is no longer kept tells neither the time nor a query's result.
   void keep_at_least(std::size_t count) {
     if (count <= ring_.size()) return;
-    std::ranges::rotate(ring_, ring_.begin() + static_cast<std::ptrdiff_t>(wrap(next_)));
+    std::rotate(ring_.data(), &ring_[wrap(next_)], ring_.data() + ring_.size());
     next_ = ring_.size();
     ring_.resize(std::bit_ceil(count));
   }

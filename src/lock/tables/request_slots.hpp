@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
+#include "src/base/id_index.hpp"
 #include "src/lock/tables/key_index.hpp"
 #include "src/wire/wire.hpp"
 
@@ -81,21 +82,22 @@ class RequestSlots {
       : per_session_(per_session),
         own_(sessions * per_session, memory),
         blocks_(wide_sessions * per_block(), memory),
-        block_of_(sessions, kNoBlock, memory),
         free_blocks_(wide_sessions, memory) {
     DRIFTLOCK_ASSERT(per_session > 0 && per_session <= wire::kSlotsMax);
     DRIFTLOCK_ASSERT(wide_sessions <= kWideMax);
+    block_of_.reserve(wide_sessions);
     std::iota(free_blocks_.begin(), free_blocks_.end(), std::uint16_t{0});
   }
 
   [[nodiscard]] std::size_t per_session() const { return per_session_; }
-  [[nodiscard]] std::uint32_t wide_sessions() const { return wide_sessions_; }
+  [[nodiscard]] std::uint32_t wide_sessions() const {
+    return static_cast<std::uint32_t>(block_of_.size());
+  }
 
   [[nodiscard]] const RequestSlot& at(std::uint32_t session, std::size_t slot) const {
     if (slot < per_session_) [[likely]]
       return own_[session * per_session_ + slot];
-    DRIFTLOCK_ASSERT(block_of_[session] != kNoBlock);
-    return blocks_[block_of_[session] * per_block() + slot - per_session_];
+    return borrowed(session, slot);
   }
   [[nodiscard]] RequestSlot& at(std::uint32_t session, std::size_t slot) {
     return const_cast<RequestSlot&>(std::as_const(*this).at(session, slot));
@@ -106,28 +108,33 @@ class RequestSlots {
   }
   // Provides at least `count` slots. False if too many sessions are wide.
   [[nodiscard]] bool widen(std::uint32_t session, std::uint8_t count) {
-    if (count <= per_session_ || block_of_[session] != kNoBlock) return true;
-    if (wide_sessions_ == free_blocks_.size()) return false;
-    block_of_[session] = free_blocks_[wide_sessions_++];
+    if (count <= per_session_ || block_of_.find(session) != nullptr) return true;
+    if (block_of_.size() == free_blocks_.size()) return false;
+    block_of_.set(session, free_blocks_[block_of_.size()]);
     std::fill_n(&at(session, per_session_), per_block(), RequestSlot{});
     return true;
   }
   void narrow(std::uint32_t session) {
-    if (block_of_[session] == kNoBlock) return;
-    free_blocks_[--wide_sessions_] = std::exchange(block_of_[session], kNoBlock);
+    const std::uint16_t* block = block_of_.find(session);
+    if (block == nullptr) return;
+    free_blocks_[block_of_.size() - 1] = *block;
+    block_of_.erase(session);
   }
 
  private:
-  static constexpr std::uint16_t kNoBlock = kWideMax;
-
+  [[nodiscard, gnu::noinline]] const RequestSlot& borrowed(std::uint32_t session,
+                                                           std::size_t slot) const {
+    const std::uint16_t* block = block_of_.find(session);
+    DRIFTLOCK_ASSERT(block != nullptr);
+    return blocks_[*block * per_block() + slot - per_session_];
+  }
   [[nodiscard]] std::size_t per_block() const { return wire::kSlotsMax - per_session_; }
 
   std::size_t per_session_;
   std::pmr::vector<RequestSlot> own_;
   std::pmr::vector<RequestSlot> blocks_;
-  std::pmr::vector<std::uint16_t> block_of_;     // by session
-  std::pmr::vector<std::uint16_t> free_blocks_;  // from index wide_sessions_ on
-  std::uint32_t wide_sessions_ = 0;
+  IdIndex<std::uint16_t> block_of_;              // by session
+  std::pmr::vector<std::uint16_t> free_blocks_;  // from index block_of_.size() on
 };
 
 }  // namespace driftlock
