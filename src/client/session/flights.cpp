@@ -16,8 +16,7 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   if (op == wire::Op::kRenew) return is_busy(0) ? kNoSlot : 0;
   const std::uint64_t others = free_others();
   if (others == 0) {
-    const bool is_brief =
-        op != wire::Op::kAcquireGroup && (operation.wait_ns == 0 || must_park(operation));
+    const bool is_brief = op != wire::Op::kAcquireGroup && operation.wait_ns == 0;
     const std::size_t brief = is_brief ? free_brief_slot() : kNoSlot;
     return brief == kNoSlot && !wire::may_wait(op) && !renewing && !is_busy(0) ? 0 : brief;
   }
@@ -49,9 +48,8 @@ bool Flights::has_room(Need need, bool renewing) const {
     case Need::kAnySlot:
       return free_others() != 0 || free_brief_slot() != kNoSlot || (!renewing && !is_busy(0));
     case Need::kSlotToWait:
-      if (!has_parking_)
-        return static_cast<std::size_t>(std::popcount(free_others())) >= free_to_wait();
-      [[fallthrough]];
+      return static_cast<std::size_t>(std::popcount(free_others())) >=
+             (has_parking_ ? 1 : free_to_wait());
     case Need::kSlotToTry:
       return free_others() != 0 || free_brief_slot() != kNoSlot;
     case Need::kSlotForGroup:

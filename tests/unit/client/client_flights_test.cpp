@@ -73,8 +73,8 @@ TEST_F(DueFlights, FillAllRequestSlotsButWaitOnlyInTheFirst) {
     Ids placed;
     for (std::size_t slot = 1; slot < count; ++slot) {
       ASSERT_EQ(flights.free_slot(attempt, false), slot);
-      ASSERT_EQ(flights.free_slot(wait, false), slot);
-      ASSERT_TRUE(slot < wire::kWaitSlotsMax || flights.must_park(wait));
+      ASSERT_EQ(flights.free_slot(wait, false),
+                slot < wire::kWaitSlotsMax ? slot : Flights::kNoSlot);
       ASSERT_EQ(flights.free_slot(group, false),
                 slot < wire::kWaitSlotsMax ? slot : Flights::kNoSlot);
       placed.push_back(place(slot, 0).id);

@@ -52,12 +52,12 @@ TEST_F(WideSession, IsNotAskedForByACalmClient) {
   EXPECT_EQ(gauges.sessions_wide.read(), 0U);
 }
 
-TEST_F(WideSession, BeginsWithTheFirstBurstAndServesWaitsToo) {
+TEST_F(WideSession, BeginsWithTheFirstBurstAndAddsNoSlotsForWaits) {
   EXPECT_EQ(burst(core, 60), 2);
   EXPECT_EQ(slots_of(core), wire::kSlotsMax);
   EXPECT_EQ(gauges.sessions_wide.read(), 1U);
   EXPECT_EQ(burst(core, 60), 1);
-  EXPECT_EQ(burst(core, 60, kNever), 1);
+  EXPECT_EQ(burst(core, 60, kNever), 9);
 }
 
 TEST_F(WideSession, KeepsToTheProgramsLimit) {
