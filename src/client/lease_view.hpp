@@ -143,7 +143,7 @@ class LockView {
   }
   // Resets the view for another lock. Requires that nothing else refers to it.
   void reuse(const std::shared_ptr<LeaseView>& lease) {
-    if (kept_.size() != 1 || kept_.front() != lease) {
+    if (kept_.size() != 1 || &this->lease() != lease.get()) {
       kept_.clear();
       attach(lease);
     }

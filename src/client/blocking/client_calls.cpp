@@ -114,9 +114,14 @@ client::Callers::Place Client::begin_calls(std::span<const Operation> operations
                                            std::span<Completion> answers,
                                            const client::LocalTime& now, Sending sending) {
   client::OperationId end = 0;
-  for (const Operation& each : operations) end = core_.submit(each, now, sending) + 1;
-  for (Completion& each : answers)
-    each.verdict = client::Verdict::kSessionLost;  // if the client ends first
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    if (i + 2 < operations.size()) {
+      prefetch(&operations[i + 2], sizeof(Operation));
+      prefetch(&answers[i + 2], sizeof(Completion));
+    }
+    end = core_.submit(operations[i], now, sending) + 1;
+    answers[i].verdict = client::Verdict::kSessionLost;  // if the client ends first
+  }
   unsent_ += operations.size();
   return callers_.enter(end - operations.size(), answers);
 }

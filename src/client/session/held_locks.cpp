@@ -79,6 +79,7 @@ std::shared_ptr<LockView> HeldLocks::new_view(const std::shared_ptr<LeaseView>& 
   // Copied, not moved: dropping a reference synchronizes with the thread that dropped the last.
   std::shared_ptr<LockView> view = spare_views_.front();
   spare_views_.pop_front();
+  if (!spare_views_.empty()) prefetch(spare_views_.front().get(), sizeof(LockView));
   view->reuse(lease);
   return view;
 }
@@ -211,6 +212,7 @@ bool HeldLocks::takes_up_first(const Operation& operation) const {
 void HeldLocks::note_release_sent(const wire::Request& record, const LocalTime& now) {
   const HeldLock* held = find(wire::token_of(record));
   if (held == nullptr || held->depth > 1) return;
+  prefetch(held->view.get(), sizeof(LockView));  // for end()
   hold_times_.record(key_text(record), now.local_ns - held->since_local_ns, record.namespace_id);
 }
 

@@ -43,6 +43,10 @@ void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t
   entries_.front().add(std::max<Nanoseconds>(held_ns, 0));
 }
 
+void HoldTimes::prefetch(std::string_view name, std::uint16_t namespace_id) const {
+  by_hash_.prefetch(hash_of(name, namespace_id));
+}
+
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
   const auto* known = by_hash_.find(hash_of(name, namespace_id));
   if (known == nullptr) return 0;

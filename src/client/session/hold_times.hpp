@@ -25,6 +25,7 @@ class HoldTimes {
   void record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id = 0);
   // The predicted hold time; 0 = not known.
   [[nodiscard]] Nanoseconds predict(std::string_view name, std::uint16_t namespace_id = 0) const;
+  void prefetch(std::string_view name, std::uint16_t namespace_id) const;
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
  private:
