@@ -31,15 +31,6 @@ std::string quoted(const OptionValue& value) {
                     value);
 }
 
-Status refuse(const OptionRow& row, const OptionValue& value) {
-  const bool wants_text =
-      std::holds_alternative<Text>(row.kind) || std::holds_alternative<Choice>(row.kind);
-  const bool is_text = std::holds_alternative<std::string>(value);
-  const char* quotes = wants_text == is_text ? "" : wants_text ? ", in quotes" : ", without quotes";
-  return Error{std::string(row.name) + " = " + quoted(value) + ": allowed is " + allowed_text(row) +
-               quotes};
-}
-
 bool parse_number(std::string_view text, std::int64_t& out) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
   return error == std::errc{} && end == text.data() + text.size();
@@ -53,6 +44,19 @@ OptionValue value_of(const OptionRow& row, std::string_view text) {
     return text == "true";
   }
   return std::string(text);
+}
+
+const char* hint_on_quotes(const OptionRow& row, const OptionValue& value) {
+  if (const auto* text = std::get_if<std::string>(&value))
+    return std::holds_alternative<std::string>(value_of(row, *text)) ? "" : ", without quotes";
+  const bool wants_text =
+      std::holds_alternative<Text>(row.kind) || std::holds_alternative<Choice>(row.kind);
+  return wants_text ? ", in quotes" : "";
+}
+
+Status refuse(const OptionRow& row, const OptionValue& value) {
+  return Error{std::string(row.name) + " = " + quoted(value) + ": allowed is " + allowed_text(row) +
+               hint_on_quotes(row, value)};
 }
 
 bool has_wildcard(const std::string& addresses) {

@@ -110,6 +110,16 @@ TEST(Options, AllMistakesAreToldAtOnceWithFileKeyValueAndWhatIsAllowed) {
   }
 }
 
+TEST(OptionError, MentionsQuotesOnlyIfTheyAreTheCause) {
+  const auto error_of = [](const char* name, const OptionValue& value) {
+    Options options;
+    return set_option(options, *find_option(name), value).error().message;
+  };
+  EXPECT_TRUE(error_of("port.udp_port", std::string("15")).ends_with(", without quotes"));
+  EXPECT_TRUE(error_of("port.udp_port", std::string("1.5")).ends_with("0 to 65535"));
+  EXPECT_TRUE(error_of("port.kind", true).ends_with(", in quotes"));
+}
+
 TEST(Options, BadTomlAndMissingFilesAreErrorsWithTheirPlace) {
   OptionsFile file("[port]\nudp_port = \n");
   Options options = default_options();
