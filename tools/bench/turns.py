@@ -10,15 +10,18 @@ from typing import Any
 
 from services import PORTS, encrypt_sessions, start_peers, start_three_etcds, support, turns
 
-LOADS = {"acquire, 100 a second": "acquire 10000", "acquire, in a loop": "acquire 0",
+CALM = "acquire, 100 a second"
+LOADS = {CALM: "acquire 10000", "acquire, in a loop": "acquire 0",
          **{f"hand-over, {count} processes": f"pass {count}" for count in (2, 8, 64)}}
 
 
 def compare(title: str, services: list[str]) -> None:
     print(f"{title:<24}", *(f"{name:>10}" for name in services), " of the best peer")
     for load, words in LOADS.items():
+        # A calm round has only 50 samples, and each depends on how quickly an idle processor wakes.
+        count = int(os.environ.get("ROUNDS", "9")) * (5 if load == CALM else 1)
         rounds = [[float(support.run([*turns(name), str(number), *words.split()])) for name in services]
-                  for number in range(int(os.environ.get("ROUNDS", "9")))]
+                  for number in range(count)]
         medians = [statistics.median(each) for each in zip(*rounds, strict=True)]
         print(f"{load:<24}", *(f"{each:>10.1f}" for each in medians), f"{medians[0] / min(medians[1:]):>17.2f}")
 
