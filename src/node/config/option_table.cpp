@@ -91,7 +91,8 @@ std::vector<OptionRow> table_rows() {
        "Operations that every session may have under way. The client libraries need 2 or more."},
       {"limits.wide_sessions_max", DRIFTLOCK_NUMBER(limits.wide_sessions_max, 256, 0, 65535),
        "Sessions that may have up to 255 operations under way, at 8 KiB each. A busy client asks "
-       "for that, and keeps it until its session ends."},
+       "for that, and keeps it until its session has ended and its locks are free. Further clients "
+       "go on with `slots_per_session`, without an error."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},
       {"limits.claims_max", DRIFTLOCK_NUMBER(limits.claims_max, 1 << 16, 1, 1 << 28),

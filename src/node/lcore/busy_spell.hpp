@@ -2,6 +2,7 @@
 // requests came sooner than a wake-up takes. Owned by that lcore.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -11,20 +12,26 @@ namespace driftlock {
 
 class BusySpell {
  public:
+  // For each datagram that was just sent, up to kDatagramsMax: a pipelining client reads all its
+  // answers before it asks again.
   static constexpr Nanoseconds kLengthNs = 100 * kMicrosecond;
+  static constexpr std::uint64_t kDatagramsMax = 4;
 
   // Call after an empty poll. `sent`: the port's count of sent datagrams, so that an unanswered
   // flood does not start polling.
   [[nodiscard]] bool begins_or_lasts(std::uint64_t sent, Nanoseconds now_ns) {
-    if (std::exchange(sent_, sent) == sent) return polling_;
+    const std::uint64_t datagrams = sent - std::exchange(sent_, sent);
+    if (datagrams == 0) return polling_;
     if (polling_) budget_.note_success(now_ns);
     polling_ = budget_.allows(now_ns);
     since_ns_ = now_ns;
+    const auto lengths = static_cast<Nanoseconds>(std::min(datagrams, kDatagramsMax));
+    until_ns_ = std::max(until_ns_, now_ns + lengths * kLengthNs);
     return polling_;
   }
   // Call after yielding the processor.
   void resume(Nanoseconds now_ns) {
-    if (now_ns - since_ns_ < kLengthNs) return;
+    if (now_ns < until_ns_) return;
     budget_.note_waste(now_ns - since_ns_, now_ns);
     polling_ = false;
   }
@@ -33,6 +40,7 @@ class BusySpell {
   PollBudget budget_;
   std::uint64_t sent_ = 0;
   Nanoseconds since_ns_ = 0;
+  Nanoseconds until_ns_ = 0;
   bool polling_ = false;
 };
 

@@ -48,11 +48,11 @@ TEST(PollBudget, ALongPauseEndsPollingForSecondsOnly) {
   EXPECT_TRUE(budget.allows(kBegin + 5 * kSecond));
 }
 
-// An lcore that answers a request after each of `gaps`, over and over.
+// An lcore that sends `answers` datagrams after each of `gaps`, over and over.
 class Lcore {
  public:
   // The share of the time in which it polled.
-  double run(const std::vector<Nanoseconds>& gaps, Nanoseconds for_ns, bool answers = true) {
+  double run(const std::vector<Nanoseconds>& gaps, Nanoseconds for_ns, unsigned answers = 1) {
     constexpr Nanoseconds kTurn = 10 * kMicrosecond;
     const Nanoseconds begin = now_;
     Nanoseconds polled = 0;
@@ -63,7 +63,7 @@ class Lcore {
         spell_.resume(now_ += kTurn);
       }
       now_ = next;
-      sent_ += answers ? 1 : 0;
+      sent_ += answers;
     }
     return static_cast<double>(polled) / static_cast<double>(now_ - begin);
   }
@@ -84,6 +84,12 @@ TEST(BusySpell, SleepsWhereTheyComeSeldom) {
   EXPECT_LT(Lcore().run({30 * kMicrosecond, kMillisecond}, 20 * kSecond), 0.005);
 }
 
+TEST(BusySpell, WaitsLongerForAClientThatHasManyAnswersToRead) {
+  EXPECT_GT(Lcore().run({150 * kMicrosecond, 350 * kMicrosecond}, kSecond, 6), 0.99);
+  EXPECT_LT(Lcore().run({250 * kMicrosecond}, 20 * kSecond, 2), 0.003);
+  EXPECT_LT(Lcore().run({450 * kMicrosecond}, 20 * kSecond, 100), 0.003);
+}
+
 TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
   Lcore lcore;
   lcore.run({kMillisecond}, 20 * kSecond);
@@ -91,7 +97,7 @@ TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
 }
 
 TEST(BusySpell, AFloodWithoutAnswersBeginsNone) {
-  EXPECT_EQ(Lcore().run({10 * kMicrosecond}, kSecond, false), 0.0);
+  EXPECT_EQ(Lcore().run({10 * kMicrosecond}, kSecond, 0), 0.0);
 }
 
 bool has_quota(const std::string& groups, const std::map<std::string, std::string>& files) {
