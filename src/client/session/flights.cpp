@@ -167,6 +167,18 @@ bool Flights::may_take_again(const LockName& name) const {
   });
 }
 
+std::vector<LockName> Flights::locks_taken_again() const {
+  std::vector<LockName> names;
+  taking_again_.any([&](std::size_t slot) {
+    const Flight& flight = slots_[slot].flight;
+    if (flight.state == FlightState::kQueued) return false;
+    if (flight.group.empty()) names.push_back(name_in(flight.record));
+    for (const GroupMember& member : flight.group) names.push_back(member.name);
+    return false;
+  });
+  return names;
+}
+
 bool Flights::may_change(const LockName& name) const {
   const auto changes = [&name](const Flight& flight) {
     return flight.state != FlightState::kQueued && name_in(flight.record) == name;

@@ -172,6 +172,8 @@ class Flights {
   // Whether a flight may still raise the hold's depth at the node. A reclaim resets the depth, so
   // the order of the two must be known.
   [[nodiscard]] bool may_take_again(const LockName& name) const;
+  // The locks for which may_take_again() is true.
+  [[nodiscard]] std::vector<LockName> locks_taken_again() const;
   // Whether a flight may still lower the hold's depth or change its mode.
   [[nodiscard]] bool may_change(const LockName& name) const;
 

@@ -10,7 +10,7 @@ void HoldAudit::compare(const wire::Reply& renewal, bool should_agree, const Loc
       std::exchange(difference_, should_agree ? renewal.ticket - held_.digest() : 0);
   if (difference_ != 0 && difference_ == before && !listing_ &&
       !has_old_request(renewal.sigma_ns)) {
-    listing_ = Listing{difference_, renewal.map_version};
+    listing_ = Listing{difference_, renewal.map_version, flights_.locks_taken_again()};
     for (const auto& [token, held] : held_) {
       if (held.early == EarlyUse::kNone) listing_->unlisted.insert(token);
     }
@@ -61,9 +61,12 @@ void HoldAudit::repair(Listing listing, const LocalTime& now) {
     const HeldLock* held = held_.find(token);
     return held == nullptr || held->releasing != 0;
   });
-  std::erase_if(listing.strays, [this](const auto& each) {
+  std::erase_if(listing.strays, [&](const auto& each) {
     // An unanswered acquire may have re-entered the hold, and so be about to bring its token.
-    return held_.contains(each.token) || flights_.may_take_again(name_in(each));
+    // If it was answered during the listing, the hold may have ended since.
+    const LockName name = name_in(each);
+    return held_.contains(each.token) || flights_.may_take_again(name) ||
+           std::ranges::count(listing.taken_again, name) != 0;
   });
   for (const std::uint64_t token : listing.unlisted) listing.difference += digest_of_hold(token);
   for (const auto& stray : listing.strays) listing.difference -= digest_of_hold(stray.token);

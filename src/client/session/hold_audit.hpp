@@ -38,6 +38,7 @@ class HoldAudit {
   struct Listing {
     HoldDigest difference = 0;
     std::uint32_t map_version = 0;
+    std::vector<LockName> taken_again;             // at the start
     std::unordered_set<std::uint64_t> unlisted{};  // held since the start
     std::vector<wire::HeldRecord> strays{};
   };

@@ -53,6 +53,44 @@ TEST_F(Audit, LeavesAHoldAloneThatAnUnansweredAcquireHasEntered) {
   EXPECT_EQ(repairs(), 0U);
 }
 
+TEST_F(Audit, LeavesAHoldAloneThatCameAndWentDuringTheListing) {
+  std::vector<std::vector<std::uint8_t>> late;
+  const auto op_of = [](auto& bytes) {
+    return wire::load<wire::Op>(wire::record(bytes.data(), 0));
+  };
+  world.script = [&](bool to_node, std::vector<std::uint8_t>& bytes) {
+    if (to_node || wire::is_upkeep(op_of(bytes))) return true;
+    late.push_back(bytes);
+    return false;
+  };
+  const auto grant_and_release = [&](const std::vector<std::uint8_t>& answer) {
+    core.receive(answer, world.now());
+    release(core, "a", next(core));
+    world.run(kMillisecond);
+  };
+  client::Operation acquire;
+  acquire.op = wire::Op::kAcquire;
+  acquire.name = {0, "a"};
+  acquire.wait_ns = kNever;
+
+  // Two overlapping acquires cause the same difference at two renewals.
+  core.submit(acquire, world.now());
+  const Nanoseconds lease_end_ns = core.lease_end_ns();
+  ASSERT_TRUE(world.run(core.term_ns(), [&] { return core.lease_end_ns() != lease_end_ns; }));
+  world.run(10 * kMillisecond);
+  core.submit(acquire, world.now());
+  world.run(kMillisecond);
+  const auto second_grant = late.back();
+  grant_and_release(late.front());
+  ASSERT_TRUE(world.run(core.term_ns(), [&] { return op_of(late.back()) == wire::Op::kHeld; }));
+  const auto page = late.back();
+
+  grant_and_release(second_grant);
+  core.receive(page, world.now());
+  EXPECT_EQ(repairs(), 0U);
+  EXPECT_EQ(gauges.holders.read(), 1U);
+}
+
 TEST_F(Audit, TellsWithinATermWhatTheNodeDoesNotHave) {
   const client::Completion grant = take(core, "a");
   behind_its_back(wire::Op::kRelease, grant.reply.token);
