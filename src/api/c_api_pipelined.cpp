@@ -24,7 +24,10 @@ int try_each(driftlock_client& owner, std::span<const driftlock_group_member> me
   std::vector<client::Operation> operations;
   operations.reserve(members.size());
   for (const driftlock_group_member& member : members) {
-    if (!has_name(member.key, member.key_length) || !fits(member.mode, 0)) return DRIFTLOCK_INVALID;
+    if (!has_name(member.key, member.key_length) || !fits(member.mode, 0)) {
+      return fail(DRIFTLOCK_INVALID,
+                  "members[" + std::to_string(operations.size()) + "]: " + last_error);
+    }
     client::Operation& operation = operations.emplace_back();
     operation.op = wire::Op::kAcquire;
     operation.name_lock(owner.client->namespace_id(), {member.key, member.key_length});

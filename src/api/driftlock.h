@@ -122,7 +122,7 @@ int driftlock_connect(const driftlock_options* options, driftlock_client** clien
  * DRIFTLOCK_CANCELLED. Null is allowed. */
 void driftlock_disconnect(driftlock_client* client);
 
-/* Blocking. `options` may be null: exclusive, without waiting. */
+/* Blocking. A key has 1 to 1,024 bytes. `options` may be null: exclusive, without waiting. */
 int driftlock_acquire(driftlock_client* client, const char* key, size_t key_length,
                       const driftlock_lock_options* options, driftlock_lock** lock);
 /* Releases and frees. DRIFTLOCK_OK if it was held until now. Null is allowed. */
@@ -142,7 +142,9 @@ int driftlock_acquire_group(driftlock_client* client, const driftlock_group_memb
 /* Blocking, pipelined. Tries any number of independent locks in shared datagrams, each as with
  * exclude_own; it waits for none. `locks` and `outcomes` (may be null) have room for `count`.
  * DRIFTLOCK_OK if all were granted, else the first other outcome; granted locks are held in any
- * case. Once a node has not answered, the rest is DRIFTLOCK_NO_ANSWER without being asked. */
+ * case. Once a node has not answered, the rest is DRIFTLOCK_NO_ANSWER without being asked.
+ * A repeated name is DRIFTLOCK_BUSY unless both are shared. If a member is invalid, none is tried,
+ * and driftlock_last_error() has its index. */
 int driftlock_try_each(driftlock_client* client, const driftlock_group_member* members,
                        size_t count, int* outcomes, driftlock_lock** locks);
 /* Blocking. Releases and frees the locks that are not null, and sets them to null. Pipelined if
@@ -205,7 +207,7 @@ uint64_t driftlock_acquire_start(driftlock_client* client, const char* key, size
                                  driftlock_lock_callback done, void* user);
 void driftlock_acquire_cancel(driftlock_client* client, uint64_t operation);
 /* 1 within a callback of this client. There, calls that block are DRIFTLOCK_INVALID, and
- * driftlock_release() and driftlock_disconnect() finish in the background. */
+ * releases and driftlock_disconnect() finish in the background. */
 int driftlock_in_callback(const driftlock_client* client);
 /* Readable while driftlock_next() has something. For poll(2); do not read it. */
 int driftlock_descriptor(driftlock_client* client);

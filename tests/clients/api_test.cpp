@@ -147,6 +147,7 @@ TEST_F(Api, OneBadNameKeepsAllPipelinedLocksFromBeingAskedFor) {
   std::vector<std::error_code> errors;
   const auto locks = service.try_lock_each({{"good"}, {""}}, errors);
   EXPECT_EQ(errors, std::vector<std::error_code>(2, errc::invalid));
+  EXPECT_TRUE(std::string_view(driftlock_last_error()).starts_with("members[1]: "));
   EXPECT_FALSE(try_lock("good"));
   EXPECT_TRUE(service.try_lock_each({}, errors).empty());
   EXPECT_TRUE(throws("2 to 255", [&] { service = driftlock::connect({.slots = 256}); }));
