@@ -146,8 +146,8 @@ void Node::tell_of_leases_before() const {
   if (!cluster_ && !life_->why_past_unknown().empty()) {
     log_line(LogLevel::kWarning,
              life_->why_past_unknown() +
-                 ": nothing is granted until leases that a node before may have given are over "
-                 "(node.new_service says that there was none)",
+                 ": nothing is granted until leases that a node before may have given are over; "
+                 "see \"After a crash\" in docs/operations.md",
              {{"tokens", "begin from the time of day"},
               {"at_least_ms", std::to_string(past_options(options_).wait_ns / kMillisecond)}});
   }

@@ -90,9 +90,10 @@ std::vector<OptionRow> table_rows() {
       {"limits.slots_per_session", DRIFTLOCK_NUMBER(limits.slots_per_session, 16, 1, 255),
        "Operations that every session may have under way. The client libraries need 2 or more."},
       {"limits.wide_sessions_max", DRIFTLOCK_NUMBER(limits.wide_sessions_max, 256, 0, 65535),
-       "Sessions that may have up to 255 operations under way, at 8 KiB each. A busy client asks "
-       "for that, and keeps it until its session has ended and its locks are free. Further clients "
-       "go on with `slots_per_session`, without an error."},
+       "Sessions that may have up to 255 operations under way, at 8 KiB each "
+       "(`driftlock_sessions_wide`). The C and C++ libraries ask for that if all their slots are "
+       "in use. A session counts until it has ended and its locks are free. Further clients go on "
+       "with `slots_per_session`, without an error."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},
       {"limits.claims_max", DRIFTLOCK_NUMBER(limits.claims_max, 1 << 16, 1, 1 << 28),
@@ -236,7 +237,7 @@ std::vector<OptionRow> auth_rows() {
        "Name of this service. A client whose key file has the same `service` talks to no other."},
       {"auth.encrypt", Flag{DRIFTLOCK_FIELD(bool, auth.encrypt), false},
        "Whether all sessions must be encrypted. A client asks for that by `encrypt = true` in its "
-       "key file."},
+       "key file, which `driftlock keygen` writes by default."},
   };
 }
 
