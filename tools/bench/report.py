@@ -129,6 +129,13 @@ def write_docs(build: pathlib.Path, out: pathlib.Path, machine: str, outputs: di
                                    page.read_text(encoding="utf-8")), encoding="utf-8")
 
 
+def processor_ticks() -> tuple[int, int]:
+    """The processor time that this machine wanted, and the part of it that a hypervisor withheld."""
+    words = pathlib.Path("/proc/stat").read_text().split()
+    user, nice, system, _idle, _iowait, irq, softirq, steal = map(int, words[1:9])
+    return user + nice + system + irq + softirq + steal, steal
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build")
@@ -146,9 +153,14 @@ def main() -> int:
         parser.error("the benchmarks make network namespaces: run this as root")
     out = (options.output or build / "report").resolve()
     out.mkdir(parents=True, exist_ok=True)
+    before = processor_ticks()
     sections = {name: section(name, benchmarks(build, out)[name], out) for name in chosen}
+    wanted, stolen = (now - then for now, then in zip(processor_ticks(), before, strict=True))
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     machine = f"{os.cpu_count()} processors, {model[1] if model else os.uname().machine}, Linux {os.uname().release}"
+    if stolen:
+        machine += f", {stolen / wanted:.0%} steal time"
+    print(machine)
     (out / "index.html").write_text(
         '<!doctype html><meta charset="utf-8"><title>driftlock benchmarks</title>'
         '<body style="font-family:sans-serif;max-width:60em;margin:auto"><h1>driftlock benchmarks</h1>'
