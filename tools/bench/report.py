@@ -38,7 +38,7 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
         "engine": [[program("in_memory")]],
         "ports": [over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports]
         + [over("over_port", "rings --slices 60 --standby --contention --outstanding 32")],
-        "encryption": [over("over_port", f"{port} --slices 60 --encrypted") for port in ports],
+        "encryption": [over("over_port", f"{port} --slices 600 --encrypted") for port in ports],
         "overload": [over("overload", f"{port} --load 3 --seconds 4") for port in ("rings", "socket")],
         "hot-lock": [over("hot_lock", "rings --waiters 100000")],
         "load": [[*over("open_loop", "rings --seconds 0.2"), "--json", out / "load.json"],
