@@ -16,6 +16,8 @@ class BusySpell {
   // answers before it asks again.
   static constexpr Nanoseconds kLengthNs = 100 * kMicrosecond;
   static constexpr std::uint64_t kDatagramsMax = 4;
+  // A single answer after such a pause is no sign of load, and polling could delay its receiver.
+  static constexpr Nanoseconds kPauseNs = 2 * kMillisecond;
 
   // Call after an empty poll. `sent`: the port's count of sent datagrams, so that an unanswered
   // flood does not start polling.
@@ -23,7 +25,8 @@ class BusySpell {
     const std::uint64_t datagrams = sent - std::exchange(sent_, sent);
     if (datagrams == 0) return polling_;
     if (polling_) budget_.note_success(now_ns);
-    polling_ = budget_.allows(now_ns);
+    const bool is_isolated = datagrams == 1 && now_ns - since_ns_ > kPauseNs;
+    polling_ = !is_isolated && budget_.allows(now_ns);
     since_ns_ = now_ns;
     const auto lengths = static_cast<Nanoseconds>(std::min(datagrams, kDatagramsMax));
     until_ns_ = std::max(until_ns_, now_ns + lengths * kLengthNs);

@@ -84,6 +84,10 @@ TEST(BusySpell, SleepsWhereTheyComeSeldom) {
   EXPECT_LT(Lcore().run({30 * kMicrosecond, kMillisecond}, 20 * kSecond), 0.005);
 }
 
+TEST(BusySpell, AnIsolatedAnswerBeginsNone) {
+  EXPECT_EQ(Lcore().run({10 * kMillisecond}, kSecond), 0.0);
+}
+
 TEST(BusySpell, WaitsLongerForAClientThatHasManyAnswersToRead) {
   EXPECT_GT(Lcore().run({150 * kMicrosecond, 350 * kMicrosecond}, kSecond, 6), 0.99);
   EXPECT_LT(Lcore().run({250 * kMicrosecond}, 20 * kSecond, 2), 0.003);
