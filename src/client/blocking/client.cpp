@@ -208,8 +208,9 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
   // call_back() sends the operations that callbacks begin, in shared datagrams.
   const bool is_callback = std::this_thread::get_id() == thread_.get_id();
   const bool may_gather = done && !is_callback && watch_ != nullptr;
-  const bool gathers = may_gather && (core_.has_deferred() ||
-                                      burst_.goes_on(now_ns, core_.primary().round_trip_ns()));
+  const bool gathers =
+      may_gather && (core_.has_deferred() ||
+                     burst_.goes_on(now_ns, core_.primary().node_clock().round_trip_min_ns()));
   const auto deferred = is_callback || gathers ? core_.defer(operation, now_ns) : std::nullopt;
   const client::OperationId id = deferred ? *deferred : core_.submit(operation, clock_->read());
   if (done) callbacks_.add(id, std::move(done));

@@ -35,8 +35,9 @@ struct PipelineShape {
 // datagram of the loop is unanswered, they wait for its answer or its retry.
 class StartBurst {
  public:
-  [[nodiscard]] bool goes_on(Nanoseconds now_ns, Nanoseconds round_trip_ns) {
-    if (now_ns - started_ns_ > kGapNs || round_trip_ns > kRoundTripMaxNs) unanswered_ = 0;
+  // The smoothed round trip would not do: a burst raises it, and more so without this algorithm.
+  [[nodiscard]] bool goes_on(Nanoseconds now_ns, Nanoseconds round_trip_min_ns) {
+    if (now_ns - started_ns_ > kGapNs || round_trip_min_ns > kRoundTripMaxNs) unanswered_ = 0;
     return unanswered_ != 0;
   }
   void started(Nanoseconds now_ns) { started_ns_ = now_ns; }
@@ -51,8 +52,9 @@ class StartBurst {
 };
 
 // A caller that polls for its answer saves the wake-up of an idle processor. This limits polling to
-// 2% of the time, and to 0.4% if the answers come too late for it. Unused time accumulates for up
-// to kSavingNs, so that one late answer does not make the next callers sleep.
+// 2% of the time. Unused time accumulates for up to kSavingNs, so that one late answer does not
+// make the next callers sleep. Frequent late answers cause an exponential backoff: the node is
+// distant, or the polling itself keeps it from running, as on an overcommitted hypervisor.
 class AnswerPolling {
  public:
   static constexpr Nanoseconds kPollNs = 200 * kMicrosecond;  // from the end of sending
@@ -62,11 +64,16 @@ class AnswerPolling {
   void spend(Nanoseconds from_ns, Nanoseconds to_ns, bool was_answered) {
     const Nanoseconds polled_ns = std::min(to_ns - from_ns, kPollNs);  // more is a preemption
     paid_at_ns_ =
-        std::max(paid_at_ns_, from_ns - kSavingNs) + polled_ns * (was_answered ? 50 : 250);
+        std::max(paid_at_ns_, from_ns - kSavingNs) + (was_answered ? 50 * polled_ns : backoff_ns_);
+    backoff_ns_ =
+        std::clamp(was_answered ? backoff_ns_ / 2 : backoff_ns_ * 4, kBackoffMinNs, kBackoffMaxNs);
   }
 
  private:
-  Nanoseconds paid_at_ns_ = kLongAgo;  // when enough time has passed for all polling so far
+  static constexpr Nanoseconds kBackoffMinNs = 50 * kMillisecond;
+  static constexpr Nanoseconds kBackoffMaxNs = kSecond;
+  Nanoseconds backoff_ns_ = kBackoffMinNs;  // the cost of the next late answer
+  Nanoseconds paid_at_ns_ = kLongAgo;       // when enough time has passed for all polling so far
 };
 
 }  // namespace driftlock::client

@@ -42,6 +42,10 @@ class NodeClock {
 
   // Smoothed round trip and its mean deviation (RFC 6298), node's residence taken out.
   [[nodiscard]] Nanoseconds round_trip_ns() const { return round_trip_ns_; }
+  // The shortest recent round trip: the distance to the node, without queues and stalls.
+  [[nodiscard]] Nanoseconds round_trip_min_ns() const {
+    return saturating_add(offset_error_ns_, offset_error_ns_);
+  }
   [[nodiscard]] Nanoseconds deviation_ns() const { return deviation_ns_; }
   [[nodiscard]] bool measured() const { return measured_; }
   // Client's system clock minus the node's, from the fastest exchange of the last few, and half of

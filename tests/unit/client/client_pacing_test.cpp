@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "src/client/blocking/pacing.hpp"
+#include "src/client/session/node_clock.hpp"
 
 namespace driftlock::client {
 namespace client_pacing_test {
@@ -42,13 +43,45 @@ TEST(AnswerPolling, ABusyCallerPollsForTwoPercentOfTheTime) {
 }
 
 TEST(AnswerPolling, ACallerOfADistantNodeHardlyPolls) {
-  EXPECT_NEAR(call_with_pauses(0, [](int) { return 900; }).of_time, 0.004, 0.0001);
+  EXPECT_NEAR(call_with_pauses(0, [](int) { return 900; }).of_time, 0.0002, 0.00005);
+}
+
+TEST(AnswerPolling, BacksOffIfEveryOtherAnswerIsLate) {
+  const auto often_late = [](int call) { return call % 2 == 0 ? 900 : 90; };
+  EXPECT_LT(call_with_pauses(10 * kMillisecond, often_late).of_calls, 0.05);
+}
+
+TEST(AnswerPolling, ResumesWhenAnswersAreInTimeAgain) {
+  const auto late_at_first = [](int call) { return call < 100 ? 900 : 90; };
+  EXPECT_GT(call_with_pauses(10 * kMillisecond, late_at_first).of_calls, 0.89);
 }
 
 TEST(AnswerPolling, APreemptionCostsNoMoreThanALateAnswer) {
   AnswerPolling polling;
   polling.spend(0, kSecond, false);
   EXPECT_TRUE(polling.allows(kSecond));
+}
+
+bool gathers_after(std::initializer_list<Nanoseconds> round_trips_us) {
+  NodeClock node(1e-3);
+  Nanoseconds now_ns = kSecond;
+  for (const Nanoseconds us : round_trips_us) {
+    const Nanoseconds sent_ns = std::exchange(now_ns, now_ns + us * kMicrosecond);
+    node.add({.sent_local_ns = sent_ns,
+              .received_local_ns = now_ns,
+              .node_ns = sent_ns,
+              .node_error_ns = kMillisecond});
+  }
+  StartBurst burst;
+  burst.sent(1);
+  burst.started(now_ns);
+  return burst.goes_on(now_ns, node.round_trip_min_ns());
+}
+
+TEST(StartBurst, GathersForANearNodeEvenAfterAStall) {
+  EXPECT_TRUE(gathers_after({100, 20'000, 900}));
+  EXPECT_FALSE(gathers_after({600, 20'000, 900}));
+  EXPECT_FALSE(gathers_after({}));
 }
 
 TEST(PipelineShape, APartFitsOneSystemCall) {
