@@ -14,6 +14,7 @@
 
 #include <netinet/udp.h>
 #include "hw/os/control_message.hpp"
+#include "hw/os/errno_error.hpp"
 #include "hw/os/monotonic_time.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/base/assert.hpp"
@@ -66,6 +67,7 @@ SocketPort::SocketPort(const SocketPortOptions& options)
 Result<std::unique_ptr<SocketPort>> SocketPort::open(const SocketPortOptions& options) {
   DRIFTLOCK_ASSERT(options.buffers >= kBurst);
   std::unique_ptr<SocketPort> port(new SocketPort(options));
+  if (!port->timer_.is_open()) return errno_error("timerfd_create");
   std::vector<SocketAddress> addresses = options.addresses;
   if (addresses.empty()) addresses.emplace_back(Endpoint{options.ipv4});
   for (const SocketAddress& address : addresses) {
@@ -329,11 +331,11 @@ bool SocketPort::wait(Nanoseconds timeout_ns) {
     clock_nanosleep(CLOCK_MONOTONIC, 0, &gather, nullptr);
     return true;
   }
-  std::array descriptors{pollfd{sockets_.front().descriptor.get(), POLLIN, 0},
+  std::array descriptors{pollfd{timer_.expire_within(timeout_ns), POLLIN, 0},
+                         pollfd{sockets_.front().descriptor.get(), POLLIN, 0},
                          pollfd{sockets_.back().descriptor.get(), POLLIN, 0}};
-  const Nanoseconds bounded = std::max<Nanoseconds>(timeout_ns, 0);
-  const timespec timeout{bounded / kSecond, bounded % kSecond};
-  return ppoll(descriptors.data(), sockets_.size(), &timeout, nullptr) > 0;
+  ppoll(descriptors.data(), 1 + sockets_.size(), nullptr, nullptr);
+  return descriptors[1].revents != 0 || descriptors[2].revents != 0;
 }
 
 static_assert(Port<SocketPort>);

@@ -14,6 +14,7 @@
 
 #include "hw/clock/device_clock.hpp"
 #include "hw/net/local_addresses.hpp"
+#include "hw/os/sleep_timer.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/counter.hpp"
 #include "src/base/result.hpp"
@@ -53,8 +54,8 @@ class SocketPort {
   void send(std::span<Datagram> datagrams);
   void release(Datagram& datagram);
 
-  // Sleeps until something has arrived (true) or the timeout has passed: for an idle loop. If most
-  // datagrams since the last sleep went unanswered, the port is being flooded. It then lets
+  // Sleeps until something has arrived (true), and for the timeout at most: for an idle loop. If
+  // most datagrams since the last sleep went unanswered, the port is being flooded. It then lets
   // datagrams accumulate, because a wake-up costs as much as receiving a few.
   [[nodiscard]] bool wait(Nanoseconds timeout_ns);
 
@@ -127,6 +128,7 @@ class SocketPort {
   std::uint64_t read_at_ticks_ = 0;
   DeviceClock device_clock_;
   SocketPortCounters counters_;
+  SleepTimer timer_;
 };
 
 }  // namespace driftlock

@@ -1,5 +1,6 @@
 // When a thread polls instead of sleeping.
 #include <gtest/gtest.h>
+#include <poll.h>
 
 #include <cstdlib>
 #include <fstream>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "hw/os/cpu_quota.hpp"
+#include "hw/os/sleep_timer.hpp"
 #include "src/base/poll_budget.hpp"
 #include "src/node/lcore/busy_spell.hpp"
 
@@ -102,6 +104,28 @@ TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
 
 TEST(BusySpell, AFloodWithoutAnswersBeginsNone) {
   EXPECT_EQ(Lcore().run({10 * kMicrosecond}, kSecond, 0), 0.0);
+}
+
+bool becomes_readable(int descriptor, int within_ms) {
+  pollfd wanted{descriptor, POLLIN, 0};
+  return poll(&wanted, 1, within_ms) == 1;
+}
+
+TEST(SleepTimer, AShorterTimeoutReplacesALongerOneAndExpiresOnce) {
+  SleepTimer timer;
+  for (const Nanoseconds timeout_ns : {kMillisecond, Nanoseconds{0}, -kSecond}) {
+    EXPECT_FALSE(becomes_readable(timer.expire_within(kNever), 0));
+    EXPECT_TRUE(becomes_readable(timer.expire_within(timeout_ns), 60'000));
+  }
+}
+
+TEST(SleepTimer, ALongerTimeoutLeavesItRunning) {
+  SleepTimer timer;
+  const int descriptor = timer.expire_within(3600 * kSecond);
+  EXPECT_EQ(timer.expire_within(7200 * kSecond), descriptor);
+  itimerspec left{};
+  ASSERT_EQ(timerfd_gettime(descriptor, &left), 0);
+  EXPECT_LE(to_ns(left.it_value), 3600 * kSecond);
 }
 
 bool has_quota(const std::string& groups, const std::map<std::string, std::string>& files) {
