@@ -59,7 +59,7 @@ std::vector<OptionRow> port_tuning_rows() {
        "socket, and dpdk with idle_sleep_us: poll without pause until nothing has arrived for this "
        "time. A busy node then has the latency of one that never sleeps."},
       {"port.poll_while_busy", DRIFTLOCK_FLAG(port.poll_while_busy, true),
-       "socket: after answering, poll for 100 us per datagram sent, and 400 us at most, as long as "
+       "socket: after answering, poll for 100 us per datagram sent, and 1.6 ms at most, as long as "
        "nearly all requests come within that time. That can use a whole processor, but other "
        "programs get it first. Not done if the node starts under a CPU quota."},
       {"port.interrupts", DRIFTLOCK_FLAG(port.interrupts, true),

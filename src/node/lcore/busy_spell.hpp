@@ -15,7 +15,7 @@ class BusySpell {
   // For each datagram that was just sent, up to kDatagramsMax: a pipelining client reads all its
   // answers before it asks again.
   static constexpr Nanoseconds kLengthNs = 100 * kMicrosecond;
-  static constexpr std::uint64_t kDatagramsMax = 4;
+  static constexpr std::uint64_t kDatagramsMax = 16;
   // A single answer after such a pause is no sign of load, and polling could delay its receiver.
   static constexpr Nanoseconds kPauseNs = 2 * kMillisecond;
 
@@ -24,11 +24,11 @@ class BusySpell {
   [[nodiscard]] bool begins_or_lasts(std::uint64_t sent, Nanoseconds now_ns) {
     const std::uint64_t datagrams = sent - std::exchange(sent_, sent);
     if (datagrams == 0) return polling_;
-    if (polling_) budget_.note_success(now_ns);
+    const auto lengths = static_cast<Nanoseconds>(std::min(datagrams, kDatagramsMax));
+    if (polling_) budget_.note_success(now_ns, lengths);
     const bool is_isolated = datagrams == 1 && now_ns - since_ns_ > kPauseNs;
     polling_ = !is_isolated && budget_.allows(now_ns);
     since_ns_ = now_ns;
-    const auto lengths = static_cast<Nanoseconds>(std::min(datagrams, kDatagramsMax));
     until_ns_ = std::max(until_ns_, now_ns + lengths * kLengthNs);
     return polling_;
   }

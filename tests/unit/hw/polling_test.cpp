@@ -93,7 +93,13 @@ TEST(BusySpell, AnIsolatedAnswerBeginsNone) {
 TEST(BusySpell, WaitsLongerForAClientThatHasManyAnswersToRead) {
   EXPECT_GT(Lcore().run({150 * kMicrosecond, 350 * kMicrosecond}, kSecond, 6), 0.99);
   EXPECT_LT(Lcore().run({250 * kMicrosecond}, 20 * kSecond, 2), 0.003);
-  EXPECT_LT(Lcore().run({450 * kMicrosecond}, 20 * kSecond, 100), 0.003);
+  EXPECT_LT(Lcore().run({1650 * kMicrosecond}, 20 * kSecond, 100), 0.003);
+}
+
+TEST(BusySpell, APipelineEarnsItsOccasionalPause) {
+  std::vector<Nanoseconds> gaps(10, 200 * kMicrosecond);
+  gaps.push_back(kMillisecond);
+  EXPECT_GT(Lcore().run(gaps, 20 * kSecond, 8), 0.9);
 }
 
 TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
