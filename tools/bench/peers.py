@@ -3,7 +3,8 @@
 client that does one thing at a time, and pairs of acquire and release a second with as much at once as
 each takes. The services take turns, each started afresh for its turn, in a network namespace of their own.
 
-usage: peers.py DRIFTLOCKD BENCH_PAIRS [--peers redis,memcached,etcd,zookeeper] [--rounds N] [--seconds S] [--json FILE]
+usage: peers.py DRIFTLOCKD BENCH_PAIRS [--peers redis,memcached,etcd,zookeeper] [--rounds N]
+                [--pipeline-rounds N] [--seconds S] [--json FILE]
 """
 
 import argparse
@@ -21,7 +22,7 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/integration/support"))
 
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip  # noqa: E402
-from program_uses import USES, print_uses  # noqa: E402
+from program_uses import PIPELINES, USES, print_uses  # noqa: E402
 
 NODE = "10.99.3.1"  # over AF_XDP; the benchmark's client has an address of its own there
 MAC = "02:00:00:00:00:01"
@@ -180,13 +181,20 @@ def measure(bench, service, space, pressure, seconds):
     return json.loads(next(line for line in said.splitlines() if line.startswith("{")))
 
 
-def run_rounds(bench, services, rounds, seconds):
+def measurements_of(service, pipelines_only):
+    uses = [use for use in USES if use.service == service.name]
+    if not pipelines_only:
+        return [(1, 1), *service.pressures, *uses]
+    return service.pressures if service.name in ("redis", "memcached") else [use for use in uses if use in PIPELINES]
+
+
+def run_rounds(bench, services, rounds, seconds, pipeline_rounds=0):
     """The median over the rounds of each figure; of several ways to press it, the one with most pairs."""
     found = {service.name: {} for service in services}
     with Namespace("bench") as space:
-        for _ in range(rounds):
+        for number in range(max(rounds, pipeline_rounds)):
             for service in services:
-                for pressure in [(1, 1), *service.pressures, *(use for use in USES if use.service == service.name)]:
+                for pressure in measurements_of(service, pipelines_only=number >= rounds):
                     found[service.name].setdefault(pressure, []).append(
                         measure(bench, service, space, pressure, seconds))
     lines = []
@@ -234,6 +242,8 @@ def main():
     parser.add_argument("bench_pairs")
     parser.add_argument("--peers", default=DEFAULT, help=f"of {','.join(known)}")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--pipeline-rounds", type=int, default=0,
+                        help="rounds for the pipelines of the library, Redis and memcached, if more than --rounds")
     parser.add_argument("--seconds", type=float, default=1.0, help="of each measurement")
     parser.add_argument("--json", help="file to write the results to")
     options = parser.parse_args()
@@ -247,7 +257,7 @@ def main():
         skip(f"not installed: {', '.join(missing)} (apt-get install; tools/install has all but zookeeper)")
     services = [Node(options.driftlockd, kind) for kind in Node.TRANSPORTS]
     services += [known[name] for name in names]
-    lines = run_rounds(options.bench_pairs, services, options.rounds, options.seconds)
+    lines = run_rounds(options.bench_pairs, services, options.rounds, options.seconds, options.pipeline_rounds)
     print_table(lines)
     print_ratios(lines)
     print_uses(lines)

@@ -23,16 +23,19 @@ class Use(NamedTuple):
         return [*program, "--seconds", str(seconds), *service, *self.options.split()]
 
 
+PIPELINES = [  # as many operations as the peers get at once
+    Use(LIBRARY, "C++, pipelined", "--batch 1024"),
+    Use(LIBRARY, "C++, 1,024 begun", "--batch 1024 --callbacks"),
+]
 USES = [
     Use(LIBRARY, "C++"),
     Use(LIBRARY, "C++, polling", POLLS),
     Use(LIBRARY, "C++, nowait", "--nowait"),
     Use(LIBRARY, "C++, nowait, polling", f"--nowait {POLLS}"),
-    Use(LIBRARY, "C++, pipelined", "--batch 1024"),  # as many as the peers get at once
+    *PIPELINES,
     Use(LIBRARY, "C++, 240 pipelined", f"--batch 240 {POLLS}"),
     Use(LIBRARY, "C++, 32 threads", "--connections 32"),
     Use(LIBRARY, "C++, 240 begun", "--batch 240 --callbacks"),
-    Use(LIBRARY, "C++, 1,024 begun", "--batch 1024 --callbacks"),
     Use(LIBRARY, "C++, 16,000 begun", "--batch 16000 --callbacks"),
     Use(LIBRARY, "Python over C", python=""),
     Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),

@@ -32,7 +32,7 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
     ports = "rings", "af_xdp"
     return {
         "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3, "--rounds", 9,
-                   "--json", out / "peers.json"]],
+                   "--pipeline-rounds", 45, "--json", out / "peers.json"]],
         "turns": [[HERE / "turns.py", *installed]],
         "deaths": [[HERE / "deaths.py", *installed]],
         "engine": [[program("in_memory")]],
