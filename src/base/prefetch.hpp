@@ -13,6 +13,7 @@ inline void prefetch(const void* line) {
 
 inline void prefetch(const void* from, std::size_t bytes) {
   constexpr std::size_t kLineBytes = 64;
+#pragma GCC unroll 8
   for (std::size_t at = 0; at < bytes; at += kLineBytes)
     prefetch(static_cast<const char*>(from) + at);
 }

@@ -117,7 +117,7 @@ client::Callers::Place Client::begin_calls(std::span<const Operation> operations
   for (std::size_t i = 0; i < operations.size(); ++i) {
     if (i + 2 < operations.size()) {
       prefetch(&operations[i + 2], sizeof(Operation));
-      prefetch(&answers[i + 2], sizeof(Completion));
+      prefetch(&answers[i + 2].verdict);
     }
     end = core_.submit(operations[i], now, sending) + 1;
     answers[i].verdict = client::Verdict::kSessionLost;  // if the client ends first

@@ -66,7 +66,9 @@ void Client::hand_out(Held& held) {
     if (completion.reply.status == wire::Status::kCancelled)
       completion.verdict = client::Verdict::kAnswered;
     if (client::Caller* caller = callers_.of(completion.id)) {
-      caller->answers[completion.id - caller->first] = std::move(completion);
+      const std::size_t at = completion.id - caller->first;
+      if (at + 4 < caller->answers.size()) prefetch(&caller->answers[at + 4], sizeof(Completion));
+      caller->answers[at] = std::move(completion);
       if (--caller->missing != 0) return;
       if (caller->state == client::Caller::State::kReceiving) transport_->wake();
       callers_.wake(*caller);

@@ -29,6 +29,7 @@ void HoldTimes::Entry::add(Nanoseconds latest_ns) {
 void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
   const std::uint64_t hash = hash_of(name, namespace_id);
   if (const auto* known = by_hash_.find(hash)) {
+    prefetch_successor(*known);
     entries_.splice(entries_.begin(), entries_, *known);
   } else {
     if (entries_.size() < kLocksMax) {
@@ -47,9 +48,15 @@ void HoldTimes::prefetch(std::string_view name, std::uint16_t namespace_id) cons
   by_hash_.prefetch(hash_of(name, namespace_id));
 }
 
+// Programs tend to take their locks in the same order as last time.
+void HoldTimes::prefetch_successor(std::list<Entry>::const_iterator entry) const {
+  if (entry != entries_.begin()) driftlock::prefetch(&*std::prev(entry), sizeof(Entry));
+}
+
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
   const auto* known = by_hash_.find(hash_of(name, namespace_id));
   if (known == nullptr) return 0;
+  prefetch_successor(*known);
   // The 0.9 quantile by nearest rank: of up to 9 the longest, of up to 19 the second longest.
   static_assert(kHoldsKept < 20);
   const Entry& entry = **known;

@@ -40,6 +40,8 @@ class HoldTimes {
     std::array<Nanoseconds, kHoldsKept> held_ns{};
   };
 
+  void prefetch_successor(std::list<Entry>::const_iterator entry) const;
+
   std::list<Entry> entries_;  // most recently used first
   IdIndex<std::list<Entry>::iterator> by_hash_;
 };
