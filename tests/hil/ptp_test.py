@@ -97,7 +97,9 @@ def report(node: Guest) -> None:
     print(said.strip(), flush=True)
     said = node.run(f"{command} report --json --no-png --out /tmp/report.html 2>/dev/null")
     offset = json.loads(said)["clocks"][0]
-    assert offset["read"]["name"] == "offset" and offset["error_ns"] > STEP_S * 1e9 / 2, said
+    assert offset["read"]["name"] == "offset" and offset["max_abs_te_ns"] > STEP_S * 1e9 / 2, said
+    # The node's bound covers the step unless ptp4l stated it first (see step()). The verdict names it in both cases.
+    assert offset["error_ns"] > STEP_S * 1e9 / 2 or re.search(r"off by up to (199|20\d) ms", offset["reasons"][1]), said
     page = node.fetch("/tmp/report.html")
     assert "Path delay" in page and "node: HOLDOVER" in page, page
     replayed = json.loads(node.run(f"{command} replay /tmp/clock.rec --json 2>/dev/null"))

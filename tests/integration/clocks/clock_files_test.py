@@ -261,6 +261,11 @@ class Report(Case):
         first = logs.tracking(-1, 2000).replace("1.200e-04", "1.500e+00")
         self.assertAlmostEqual(self.report([first, *lines_of("tracking")])["error_ns"], 120000)
 
+    def test_an_offset_beyond_the_error_that_chronyd_states_counts(self) -> None:
+        clock = self.report([*lines_of("tracking"), logs.tracking(200, -2e8)])
+        self.assertEqual((clock["error_ns"], clock["good_enough"]), (2e8, False))
+        self.assertNotIn("node's own time", str(clock["reasons"]))
+
     def test_masks(self) -> None:
         steady = [f"{25 + (x - 2000) / 100}e-9" for x in logs.offsets(12500)]
         masks = self.report(steady)["masks"]

@@ -8,7 +8,9 @@
 #include "hw/clock/clockbound_writer.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/clock/offset_trend.hpp"
+#include "src/command/clock/analysis/assessment.hpp"
 #include "src/command/clock/analysis/decisions.hpp"
+#include "src/command/clock/read/formats.hpp"
 #include "src/command/clock/read/recording_reader.hpp"
 #include "src/command/clock/series.hpp"
 
@@ -65,6 +67,25 @@ TEST(Recording, GivesTheSameDecisionsOverARestart) {
   const auto replay = cli::replay_decisions(recording_of(250) + recording_of(30));
   EXPECT_EQ(replay.runs, 2U);
   EXPECT_EQ(replay.same, 280U);
+}
+
+TEST(Recording, TheVerdictNamesAStepThatTheNodeDidNotFollow) {
+  ClockRecorder recorder({});
+  ClockModel model({});
+  for (int k = 0; k < 90; ++k) {
+    const Nanoseconds offset_ns = k == 50 ? 200 * kMillisecond : k;
+    ClockTurn turn = turn_at(k);
+    turn.sample.tai_ns += offset_ns;
+    turn.sample.max_error_ns += offset_ns;
+    take_turn(model, turn);
+    recorder.add(turn, "test",
+                 ClockReference{"a", true, 1, static_cast<double>(offset_ns), 600.0, k}, kLeapNs);
+  }
+  cli::ClockRecord offsets = cli::read_recording(recorder.recent()).value().front();
+  ASSERT_TRUE(cli::finish_record(offsets, {}).ok());
+  const cli::LeaseVerdict verdict = cli::assess(offsets, 100e6).verdict;
+  EXPECT_LT(verdict.error_ns, 5e6);
+  EXPECT_TRUE(verdict.reasons.at(1).ends_with("off by up to 200 ms.")) << verdict.reasons.at(1);
 }
 
 TEST(Recording, AnotherDecisionIsFound) {

@@ -127,6 +127,16 @@ std::string unobserved(const ClockRecord& record, double error_ns, double lease_
          ", too much for such leases.";
 }
 
+// It exceeds the bound if a node corrected the clock that it reads, or did not follow its step.
+double largest_bounded_offset(const ClockRecord& record) {
+  double largest_ns = 0.0;
+  if (record.holds != ClockRecord::Holds::kOffsets) return largest_ns;
+  for (const Reading& reading : record.readings) {
+    if (!std::isnan(reading.bound_ns)) largest_ns = std::fmax(largest_ns, std::fabs(reading.value));
+  }
+  return largest_ns;
+}
+
 void add_caveats(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
   const ClockModelOptions node;
   const double span_s = record.readings.back().time_s - record.readings.front().time_s;
@@ -141,6 +151,12 @@ void add_caveats(LeaseVerdict& verdict, const ClockRecord& record, double lease_
     verdict.reasons.push_back(
         "That is while the servo was locked: it lost its lock, and the offset reached " +
         time_text(record.unlocked_ns) + ".");
+  }
+  if (const double offset_ns = largest_bounded_offset(record); offset_ns > verdict.error_ns) {
+    verdict.reasons.insert(verdict.reasons.begin() + 1,
+                           "That is the error of the node's own time, which leases use. The clock "
+                           "that the node reads was off by up to " +
+                               time_text(offset_ns) + ".");
   }
   if (record.times_lost != 0) {
     verdict.good = false;

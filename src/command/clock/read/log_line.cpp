@@ -55,7 +55,8 @@ LogLine offset_line(const char* format, const char* column, const Fields& fields
 LogLine chrony_tracking(const Fields& fields) {
   LogLine line = offset_line("chrony tracking log", "Offset", fields, 6);
   line.reading.delay_ns = fields.number(11) * 1e9 / 2;
-  line.reading.bound_ns = fields.number(13) * 1e9;
+  // "Max. error" covers the time before the line, so it does not include the line's offset.
+  line.reading.bound_ns = std::max(fields.number(13), std::fabs(line.reading.value)) * 1e9;
   if (fields[7] == "?" || fields[2] == "127.127.1.1") {  // the second is chronyd's `local`
     line.unreferenced = true;
     line.kind = LogLine::Kind::kState;
