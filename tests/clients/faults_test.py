@@ -87,6 +87,15 @@ def case_restart_with_a_new_key(service: Service) -> None:
         assert ask(holder, "unlock") == len(NAMES)
 
 
+def case_only_the_node_asks_for_encryption(service: Service) -> None:
+    service.start(auth__encrypt=True, **LONG_TERM)
+    point_at(service)
+    with lossy():
+        holder = start_holder(service, NAMES)
+        assert ask(holder) == len(NAMES)
+        assert ask(holder, "unlock") == len(NAMES)
+
+
 def case_thousands_of_locks_over_a_lossy_restart(service: Service) -> None:
     names = [f"{number}" for number in range(3000)]
     service.start(**LONG_TERM)

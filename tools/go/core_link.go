@@ -132,7 +132,7 @@ func (l *link) open() int64 {
 		return l.mayOpenNs
 	}
 	if l.opening == nil || len(l.opening.sentNs) >= opensMax {
-		l.opening = newOpening(l.env)
+		l.opening = newOpening(l.env, l.env.key())
 	}
 	if l.opening.dueNs <= nowNs {
 		l.opening.send(l.address)

@@ -32,8 +32,8 @@ type opening struct {
 	dueNs  int64
 }
 
-func newOpening(env *environment) *opening {
-	o := &opening{env: env, key: env.key(), sentNs: map[uint64]int64{}}
+func newOpening(env *environment, key clientKey) *opening {
+	o := &opening{env: env, key: key, sentNs: map[uint64]int64{}}
 	o.record[0], o.record[1], o.record[2] = opOpen, openHearsLosses, env.requestSlots
 	le.PutUint32(o.record[4:], env.lockDelayMs)
 	copy(o.record[8:], join(env.identity, env.random(8)))
@@ -74,6 +74,11 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 		}
 		return nil, nil
 	}
+	if Status(answer[1]) == ErrDenied && !o.key.encrypt { // the node requires it
+		o.key.encrypt = true
+		*o = *newOpening(o.env, o.key)
+		return nil, nil
+	}
 	keys, err := o.sealer(h, answer)
 	if err != nil {
 		return nil, err
@@ -92,8 +97,6 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 func (o *opening) sealer(h header, answer []byte) (sealer, error) {
 	status, features := Status(answer[1]), le.Uint32(answer[64:])
 	switch {
-	case status == ErrDenied:
-		return nil, errors.New("the node takes only encrypted sessions: add `encrypt = true` to the key file")
 	case status != statusOK:
 		return nil, status
 	case h.errNs == unknownError:

@@ -109,9 +109,6 @@ Status Client::wait_until_open() {
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;
   if (const auto refusal = core_.primary().open_refusal()) {
-    if (refusal == wire::Status::kDenied) {
-      return Error{who + " takes only encrypted sessions: add `encrypt = true` to the key file"};
-    }
     if (refusal == wire::Status::kNotReady) {
       return Error{who + " refuses a session: not_ready; `driftlock doctor` at that node says why"};
     }

@@ -65,6 +65,11 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
     opening_.next_send_ns = now.local_ns;
     return;
   }
+  if (reply.status == wire::Status::kDenied && !options_.encrypt) {  // the node requires it
+    options_.encrypt = true;
+    opening_.next_send_ns = now.local_ns;
+    return begin_attempt(now);
+  }
   if (reply.status != wire::Status::kOk) return refuse_open(reply.status, now);
   // Without a bound on the node's clock no lease of its can be kept.
   if (header.error_ns == wire::kUnknownError) return refuse_open(wire::Status::kClockLost, now);

@@ -10,9 +10,10 @@ namespace {
 constexpr std::size_t kFirstSlot = 1;  // every session has it
 
 // An acquire that has waited before must state since when by the node's clock, which the session
-// does not know yet.
-bool may_go_with_open(const Operation& operation, const SessionOptions& options) {
-  return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !options.encrypt &&
+// does not know yet. An open is readable, so it carries no name that the other session encrypted.
+bool may_go_with_open(const Operation& operation, const Pass& pass, const SessionOptions& options) {
+  const bool is_secret = options.encrypt || (pass.features & wire::kEncrypts) != 0;
+  return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !is_secret &&
          options.reopen;
 }
 
@@ -43,7 +44,7 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
   request.pass_time_ns = pass.time_ns;
   const Outbox::List& pending = outbox_.pending();
   if (flights_.empty() && !pending.empty() &&
-      may_go_with_open(pending.front().operation, options_)) {
+      may_go_with_open(pending.front().operation, pass, options_)) {
     features_ = pass.features;
     flights_.begin(options_.slots_at_open());
     const PendingOperation& first = pending.front();

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import socket
+import subprocess
 import sys
 import urllib.request
 
@@ -109,11 +110,28 @@ def case_encryption(service):
     lock = service.client(key="secret").lock("kept", wait=10)
     waiter = service.spawn(service.command_line(1, "run", "kept", "--", "echo", "granted", key="secret"))
     service.restart(auth__encrypt=True)
-    assert "encrypt = true" in service.command(1, "--timeout", "1s", "ping")[1]
     until("it is ready", lambda: service.ask(1, "status")["ready"])
+    assert b"DLK1" in (heard := heard_of("client")) and b"payroll" not in heard
     assert lock.still_held() and "granted" not in waiter.output
     lock.release()
     waiter.wait_for("granted")
+
+
+def case_new_key_in_a_program_that_passes_only_id_and_key(service):
+    path = service.write("keys", subprocess.check_output([sys.argv[2], "keygen"], text=True))
+    service.start()
+    program = (f"import driftlock; number, key = driftlock.keys.read_key_file({path!r}); "
+               "driftlock.Client('127.0.0.1:4780', client_id=number, key=key).lock('a', wait=20).release()")
+
+    def python(library, *flags):
+        environment = {"DRIFTLOCK_LIBRARY": str(library), "PYTHONPATH": os.path.dirname(driftlock.__path__[0])}
+        ended = subprocess.run(["/usr/bin/python3", *flags, "-c", program], env=environment, capture_output=True,
+                               text=True, check=False, timeout=60)
+        return ended.returncode, ended.stderr
+    assert python("none") == (0, "")
+    # -S hides the package `cryptography`.
+    assert python(pathlib.Path(sys.argv[2]).resolve().parents[2] / "hw/libdriftlock.so", "-S") == (0, "")
+    assert "requires encryption, which needs the Python package" in python("none", "-S")[1]
 
 
 def case_key_of_one_service(service):

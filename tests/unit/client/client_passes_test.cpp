@@ -7,7 +7,9 @@ namespace client_passes_test {
 // Node 2 has the slot of lock 100, and no session of the client.
 class Passes : public ClientInCluster {
  protected:
-  Passes() {
+  explicit Passes(bool nodes_require_encryption = false) {
+    keyring_ =
+        Keyring({{.id = 7, .name = "test", .key = kKey, .encrypt = nodes_require_encryption}});
     begin(4);
     done_.clear();
     give(slot(100), 2, 3);
@@ -87,6 +89,24 @@ TEST_F(Passes, ARefusedPassCostsTheUsualHandshake) {
   const auto& opens = owner_.counters.operations[static_cast<int>(wire::Op::kOpen)];
   EXPECT_EQ(opens[static_cast<int>(wire::Status::kCookie)].read(), 1U);
   EXPECT_EQ(opens[static_cast<int>(wire::Status::kBadRequest)].read(), 0U);
+}
+
+// The client's own options do not ask for it.
+struct RequiredEncryption : Passes {
+  RequiredEncryption() : Passes(true) {}
+};
+
+TEST_F(RequiredEncryption, TheClientEncryptsAndSendsNoNameWithItsOpen) {
+  ask();
+  send();
+  ASSERT_EQ(owner_.port.arriving.size(), 1U);
+  EXPECT_EQ(owner_.port.arriving.front().bytes.size(), wire::datagram_bytes(1));
+  run(10 * kMillisecond);
+  ASSERT_EQ(done_.size(), 1U);
+  EXPECT_EQ(done_[0].reply.status, wire::Status::kOk);
+  EXPECT_EQ(holders(), 1U);
+  const auto& opens = owner_.counters.operations[static_cast<int>(wire::Op::kOpen)];
+  EXPECT_EQ(opens[static_cast<int>(wire::Status::kDenied)].read(), 1U);
 }
 
 }  // namespace client_passes_test

@@ -27,7 +27,7 @@ _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
 _IDLE_NS = 1000 * MS
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
-             Status.DENIED: "it takes only encrypted sessions: add `encrypt = true` to the key file",
+             Status.DENIED: "it requires encryption, which needs the Python package `cryptography`, or libdriftlock",
              Status.BAD_VERSION: "it is too old to encrypt"}
 
 

@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from .. import wire
 from ..addresses import Endpoint
+from ..errors import DriftlockError
 from ..keys import ClientKey
 from ..seal import KeyShare, Seal
 from ..wire import Kind, Status
@@ -54,6 +55,8 @@ class Opening:
             if reply.cookie != self._cookie:
                 self._cookie, self.due_ns = reply.cookie, self._context.now_ns
             return None
+        if reply.status == Status.DENIED and not self._share:
+            return self._retry_encrypted()
         if refusal := self._refusal(header, reply):
             return refusal
         key = wire.session_key(self._key.key, self._nonce, reply.node_nonce, reply.session_id)
@@ -62,6 +65,16 @@ class Opening:
         aes_gcm = bool(reply.features & wire.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,
                       header.epoch, lease, self._key)
+
+    def _retry_encrypted(self) -> Status | None:
+        try:
+            self._share = KeyShare(self._context.random(32))
+        except DriftlockError:  # the package `cryptography` is missing
+            return Status.DENIED
+        self._nonce, self._cookie = self._context.identity + self._context.random(8), bytes(16)
+        self._sent_ns.clear()
+        self.due_ns = self._context.now_ns
+        return None
 
     def _refusal(self, header: wire.Header, reply: wire.OpenReply) -> Status:
         if reply.status != Status.OK:
