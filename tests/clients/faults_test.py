@@ -146,9 +146,8 @@ def case_cluster(service: Service) -> None:
     assert ask(holder) == len(NAMES)
     tokens, waiter = tokens_in_sessions(service), start_holder(service, NAMES)
     assert len(tokens) == len(NAMES)
-    for fault in (lambda: service.restart(2), lambda: service.kill(3)):
+    for fault in (lambda: (service.restart(2), service.settled()), lambda: service.fail_over(3)):
         fault()
-        service.ask(2, "cluster", "settled", "--wait", "40s")
         with service.client("127.0.0.1:4780,127.0.0.2:4780") as client:
             until("all locks are reclaimed", lambda: tokens == {
                 each.token for name in NAMES for each in client.query(name).claimants if each.session_id} - {0})

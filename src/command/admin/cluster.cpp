@@ -82,7 +82,8 @@ std::string describe_busiest(const json& answer) {
 }
 
 // A silent node may be starting. The cluster must stay settled across a renewal, which proves that
-// etcd has answered since the wait began.
+// etcd has answered since the wait began. Every peer must have been heard since then too, because a
+// dead node counts as alive until its lease ends.
 int wait_until_settled(const Settings& settings, const Report& report) {
   constexpr Nanoseconds kPauseNs = 100 * kMillisecond;
   Signals signals;
@@ -91,11 +92,13 @@ int wait_until_settled(const Settings& settings, const Report& report) {
   const auto began = std::chrono::steady_clock::now();
   std::optional<std::int64_t> since;
   while (true) {
+    const std::chrono::nanoseconds waited = std::chrono::steady_clock::now() - began;
     const AdminAnswer answer = ask_admin(brief, {{"command", "cluster"}});
     const bool settled = answer.ok() && member(answer.value(), "settled") == true;
     const std::int64_t renewals = settled ? number(answer.value(), "renewals") : 0;
     since = settled ? std::optional(since.value_or(renewals)) : std::nullopt;
-    if (since && renewals > *since) {
+    if (since && renewals > *since &&
+        number(answer.value(), "longest_silence_ns") < waited.count()) {
       report.result(answer.value(), describe_nodes(answer.value()));
       return kExitOk;
     }

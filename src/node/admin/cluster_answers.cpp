@@ -42,6 +42,14 @@ json range_answers(const cluster::SlotMap& map) {
   return ranges;
 }
 
+// The time since the peer that was heard least recently sent a datagram.
+Nanoseconds longest_silence(const ClusterReport& report, const ClockReading& now) {
+  Nanoseconds heard_at_ns = now.tai.latest;
+  for (const ClusterReport::NodeLine& node : report.nodes)
+    heard_at_ns = std::min(heard_at_ns, node.heard_at_ns);
+  return heard_at_ns == kLongAgo ? kNever : now.tai.latest - heard_at_ns;
+}
+
 json show(const NodeView& view, const json& question) {
   const ClusterReport report = view.cluster->report();
   const ClockReading now = view.clock.now();
@@ -61,6 +69,7 @@ json show(const NodeView& view, const json& question) {
               {"slots_taken_over", report.counters.take_overs},
               {"slots_moved", report.counters.moves}};
   answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
+  if (answer["settled"]) answer["longest_silence_ns"] = longest_silence(report, now);
   const json own{{"problems", problem_answers(view, judge_health(view))}};
   answer["problems"] = join_status(
       view, {{"command", "status"}, {"scope", question.value("scope", "")}}, own)["problems"];

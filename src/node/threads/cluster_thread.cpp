@@ -161,7 +161,8 @@ void ClusterThread::publish() {
   for (const auto& [id, peer] : member.peers()) {
     report_.nodes.push_back(
         {peer.record, report_.map.count_of(id), cluster::seems_alive(peer, time),
-         peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond)});
+         peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
+         peer.heard_at_ns});
   }
 }
 

@@ -29,7 +29,8 @@ struct ClusterReport {
     cluster::NodeRecord record;
     std::uint32_t slots = 0;
     bool alive = false;
-    bool answers = true;  // the peer answers this node's datagrams
+    bool answers = true;               // the peer answers this node's datagrams
+    Nanoseconds heard_at_ns = kNever;  // the peer's last datagram, by the clock's `latest`
   };
   cluster::NodeId self = 0;
   bool serving = false;

@@ -131,6 +131,7 @@ def case_machines(service):
     with load.procedure("dead, and removed"):
         assert "runs" in service.command(1, "cluster", "remove", 3)[1]
         service.kill(3)
+        assert "not settled" in service.command(1, "cluster", "settled", "--wait", "1s")[1]
         until("it may be removed", lambda: service.command(1, "cluster", "remove", 3)[0] == 0)
         service.settled()
 

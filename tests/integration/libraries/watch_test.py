@@ -4,6 +4,7 @@ usage: watch_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import json
 
+from harness import until
 from service import run_cases
 
 
@@ -66,8 +67,8 @@ def case_failover(service):
         command = service.spawn(service.command_line(other, "--json", "watch", "job"))
         command.wait_for(str(lock.token))
         assert next(states).token == lock.token
-        service.kill(owner)
-        service.ask(other, "cluster", "settled", "--wait", "40s")
+        service.fail_over(owner)
+        until("the lock is reclaimed", lambda: any(each.session_id for each in client.query("job").claimants))
         assert '"holders":0' not in command.output, "a held lock was said to be free"
     check_gap(client, states, command)
     check_every_holder(service, other, client, states)

@@ -125,6 +125,12 @@ class Service(contextlib.ExitStack):
         for number in reversed(self.nodes):
             self.ask(number, "cluster", "settled", "--wait", "40s")
 
+    def fail_over(self, number):
+        """Kills a node, and waits until the others own its slots."""
+        self.kill(number)
+        until("its slots have new owners", lambda: all(
+            each["node"] != number for other in self.nodes for each in self.ask(other, "cluster")["ranges"]))
+
     def command_line(self, number, *words, key="client", socket=None):
         return [sys.argv[2], "--admin", f"{self.folder}/{socket or f'n{number}.sock'}", "--server",
                 f"127.0.0.{number}:4780", "--key-file", f"{self.folder}/{key}", *map(str, words)]
