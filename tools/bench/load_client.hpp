@@ -74,7 +74,8 @@ class LoadClient {
   // A request is resent after this time without an answer. A core can stall for 20 ms.
   static constexpr double kLostMs = 50.0;
 
-  // One request to open, and whatever comes back within a while.
+  // Sends one request to open, and waits for its answer. Late answers to an earlier load are
+  // skipped.
   void open(std::size_t session) {
     Datagram datagram;
     if (!port_.allocate(datagram)) give_up("no packet buffer");
@@ -86,9 +87,9 @@ class LoadClient {
       const std::size_t count = port_.receive({burst_.data(), 1});
       idling_.found(port_, count);
       if (count == 0) continue;
-      load_.take_open_reply(session, burst_[0].payload, burst_[0].length);
+      const bool answered = load_.take_open_reply(session, burst_[0].payload, burst_[0].length);
       port_.release(burst_[0]);
-      return;
+      if (answered) return;
     }
   }
 

@@ -67,16 +67,16 @@ std::size_t LockLoad::write_open(std::size_t index, std::uint8_t* payload) {
   return sign(options_.client_key, header, 1, payload);
 }
 
-void LockLoad::take_open_reply(std::size_t index, const std::uint8_t* payload, std::size_t length) {
-  if (length != wire::datagram_bytes(1)) return;
+bool LockLoad::take_open_reply(std::size_t index, const std::uint8_t* payload, std::size_t length) {
+  if (length != wire::datagram_bytes(1)) return false;
   const auto reply = wire::load<wire::OpenReply>(wire::record(payload, 0));
   // Left over from a load before, or a second answer about the session before.
   const std::uint64_t nonce = wire::load<wire::Header>(payload).nonce;
-  if (reply.op != wire::Op::kOpen || nonce != (options_.seed << 32 | index)) return;
+  if (reply.op != wire::Op::kOpen || nonce != (options_.seed << 32 | index)) return false;
   SessionState& session = sessions_[index];
   if (reply.status == wire::Status::kCookie) {
     session.cookie = reply.cookie;
-    return;
+    return true;
   }
   DRIFTLOCK_ASSERT(reply.status == wire::Status::kOk &&
                    reply.slots == lanes_per_session_ * options_.batch);
@@ -85,6 +85,7 @@ void LockLoad::take_open_reply(std::size_t index, const std::uint8_t* payload, s
       derive_session_key(options_.client_key, session.nonce, reply.node_nonce, reply.session_id);
   if (options_.encrypt) session.key = share_.agree(session.key, public_key_of(reply)).value();
   if ((reply.features & wire::kUsesAesGcm) != 0) session.key = for_aes_gcm(session.key);
+  return true;
 }
 
 std::size_t LockLoad::protect(const SessionState& session, wire::Header header,

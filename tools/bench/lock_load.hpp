@@ -41,7 +41,8 @@ class LockLoad {
   // cookie).
   [[nodiscard]] bool is_open(std::size_t index) const { return sessions_[index].id != 0; }
   std::size_t write_open(std::size_t index, std::uint8_t* payload);
-  void take_open_reply(std::size_t index, const std::uint8_t* payload, std::size_t length);
+  // False if the datagram answers something else.
+  bool take_open_reply(std::size_t index, const std::uint8_t* payload, std::size_t length);
 
   // Ends the session, which gives back its locks. Its lanes have a request each under way.
   std::size_t write_close(std::size_t index, std::uint8_t* payload) const;
