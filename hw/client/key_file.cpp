@@ -10,6 +10,7 @@
 #include <cstring>
 #include <fstream>
 #include <string_view>
+#include <utility>
 
 #include "hw/client/toml_file.hpp"
 
@@ -122,6 +123,21 @@ Status read_key_use(const toml::table& entry, ClientKey& client) {
   return done();
 }
 
+// Scripts append `encrypt = true` to the output of `keygen`, which has that line already. TOML
+// forbids the repetition, so it becomes a comment. A file with multi-line strings is left alone.
+void drop_repeated_encrypt(std::string& text) {
+  if (text.find(R"(""")") != std::string::npos || text.find("'''") != std::string::npos) return;
+  bool seen = false;
+  for (std::size_t at = 0, end = 0; at < text.size(); at = end + 1) {
+    end = std::min(text.find('\n', at), text.size());
+    std::string line = text.substr(at, end - at);
+    std::erase_if(line, [](char each) { return each == ' ' || each == '\t' || each == '\r'; });
+    if (line.starts_with('[')) seen = false;
+    if (line.substr(0, line.find('#')) == "encrypt=true" && std::exchange(seen, true))
+      text[at] = '#';
+  }
+}
+
 Result<ClientKey> read_client(const std::string& path, const toml::node& node) {
   const toml::table* entry = node.as_table();
   if (entry == nullptr) return Error{path + ": each [[client]] must be a table"};
@@ -213,7 +229,7 @@ Result<std::vector<ClientKey>> load_key_file(const std::string& path) {
   const Status secret = check_secret_file(path);
   if (!secret.ok()) return secret.error();
   std::vector<ClientKey> keys;
-  const Result<toml::table> file = read_toml_file(path);
+  const Result<toml::table> file = read_toml_file(path, drop_repeated_encrypt);
   if (!file.ok()) return file.error();
   const toml::array* clients = file.value()["client"].as_array();
   if (clients == nullptr) return Error{path + ": no [[client]] in it"};

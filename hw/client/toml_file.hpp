@@ -40,8 +40,9 @@ namespace driftlock {
   return 0;
 }
 
-// An Error begins with the path, and the line if there is one.
-[[nodiscard]] inline Result<toml::table> read_toml_file(const std::string& path) {
+// An Error begins with the path, and the line if there is one. `prepare` may edit the text first.
+[[nodiscard]] inline Result<toml::table> read_toml_file(const std::string& path,
+                                                        void (*prepare)(std::string&) = nullptr) {
   constexpr std::size_t kBytesMax = 64 << 20;
   constexpr int kLevelsMax = 16;
   std::ifstream file(path, std::ios::binary);
@@ -52,6 +53,7 @@ namespace driftlock {
   if (text.size() > kBytesMax) return Error{path + ": is larger than the limit of 64 MiB"};
   if (!file.eof())
     return Error{path + ": could not be opened for reading: " + std::strerror(errno)};
+  if (prepare != nullptr) prepare(text);
   if (const std::ptrdiff_t line = too_deep_toml_line(text, kLevelsMax)) {
     return Error{path + ":" + std::to_string(line) + ": is nested beyond the limit of 16 levels"};
   }

@@ -96,6 +96,16 @@ def case_only_the_node_asks_for_encryption(service: Service) -> None:
         assert ask(holder, "unlock") == len(NAMES)
 
 
+def case_a_script_appends_encrypt_to_a_new_key(service: Service) -> None:
+    for name in ("keys", "client"):
+        service.write(name, key_entry(encrypt=True) + "encrypt = true\n")
+    service.start(**LONG_TERM)
+    point_at(service)
+    holder = start_holder(service, NAMES)
+    assert ask(holder) == len(NAMES) == len(tokens_in_sessions(service))
+    assert ask(holder, "unlock") == len(NAMES)
+
+
 def case_thousands_of_locks_over_a_lossy_restart(service: Service) -> None:
     names = [f"{number}" for number in range(3000)]
     service.start(**LONG_TERM)

@@ -51,9 +51,27 @@ func loadKey(path string, id uint64) (clientKey, error) {
 	return key, checkSecretFile(path)
 }
 
+// Scripts append `encrypt = true` to the output of `keygen`, which has that line already. TOML
+// forbids the repetition, so it is dropped. A file with multi-line strings is left alone.
+func withoutRepeatedEncrypt(text string) string {
+	if strings.Contains(text, `"""`) || strings.Contains(text, "'''") {
+		return text
+	}
+	lines, seen := strings.Split(text, "\n"), false
+	for i, line := range lines {
+		bare, _, _ := strings.Cut(strings.Join(strings.Fields(line), ""), "#")
+		encrypts := bare == "encrypt=true"
+		if encrypts && seen {
+			lines[i] = ""
+		}
+		seen = encrypts || seen && !strings.HasPrefix(bare, "[")
+	}
+	return strings.Join(lines, "\n")
+}
+
 func parseKey(text string, id uint64) (clientKey, error) {
 	var file struct{ Client []keyEntry }
-	meta, err := toml.Decode(text, &file)
+	meta, err := toml.Decode(withoutRepeatedEncrypt(text), &file)
 	var syntax toml.ParseError
 	if errors.As(err, &syntax) { // its own message may quote the key
 		return clientKey{}, fmt.Errorf("line %d is not TOML", syntax.Position.Line)

@@ -134,6 +134,17 @@ TEST_F(KeyFile, AnEmptyRuleClosesAll) {
   EXPECT_FALSE(keys->front().access.allow(0, Access::kRead));
 }
 
+TEST_F(SharedKeyFile, EncryptMayBeRepeatedButNotContradicted) {
+  const std::string entry = client_ + "encrypt = true\nlocks_max = 7\n";
+  write(entry + " encrypt=true  # again\r\n[[client]]\nid = 2\nkey = '" + digits_ +
+        "'\nencrypt = true");
+  const auto keys = load_key_file(path_);
+  ASSERT_TRUE(keys.ok()) << keys.error().message;
+  EXPECT_EQ(std::ranges::count(keys.value(), true, &ClientKey::encrypt), 2);
+  write(entry + "encrypt = false\n");
+  EXPECT_TRUE(load_key_file(path_).error().message.starts_with(path_ + ":7: "));
+}
+
 TEST_F(KeyFile, QuotasAreWholeNumbers) {
   const auto keys = load("locks_max = 7\nacquires_per_second_max = 100\n");
   ASSERT_TRUE(keys.ok());

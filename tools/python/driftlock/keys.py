@@ -61,10 +61,24 @@ def _read_client(entry: dict[str, Any], path: str) -> ClientKey:
     return ClientKey(identity, key, encrypt, entry.get("name"), os.path.abspath(path))
 
 
+def _without_repeated_encrypt(text: str) -> str:
+    """Scripts append `encrypt = true` to the output of `keygen`, which has that line already. TOML forbids the
+    repetition, so it is dropped. A file with multi-line strings is left alone."""
+    if '"""' in text or "'''" in text:
+        return text
+    lines, seen = [], False
+    for line in text.split("\n"):
+        bare = "".join(line.partition("#")[0].split())
+        encrypts = bare == "encrypt=true"
+        lines.append("" if encrypts and seen else line)
+        seen = encrypts or (seen and not bare.startswith("["))
+    return "\n".join(lines)
+
+
 def _read_clients(path: str) -> list[ClientKey]:
     try:
         with open(path, "rb") as file:
-            entries = tomllib.loads(file.read().decode("utf-8-sig")).get("client", [])
+            entries = tomllib.loads(_without_repeated_encrypt(file.read().decode("utf-8-sig"))).get("client", [])
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise DriftlockError(f"{path}: not TOML: {error}") from None
     if not isinstance(entries, list) or not all(isinstance(each, dict) for each in entries):
