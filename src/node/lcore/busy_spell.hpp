@@ -18,6 +18,9 @@ class BusySpell {
   static constexpr std::uint64_t kDatagramsMax = 16;
   // A single answer after such a pause is no sign of load, and polling could delay its receiver.
   static constexpr Nanoseconds kPauseNs = 2 * kMillisecond;
+  // A burst that polling would have caught pays off this much debt for each datagram beyond the
+  // first. Otherwise one stall of the processor would slow a pipeline down for seconds.
+  static constexpr Nanoseconds kRecoveryNs = 5 * kMicrosecond;
 
   // Call after an empty poll. `sent`: the port's count of sent datagrams, so that an unanswered
   // flood does not start polling.
@@ -25,7 +28,12 @@ class BusySpell {
     const std::uint64_t datagrams = sent - std::exchange(sent_, sent);
     if (datagrams == 0) return polling_;
     const auto lengths = static_cast<Nanoseconds>(std::min(datagrams, kDatagramsMax));
-    if (polling_) budget_.note_success(now_ns, lengths);
+    if (polling_) {
+      // A sleep would stall a pipeline, so each further datagram earns its whole length.
+      budget_.note_saving(PollBudget::kWakeUpNs + (lengths - 1) * kLengthNs, now_ns);
+    } else if (now_ns < until_ns_) {
+      budget_.note_saving((lengths - 1) * kRecoveryNs, now_ns);
+    }
     const bool is_isolated = datagrams == 1 && now_ns - since_ns_ > kPauseNs;
     polling_ = !is_isolated && budget_.allows(now_ns);
     since_ns_ = now_ns;

@@ -70,6 +70,12 @@ class Lcore {
     return static_cast<double>(polled) / static_cast<double>(now_ - begin);
   }
 
+  // The lcore loses its processor while it polls.
+  void stall(Nanoseconds for_ns) {
+    ASSERT_TRUE(spell_.begins_or_lasts(sent_, now_));
+    spell_.resume(now_ += for_ns);
+  }
+
  private:
   BusySpell spell_;
   Nanoseconds now_ = kBegin;
@@ -100,6 +106,14 @@ TEST(BusySpell, APipelineEarnsItsOccasionalPause) {
   std::vector<Nanoseconds> gaps(10, 200 * kMicrosecond);
   gaps.push_back(kMillisecond);
   EXPECT_GT(Lcore().run(gaps, 20 * kSecond, 8), 0.9);
+}
+
+TEST(BusySpell, APipelineRecoversFromAStallButNotAtOnce) {
+  Lcore lcore;
+  lcore.run({200 * kMicrosecond}, kSecond, 7);
+  lcore.stall(30 * kMillisecond);
+  EXPECT_EQ(lcore.run({200 * kMicrosecond}, 50 * kMillisecond, 7), 0.0);
+  EXPECT_GT(lcore.run({200 * kMicrosecond}, kSecond, 7), 0.95);
 }
 
 TEST(BusySpell, BeginsAgainWhenTheLoadRises) {
