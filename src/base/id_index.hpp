@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -16,8 +17,8 @@ namespace driftlock {
 template <typename Value>
 class IdIndex {
  public:
-  [[nodiscard]] std::size_t size() const { return size_; }
-  [[nodiscard]] bool empty() const { return size_ == 0; }
+  [[nodiscard]] std::size_t size() const { return size_ + (of_zero_ ? 1 : 0); }
+  [[nodiscard]] bool empty() const { return size() == 0; }
   // After this, up to `count` values need no allocation.
   void reserve(std::size_t count) {
     while (4 * count >= places_.size()) grow();
@@ -25,36 +26,44 @@ class IdIndex {
 
   // Null if it is not there. Valid until the next change.
   [[nodiscard]] const Value* find(std::uint64_t id) const {
+    if (id == 0) return of_zero_ ? &*of_zero_ : nullptr;
     const Place& place = places_[place_of(id)];
-    return place.used ? &place.value : nullptr;
+    return place.is_used() ? &place.value : nullptr;
   }
-  void prefetch(std::uint64_t id) const { driftlock::prefetch(&places_[home_of(id)]); }
+  void prefetch(std::uint64_t id) const {
+    driftlock::prefetch(&places_[home_of(id)], 2 * sizeof(Place));  // erase() reads the next too
+  }
   void set(std::uint64_t id, Value value) {
+    if (id == 0) {
+      of_zero_ = std::move(value);
+      return;
+    }
     if (4 * size_ >= places_.size()) grow();
     Place& place = places_[place_of(id)];
-    if (!place.used) ++size_;
+    if (!place.is_used()) ++size_;
     place.id = id;
     place.value = std::move(value);
-    place.used = true;
   }
   void erase(std::uint64_t id) {
+    if (id == 0) return of_zero_.reset();
     std::size_t gap = place_of(id);
-    if (!places_[gap].used) return;
+    if (!places_[gap].is_used()) return;
     --size_;
     // Shift displaced entries back into the gap, so that no search ends too early.
-    for (std::size_t at = wrap(gap + 1); places_[at].used; at = wrap(at + 1)) {
+    for (std::size_t at = wrap(gap + 1); places_[at].is_used(); at = wrap(at + 1)) {
       if (wrap(at - home_of(places_[at].id)) < wrap(at - gap)) continue;
       places_[gap] = std::move(places_[at]);
       gap = at;
     }
-    places_[gap].used = false;
+    places_[gap].id = 0;
   }
 
  private:
   struct Place {
     std::uint64_t id = 0;
     Value value{};
-    bool used = false;
+
+    [[nodiscard]] bool is_used() const { return id != 0; }
   };
 
   [[nodiscard]] std::size_t wrap(std::size_t at) const { return at & mask_; }
@@ -65,21 +74,22 @@ class IdIndex {
   // The index that has `id`, or the free one where it would be inserted.
   [[nodiscard]] std::size_t place_of(std::uint64_t id) const {
     std::size_t at = home_of(id);
-    while (places_[at].used && places_[at].id != id) at = wrap(at + 1);
+    while (places_[at].is_used() && places_[at].id != id) at = wrap(at + 1);
     return at;
   }
   void grow() {
     std::vector<Place> before = std::exchange(places_, std::vector<Place>(2 * places_.size()));
     mask_ = places_.size() - 1;
     for (Place& each : before) {
-      if (each.used) places_[place_of(each.id)] = std::move(each);
+      if (each.is_used()) places_[place_of(each.id)] = std::move(each);
     }
   }
 
   std::vector<Place> places_ =
       std::vector<Place>(16);  // size: a power of two; at most a quarter full
   std::uint64_t mask_ = places_.size() - 1;
-  std::size_t size_ = 0;
+  std::size_t size_ = 0;          // used places
+  std::optional<Value> of_zero_;  // id 0 marks a free place
 };
 
 }  // namespace driftlock

@@ -67,7 +67,8 @@ void Client::hand_out(Held& held) {
       completion.verdict = client::Verdict::kAnswered;
     if (client::Caller* caller = callers_.of(completion.id)) {
       const std::size_t at = completion.id - caller->first;
-      if (at + 4 < caller->answers.size()) prefetch(&caller->answers[at + 4], sizeof(Completion));
+      if (const std::size_t ahead = at + wire::kOpsSentMax; ahead < caller->answers.size())
+        prefetch(&caller->answers[ahead], sizeof(Completion));
       caller->answers[at] = std::move(completion);
       if (--caller->missing != 0) return;
       if (caller->state == client::Caller::State::kReceiving) transport_->wake();

@@ -98,7 +98,7 @@ class Routes {
  private:
   // Routes are mostly visited in order, and a long queue of them does not stay in the cache.
   void expect(Route next) {
-    if (next != end()) prefetch(&*next, sizeof(Routed));
+    if (next != end()) prefetch_node(*next);
   }
 
   CachedList<Routed> all_;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/prefetch.hpp"
 #include "src/client/session/flight.hpp"
 #include "src/client/session/request_slot_set.hpp"
 
@@ -101,6 +102,10 @@ class Flights {
     return slot < wire::kSlotsMax && is_busy(slot) ? &slots_[slot].flight : nullptr;
   }
 
+  void prefetch_slot(std::size_t slot) const {
+    if (slot < slots_.size()) prefetch(&slots_[slot], sizeof(Slot) - sizeof(Flight::parkable));
+  }
+
   // A free request slot for the operation. A wait may occupy one for long, so one stays free for
   // operations that do not wait, and waits for one lock take half at most. `renewing`: slot 0 is
   // reserved for a renewal.
@@ -111,6 +116,7 @@ class Flights {
   [[nodiscard]] Flight& draft(std::size_t slot) {
     Flight& flight = slot == kNoSlot ? draft_ : slots_[slot].flight;
     flight.clear();
+    prefetch_slot(slot + 1);
     return flight;
   }
   void place(std::size_t slot);

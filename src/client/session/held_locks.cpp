@@ -58,7 +58,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
   }
   // Copying is quicker than zeroing. It is never destroyed: a client may run during exit().
   static const HeldLock& kBlank = *new HeldLock;
-  HeldLock& held = held_.emplace(std::uint64_t{grant.token}, kBlank).first->second;
+  HeldLock& held = held_.insert(grant.token, kBlank);
   digest_ += digest_of_hold(grant.token);
   held.record = record;
   if (!ended_exclusive_.empty() && std::erase(ended_exclusive_, grant.token) != 0)
@@ -79,13 +79,25 @@ std::shared_ptr<LockView> HeldLocks::new_view(const std::shared_ptr<LeaseView>& 
   // Copied, not moved: dropping a reference synchronizes with the thread that dropped the last.
   std::shared_ptr<LockView> view = spare_views_.front();
   spare_views_.pop_front();
-  if (!spare_views_.empty()) prefetch(spare_views_.front().get(), sizeof(LockView));
+  if (spare_views_.size() > 1) {
+    prefetch_node(*spare_views_.front());
+    prefetch_node(*std::next(spare_views_.begin()));
+  }
   view->reuse(lease);
   return view;
 }
 
+const HeldLock* HeldLocks::begin_release(std::uint64_t token) {
+  const auto found = held_.find(newest(token));
+  if (found == held_.end()) return nullptr;
+  held_.prefetch_after(found);
+  ++found->second.releasing;
+  return &found->second;
+}
+
 void HeldLocks::end(std::uint64_t token) {
   const auto found = held_.find(token);
+  held_.prefetch_after(found);
   found->second.view->lose();
   if (spare_views_.size() == kSpareViewsMax) spare_views_.pop_front();
   spare_views_.push_back(std::move(found->second.view));
@@ -100,7 +112,7 @@ void HeldLocks::expect_again(std::uint64_t token) {
 }
 
 HeldLock& HeldLocks::add(const MovingLock& lock) {
-  HeldLock& held = held_[lock.token];
+  HeldLock& held = held_.insert(lock.token, {});
   digest_ += digest_of_hold(lock.token);
   held.record = lock.record;
   held.ticket = lock.ticket;
@@ -128,18 +140,17 @@ void HeldLocks::note_reissued(std::uint64_t token, std::uint64_t later) {
 
 std::shared_ptr<LockView> HeldLocks::convert(std::uint64_t token, wire::Mode mode,
                                              const wire::Grant& to) {
-  auto node = held_.extract(token);
-  if (node.empty()) return nullptr;
-  node.key() = to.token;
+  const auto found = held_.find(token);
+  if (found == held_.end()) return nullptr;
+  HeldLock held = std::move(found->second);
+  held_.erase(found);
   digest_ += digest_of_hold(to.token) - digest_of_hold(token);
   note_reissued(token, to.token);
-  HeldLock& held = node.mapped();
   held.record.mode = mode;
   held.lowered = false;
   held.ticket = to.ticket;
-  std::shared_ptr<LockView> view = held.view;
-  held_.insert(std::move(node));
-  return view;
+  held_.insert(to.token, held);
+  return held.view;
 }
 
 MovingLock HeldLocks::moving(std::uint64_t token, const HeldLock& held) const {
@@ -212,7 +223,7 @@ bool HeldLocks::takes_up_first(const Operation& operation) const {
 void HeldLocks::note_release_sent(const wire::Request& record, const LocalTime& now) {
   const HeldLock* held = find(wire::token_of(record));
   if (held == nullptr || held->depth > 1) return;
-  prefetch(held->view.get(), sizeof(LockView));  // for end()
+  prefetch_node(*held->view);  // for end()
   hold_times_.record(key_text(record), now.local_ns - held->since_local_ns, record.namespace_id);
 }
 

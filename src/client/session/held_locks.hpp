@@ -8,11 +8,10 @@
 #include <list>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include "src/base/block_cache.hpp"
+#include "src/base/id_list.hpp"
 #include "src/client/lease_view.hpp"
 #include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
@@ -59,7 +58,7 @@ struct MovingLock {
 
 class HeldLocks {
  public:
-  using Map = CachedMap<std::uint64_t, HeldLock>;
+  using Map = IdList<HeldLock>;
 
   explicit HeldLocks(Outcomes& outcomes) : outcomes_(outcomes) {}
 
@@ -94,6 +93,9 @@ class HeldLocks {
     digest_ -= digest_of_hold(at->first);
     return held_.erase(at);
   }
+  void expect_grant(std::uint64_t token) const { held_.prefetch_index(token); }
+  // Counts a release that the program asks for. Null if the lock is not held.
+  const HeldLock* begin_release(std::uint64_t token);
   // Removes a hold after its last release.
   void end(std::uint64_t token);
   // Call before end() if an acquire of the lock is unanswered. If the node processed the acquire

@@ -29,7 +29,6 @@ void HoldTimes::Entry::add(Nanoseconds latest_ns) {
 void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
   const std::uint64_t hash = hash_of(name, namespace_id);
   if (const auto* known = by_hash_.find(hash)) {
-    prefetch_successor(*known);
     entries_.splice(entries_.begin(), entries_, *known);
   } else {
     if (entries_.size() < kLocksMax) {
@@ -44,19 +43,16 @@ void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t
   entries_.front().add(std::max<Nanoseconds>(held_ns, 0));
 }
 
-void HoldTimes::prefetch(std::string_view name, std::uint16_t namespace_id) const {
-  by_hash_.prefetch(hash_of(name, namespace_id));
-}
-
-// Programs tend to take their locks in the same order as last time.
-void HoldTimes::prefetch_successor(std::list<Entry>::const_iterator entry) const {
-  if (entry != entries_.begin()) driftlock::prefetch(&*std::prev(entry), sizeof(Entry));
+// In two stages: this lock's place in the index, and the entry of the lock before.
+void HoldTimes::prefetch(std::string_view name, std::uint16_t namespace_id) {
+  if (const auto* known = by_hash_.find(prefetched_hash_)) prefetch_node(**known);
+  prefetched_hash_ = hash_of(name, namespace_id);
+  by_hash_.prefetch(prefetched_hash_);
 }
 
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
   const auto* known = by_hash_.find(hash_of(name, namespace_id));
   if (known == nullptr) return 0;
-  prefetch_successor(*known);
   // The 0.9 quantile by nearest rank: of up to 9 the longest, of up to 19 the second longest.
   static_assert(kHoldsKept < 20);
   const Entry& entry = **known;

@@ -25,7 +25,7 @@ class HoldTimes {
   void record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id = 0);
   // The predicted hold time; 0 = not known.
   [[nodiscard]] Nanoseconds predict(std::string_view name, std::uint16_t namespace_id = 0) const;
-  void prefetch(std::string_view name, std::uint16_t namespace_id) const;
+  void prefetch(std::string_view name, std::uint16_t namespace_id);
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
 
  private:
@@ -40,10 +40,9 @@ class HoldTimes {
     std::array<Nanoseconds, kHoldsKept> held_ns{};
   };
 
-  void prefetch_successor(std::list<Entry>::const_iterator entry) const;
-
   std::list<Entry> entries_;  // most recently used first
   IdIndex<std::list<Entry>::iterator> by_hash_;
+  std::uint64_t prefetched_hash_ = 0;
 };
 
 }  // namespace driftlock::client

@@ -171,6 +171,8 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     read_page(record, records, *flight);
     return settle(*flight, reply, now);
   }
+  flights_.prefetch_slot(reply.slot + 1U);
+  if (records > 1) held_.expect_grant(wire::view<wire::Reply>(record + wire::kRecordBytes).token);
   Flight* flight = flights_.in_slot(reply.slot);
   // Ignore a late duplicate of an answer.
   if (flight == nullptr || flight->record.sequence != reply.sequence) return;

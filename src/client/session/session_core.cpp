@@ -82,8 +82,7 @@ OperationId SessionCore::submit(const Operation& operation, const LocalTime& now
     early_.make_way_for(operation, now);
   }
   if (operation.op == wire::Op::kRelease) {
-    HeldLock* held = held_.find(held_.newest(operation.token));
-    if (held != nullptr) ++held->releasing;
+    const HeldLock* held = held_.begin_release(operation.token);
     if (held != nullptr && options_.take_advances && held->depth == 1 &&
         held->record.mode == wire::Mode::kExclusive &&
         !early_.is_asked_for(held->record, flights_)) {

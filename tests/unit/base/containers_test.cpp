@@ -6,6 +6,7 @@
 
 #include "src/base/block_cache.hpp"
 #include "src/base/id_index.hpp"
+#include "src/base/id_list.hpp"
 #include "src/base/id_queue.hpp"
 
 namespace driftlock {
@@ -35,6 +36,20 @@ TEST(IdIndex, FindsWhatAMapFinds) {
       }
     }
   }
+}
+
+TEST(IdList, KeepsOrderAndReferencesWhileItChanges) {
+  BlockCache memory;
+  IdList<int> list(memory);
+  const int* first = &list.insert(1000, 7);
+  for (int id = 999; id >= 0; --id) list.insert(id, id);
+  for (auto each = list.find(998); each->first != 0;) each = list.erase(each);
+  EXPECT_EQ(&list.insert(1000, 8), first);
+  using Entries = std::vector<IdList<int>::Entry>;
+  EXPECT_EQ(Entries(list.begin(), list.end()), (Entries{{1000, 7}, {999, 999}, {0, 0}}));
+  EXPECT_EQ(list.find(500), list.end());
+  list.clear();
+  EXPECT_FALSE(list.contains(0) || list.contains(999));
 }
 
 TEST(BlockCache, GivesAFreedBlockToTheNextOfItsSize) {
