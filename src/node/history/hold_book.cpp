@@ -7,9 +7,9 @@ namespace {
 
 constexpr std::size_t kGapsMax = 16;
 
-std::uint64_t hash_of(const HoldRecord& hold, std::uint64_t token = 0) {
+std::uint64_t hash_of(const HoldRecord& hold) {
   const auto* key = reinterpret_cast<const std::uint8_t*>(hold.key.data());
-  return LockTable::hash_under(0, {hold.namespace_id, {key, hold.key.size()}}) + token;
+  return LockTable::hash_under(0, {hold.namespace_id, {key, hold.key.size()}});
 }
 
 Nanoseconds length_of(const HoldRecord& hold) {
@@ -32,39 +32,48 @@ HoldBook::Shelf HoldBook::shelf_for(const HoldRecord& hold) {
 }
 
 const HoldRecord* HoldBook::find(const HoldRecord& hold) const {
-  const auto found = by_hold_.find(hash_of(hold, hold.token));
-  return found == by_hold_.end() ? nullptr : &found->second->hold;
+  const Place* found = by_hold_.find(hash_of(hold) + hold.token);
+  return found == nullptr ? nullptr : &(*found)->hold;
+}
+
+void HoldBook::prefetch(const HoldEvent& event) const {
+  const std::uint64_t lock_hash = LockTable::hash_under(0, {event.name.namespace_id, event.key()});
+  by_hold_.prefetch(lock_hash + event.token);
+  if (is_end(event.step)) runs_.prefetch(lock_hash);
 }
 
 void HoldBook::note(HoldRecord& hold) {
   bool is_copied = false;
-  if (const auto known = by_hold_.find(hash_of(hold, hold.token)); known != by_hold_.end()) {
-    const HoldRecord& before = known->second->hold;
+  const std::uint64_t lock_hash = hash_of(hold);
+  if (const Place* known = by_hold_.find(lock_hash + hold.token)) {
+    const HoldRecord& before = (*known)->hold;
     hold.inherit(before);
     if (is_end(hold.step)) {
       hold.mode = before.mode;
       hold.arrived_ns = before.arrived_ns;
     }
-    is_copied = known->second->is_copied;
-    erase(known->second);
+    is_copied = (*known)->is_copied;
+    erase(*known);
   }
   const Shelf shelf = shelf_for(hold);
   // A copy that has the beginning must get the end, under the same token.
   const bool may_run = shelf == kShort && !is_copied && length_of(hold) < kRunHoldNs;
-  if (!may_run || !extends_run(hold)) put(hold, shelf);
+  if (!may_run || !extends_run(hold, lock_hash)) put(hold, lock_hash, shelf);
   if (shelf == kLasting) return;
   shelves_[shelf].back().is_copied = is_copied;
   if (may_run) {
-    runs_[hash_of(hold)] = std::prev(shelves_[kShort].end());
+    runs_.set(lock_hash, std::prev(shelves_[kShort].end()));
   } else {
-    runs_.erase(hash_of(hold));
+    runs_.erase(lock_hash);
   }
 }
 
-bool HoldBook::extends_run(const HoldRecord& hold) {
-  const auto found = runs_.find(hash_of(hold));
-  if (found == runs_.end()) return false;
-  HoldRecord& run = found->second->hold;
+bool HoldBook::extends_run(const HoldRecord& hold, std::uint64_t lock_hash) {
+  const Place* found = runs_.find(lock_hash);
+  if (found == nullptr) return false;
+  // Programs tend to take their locks in the same order as last time.
+  if (const auto next = std::next(*found); next != shelves_[kShort].end()) prefetch_node(*next);
+  HoldRecord& run = (*found)->hold;
   if (run.owner->session_id != hold.owner->session_id || run.mode != hold.mode ||
       hold.token < run.last_token || run.count == UINT32_MAX ||
       instant_of(hold.began) - instant_of(run.ended) >= kRunPauseNs) {
@@ -74,15 +83,15 @@ bool HoldBook::extends_run(const HoldRecord& hold) {
   run.last_token = hold.token;
   run.ended = hold.ended;
   run.waited_us = std::max(run.waited_us, hold.waited_us);
-  found->second->change = ++changes_;
-  shelves_[kShort].splice(shelves_[kShort].end(), shelves_[kShort], found->second);
+  (*found)->change = ++changes_;
+  shelves_[kShort].splice(shelves_[kShort].end(), shelves_[kShort], *found);
   return true;
 }
 
-void HoldBook::put(HoldRecord hold, Shelf shelf) {
-  const std::uint64_t hash = hash_of(hold, hold.token);
-  if (const auto known = by_hold_.find(hash); known != by_hold_.end()) erase(known->second);
-  std::list<Shelved>& holds = shelves_[shelf];
+void HoldBook::put(HoldRecord hold, std::uint64_t lock_hash, Shelf shelf) {
+  const std::uint64_t hash = lock_hash + hold.token;
+  if (const Place* known = by_hold_.find(hash)) erase(*known);
+  Holds& holds = shelves_[shelf];
   if (holds.size() >= holds_max_) {
     if (shelf == kLasting)
       return note_gap(HistoryGap::Cause::kOverload, {hold.arrived_ns, hold.arrived_ns});
@@ -91,14 +100,14 @@ void HoldBook::put(HoldRecord hold, Shelf shelf) {
              {kLongAgo, end.latest == kNever ? known_until_ns_ : end.latest});
     erase(holds.begin());
   }
-  by_hold_[hash] = holds.insert(holds.end(), {std::move(hold), shelf, ++changes_});
+  by_hold_.set(hash, holds.insert(holds.end(), {std::move(hold), lock_hash, shelf, ++changes_}));
 }
 
 void HoldBook::erase(Place place) {
-  by_hold_.erase(hash_of(place->hold, place->hold.token));
+  by_hold_.erase(place->lock_hash + place->hold.token);
   if (place->shelf == kShort) {
-    const auto run = runs_.find(hash_of(place->hold));
-    if (run != runs_.end() && run->second == place) runs_.erase(run);
+    const Place* run = runs_.find(place->lock_hash);
+    if (run != nullptr && *run == place) runs_.erase(place->lock_hash);
   }
   shelves_[place->shelf].erase(place);
 }
@@ -126,7 +135,7 @@ void HoldBook::inherit(const HoldRecord& earlier) {
   if (own == nullptr || own->has_grant || !earlier.has_grant || is_end(own->step)) return;
   HoldRecord hold = *own;
   hold.inherit(earlier);
-  put(std::move(hold), kLasting);
+  put(std::move(hold), hash_of(earlier), kLasting);
   shelves_[kLasting].back().is_copied = true;
 }
 
@@ -203,7 +212,7 @@ HoldExcerpt HoldBook::changes_after(std::uint64_t change, std::size_t count_max)
 
 void HoldBook::copy(const HoldExcerpt& changes) {
   if (!changes.is_truncated) known_until_ns_ = changes.known_until_ns;
-  for (const HoldRecord& hold : changes.holds) put(hold, shelf_for(hold));
+  for (const HoldRecord& hold : changes.holds) put(hold, hash_of(hold), shelf_for(hold));
   for (const HistoryGap& gap : changes.gaps) note_gap(gap.cause, gap.time);
 }
 

@@ -7,9 +7,9 @@
 #pragma once
 
 #include <array>
-#include <list>
-#include <unordered_map>
 
+#include "src/base/block_cache.hpp"
+#include "src/base/id_index.hpp"
 #include "src/node/history/hold_record.hpp"
 #include "src/node/lcore/claim_search.hpp"
 
@@ -38,6 +38,8 @@ class HoldBook {
 
   // Records a beginning or an end, and completes `hold` with what is known of it.
   void note(HoldRecord& hold);
+  // Call a few holds before note(), to overlap the cache misses.
+  void prefetch(const HoldEvent& event) const;
   void note_gap(HistoryGap::Cause cause, const Interval& time);
   // Lets a hold that has come from another node keep its beginning.
   void inherit(const HoldRecord& earlier);
@@ -56,21 +58,25 @@ class HoldBook {
   enum Shelf : std::uint8_t { kLasting, kNotable, kShort };
   struct Shelved {
     HoldRecord hold;
+    std::uint64_t lock_hash = 0;
     Shelf shelf = kLasting;
     std::uint64_t change = 0;
     bool is_copied = false;
   };
-  using Place = std::list<Shelved>::iterator;
+  using Holds = CachedList<Shelved>;
+  using Place = Holds::iterator;
 
   [[nodiscard]] static Shelf shelf_for(const HoldRecord& hold);
-  [[nodiscard]] bool extends_run(const HoldRecord& hold);
-  void put(HoldRecord hold, Shelf shelf);
+  [[nodiscard]] bool extends_run(const HoldRecord& hold, std::uint64_t lock_hash);
+  void put(HoldRecord hold, std::uint64_t lock_hash, Shelf shelf);
   void erase(Place place);
 
   const std::size_t holds_max_;
-  std::array<std::list<Shelved>, 3> shelves_;         // each in the order of its changes
-  std::unordered_map<std::uint64_t, Place> by_hold_;  // by a hash of lock and token
-  std::unordered_map<std::uint64_t, Place> runs_;     // by a hash of the lock
+  BlockCache memory_;
+  // Each in the order of its changes.
+  std::array<Holds, 3> shelves_{Holds(memory_), Holds(memory_), Holds(memory_)};
+  IdIndex<Place> by_hold_;  // by the sum of lock_hash and token
+  IdIndex<Place> runs_;     // by lock_hash
   std::vector<HistoryGap> gaps_;
   std::uint64_t changes_ = 0;
   Nanoseconds known_until_ns_ = kLongAgo;

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kReadEvery{50};
 constexpr std::chrono::milliseconds kCopyEvery{250};
+constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
 constexpr std::ptrdiff_t kGoneBooksMax = 4;
 
@@ -64,7 +65,10 @@ void HoldHistory::read_trails() {
   }
   own_.set_known_until(read_at_.earliest);
   for (TrailReader& reader : readers_) {
-    for (HoldRecord& hold : reader.read()) {
+    const std::span events = reader.read();
+    for (std::size_t i = 0; i < events.size(); ++i) {
+      if (i + kPrefetchedEvents < events.size()) own_.prefetch(events[i + kPrefetchedEvents]);
+      HoldRecord hold = reader.record(events[i]);
       for (const PeerBook& copy : copies_) {
         const HoldRecord* earlier =
             hold.step == HoldStep::kResumed ? copy.book.find(hold) : nullptr;

@@ -31,7 +31,7 @@ class EachIndex final : public EngineTask {
 
 }  // namespace
 
-std::vector<HoldRecord> TrailReader::read() {
+std::span<const HoldEvent> TrailReader::read() {
   ++reads_;
   if (owners_.size() > kOwnersMax) {
     owners_.clear();
@@ -39,22 +39,19 @@ std::vector<HoldRecord> TrailReader::read() {
   }
   events_.clear();
   lcore_.engine->trail().take(events_);
-  std::vector<HoldRecord> holds;
-  holds.reserve(events_.size());
   for (const HoldEvent& event : events_) {
     KnownOwner& known = owners_[event.session_id];
     if (!known.owner) {
       known = {std::make_shared<HoldOwner>(HoldOwner{event.client_id, event.session_id}), reads_};
       undescribed_.push_back(event.session_id);
     }
-    holds.push_back(record_of(event, known.owner));
   }
   if (!undescribed_.empty()) describe(undescribed_);
   std::erase_if(undescribed_, [this](std::uint64_t id) {
     const KnownOwner& known = owners_.at(id);
     return !known.owner->description.empty() || reads_ - known.first_read >= kDescribeReads;
   });
-  return holds;
+  return events_;
 }
 
 void TrailReader::describe(const std::vector<std::uint64_t>& session_ids) {

@@ -13,8 +13,11 @@ class TrailReader {
  public:
   explicit TrailReader(Lcore& lcore) : lcore_(lcore) {}
 
-  // The beginnings and ends since the last call.
-  [[nodiscard]] std::vector<HoldRecord> read();
+  // The beginnings and ends since the last call. They are valid until the next.
+  [[nodiscard]] std::span<const HoldEvent> read();
+  [[nodiscard]] HoldRecord record(const HoldEvent& event) const {
+    return record_of(event, owners_.at(event.session_id).owner);
+  }
   // Whether the lcore has dropped events since the last call.
   [[nodiscard]] bool take_loss();
   // Removes the holds that the lcore's table has.
