@@ -132,7 +132,7 @@ void drop_repeated_encrypt(std::string& text) {
     end = std::min(text.find('\n', at), text.size());
     std::string line = text.substr(at, end - at);
     std::erase_if(line, [](char each) { return each == ' ' || each == '\t' || each == '\r'; });
-    if (line.starts_with('[')) seen = false;
+    if (line.starts_with('[') || line.find('{') != std::string::npos) seen = false;  // a new table
     if (line.substr(0, line.find('#')) == "encrypt=true" && std::exchange(seen, true))
       text[at] = '#';
   }

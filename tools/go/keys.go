@@ -64,7 +64,7 @@ func withoutRepeatedEncrypt(text string) string {
 		if encrypts && seen {
 			lines[i] = ""
 		}
-		seen = encrypts || seen && !strings.HasPrefix(bare, "[")
+		seen = encrypts || seen && !strings.HasPrefix(bare, "[") && !strings.Contains(line, "{")
 	}
 	return strings.Join(lines, "\n")
 }

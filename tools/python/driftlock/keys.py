@@ -71,7 +71,7 @@ def _without_repeated_encrypt(text: str) -> str:
         bare = "".join(line.partition("#")[0].split())
         encrypts = bare == "encrypt=true"
         lines.append("" if encrypts and seen else line)
-        seen = encrypts or (seen and not bare.startswith("["))
+        seen = encrypts or (seen and not bare.startswith("[") and "{" not in line)
     return "\n".join(lines)
 
 
