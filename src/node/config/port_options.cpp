@@ -60,7 +60,7 @@ std::vector<OptionRow> port_tuning_rows() {
        "time. A busy node then has the latency of one that never sleeps."},
       {"port.poll_while_busy", DRIFTLOCK_FLAG(port.poll_while_busy, true),
        "socket: after answering, poll for 100 us per datagram sent, and 1.6 ms at most, as long as "
-       "nearly all requests come within that time. That can use a whole processor, but other "
+       "most requests come within that time. That can use a whole processor, but other "
        "programs get it first. Not done if the node starts under a CPU quota."},
       {"port.interrupts", DRIFTLOCK_FLAG(port.interrupts, true),
        "dpdk, with idle_sleep_us: let the NIC wake the node when a packet arrives. The log says so "
