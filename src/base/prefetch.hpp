@@ -22,9 +22,9 @@ inline void prefetch(const void* from, std::size_t bytes) {
 // For an element of a std::list or an object from std::make_shared: includes the links or the
 // reference counts that precede it.
 template <typename T>
-void prefetch_node(const T& value, std::size_t bytes = sizeof(T)) {
+void prefetch_node(const T& value) {
   constexpr std::size_t kHeadBytes = 2 * sizeof(void*);
-  prefetch(reinterpret_cast<const char*>(&value) - kHeadBytes, kHeadBytes + bytes);
+  prefetch(reinterpret_cast<const char*>(&value) - kHeadBytes, kHeadBytes + sizeof(T));
 }
 
 }  // namespace driftlock
