@@ -195,15 +195,19 @@ nlohmann::json compare_by_turns(PortPair<P>& ports, Options options, std::size_t
   const int turns = std::max(std::exchange(options.slices, kSlicesPerTurn) / kSlicesPerTurn, 1);
   std::vector<double> shares;
   std::vector<double> rates;
+  std::vector<double> plain_rates;
   nlohmann::json line;
   for (int turn = 0; turn < turns; ++turn) {
     const double plain = compare(ports, options, outstanding, false)["lock_per_second"]["p50"];
+    plain_rates.push_back(plain);
     line = compare(ports, options, outstanding, encrypt, engine);
     shares.push_back(rates.emplace_back(line["lock_per_second"]["p50"]) / std::max(plain, 1.0));
   }
   line["lock_per_second"] = spread(rates);
+  line["plain_per_second"] = spread(plain_rates);
   line[name + "_over_plain"] = quantile(shares, 0.5);
   print_rate(name.c_str(), line, "lock_per_second");
+  print_rate("plain", line, "plain_per_second");
   print_spread("of plain", spread(shares), 3);
   std::printf("  %d rounds\n", turns);
   return line;
