@@ -138,6 +138,15 @@ void drop_repeated_encrypt(std::string& text) {
   }
 }
 
+// Above the first [[client]], these settings would seem to restrict all clients and restrict none.
+Status check_top_level(const std::string& path, const toml::table& file) {
+  for (const char* name : {"encrypt", "read", "write", "watch", "sessions_max", "locks_max",
+                           "acquires_per_second_max"}) {
+    if (file[name].is_value()) return Error{path + ": " + name + " belongs below a [[client]]"};
+  }
+  return done();
+}
+
 Result<ClientKey> read_client(const std::string& path, const toml::node& node) {
   const toml::table* entry = node.as_table();
   if (entry == nullptr) return Error{path + ": each [[client]] must be a table"};
@@ -233,6 +242,7 @@ Result<std::vector<ClientKey>> load_key_file(const std::string& path) {
   if (!file.ok()) return file.error();
   const toml::array* clients = file.value()["client"].as_array();
   if (clients == nullptr) return Error{path + ": no [[client]] in it"};
+  if (const Status top = check_top_level(path, file.value()); !top.ok()) return top.error();
   for (const toml::node& node : *clients) {
     Result<ClientKey> client = read_client(path, node);
     if (!client.ok()) return client.error();

@@ -69,6 +69,24 @@ func withoutRepeatedEncrypt(text string) string {
 	return strings.Join(lines, "\n")
 }
 
+// checkNames refuses mistakes that could leave a session unencrypted.
+func checkNames(meta toml.MetaData) error {
+	for _, name := range meta.Undecoded() {
+		if len(name) != 2 || !strings.Contains(nodeSettings, " "+name[1]+" ") {
+			return fmt.Errorf("%s: no such setting", name)
+		}
+	}
+	spellings := map[string]string{} // the parser ignores case, so one would replace the other
+	for _, key := range meta.Keys() {
+		name := key.String()
+		if other, seen := spellings[strings.ToLower(name)]; seen && other != name {
+			return fmt.Errorf("%s and %s differ only in case", other, name)
+		}
+		spellings[strings.ToLower(name)] = name
+	}
+	return nil
+}
+
 func parseKey(text string, id uint64) (clientKey, error) {
 	var file struct{ Client []keyEntry }
 	meta, err := toml.Decode(withoutRepeatedEncrypt(text), &file)
@@ -78,10 +96,8 @@ func parseKey(text string, id uint64) (clientKey, error) {
 	} else if err != nil {
 		return clientKey{}, err
 	}
-	for _, name := range meta.Undecoded() { // a misspelt `encrypt` would leave the session in clear
-		if len(name) != 2 || !strings.Contains(nodeSettings, " "+name[1]+" ") {
-			return clientKey{}, fmt.Errorf("%s: no such setting", name)
-		}
+	if err := checkNames(meta); err != nil {
+		return clientKey{}, err
 	}
 	if id == 0 && len(file.Client) != 1 {
 		return clientKey{}, fmt.Errorf("%d [[client]] entries: without a ClientID there must be one", len(file.Client))

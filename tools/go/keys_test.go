@@ -1,6 +1,21 @@
 package driftlock
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+func TestAMisplacedOrContradictedEncryptLineIsRefused(t *testing.T) {
+	entry := "[[client]]\nid = 1\nkey = '" + strings.Repeat("a", 64) + "'\n"
+	for text, want := range map[string]string{
+		"encrypt = true\n" + entry:                  "encrypt: no such setting",
+		entry + "encrypt = true\nEncrypt = false\n": "client.encrypt and client.Encrypt differ only in case",
+	} {
+		if _, err := parseKey(text, 0); err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
 
 // A program can link a parser for TOML 1.1, in which an inline table spans lines.
 func TestEachInlineTableKeepsItsEncryptLine(t *testing.T) {

@@ -117,6 +117,17 @@ def case_encryption(service):
     waiter.wait_for("granted")
 
 
+def case_python_refuses_encrypt_above_the_clients(service):
+    path = service.write("misplaced", "encrypt = true\n" + key_entry())
+    try:
+        driftlock.keys.load_key(path)
+    except driftlock.DriftlockError as error:
+        assert str(error) == f"{path}: encrypt belongs below a [[client]]"
+    else:
+        raise AssertionError("the line was ignored")
+    assert driftlock.keys.load_key(service.write("own", "title = 'billing'\n[watch]\n" + key_entry())).key
+
+
 def case_new_key_in_a_program_that_passes_only_id_and_key(service):
     path = service.write("keys", subprocess.check_output([sys.argv[2], "keygen"], text=True))
     service.start()

@@ -145,6 +145,15 @@ TEST_F(SharedKeyFile, EncryptMayBeRepeatedButNotContradicted) {
   EXPECT_TRUE(load_key_file(path_).error().message.starts_with(path_ + ":7: "));
 }
 
+TEST_F(SharedKeyFile, ARestrictionAboveTheClientsIsRefused) {
+  write("encrypt = true\n" + client_);
+  EXPECT_EQ(load_key_file(path_).error().message, path_ + ": encrypt belongs below a [[client]]");
+  write("write = '7'\n" + client_);
+  EXPECT_EQ(load_key_file(path_).error().message, path_ + ": write belongs below a [[client]]");
+  write("title = 'billing'\n[watch]\nencrypt = true\n" + client_);  // a program's own settings
+  EXPECT_TRUE(load_key_file(path_).ok());
+}
+
 TEST_F(KeyFile, QuotasAreWholeNumbers) {
   const auto keys = load("locks_max = 7\nacquires_per_second_max = 100\n");
   ASSERT_TRUE(keys.ok());

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 from .errors import DriftlockError, WrongArgument
 
 _UNKNOWN_USER = 65534  # whom a container does not know
-_SETTINGS = {"id", "name", "key", "former_key", "service", "encrypt", "read", "write", "watch", "sessions_max",
-             "locks_max", "acquires_per_second_max"}
+_RESTRICTIONS = ("encrypt", "read", "write", "watch", "sessions_max", "locks_max", "acquires_per_second_max")
+_SETTINGS = {"id", "name", "key", "former_key", "service", *_RESTRICTIONS}
 
 
 def check_secret_file(path: str | os.PathLike[str]) -> None:
@@ -78,9 +78,13 @@ def _without_repeated_encrypt(text: str) -> str:
 def _read_clients(path: str) -> list[ClientKey]:
     try:
         with open(path, "rb") as file:
-            entries = tomllib.loads(_without_repeated_encrypt(file.read().decode("utf-8-sig"))).get("client", [])
+            top = tomllib.loads(_without_repeated_encrypt(file.read().decode("utf-8-sig")))
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise DriftlockError(f"{path}: not TOML: {error}") from None
+    for name in _RESTRICTIONS:
+        if not isinstance(top.get(name, {}), dict | list):
+            raise DriftlockError(f"{path}: {name} belongs below a [[client]]")
+    entries = top.get("client", [])
     if not isinstance(entries, list) or not all(isinstance(each, dict) for each in entries):
         raise DriftlockError(f"{path}: each [[client]] must be a table")
     clients = [_read_client(each, path) for each in entries]
