@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kNumberAt = offsetof(wire::Header, status);
 constexpr std::size_t kNumberBytes = sizeof(wire::Header) - kNumberAt;
+constexpr std::uint64_t kNumberMask = (std::uint64_t{1} << 8 * kNumberBytes) - 1;
 constexpr std::size_t kHalfKey = sizeof(PublicKey) / 2;
 
 using Nonce = std::array<std::uint8_t, crypto_aead_chacha20poly1305_ietf_NPUBBYTES>;
@@ -20,13 +21,22 @@ const std::uint8_t* bytes_of(const SecretKey& key) {
   return reinterpret_cast<const std::uint8_t*>(key.words.data());
 }
 
-// The kind distinguishes the two directions, and the time distinguishes wrapped numbers.
-Nonce nonce_of(std::span<const std::uint8_t> datagram) {
-  Nonce nonce{datagram[offsetof(wire::Header, kind)]};
-  std::memcpy(&nonce[1], &datagram[kNumberAt], kNumberBytes);
-  std::memcpy(&nonce[1 + kNumberBytes], &datagram[offsetof(wire::Header, time_ns)],
-              nonce.size() - 1 - kNumberBytes);
+// The kind distinguishes the two directions, and the time distinguishes wrapped numbers. The nonce
+// is stored in the two words in which the cipher loads it: a load from several smaller stores waits
+// until the previous datagram is done.
+Nonce nonce_of(std::span<const std::uint8_t> datagram, std::uint64_t number) {
+  const auto& header = wire::view<wire::Header>(datagram.data());
+  const auto time = static_cast<std::uint64_t>(header.time_ns);
+  Nonce nonce;
+  wire::store(nonce.data(),
+              static_cast<std::uint64_t>(header.kind) | (number & kNumberMask) << 8U | time << 48U);
+  wire::store(&nonce[8], static_cast<std::uint32_t>(time >> 16U));
   return nonce;
+}
+
+Nonce nonce_of(std::span<const std::uint8_t> datagram) {
+  const auto& header = wire::view<wire::Header>(datagram.data());
+  return nonce_of(datagram, header.status | std::uint64_t{header.epoch} << 8U);
 }
 
 std::span<std::uint8_t> secret_part(std::span<std::uint8_t> datagram) {
@@ -54,7 +64,7 @@ void Sealer::seal(const SecretKey& key, std::uint64_t number, std::span<std::uin
   if (!is_for_aes_gcm(key) || !aes_.is_usable()) return seal_datagram(key, number, datagram);
   std::memcpy(&datagram[kNumberAt], &number, kNumberBytes);
   wire::store(datagram.last(wire::kMacBytes).data(),
-              aes_.apply(AesGcm::Direction::kEncrypt, key, nonce_of(datagram),
+              aes_.apply(AesGcm::Direction::kEncrypt, key, nonce_of(datagram, number),
                          datagram.first(kClearBytes), secret_part(datagram)));
 }
 
