@@ -225,7 +225,8 @@ class Flights {
 
   template <typename Match>
   [[nodiscard]] bool any_in(const RequestSlotSet& slots, Match&& match) const {
-    return slots.any([&](std::size_t slot) { return match(slots_[slot].flight); });
+    return !slots.empty() &&
+           slots.any([&](std::size_t slot) { return match(slots_[slot].flight); });
   }
 
   std::vector<Slot> slots_;

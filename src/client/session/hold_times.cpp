@@ -26,36 +26,46 @@ void HoldTimes::Entry::add(Nanoseconds latest_ns) {
   std::ranges::for_each(held_ns, rank);
 }
 
-void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
-  const std::uint64_t hash = hash_of(name, namespace_id);
-  if (const auto* known = by_hash_.find(hash)) {
-    entries_.splice(entries_.begin(), entries_, *known);
-  } else {
-    if (entries_.size() < kLocksMax) {
-      entries_.emplace_front();
-    } else {
-      by_hash_.erase(entries_.back().hash);
-      entries_.splice(entries_.begin(), entries_, std::prev(entries_.end()));
-    }
-    entries_.front() = {.hash = hash};
-    by_hash_.set(hash, entries_.begin());
+// A pipeline tends to repeat the order of its locks, which saves a cache miss in the index.
+std::size_t HoldTimes::find(std::uint64_t hash) const {
+  if (expected_ >= size() || entries_[expected_].hash != hash) {
+    const std::size_t* known = by_hash_.find(hash);
+    if (known == nullptr) return kLocksMax;
+    expected_ = *known;
   }
-  entries_.front().add(std::max<Nanoseconds>(held_ns, 0));
+  if (expected_ + 2 < size()) prefetch(&entries_[expected_ + 2], sizeof(Entry));
+  return expected_++;
 }
 
-// In two stages: this lock's place in the index, and the entry of the lock before.
-void HoldTimes::prefetch(std::string_view name, std::uint16_t namespace_id) {
-  if (const auto* known = by_hash_.find(prefetched_hash_)) prefetch_node(**known);
-  prefetched_hash_ = hash_of(name, namespace_id);
-  by_hash_.prefetch(prefetched_hash_);
+std::size_t HoldTimes::insert(std::uint64_t hash) {
+  std::size_t at = size();
+  if (at < kLocksMax) {
+    entries_.emplace_back();
+  } else {
+    do {
+      at = hand_++ % kLocksMax;
+    } while (std::exchange(entries_[at].was_used, false));
+    by_hash_.erase(entries_[at].hash);
+  }
+  entries_[at] = {.hash = hash};
+  by_hash_.set(hash, at);
+  return at;
+}
+
+void HoldTimes::record(std::string_view name, Nanoseconds held_ns, std::uint16_t namespace_id) {
+  const std::uint64_t hash = hash_of(name, namespace_id);
+  const std::size_t at = find(hash);
+  Entry& entry = entries_[at == kLocksMax ? insert(hash) : at];
+  entry.was_used = at != kLocksMax;
+  entry.add(std::max<Nanoseconds>(held_ns, 0));
 }
 
 Nanoseconds HoldTimes::predict(std::string_view name, std::uint16_t namespace_id) const {
-  const auto* known = by_hash_.find(hash_of(name, namespace_id));
-  if (known == nullptr) return 0;
+  const std::size_t at = find(hash_of(name, namespace_id));
+  if (at == kLocksMax) return 0;
   // The 0.9 quantile by nearest rank: of up to 9 the longest, of up to 19 the second longest.
   static_assert(kHoldsKept < 20);
-  const Entry& entry = **known;
+  const Entry& entry = entries_[at];
   return entry.count < 10 ? entry.longest_ns : entry.second_ns;
 }
 

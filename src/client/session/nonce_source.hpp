@@ -31,7 +31,7 @@ class NonceSource {
   }
   // `duration` times a factor uniform in [1 - spread, 1 + spread].
   [[nodiscard]] Nanoseconds jittered(Nanoseconds duration_ns, double spread) {
-    const double unit = static_cast<double>(jitter_()) / std::minstd_rand::modulus;
+    const double unit = static_cast<double>(jitter_()) * (1.0 / std::minstd_rand::modulus);
     return static_cast<Nanoseconds>(static_cast<double>(duration_ns) *
                                     (1.0 + spread * (2.0 * unit - 1.0)));
   }

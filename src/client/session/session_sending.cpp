@@ -173,7 +173,6 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
   if (operation.op == wire::Op::kAcquireGroup && operation.wait_ns > 0)
     set_group_wait(operation, flights_.must_poll(operation), flight, now);
   flights_.place(slot);
-  held_.hold_times().prefetch(operation.name.text(), operation.name.namespace_id);  // mark_sent()
   return true;
 }
 

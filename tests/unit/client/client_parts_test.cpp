@@ -69,6 +69,17 @@ TEST(HoldTimes, PredictsAHighQuantileAndStaysBounded) {
   EXPECT_EQ(holds.predict("a"), 0);
 }
 
+TEST(HoldTimes, KeepsAFrequentLockAmongManyOthers) {
+  client::HoldTimes holds;
+  for (int i = 0; i < 5000; ++i) {
+    if (i % 500 == 0) holds.record("frequent", 7);
+    holds.record(std::to_string(i), i + 1);
+    ASSERT_EQ(holds.predict("frequent"), 7) << i;
+  }
+  for (int i = 4500; i < 5000; ++i) ASSERT_EQ(holds.predict(std::to_string(i)), i + 1);
+  for (int i = 4999; i >= 4500; --i) ASSERT_EQ(holds.predict(std::to_string(i)), i + 1);
+}
+
 TEST(HoldTimes, GoesByTheLatestHoldsAlone) {
   client::HoldTimes holds;
   std::vector<Nanoseconds> all;
