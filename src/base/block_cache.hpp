@@ -49,7 +49,7 @@ class BlockCache {
   };
   static constexpr std::size_t kStep = 64;  // bytes from one size to the next
   static constexpr std::size_t kSizes = 16;
-  static constexpr std::size_t kKeptMax = 2048;  // blocks: a burst does not keep its memory
+  static constexpr std::size_t kKeptMax = 4096;  // blocks: a burst does not keep its memory
 
   std::array<Block*, kSizes> free_{};
   std::size_t kept_ = 0;

@@ -60,6 +60,13 @@ class Callers {
   void leave(Place caller) { spare_.splice(spare_.begin(), present_, caller); }
   [[nodiscard]] std::size_t count() const { return present_.size(); }
   [[nodiscard]] std::size_t asleep() const { return asleep_; }
+  // Whether the only caller is a thread with several parts of a pipeline under way.
+  [[nodiscard]] bool is_one_pipeline() const {
+    const auto is_same = [this](const Caller& each) {
+      return each.thread == present_.front().thread;
+    };
+    return count() > 1 && asleep_ == 0 && std::ranges::all_of(present_, is_same);
+  }
   [[nodiscard]] bool any_of_another_thread() const {
     return std::ranges::any_of(
         present_, [](const Caller& each) { return each.thread != std::this_thread::get_id(); });

@@ -44,6 +44,7 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
   const auto [part, parts_at_once] = pipeline();
   std::array<client::Callers::Place, kCallsAtOnce / wire::kOpsSentMax> under_way;
   std::size_t parts = (operations.size() + part - 1) / part;
+  if (parts > 1 && watch_ != nullptr) mute(true);  // the first answers come while it still sends
   for (std::size_t oldest = 0, next = 0; oldest < parts; ++oldest) {
     for (; next < std::min(parts, oldest + parts_at_once); ++next) {
       const std::size_t at = next * part;
@@ -119,7 +120,7 @@ client::Callers::Place Client::begin_calls(std::span<const Operation> operations
       prefetch(&operations[i + 2], sizeof(Operation));
       prefetch(&answers[i + 2].verdict);
     }
-    end = core_.submit(operations[i], now, sending) + 1;
+    end = core_.submit(operations[i], now, sending, client::Keeping::kBorrow) + 1;
     answers[i].verdict = client::Verdict::kSessionLost;  // if the client ends first
   }
   unsent_ += operations.size();
@@ -161,6 +162,7 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
       callers_.sleep(caller, held);
     }
   }
+  if (caller.missing != 0) core_.copy_borrowed();
 }
 
 void Client::poll_within_budget(Held& held, client::LocalTime& now) {
@@ -178,13 +180,12 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
                              Nanoseconds until_ns) {
   constexpr int kPolls = 8;  // between two readings of the clock
   receiving_ = true;
-  mute(true);
   const Nanoseconds spins_until_ns = saturating_add(now.local_ns, options_.spin_ns);
-  if (unsent_ != 0) {
-    pump(held, now);
-    if (options_.polls_within_budget && callers_.count() == 1 && caller.missing != 0)
-      poll_within_budget(held, now);
-  }
+  const bool sends = unsent_ != 0;
+  if (sends) pump(held, now);
+  mute(true);  // after sending, so that this system call overlaps with the round trip
+  if (sends && options_.polls_within_budget && callers_.count() == 1 && caller.missing != 0)
+    poll_within_budget(held, now);
   while (caller.missing != 0 && !stopping_ && now.local_ns < until_ns) {
     receiving_until_ns_ = std::min({core_.wake_at(), now.local_ns + kSecond, until_ns});
     caller.state = Caller::State::kReceiving;

@@ -76,7 +76,8 @@ void Client::sleep(Held& held) {
   if (watch_ == nullptr) {
     receive(held, timeout_ns, now);
   } else {
-    if (!receiving_) mute(false);
+    // Between two parts, a pipeline is about to receive again.
+    if (!receiving_ && !callers_.is_one_pipeline()) mute(false);
     held.unlock();
     watch_->wait(timeout_ns);
     held.lock();

@@ -33,6 +33,27 @@ SessionOptions with_life(SessionOptions options, const SecretKey& seed) {
   return options;
 }
 
+OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending sending) {
+  SessionCore& session = routed.link->touch();
+  const Nanoseconds spent_ns = now.local_ns - routed.submitted_ns;
+  const Nanoseconds wait_ns = routed.operation().wait_ns;
+  if (spent_ns == 0 && wait_ns >= 0) return session.submit(routed.operation(), now, sending);
+  Operation& operation = routed.own_operation();
+  if (routed.asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
+  const bool watches = operation.op == wire::Op::kQuery && wait_ns > 0;  // it must stay one
+  if (wait_ns != kNever)
+    operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, watches ? 1 : 0);
+  // Asking again does not start the timeout again, but leaves time for one answer.
+  const Nanoseconds patience_ns = operation.patience_ns;
+  if (spent_ns > wait_ns && changes_nothing_held(operation.op))
+    operation.patience_ns =
+        std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
+  const OperationId id = session.submit(operation, now, sending);
+  operation.wait_ns = wait_ns;  // the session has what is left of both
+  operation.patience_ns = patience_ns;
+  return id;
+}
+
 }  // namespace
 
 ClusterCore::ClusterCore(const SessionOptions& options, const SecretKey& seed,
@@ -64,7 +85,7 @@ void ClusterCore::close(const LocalTime& now) {
   closing_ = true;
   routed_.for_each_due(kNever, [this](Route routed) {
     Completion completion;
-    completion.op = routed->operation.op;
+    completion.op = routed->operation().op;
     completion.verdict = Verdict::kSessionLost;
     finish(routed, std::move(completion));
   });
@@ -121,7 +142,8 @@ SessionCounters ClusterCore::counters() const {
   return sum;
 }
 
-OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
+OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now, Sending sending,
+                                Keeping keeping) {
   if (routed_.has_deferred()) dispatch_deferred(now);
   if (closing_) {  // a session that ends takes nothing on, and nobody knows which will be next
     Completion completion;
@@ -138,7 +160,7 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
     return answer(std::move(completion));
   }
   const OperationId id = ++last_id_;
-  dispatch(routed_.add(id, operation, now.local_ns), now, sending);
+  dispatch(routed_.add(id, operation, now.local_ns, keeping), now, sending);
   return id;
 }
 
@@ -153,14 +175,14 @@ void ClusterCore::cancel(OperationId id, const LocalTime& now) {
   const auto routed = routed_.find(id);
   if (routed == routed_.end()) return;
   if (routed->link == nullptr) return finish_cancelled(routed, now);
-  routed->operation.passes_release = false;  // nor is it asked again
-  routed->is_cancelled = changes_nothing_held(routed->operation.op);
+  routed->own_operation().passes_release = false;  // nor is it asked again
+  routed->is_cancelled = changes_nothing_held(routed->operation().op);
   routed->link->touch().cancel(routed->there, now);
 }
 
 void ClusterCore::finish_cancelled(Route routed, const LocalTime& now) {
   Completion completion;
-  completion.op = routed->operation.op;
+  completion.op = routed->operation().op;
   DRIFTLOCK_MARK("cancelled-between-two-sessions", routed->asked_anew > 0);
   completion.reply.op = completion.op;
   completion.reply.status = wire::Status::kCancelled;
@@ -193,49 +215,35 @@ Link* ClusterCore::owner_of(const Operation& operation, const LocalTime& now) {
 void ClusterCore::dispatch(Route routed, const LocalTime& now, Sending sending) {
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
-  if (routed->operation.op == wire::Op::kRelease && release_homeless(routed)) return;
+  if (routed->operation().op == wire::Op::kRelease && release_homeless(routed)) return;
   const bool homeless_lock =
-      routed->operation.op == wire::Op::kConvert && homeless_.contains(routed->operation.token);
-  if (homeless_lock || routed_.is_behind_a_conversion(routed->operation)) {
+      routed->operation().op == wire::Op::kConvert && homeless_.contains(routed->operation().token);
+  if (homeless_lock || routed_.is_behind_a_conversion(routed->operation())) {
     routed->link = nullptr;
     routed_.retry_at(*routed, now.local_ns + kMovingNs);
     return;
   }
-  routed->link = owner_of(routed->operation, now);
+  routed->link = owner_of(routed->operation(), now);
   if (routed->link == nullptr) {
-    const bool must_be_heard = routed->operation.op == wire::Op::kRelease;
+    const bool must_be_heard = routed->operation().op == wire::Op::kRelease;
     if (!must_be_heard && now.local_ns >= routed->give_up_ns()) return give_up(routed, now);
     routed_.retry_at(*routed, now.local_ns + kNobodyNs);
     // Who told the map may not have known the owner yet: the same map may say more by now.
     fetch_.want_by(routed->retry_at_ns);
     return;
   }
-  Operation& operation = routed->operation;
-  const Nanoseconds spent_ns = now.local_ns - routed->submitted_ns;
-  const Nanoseconds wait_ns = operation.wait_ns;
-  if (routed->asked_anew > 0 && wait_ns > 0) operation.waited_ns = spent_ns;
-  const bool watches = operation.op == wire::Op::kQuery && wait_ns > 0;  // it must stay one
-  if (wait_ns != kNever)
-    operation.wait_ns = std::max<Nanoseconds>(wait_ns - spent_ns, watches ? 1 : 0);
-  // Asking again does not start the timeout again, but leaves time for one answer.
-  const Nanoseconds patience_ns = operation.patience_ns;
-  if (spent_ns > wait_ns && changes_nothing_held(operation.op))
-    operation.patience_ns =
-        std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
   routed->sessions_lost = routed->link->core().counters().sessions_lost;
-  routed->there = routed->link->touch().submit(operation, now, sending);
-  operation.wait_ns = wait_ns;  // the session has what is left of both
-  operation.patience_ns = patience_ns;
+  routed->there = submit_with_time_left(*routed, now, sending);
   routed->link->ours.set(routed->there, routed);
   routed->link->ours.prefetch(routed->there + 1);
-  if (wire::may_wait(operation.op)) routed->link->was_asked_for_locks = true;
+  if (wire::may_wait(routed->operation().op)) routed->link->was_asked_for_locks = true;
 }
 
 // What waits in the session behind a conversion would go first, now that this is asked for again.
 void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const LocalTime& now) {
   for (Routed& routed : routed_) {
-    const bool follows = routed.link == &link && routed.operation.op == wire::Op::kAcquire &&
-                         routed.operation.name == name;
+    const bool follows = routed.link == &link && routed.operation().op == wire::Op::kAcquire &&
+                         routed.operation().name == name;
     if (!follows || !link.touch().withdraw(routed.there)) continue;
     link.ours.erase(routed.there);
     routed.link = nullptr;
@@ -245,7 +253,7 @@ void ClusterCore::hold_back_acquires(Link& link, const LockName& name, const Loc
 
 void ClusterCore::give_up(Route routed, const LocalTime& now) {
   Completion completion;
-  completion.op = routed->operation.op;
+  completion.op = routed->operation().op;
   completion.verdict = Verdict::kUnreachable;
   completion.took_ns = now.local_ns - routed->submitted_ns;
   finish(routed, std::move(completion));
@@ -270,7 +278,7 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   link.ours.prefetch(completion.id + 2);
   if (try_again(routed, completion, now)) return false;
   // Its lock moved meanwhile, and was not taken up where it went.
-  const bool moved = routed->operation.op == wire::Op::kRelease && routed->tries > 1;
+  const bool moved = routed->operation().op == wire::Op::kRelease && routed->tries > 1;
   if (moved && completion.reply.status == wire::Status::kNotHeld) {
     completion.reply.status = wire::Status::kOk;
     completion.unheard = true;
@@ -286,18 +294,18 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   if (routed->is_cancelled && completion.verdict == Verdict::kUnreachable)
     completion.reply.status = wire::Status::kCancelled;
   // An owner that was asked late had nothing left of the wait, and takes it for a try.
-  if (routed->operation.wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
+  if (routed->operation().wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
     completion.reply.status = wire::Status::kTimeout;
   }
   completion.took_ns = now.local_ns - routed->submitted_ns;
   completion.asked_anew = routed->asked_anew;
   completion.tries = routed->tries;
-  limits_.take(routed->operation, completion, link.core().hold_max_ns(), now.local_ns);
+  limits_.take(routed->operation(), completion, link.core().hold_max_ns(), now.local_ns);
   if (completion.lock != nullptr) {
-    move_late_grant(link, routed->operation.name, completion.reply.token, completion.reply, now);
+    move_late_grant(link, routed->operation().name, completion.reply.token, completion.reply, now);
   }
   for (std::size_t i = 0; i < completion.group.size(); ++i) {
-    move_late_grant(link, routed->operation.group[i].name, completion.group[i].token,
+    move_late_grant(link, routed->operation().group[i].name, completion.group[i].token,
                     completion.reply, now);
   }
   completion.id = routed->id;
@@ -308,7 +316,7 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
 // What another owner, or the same one a little later, can answer better.
 bool ClusterCore::try_again(Route routed, const Completion& completion, const LocalTime& now) {
   if (closing_) return false;
-  const Operation& operation = routed->operation;
+  const Operation& operation = routed->operation();
   const bool lost = completion.verdict == Verdict::kSessionLost;
   const wire::Status status = completion.reply.status;
   const bool elsewhere = completion.verdict == Verdict::kAnswered &&
@@ -316,7 +324,7 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   // A session that ended under an operation that changes nothing it held: asked anew.
   const bool anew = lost && options_.reopen && changes_nothing_held(operation.op);
   if (completion.passed_release && operation.passes_release && is_in_the_way(status)) {
-    routed->operation.passes_release = false;
+    routed->own_operation().passes_release = false;
     dispatch(routed, now);
     return true;
   }
@@ -440,7 +448,7 @@ void ClusterCore::end_overlong_holds(const LocalTime& now) {
   const Nanoseconds delay_ns =
       std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
   IdIndex<bool> changing;
-  for (const Routed& each : routed_) changing.set(each.operation.token, true);
+  for (const Routed& each : routed_) changing.set(each.operation().token, true);
   const auto left_of = [&](const LockName& name, std::uint64_t token) {
     using enum HoldLimits::Left;
     if (changing.find(token) != nullptr) return kChanging;

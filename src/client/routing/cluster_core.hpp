@@ -38,7 +38,10 @@ class ClusterCore {
   void close(const LocalTime& now);
 
   OperationId submit(const Operation& operation, const LocalTime& now,
-                     Sending sending = Sending::kLater);
+                     Sending sending = Sending::kLater, Keeping keeping = Keeping::kCopy);
+  void copy_borrowed() {
+    for (Routed& routed : routed_) routed.own_operation();
+  }
   // Like submit(), for one of many operations: it only joins a queue, from which next_datagram()
   // takes it. Nothing if the operation must be submitted instead.
   [[nodiscard]] std::optional<OperationId> defer(const Operation& operation, Nanoseconds local_ns);

@@ -119,13 +119,13 @@ void ClusterCore::forsake(const MovingLock& lock, const LocalTime& now) {
 // on to that owner all the same, since the one before may have named its holder. True where it is
 // done.
 bool ClusterCore::release_homeless(Route routed) {
-  if (homeless_.empty() || !homeless_.contains(routed->operation.token)) return false;
-  if (homeless_.release(routed->operation.token)) {
+  if (homeless_.empty() || !homeless_.contains(routed->operation().token)) return false;
+  if (homeless_.release(routed->operation().token)) {
     ++routed->tries;
     return false;
   }
   Completion completion;
-  completion.op = completion.reply.op = routed->operation.op;
+  completion.op = completion.reply.op = routed->operation().op;
   completion.unheard = true;
   finish(routed, std::move(completion));
   return true;

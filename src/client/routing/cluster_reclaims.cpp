@@ -46,7 +46,7 @@ void ClusterCore::leave_former_owners(const LocalTime& now) {
   for (Routed& routed : routed_) {
     Link* link = routed.link;
     if (link == nullptr || (successors_.empty() && !link->is_mute(now))) continue;
-    const Operation& operation = routed.operation;
+    const Operation& operation = routed.operation();
     const auto has_left = [&](const LockName& name) { return owner_of(name) != link->endpoint; };
     const bool names_one = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kQuery;
     const bool is_misplaced = (names_one && has_left(operation.name)) ||

@@ -11,12 +11,27 @@ namespace driftlock::client {
 
 class Link;
 
-struct Routed {
-  Routed(OperationId number, const Operation& asked) : id(number), operation(asked) {}
-  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation, submitted_ns); }
+enum class Keeping : std::uint8_t {
+  kCopy,
+  kBorrow,  // the caller keeps the operation unchanged until its completion, or copy_borrowed()
+};
+
+class Routed {
+ public:
+  Routed(OperationId number, const Operation& borrowed, BlockCache& memory)
+      : id(number), operation_(&borrowed), copy_(memory) {}
+  Routed(const Routed&) = delete;
+  Routed& operator=(const Routed&) = delete;
+
+  [[nodiscard]] const Operation& operation() const { return *operation_; }
+  // Copies the operation if it is still borrowed.
+  Operation& own_operation() {
+    if (copy_.empty()) operation_ = &copy_.emplace_back(*operation_);
+    return copy_.front();
+  }
+  [[nodiscard]] Nanoseconds give_up_ns() const { return give_up_at(operation(), submitted_ns); }
 
   OperationId id;
-  Operation operation;
   Link* link = nullptr;  // null: waits until retry_at_ns
   OperationId there = 0;
   Nanoseconds submitted_ns = 0;
@@ -26,6 +41,10 @@ struct Routed {
   std::uint32_t asked_anew = 0;
   std::uint32_t tries = 1;
   bool is_cancelled = false;
+
+ private:
+  const Operation* operation_;
+  CachedList<Operation> copy_;  // at most one
 };
 using Route = CachedList<Routed>::iterator;
 
@@ -46,14 +65,16 @@ class Routes {
   }
 
   // Requires that ids rise.
-  Route add(OperationId id, const Operation& operation, Nanoseconds now_ns) {
-    const auto routed = all_.emplace(end(), id, operation);
+  Route add(OperationId id, const Operation& operation, Nanoseconds now_ns,
+            Keeping keeping = Keeping::kCopy) {
+    const auto routed = all_.emplace(end(), id, operation, all_.get_allocator().cache());
+    if (keeping == Keeping::kCopy) routed->own_operation();
     routed->submitted_ns = now_ns;
     if (operation.op == wire::Op::kConvert) ++conversions_;
     return routed;
   }
   void erase(Route routed) {
-    if (routed->operation.op == wire::Op::kConvert) --conversions_;
+    if (routed->operation().op == wire::Op::kConvert) --conversions_;
     if (routed->id <= last_indexed_) by_id_.erase(routed->id);
     expect(all_.erase(routed));
   }
@@ -65,7 +86,10 @@ class Routes {
   [[nodiscard]] bool has_deferred() const { return first_deferred_ != all_.end(); }
   [[nodiscard]] Nanoseconds deferred_since_ns() const { return first_deferred_->submitted_ns; }
   [[nodiscard]] Route take_deferred() {
-    expect(std::next(first_deferred_));
+    if (const auto next = std::next(first_deferred_); next != end()) {
+      prefetch_node(next->operation());
+      expect(std::next(next));
+    }
     return first_deferred_++;
   }
 
@@ -90,8 +114,8 @@ class Routes {
   [[nodiscard]] bool is_behind_a_conversion(const Operation& operation) const {
     if (operation.op != wire::Op::kAcquire || conversions_ == 0 || due_ns_ == kNever) return false;
     return std::ranges::any_of(all_, [&operation](const Routed& other) {
-      return other.operation.op == wire::Op::kConvert && other.link == nullptr &&
-             other.retry_at_ns != kNever && other.operation.name == operation.name;
+      return other.operation().op == wire::Op::kConvert && other.link == nullptr &&
+             other.retry_at_ns != kNever && other.operation().name == operation.name;
     });
   }
 

@@ -337,6 +337,31 @@ TEST_P(BlockingCalls, ClosingEndsEveryCall) {
   }
 }
 
+// The sanitizers fail this test if the client reads an operation after its call has returned.
+TEST(PipelinedAcquires, MayBeFreedOnceClosingHasEndedTheirCall) {
+  auto owned = std::make_unique<FaultyTransport>();
+  FaultyTransport& transport = *owned;
+  transport.go_on = true;
+  const auto client =
+      Client::connect(patient_options(), std::move(owned), std::make_unique<SystemClock>()).value();
+  const auto other = connect().value();
+  const auto taken = other->lock("freed", {.wait_ns = kNever});
+  std::vector<client::Completion> answers(2 * Client::kCallsAtOnce);
+  auto asked = std::async(std::launch::async, [&] {
+    client::Operation wait;
+    wait.op = wire::Op::kAcquire;
+    wait.wait_ns = kNever;
+    wait.name_lock(0, "freed");
+    return client->call_each(std::vector(answers.size(), wait), answers);
+  });
+  while (other->query("freed")->waiters == 0) std::this_thread::yield();
+  transport.cut_off = true;
+  client->close();
+  ASSERT_TRUE(asked.get().ok());
+  for (const client::Completion& each : answers) EXPECT_EQ(each.lock, nullptr);
+  client->cancel(1);
+}
+
 #ifdef COUNTS_ALLOCATIONS
 TEST_P(BlockingCalls, LockAndUnlockDoNotAllocateAfterTheFirst) {
   const auto pair = [this] {
