@@ -209,7 +209,9 @@ class Client {
                                         const std::stop_token& stop = {});
   // Pipelines independent operations in shared datagrams, up to kCallsAtOnce at a time, and blocks
   // until each has its answer at the same index of `answers`. After one ends as kUnreachable, so do
-  // all that have not started; releases among them continue in the background.
+  // all that have not started; releases among them continue in the background. `stop` cancels all
+  // unanswered operations except releases: those that have not started end as kUnreachable, and
+  // continue too. Earlier grants stand. After an error, `answers` is unchanged.
   [[nodiscard]] Status call_each(std::span<const client::Operation> operations,
                                  std::span<Completion> answers, const std::stop_token& stop = {});
   static constexpr std::size_t kCallsAtOnce = client::PipelineShape::kOperationsMax;
@@ -276,8 +278,11 @@ class Client {
                                                    std::span<Completion> answers,
                                                    const client::LocalTime& now,
                                                    client::Sending sending);
+  void skip_calls(std::span<const client::Operation> operations, std::span<Completion> answers,
+                  bool is_stopped);
+  template <typename Cancel>
   void await(Held& held, client::Caller& caller, const client::LocalTime& now,
-             const std::stop_token& stop);
+             const std::stop_token& stop, const Cancel& cancel_calls);
   void leave(Held& held, client::Callers::Place caller);
   void await(Held& held, client::Caller& caller, client::LocalTime now);
   void poll_within_budget(Held& held, client::LocalTime& now);

@@ -9,6 +9,26 @@ using client::Caller;
 using client::Operation;
 using client::Sending;
 
+// At a stop, cancel_calls() runs under the mutex.
+template <typename Cancel>
+void Client::await(Held& held, Caller& caller, const client::LocalTime& now,
+                   const std::stop_token& stop, const Cancel& cancel_calls) {
+  if (!stop.stop_possible()) return await(held, caller, now);
+  held.unlock();  // the callback takes the mutex, and may run at once
+  {
+    const std::stop_callback stopped(stop, [&] {
+      if (!usable().ok()) return;
+      Held cancelling(mutex_);
+      cancel_calls();
+      ++unsent_;
+      pass_on(cancelling);
+    });
+    Held again(mutex_);
+    await(again, caller, clock_->read());
+  }
+  held.lock();
+}
+
 Result<client::Completion> Client::call(const Operation& operation, const std::stop_token& stop) {
   if (!is_ours()) return usable().error();
   Held held(mutex_);
@@ -29,7 +49,7 @@ Result<client::Completion> Client::call(Held& held, const Operation& operation,
   const bool later = callers_.any_waking() || stop.stop_possible();  // see await()
   const auto caller =
       begin_calls({&operation, 1}, {&answer, 1}, now, later ? Sending::kLater : Sending::kAtOnce);
-  await(held, *caller, now, stop);
+  await(held, *caller, now, stop, [&] { core_.cancel(caller->first, clock_->read()); });
   leave(held, caller);
   if (answer.verdict != client::Verdict::kAnswered) return unanswered(answer);
   return answer;
@@ -41,36 +61,42 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     return Error{"call_each() needs one answer for each operation"};
   if (Status status = usable(); !status.ok()) return status;
   Held held(mutex_);
-  const auto [part, parts_at_once] = pipeline();
+  if (stop.stop_requested()) {
+    skip_calls(operations, answers, true);
+    pass_on(held);
+    return done();
+  }
+  const client::PipelineShape shape = pipeline();
+  const std::size_t part = shape.part;
   std::array<client::Callers::Place, kCallsAtOnce / wire::kOpsSentMax> under_way;
   std::size_t parts = (operations.size() + part - 1) / part;
   if (parts > 1 && watch_ != nullptr) mute(true);  // the first answers come while it still sends
   for (std::size_t oldest = 0, next = 0; oldest < parts; ++oldest) {
-    for (; next < std::min(parts, oldest + parts_at_once); ++next) {
+    for (; next < std::min(parts, oldest + shape.parts); ++next) {
       const std::size_t at = next * part;
       const std::size_t count = std::min(part, operations.size() - at);
       const client::LocalTime now = clock_->read();
-      const bool later =
-          (count < wire::kOpsSentMax && callers_.any_waking()) || stop.stop_requested();
+      const bool later = count < wire::kOpsSentMax && callers_.any_waking();
       under_way[next % under_way.size()] =
           begin_calls(operations.subspan(at, count), answers.subspan(at, count), now,
                       later ? Sending::kLater : Sending::kAtOnce);
       if (!later) pump(held, now);
     }
+    const std::size_t begun = std::min(next * part, operations.size());
     const auto caller = under_way[oldest % under_way.size()];
-    await(held, *caller, clock_->read(), stop);
-    const auto unreachable = client::Verdict::kUnreachable;
-    if (next < parts &&
-        std::ranges::count(caller->answers, unreachable, &Completion::verdict) > 0) {
-      parts = next;  // every further part would time out too
-      for (std::size_t at = next * part; at < operations.size(); ++at) {
-        answers[at] = {};
-        answers[at].op = operations[at].op;
-        answers[at].verdict = unreachable;
-        if (operations[at].op != wire::Op::kRelease) continue;
-        core_.submit(operations[at], clock_->read());
-        ++unsent_;
+    await(held, *caller, clock_->read(), stop, [&] {
+      for (std::size_t at = oldest * part; at < begun; ++at) {
+        if (operations[at].op == wire::Op::kRelease) continue;
+        core_.cancel(under_way[at / part % under_way.size()]->first + at % part, clock_->read());
       }
+    });
+    const bool is_stopped = stop.stop_requested();
+    // If this part has timed out, every further one would too.
+    if (next < parts &&
+        (is_stopped || std::ranges::count(caller->answers, client::Verdict::kUnreachable,
+                                          &Completion::verdict) > 0)) {
+      parts = next;
+      skip_calls(operations.subspan(begun), answers.subspan(begun), is_stopped);
     }
     if (oldest + 1 < parts) {
       callers_.leave(caller);  // this thread goes on sending and receiving
@@ -79,6 +105,23 @@ Status Client::call_each(std::span<const Operation> operations, std::span<Comple
     }
   }
   return done();
+}
+
+// Answers the operations of a pipeline that ends before they have begun.
+void Client::skip_calls(std::span<const Operation> operations, std::span<Completion> answers,
+                        bool is_stopped) {
+  for (std::size_t at = 0; at < operations.size(); ++at) {
+    Completion& answer = answers[at] = {};
+    answer.op = answer.reply.op = operations[at].op;
+    answer.verdict = client::Verdict::kUnreachable;
+    if (answer.op == wire::Op::kRelease) {
+      core_.submit(operations[at], clock_->read());
+      ++unsent_;
+    } else if (is_stopped) {
+      answer.verdict = client::Verdict::kAnswered;
+      answer.reply.status = wire::Status::kCancelled;
+    }
+  }
 }
 
 std::optional<Result<client::Completion>> Client::call_briefly(const Operation& operation,
@@ -125,22 +168,6 @@ client::Callers::Place Client::begin_calls(std::span<const Operation> operations
   }
   unsent_ += operations.size();
   return callers_.enter(end - operations.size(), answers);
-}
-
-void Client::await(Held& held, Caller& caller, const client::LocalTime& now,
-                   const std::stop_token& stop) {
-  if (!stop.stop_possible()) return await(held, caller, now);
-  const client::OperationId end = caller.first + caller.answers.size();
-  const client::OperationId first = caller.first;
-  held.unlock();  // the callback takes the mutex, and may run at once
-  {
-    const std::stop_callback stopped(stop, [this, first, end] {
-      for (client::OperationId id = first; id != end; ++id) cancel(id);
-    });
-    Held again(mutex_);
-    await(again, caller, clock_->read());
-  }
-  held.lock();
 }
 
 void Client::leave(Held& held, client::Callers::Place caller) {

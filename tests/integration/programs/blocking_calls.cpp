@@ -179,6 +179,32 @@ TEST_P(BlockingCalls, AStopEndsPipelinedWaitsThatHaveNotBegun) {
     EXPECT_EQ(each.reply.status, wire::Status::kCancelled);
 }
 
+TEST_P(BlockingCalls, AStoppedPipelineTakesNoLockAndDropsNoRelease) {
+  std::vector<client::Operation> operations(Client::kCallsAtOnce + 1);
+  std::vector<client::Completion> answers(operations.size());
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    operations[i].op = wire::Op::kAcquire;
+    operations[i].own_hold = true;
+    operations[i].wait_ns = 60 * kSecond;
+    operations[i].name_lock(0, "halted/" + std::to_string(i));
+  }
+  const std::stop_source stop;
+  stop.request_stop();
+  ASSERT_TRUE(client_->call_each(operations, answers, stop.get_token()).ok());
+  for (const auto& each : answers) ASSERT_EQ(each.reply.status, wire::Status::kCancelled);
+
+  ASSERT_TRUE(client_->call_each(operations, answers).ok());
+  std::vector<client::Operation> releases(operations.size());
+  for (std::size_t i = 0; i < releases.size(); ++i) {
+    releases[i].op = wire::Op::kRelease;
+    releases[i].name = operations[i].name;
+    releases[i].token = answers[i].reply.token;
+  }
+  ASSERT_TRUE(client_->call_each(releases, answers, stop.get_token()).ok());
+  ASSERT_TRUE(connect().value()->call_each(operations, answers).ok());
+  for (const auto& each : answers) EXPECT_NE(each.lock, nullptr);
+}
+
 TEST_P(BlockingCalls, AnotherCallerReceivesOnceTheFirstIsStopped) {
   Lock lock = take("stopped");
   const std::stop_source stop;
