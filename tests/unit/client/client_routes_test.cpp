@@ -1,4 +1,4 @@
-// Who owns the operation of a route.
+// Tests that a route copies or borrows its operation.
 #include <gtest/gtest.h>
 
 #include "src/client/routing/routes.hpp"
