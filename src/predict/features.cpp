@@ -97,12 +97,13 @@ void ClientTrends::add_host(const ClientSample& sample) {
   // out.
   if (host_.throttled > 0 || sample.hold > 0.0F || of(Feature::kThrottled).evidence == 0.0F ||
       ++idle_reports_ % kIdleReports == 0) {
-    add(Feature::kThrottled, rough_log2(host_.throttled * (kSecond / HostSigns::kWhole)), at_ns);
+    add(Feature::kThrottled, 0.0F, at_ns);
   }
-  // Throttling is no passing burst if the quota was cut to a third lately.
-  const auto quota = static_cast<float>(host_.processor_limit);
+  // Throttling is evidence only if the quota was cut to a third lately.
+  const auto quota =
+      static_cast<float>(host_.processor_limit == 0 ? HostSigns::kWhole : host_.processor_limit);
   former_quota_ = std::max(quota, former_quota_ * (1.0F - 1.0F / kUsualSamples));
-  if (host_.throttled > 0 && quota > 0.0F && 3.0F * quota <= former_quota_) {
+  if (host_.throttled > 0 && 3.0F * quota <= former_quota_) {
     float& evidence = trend_of(Feature::kThrottled).evidence;
     evidence = std::min(evidence + 2.0F * kStepMax, kEvidenceMax);
   }

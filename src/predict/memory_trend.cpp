@@ -59,17 +59,16 @@ bool MemoryTrend::may_be_garbage() const {
 }
 
 float MemoryTrend::urgency() const {
-  if (may_be_garbage()) return 0.0F;
+  constexpr float kImminentSeconds = 10.0F;  // less than an alert waits
+  if (may_be_garbage() || seconds_left() > kImminentSeconds) return 0.0F;
   return 2.0F * grown_s() / seconds_left();
 }
 
 // A program that loads its data grows quickly, too. So it must be close to the limit.
 bool MemoryTrend::is_critical() const {
-  constexpr float kNearShare = 0.75F;
-  constexpr float kNearSeconds = 60.0F;
-  constexpr float kLastSeconds = 4.0F;  // a report, a scoring and a hand-over
-  return !may_be_garbage() &&
-         seconds_left() <= (share_ >= kNearShare ? kNearSeconds : kLastSeconds);
+  constexpr float kNearShare = 0.95F;
+  constexpr float kNearSeconds = 20.0F;
+  return share_ >= kNearShare && seconds_left() <= kNearSeconds;
 }
 
 }  // namespace driftlock

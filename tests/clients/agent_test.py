@@ -27,7 +27,18 @@ from limits import Group  # noqa: E402
 
 WORK = pathlib.Path(os.environ["WORK"])
 LONG_TERM = {"lease__term_default_ms": 600_000, "lease__term_max_ms": 600_000}
-LEAK = "import time; kept = [(bytes([1]) * (1 << 20), time.sleep(0.12)) for _ in range(56)]; time.sleep(600)"
+# Leaks in its control group until 98.5% of the limit is in use, slowly at the end. Arguments: the group, its limit.
+LEAK = """
+import sys, time
+def share():
+    stat = dict(line.split() for line in open(sys.argv[1] + "/memory.stat"))
+    return int(stat.get("total_rss") or stat["anon"]) / int(sys.argv[2])
+kept = []
+while share() < 0.985:
+    kept.append(bytes([1]) * (int(sys.argv[2]) // (20 if share() < 0.8 else 1000)))
+    time.sleep(0.1)
+time.sleep(600)
+"""
 State = collections.namedtuple("State", "held asked has_forecast")
 
 
@@ -170,7 +181,7 @@ def case_step_down(service):
     point_at(service)
     service.start_agent()
     failing, client = group(service, "memory"), service.client()
-    failing.limit_memory(68 << 20)
+    failing.limit_memory(512 << 20)
     holders = start_actors(service)
     script = "trap 'echo asked' USR1; echo leads; while :; do sleep 1 & wait; done"
     leader = command(service, "lead", "lead", "--", "sh", "-c", script, before=failing.prefix())
@@ -185,7 +196,7 @@ def case_step_down(service):
     waiters = {name: command(service, "lock", name) for name in [*holders, "lead", "run"]}
     until("the agent reports", lambda: count(service, "driftlock_sessions_with_agent") >= 2 * len(waiters))
     assert not any(state(each).asked for each in holders.values())
-    service.spawn([*failing.prefix(), sys.executable, "-c", LEAK])
+    service.spawn([*failing.prefix(), sys.executable, "-c", LEAK, failing.path, 512 << 20])
     waiters["lead"].wait_for("locked", 60)
     service.nodes[1].wait_for("a holder is asked to step down")
     runner.wait_for("asked")

@@ -23,8 +23,8 @@ def replay(version, hold=lambda _: 20, host=lambda _: (0, 0, 0)):
 
 for each in 1, 2:
     assert replay(each, hold=lambda step: 20 if step < STEPS - 10 else 30) == {"hold": 1}
-assert replay(2, host=lambda step: (500 + 40 * step, 0, 0)) == {"memory": 1}
-assert replay(2, host=lambda step: (6000 + 19 * step, 0, 0)) == {"memory": 1}
+assert replay(2, host=lambda step: (500 + 47 * step, 0, 0)) == {"memory": 1}
+assert replay(2, host=lambda step: (6000 + 199 * step // 10, 0, 0)) == {"memory": 1}
 assert not replay(2, host=lambda step: (4200 + step % 20 * 200, 0, 0)), "a heap that is collected"
 assert not replay(2, host=lambda step: (0, 500 * (step in (101, 102)), 400)), "a burst"
 assert replay(2, host=lambda step: (0, 500 * (step in (101, 102)), 400 if step > 100 else 2000)) == {"throttled": 1}

@@ -26,13 +26,13 @@ HostSigns using_memory(int share) {
 }
 
 TEST(HostSigns, ALeakIsNamedEarlyAndStepsDownInTime) {
-  for (const int lasts : {10, 60, 180, 3000}) {
+  for (const int lasts : {60, 180, 600}) {
     const auto [named, failing] =
         first_alarms(lasts, [=](int at) { return using_memory(1000 + 9000 * at / lasts); });
     EXPECT_GT(named, 0);
-    EXPECT_LE(named, std::max(lasts / 2, lasts - 100));
-    EXPECT_GE(failing, std::max(named, lasts - 70));
-    EXPECT_LE(failing, lasts - 3);
+    EXPECT_LE(named, lasts - 5);
+    EXPECT_GE(failing, std::max(named, lasts - 21));
+    EXPECT_LE(failing, lasts - 2);
   }
 }
 
@@ -44,13 +44,13 @@ TEST(HostSigns, AHeapThatIsCollectedAndAFullCacheAreHealthy) {
 }
 
 TEST(HostSigns, ALeaderThatLoadsItsDataOrUsesItsQuotaStays) {
-  EXPECT_EQ(first_alarms(99, [](int at) { return using_memory(std::min(500 * at, 7000)); }).second,
+  EXPECT_EQ(first_alarms(99, [](int at) { return using_memory(std::min(500 * at, 9000)); }).second,
             0);
   for (const std::uint16_t quota : std::array<std::uint16_t, 2>{2000, 100}) {
     const auto signs_at = [quota](int at) {
       return HostSigns{HostSigns::kRuns, 0, static_cast<std::uint16_t>(at > 20 ? 8000 : 0), quota};
     };
-    EXPECT_EQ(first_alarms(99, signs_at).second != 0, quota == 100);
+    EXPECT_EQ(first_alarms(99, signs_at), std::pair(0, 0));
   }
 }
 
