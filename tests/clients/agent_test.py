@@ -185,7 +185,8 @@ def case_step_down(service):
     holders = start_actors(service)
     script = "trap 'echo asked' USR1; echo leads; while :; do sleep 1 & wait; done"
     leader = command(service, "lead", "lead", "--", "sh", "-c", script, before=failing.prefix())
-    runner = command(service, "run", "run", "--step-down", "USR1", "--", "sh", "-c", script, before=failing.prefix())
+    steps = "sleep 600 & trap 'kill $!; wait $!; echo asked, its step ends with $?' USR1; echo leads; wait; sleep 600"
+    runner = command(service, "run", "run", "--step-down", "USR1", "--", "sh", "-c", steps, before=failing.prefix())
     unwanted = service.enter_context(Talker([*actor(WORK, "c"), "unwanted", 0]))
     for each in leader, runner, unwanted:
         each.wait_for("leads|granted")
@@ -199,7 +200,7 @@ def case_step_down(service):
     service.spawn([*failing.prefix(), sys.executable, "-c", LEAK, failing.path, 512 << 20])
     waiters["lead"].wait_for("locked", 60)
     service.nodes[1].wait_for("a holder is asked to step down")
-    runner.wait_for("asked")
+    assert int(runner.wait_for(r"asked, its step ends with (\d+)")[1]) == 128 + signal.SIGTERM
     for name, holder in holders.items():
         until(f"{name} is asked", lambda its=holder: state(its).asked)
         assert state(holder).held and client.query(name).waiters

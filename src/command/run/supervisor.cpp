@@ -121,7 +121,8 @@ void Supervisor::step_down_if_asked() {
                ": stepping down");
   if (!limits_.step_down_signal) return end_all();
   asked_ = true;
-  tell_command(*limits_.step_down_signal);
+  // The programs that a script has started do not know the signal, and would die of it.
+  if (!ended_) kill(child_, *limits_.step_down_signal);
 }
 
 void Supervisor::look_at_lease() {
