@@ -108,6 +108,10 @@ class LockView {
   [[nodiscard]] Nanoseconds safe_until_ns() const {
     return std::min(granted_until_ns(), limit_.at_ns());
   }
+  // safe_until_ns() without the longest hold.
+  [[nodiscard]] Nanoseconds granted_until_ns() const {
+    return std::min(lease().safe_until_ns(), early_end_.at_ns());
+  }
   // An early grant is held only until `local_ns`, unless keep() is called.
   void hold_until(Nanoseconds local_ns) { early_end_.reset(local_ns); }
   // Turns an early grant into an ordinary hold. False if it has lapsed: a lock that was reported
@@ -167,9 +171,6 @@ class LockView {
   }
 
  private:
-  [[nodiscard]] Nanoseconds granted_until_ns() const {
-    return std::min(lease().safe_until_ns(), early_end_.at_ns());
-  }
   [[nodiscard]] LeaseView& lease() const { return *lease_.load(std::memory_order_acquire); }
 
   // Earlier leases; used by the session's thread only.

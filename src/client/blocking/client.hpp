@@ -226,6 +226,10 @@ class Client {
   void cancel(client::OperationId id);
   [[nodiscard]] Lock adopt(const client::Operation& operation, const Completion& granted);
 
+  // For the only lock of a client that will detach(): renews until its lease lasts for a whole term
+  // from now. A node promises no lease past its horizon, which follows a long term with a delay.
+  // False if that takes longer than options.patience_ns, or if the lock is lost.
+  [[nodiscard]] bool renew_for_whole_term(const Lock& lock);
   // Leaves the session open on the node, for resume() in another process: its locks stay held until
   // its lease ends. In a cluster it picks a session that holds locks. Call it with no operation in
   // flight; the Client is unusable afterwards.

@@ -35,6 +35,8 @@ class ClusterCore {
   void resume(const SavedSession& saved, const LocalTime& now);
   // Saves a session, preferring one that holds locks.
   [[nodiscard]] SavedSession save() const;
+  // Renews the sessions that hold locks ahead of their time.
+  void renew_now(const LocalTime& now);
   void close(const LocalTime& now);
 
   OperationId submit(const Operation& operation, const LocalTime& now,

@@ -33,6 +33,12 @@ SavedSession ClusterCore::save() const {
   return saved;
 }
 
+void ClusterCore::renew_now(const LocalTime& now) {
+  for (const auto& link : links_) {
+    if (link->core().locks_held() != 0) link->touch().renew_now(now);
+  }
+}
+
 // What is held goes where its owner is known to be: whatever names it next goes there, too.
 void ClusterCore::move_held(const LocalTime& now) {
   std::vector<MovingLock> moving;

@@ -143,6 +143,7 @@ class SessionCore {
     if (opening_.active) opening_.next_send_ns = std::min(opening_.next_send_ns, now.local_ns);
     opening_.tries = 0;
   }
+  void renew_now(const LocalTime& now) { renewals_.hurry(options_.retry_min_ns, now); }
   // Releases in the background after `delay_ns`; retries until acknowledged.
   void release_unwanted(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
                         const LocalTime& now) {

@@ -189,6 +189,14 @@ Taken take(Client& client, const Settings& settings, Signals& signals, const Rep
 namespace {
 
 int detach(Client& client, Lock& lock, const Settings& settings, const Report& report) {
+  if (!client.renew_for_whole_term(lock)) {
+    const std::string left = format_duration(lock.remaining_ns());
+    static_cast<void>(client.unlock(lock));
+    return report.fail(kExitRefused, "short_lease",
+                       printable(settings.key) + " is released again: the node promised only " +
+                           left + " of its term within --timeout; `driftlock status` shows " +
+                           "whether the node can write to its disk and to etcd");
+  }
   const std::string until = format_until(lock.remaining_ns());
   DetachedLock detached;
   detached.server = settings.server;

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import signal
 import urllib.request
 import sys
 
@@ -67,6 +68,19 @@ def case_group(service):
     except driftlock.Refused as refusal:
         assert "name_beside" in str(refusal)
     client.lock_all([first, driftlock.name_beside(second, first)], wait=10).release()
+
+
+def case_a_detached_lock_has_its_term_or_fails(service):
+    first, second = names_at_two_nodes(service)
+    before = service.ask(1, "clock")["earliest_ns"]
+    taken = service.ask(1, "lock", first, "--detach", "--term", "20s")
+    lock, = service.ask(1, "holders", first)["locks"]
+    assert lock["holders"][0]["lease_end_ns"] >= taken["lease_end_ns"] >= before + 20_000_000_000, (taken, lock)
+    # Without etcd, no horizon rises by more than cluster.grace_ms.
+    service.etcd.send_signal(signal.SIGSTOP)
+    code, said = service.command(2, "--timeout", "1s", "lock", second, "--detach", "--term", "60s")
+    service.etcd.send_signal(signal.SIGCONT)
+    assert code != 0 and not list(service.folder.glob(f"driftlock*/0-{second.encode().hex()}.json")), said
 
 
 def case_dead_holder_moves_with_its_own_lease(service):
