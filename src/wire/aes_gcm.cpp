@@ -21,6 +21,10 @@ IMB_MGR* new_manager() {
   if (!__builtin_cpu_supports("aes") || !__builtin_cpu_supports("pclmul")) return nullptr;
   IMB_MGR* const made = alloc_mb_mgr(0);
   if (made == nullptr) return nullptr;
+  // init_mb_mgr_auto() trusts CPUID alone. __builtin_cpu_supports() also asks whether the kernel
+  // has turned these registers on (XCR0).
+  if (!__builtin_cpu_supports("avx512f")) made->features &= ~IMB_FEATURE_AVX512_SKX;
+  if (!__builtin_cpu_supports("avx")) made->features &= ~(IMB_FEATURE_AVX | IMB_FEATURE_AVX2);
   init_mb_mgr_auto(made, nullptr);
   if (imb_get_errno(made) == 0) return made;
   free_mb_mgr(made);

@@ -18,15 +18,22 @@ namespace driftlock {
 
 namespace {
 
-// The library's own choice of instructions, with a look at the processor at every call.
-Mac compute_mac_dispatched(const SecretKey& key, std::span<const std::uint8_t> message) {
+// The library's dispatcher trusts CPUID alone, and would use AVX2 although the kernel has turned it
+// off. __builtin_cpu_supports() asks the kernel's consent (XCR0) too.
+Mac compute_mac_without_avx2(const SecretKey& key, std::span<const std::uint8_t> message) {
 #if defined(DRIFTLOCK_PORTABLE_MAC)
   return compute_mac_portable(key, message);
 #else
   const highwayhash::HHKey& hh_key = *reinterpret_cast<const highwayhash::HHKey*>(key.words.data());
+  const auto* const bytes = reinterpret_cast<const char*>(message.data());
   highwayhash::HHResult128 result;
-  highwayhash::InstructionSets::Run<highwayhash::HighwayHash>(
-      hh_key, reinterpret_cast<const char*>(message.data()), message.size(), &result);
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("sse4.2") == 0) return compute_mac_portable(key, message);
+  highwayhash::HighwayHash<HH_TARGET_SSE41>()(hh_key, bytes, message.size(), &result);
+#else
+  highwayhash::InstructionSets::Run<highwayhash::HighwayHash>(hh_key, bytes, message.size(),
+                                                              &result);
+#endif
   Mac mac;
   std::memcpy(mac.data(), &result, sizeof(mac));
   return mac;
@@ -50,7 +57,7 @@ Mac compute_mac(const SecretKey& key, std::span<const std::uint8_t> message) {
     return mac;
   }
 #endif
-  return compute_mac_dispatched(key, message);
+  return compute_mac_without_avx2(key, message);
 }
 
 void compute_macs(const std::array<MacJob, kMacLanes>& jobs, std::size_t lanes, std::size_t length,

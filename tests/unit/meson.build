@@ -57,12 +57,14 @@ foreach module, spec : unit_modules
     sources += module / name + '_test.cpp'
   endforeach
   # Only tests that simulate for long are optimized.
-  test(module,
-    executable('test_' + module, sources,
-      cpp_args: '-DDRIFTLOCK_SOURCE_ROOT="' + meson.project_source_root() + '"',
-      override_options: [module in ['clock', 'cluster', 'gossip'] ? 'optimization=1' : 'optimization=0'],
-      dependencies: spec[1] + [gtest_dep, gtest_main_dep]),
-    suite: module in ['base', 'predict'] ? ['unit', 'threads'] : ['unit'], timeout: 600)
+  program = executable('test_' + module, sources,
+    cpp_args: '-DDRIFTLOCK_SOURCE_ROOT="' + meson.project_source_root() + '"',
+    override_options: [module in ['clock', 'cluster', 'gossip'] ? 'optimization=1' : 'optimization=0'],
+    dependencies: spec[1] + [gtest_dep, gtest_main_dep])
+  test(module, program, suite: module in ['base', 'predict'] ? ['unit', 'threads'] : ['unit'], timeout: 600)
+  if module == 'wire' and host_machine.cpu_family() == 'x86_64' and get_option('b_sanitize') == 'none'
+    test('wire_without_avx', find_program('wire/without_avx.sh'), args: program, suite: 'unit', timeout: 600)
+  endif
 endforeach
 
 # The test vectors in docs: the C++ tests make them, and Python reads them by itself.
