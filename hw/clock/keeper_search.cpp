@@ -33,7 +33,7 @@ Status ask_ptp4l(const KeeperPlaces& places) {
   PmcClient client({options.socket_path, options.domain, options.transport_specific});
   Result<Ptp4lState> state = client.ask(kTimeoutNs);
   if (!state.ok()) return state.error();
-  if (!client.ask_time_stamping(*state, kTimeoutNs).ok() || !state->software_stamps) {
+  if (!client.ask_which_clock(*state, kTimeoutNs).ok() || !state->software_stamps.value_or(false)) {
     return Error{
         "ptp4l does not say that it steers the kernel's clock: if it does, or if phc2sys copies "
         "its PTP clock, set clock.ptp4l_socket"};

@@ -43,12 +43,8 @@ Result<Nanoseconds> judge_silent_keeper(ClockKeeper keeper, const KernelClockSta
 KeptClockSource::KeptClockSource(const KeptClockOptions& options)
     : options_(options), system_(options.system) {}
 
-// For a program that knows better than the kernel how far off the clock is.
 std::unique_ptr<ClockSource> KeptClockSource::bare_clock() const {
-  SystemClockOptions bare = options_.system;
-  bare.trust_unsynchronized = true;
-  bare.assumed_error_ns = 0;
-  return std::make_unique<SystemClockSource>(bare);
+  return std::make_unique<SystemClockSource>(measured_by_daemon(options_.system));
 }
 
 void KeptClockSource::look_for_keeper() {
@@ -74,6 +70,7 @@ void KeptClockSource::follow(ClockKeeper keeper) {
   ntpd_.reset();
   if (keeper == ClockKeeper::kPtp4l || keeper == ClockKeeper::kPhc2sys) {
     if (!ptp4l_) ptp4l_ = std::make_unique<Ptp4lSource>(bare_clock(), options_.ptp4l);
+    ptp4l_->judge({keeper == ClockKeeper::kPtp4l ? JudgedClock::kKernel : JudgedClock::kCopyOfPhc});
     return;
   }
   ptp4l_.reset();
@@ -110,7 +107,10 @@ Result<ClockSample> KeptClockSource::sample_copied_phc() {
   if (!sample.ok()) return sample;
   if (!kept.ok()) return kept.error();
   const Nanoseconds copy_ns = options_.chrony.reference_error_ns;
-  sample->max_error_ns = saturating_add(sample->max_error_ns, copy_ns);
+  // The kernel's error grows from phc2sys's last update. A pending slew is another daemon's work.
+  const Nanoseconds kernel_ns = (state->synchronized ? state->max_error_ns : 0) +
+                                std::abs(state->slewing_ns) + state->slewing_doubt_ns;
+  sample->max_error_ns = saturating_add(sample->max_error_ns, copy_ns + kernel_ns);
   evidence_.keeper = to_string(keeper_);
   evidence_.assumed = "how closely phc2sys copies the PTP clock" +
                       (evidence_.assumed.empty() ? "" : ", and " + evidence_.assumed);
@@ -147,7 +147,11 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   const bool steady = rate_.update(state.steering_ppb, monotonic_ns());
   const Result<Nanoseconds> error = judge_silent_keeper(keeper_, state, steady, options_);
   if (!error.ok()) return Error{"the kernel's clock: " + error.error().message};
-  if (!sample.ok()) sample = bare_clock()->sample();  // only the flag says unsynchronized
+  if (!sample.ok()) {  // only the flag says unsynchronized
+    SystemClockOptions trusting = options_.system;
+    trusting.trust_unsynchronized = true;
+    sample = SystemClockSource(trusting).sample();
+  }
   if (!sample.ok()) return sample;
   // A stated error is never replaced by a smaller assumption.
   if (told_error_.told() &&

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
@@ -50,6 +51,14 @@ std::optional<Nanoseconds> largest_phc_error_bound(const std::string& sys) {
     if (bound_ns) largest = std::max(largest.value_or(0), *bound_ns);
   }
   return largest;
+}
+
+int phc_index(const std::string& device, const std::string& sys) {
+  std::error_code trouble;
+  const std::string name = fs::canonical(folder_of(device, sys), trouble).filename();
+  int index = -1;
+  if (name.starts_with("ptp")) std::from_chars(name.data() + 3, name.data() + name.size(), index);
+  return index;
 }
 
 std::string phc_clock_name(const std::string& device, const std::string& sys) {

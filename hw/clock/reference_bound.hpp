@@ -16,6 +16,9 @@ namespace driftlock {
 // The largest of all the machine's devices: for a reader that is not told which one is followed.
 [[nodiscard]] std::optional<Nanoseconds> largest_phc_error_bound(const std::string& sys = "/sys");
 
+// N of /dev/ptpN, under whatever name the device is; -1: unknown.
+[[nodiscard]] int phc_index(const std::string& device, const std::string& sys = "/sys");
+
 // What the driver calls the clock ("KVM virtual PTP", "hyperv", "ena-ptp-05"); empty: unknown.
 [[nodiscard]] std::string phc_clock_name(const std::string& device,
                                          const std::string& sys = "/sys");

@@ -96,9 +96,10 @@ Result<ClockSample> judge_kernel_clock(const SystemClockOptions& options,
                                        const KernelClockState& state, const ClockSample& reading) {
   ClockSample sample = reading;
   if (state.tai_offset_s < kLeastTaiOffset) sample.tai_ns += options.default_tai_offset_s * kSecond;
-  sample.tai_ns += state.slewing_ns;
   sample.steering_ppb = state.steering_ppb;
   sample.synchronized = true;
+  if (options.is_measured) return sample;
+  sample.tai_ns += state.slewing_ns;
   sample.max_error_ns = state.max_error_ns + state.slewing_doubt_ns;
   sample.estimated_error_ns = state.estimated_error_ns;
   if (state.synchronized) return sample;

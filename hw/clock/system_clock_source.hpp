@@ -19,7 +19,17 @@ struct SystemClockOptions {
   Nanoseconds assumed_error_ns = 10 * kMillisecond;
   int default_tai_offset_s = 37;  // if the kernel was never told
   int readings = 5;               // per sample; the tightest counts
+  // A daemon measures the clock as it is, and states its error. The kernel's pending slew and
+  // maximum error describe the time to which the clock is being slewed, so neither is added.
+  bool is_measured = false;
 };
+
+// `options` for a clock whose error a daemon states.
+[[nodiscard]] inline SystemClockOptions measured_by_daemon(SystemClockOptions options = {}) {
+  options.assumed_error_ns = 0;
+  options.is_measured = true;
+  return options;
+}
 
 // What the kernel says of its clock.
 struct KernelClockState {

@@ -16,6 +16,7 @@
 #include "hw/os/tick_counter.hpp"
 #include "src/cluster/duties.hpp"
 #include "src/node/capabilities.hpp"
+#include "src/node/config/phc_device.hpp"
 #include "src/node/lcore/keyring_change.hpp"
 #include "src/node/lcore/port_check.hpp"
 #include "src/node/log/log.hpp"
@@ -282,7 +283,9 @@ Status Node::open_shards() {
   }
   Options::Port port = options_.port;
   if (port.stamps_phc.empty() && options_.clock.source == "phc") {
-    port.stamps_phc = options_.clock.phc_device;
+    const Result<std::string> device = phc_device_of(options_.clock);
+    if (!device.ok()) return device.error();
+    port.stamps_phc = device.value();
   }
   Result<OpenPort> open =
       port.kind == "dpdk" ? make_dpdk_shards(port, parts) : make_socket_shards(port, parts);

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "hw/client/key_file.hpp"
+#include "src/node/config/phc_device.hpp"
 #include "src/node/config/port_device.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
@@ -108,9 +109,13 @@ std::vector<std::string> check_start(const Options& options) {
   if (!options.probe.interface.empty() && !options.port.device.starts_with("net_tap"))
     found.need_interface("probe.interface", options.probe.interface);
   const Options::Clock& clock = options.clock;
-  found.need(clock.source != "phc" || access(clock.phc_device.c_str(), F_OK) == 0,
-             "clock.phc_device: there is no " + clock.phc_device +
-                 "; `ethtool -T INTERFACE` gives its number");
+  if (clock.source == "phc") {
+    const Result<std::string> device = phc_device_of(clock);
+    found.need(device.ok() && access(device->c_str(), F_OK) == 0,
+               device.ok() ? "clock.phc_device: there is no " + device.value() +
+                                 "; `ethtool -T INTERFACE` gives its number"
+                           : device.error().message);
+  }
   found.need(clock.source != "vmclock" || !clock.vmclock_device.empty(),
              "clock.vmclock_device must be set");
   const Options::Admin& admin = options.admin;

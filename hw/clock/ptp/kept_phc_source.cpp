@@ -41,7 +41,9 @@ KeptPhcSource::KeptPhcSource(std::unique_ptr<ClockSource> phc, std::unique_ptr<C
       ptp4l_(std::make_unique<Ptp4lSource>(std::move(phc), options.ptp4l)),
       kernel_(std::move(kernel)),
       options_(options),
-      nature_(phc_nature(phc_clock_name(options.device, options.sys))) {}
+      nature_(phc_nature(phc_clock_name(options.device, options.sys))) {
+  ptp4l_->judge({JudgedClock::kPhc, phc_index(options.device, options.sys), options.added_ns});
+}
 
 void KeptPhcSource::ask_witness() {
   const Nanoseconds now_ns = monotonic_ns();

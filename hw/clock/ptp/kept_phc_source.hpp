@@ -21,6 +21,7 @@ struct KeptPhcOptions {
   std::string device = "/dev/ptp0";
   PhcTimescale timescale = PhcTimescale::kFound;
   Nanoseconds tai_offset_ns = 37 * kSecond;    // TAI - UTC
+  Nanoseconds added_ns = 0;                    // by the PHC's source, to the device's time
   std::optional<Nanoseconds> stated_error_ns;  // by the operator
   Ptp4lOptions ptp4l;
   bool needs_ptp4l = false;  // the operator has named its socket: without it nothing is known

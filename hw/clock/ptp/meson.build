@@ -6,4 +6,5 @@ hw_ptp_lib = static_library('driftlock_hw_ptp',
   'pmc_message.cpp',
   'ptp4l_events.cpp',
   'ptp4l_source.cpp',
-  dependencies: clock_dep)
+  'same_clock.cpp',
+  dependencies: [clock_dep, hw_os_dep])

@@ -178,6 +178,11 @@ Status PmcClient::get(PmcId id, Ptp4lState& state, Nanoseconds deadline_ns) {
         (id != PmcId::kPortDataSet || state.ports_heard >= state.ports)) {
       return done();
     }
+    const bool may_refuse = id == PmcId::kPortPropertiesNp || id == PmcId::kPortHwclockNp;
+    if (size > 0 && may_refuse &&
+        is_pmc_refusal({answer.data(), static_cast<std::size_t>(size)}, sequence)) {
+      return done();
+    }
     if (size < 0 && errno != EAGAIN && errno != EINTR) {
       return failed("lost ptp4l at", server_path_);
     }
@@ -217,8 +222,11 @@ Result<Ptp4lState> PmcClient::ask(Nanoseconds timeout_ns) {
   return state;
 }
 
-Status PmcClient::ask_time_stamping(Ptp4lState& state, Nanoseconds timeout_ns) {
-  return get(PmcId::kPortPropertiesNp, state, monotonic_ns() + timeout_ns);
+Status PmcClient::ask_which_clock(Ptp4lState& state, Nanoseconds timeout_ns) {
+  const Nanoseconds deadline_ns = monotonic_ns() + timeout_ns;
+  const Status told = get(PmcId::kPortPropertiesNp, state, deadline_ns);
+  if (!told.ok() || state.software_stamps.value_or(true)) return told;
+  return get(PmcId::kPortHwclockNp, state, deadline_ns);
 }
 
 }  // namespace driftlock

@@ -27,8 +27,9 @@ class PmcClient {
   PmcClient& operator=(const PmcClient&) = delete;
 
   [[nodiscard]] Result<Ptp4lState> ask(Nanoseconds timeout_ns);
-  // Sets `software_stamps`, after a successful ask(). ptp4l's read-only socket refuses this.
-  [[nodiscard]] Status ask_time_stamping(Ptp4lState& state, Nanoseconds timeout_ns);
+  // Adds what ptp4l tells of its clock to the `state` of a successful ask(). An Error if ptp4l is
+  // silent; a refusal is none.
+  [[nodiscard]] Status ask_which_clock(Ptp4lState& state, Nanoseconds timeout_ns);
 
  private:
   [[nodiscard]] Status connect();

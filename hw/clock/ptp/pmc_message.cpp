@@ -18,6 +18,8 @@ constexpr std::size_t kDataAt = 54;
 constexpr std::uint8_t kManagement = 0x0D;
 constexpr std::uint8_t kResponse = 2;
 constexpr std::uint16_t kManagementTlv = 1;
+constexpr std::uint16_t kErrorStatusTlv = 2;
+constexpr std::size_t kPortNumberAt = 8;  // in the data about a port
 
 using Bytes = std::span<const std::uint8_t>;
 
@@ -88,6 +90,7 @@ bool apply_port(Bytes data, Ptp4lState& state) {
   ++state.ports_heard;
   if (rank(told) <= rank(state.port_state)) return true;
   state.port_state = told;
+  state.port_number = u16(data, kPortNumberAt);
   state.peer_delay_ns = interval_ns(data, 12);
   state.log_sync_interval = static_cast<std::int8_t>(data[22]);
   state.peer_delay = data[23] == kPeerToPeer;
@@ -103,8 +106,16 @@ bool apply_time_status(Bytes data, Ptp4lState& state) {
 
 bool apply_port_properties(Bytes data, Ptp4lState& state) {
   constexpr std::uint8_t kSoftware = 0;  // linuxptp's enum timestamp_type
-  if (data.size() < 12) return false;
+  if (data.size() < 13 || data.size() < 13U + data[12]) return false;
+  if (u16(data, kPortNumberAt) != state.port_number) return false;
   state.software_stamps = data[11] == kSoftware;
+  state.interface.assign(data.begin() + 13, data.begin() + 13 + data[12]);
+  return true;
+}
+
+bool apply_port_clock(Bytes data, Ptp4lState& state) {
+  if (data.size() < 14 || u16(data, kPortNumberAt) != state.port_number) return false;
+  state.phc_index = static_cast<std::int32_t>(big_endian(data, 10, 4));
   return true;
 }
 
@@ -160,6 +171,11 @@ std::optional<PtpProfile> profile_of(Bytes message) {
   return PtpProfile{message[kDomainAt], static_cast<std::uint8_t>(message[kTypeAt] >> 4)};
 }
 
+bool is_pmc_refusal(Bytes message, std::uint16_t sequence) {
+  return profile_of(message) && u16(message, kSequenceAt) == sequence &&
+         u16(message, kTlvAt) == kErrorStatusTlv;
+}
+
 bool apply_pmc_answer(std::span<const std::uint8_t> message, std::uint16_t sequence,
                       Ptp4lState& state) {
   if (message.size() < kDataAt || (message[kTypeAt] & 0x0F) != kManagement) return false;
@@ -185,6 +201,8 @@ bool apply_pmc_answer(std::span<const std::uint8_t> message, std::uint16_t seque
       return apply_time_status(data, state);
     case PmcId::kPortPropertiesNp:
       return apply_port_properties(data, state);
+    case PmcId::kPortHwclockNp:
+      return apply_port_clock(data, state);
   }
   return false;
 }

@@ -23,6 +23,7 @@ enum class PmcId : std::uint16_t {
   kPortDataSet = 0x2004,
   kTimeStatusNp = 0xC000,      // linuxptp's
   kPortPropertiesNp = 0xC004,  // linuxptp's
+  kPortHwclockNp = 0xC009,     // linuxptp's, since 4.0
 };
 
 enum class PtpPortState : std::uint8_t {
@@ -62,7 +63,11 @@ struct Ptp4lState {
   bool utc_offset_valid = false;
   bool ptp_timescale = false;
   bool grandmaster_present = false;
-  bool software_stamps = false;  // then its clock is the kernel's, else a PHC
+  std::uint16_t port_number = 0;  // of the port whose state counts
+  // Which clock that port has. ptp4l's read-only socket tells none of this.
+  std::optional<bool> software_stamps;  // then its clock is the kernel's, else a PHC
+  std::string interface;
+  int phc_index = -1;
 };
 
 // Largest error that an accuracy stands for; none for "unknown", "more than 10 s" and reserved
@@ -83,7 +88,11 @@ inline constexpr std::size_t kPmcGetBytes = 54;
 // The profile of a management message; nothing for other messages.
 [[nodiscard]] std::optional<PtpProfile> profile_of(std::span<const std::uint8_t> message);
 
-// Applies one answer to `state`. False if it is no answer to `sequence`, or malformed.
+// Whether ptp4l refuses the question `sequence` by this message.
+[[nodiscard]] bool is_pmc_refusal(std::span<const std::uint8_t> message, std::uint16_t sequence);
+
+// Applies one answer to `state`. False if it is no answer to `sequence`, malformed, or about the
+// clock of another port than state.port_number.
 [[nodiscard]] bool apply_pmc_answer(std::span<const std::uint8_t> message, std::uint16_t sequence,
                                     Ptp4lState& state);
 

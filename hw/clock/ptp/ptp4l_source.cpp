@@ -4,7 +4,9 @@
 #include <array>
 #include <cmath>
 #include <ctime>
+#include <utility>
 
+#include "hw/os/interface.hpp"
 #include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
@@ -51,6 +53,24 @@ bool is_starved(const Ptp4lState& state, Nanoseconds silence_ns) {
   constexpr double kIntervals = 8.0;
   return silence_ns >= kLeastNs &&
          static_cast<double>(silence_ns) >= kIntervals * sync_interval_ns(state);
+}
+
+Nanoseconds read_kernel_clock(clockid_t clock) {
+  timespec now{};
+  clock_gettime(clock, &now);
+  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
+}
+
+// The sum of all slews and steps of the kernel's clock. Of three readings the tightest counts.
+Nanoseconds read_steered_ns() {
+  std::pair<Nanoseconds, Nanoseconds> best{kNever, 0};
+  for (int i = 0; i < 3; ++i) {
+    const Nanoseconds before_ns = read_kernel_clock(CLOCK_MONOTONIC_RAW);
+    const Nanoseconds time_ns = read_kernel_clock(CLOCK_TAI);
+    best =
+        std::min(best, {read_kernel_clock(CLOCK_MONOTONIC_RAW) - before_ns, time_ns - before_ns});
+  }
+  return best.second;
 }
 
 }  // namespace
@@ -110,12 +130,53 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   state_ = told;
 }
 
+Result<Ptp4lState> Ptp4lSource::ask() {
+  Result<Ptp4lState> told = client_.ask(options_.timeout_ns);
+  if (!told.ok() || judged_.kind == JudgedClock::kCopyOfPhc) return told;
+  const Status asked = client_.ask_which_clock(*told, options_.timeout_ns);
+  if (!asked.ok()) return asked.error();
+  if (judged_.kind == JudgedClock::kPhc && told->phc_index < 0 && !told->interface.empty())
+    told->phc_index = timestamping_of(told->interface).value_or(TimestampAbilities{}).phc;
+  return told;
+}
+
+// A Sync that is new was taken in after the question `before`.
+void Ptp4lSource::compare_times(const ClockSample& sample, const Question& before) {
+  const Nanoseconds sync_ns = state_.ingress_ns;
+  if (sync_ns <= 0 || std::exchange(compared_ingress_ns_, sync_ns) == sync_ns) return;
+  Nanoseconds lag_ns = sample.tai_ns - judged_.added_ns - sync_ns;
+  if (judged_.kind != JudgedClock::kPhc) {
+    // Software time stamps are UTC. A PHC that phc2sys copies shows TAI or UTC.
+    const Nanoseconds utc_lag_ns = read_kernel_clock(CLOCK_REALTIME) - sync_ns;
+    if (judged_.kind == JudgedClock::kKernel || std::abs(utc_lag_ns) < std::abs(lag_ns))
+      lag_ns = utc_lag_ns;
+  }
+  const bool is_first = before.at_ns == 0;
+  const Nanoseconds unseen_ns = is_first ? std::llround(2 * sync_interval_ns(state_)) : 0;
+  const Question& since = is_first ? last_question_ : before;
+  sync_times_.add(lag_ns, monotonic_ns() - since.at_ns + unseen_ns);
+  steered_at_sync_ns_ = {since.steered_ns, read_steered_ns()};
+}
+
+// ptp4l's offset is as old as its Sync. Any daemon may have slewed or set the kernel's clock since.
+Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
+  if (judged_.kind != JudgedClock::kKernel || !follows(state_, options_)) return 0;
+  const Nanoseconds now_ns = read_steered_ns();
+  return std::max(std::abs(now_ns - steered_at_sync_ns_[0]),
+                  std::abs(now_ns - steered_at_sync_ns_[1]));
+}
+
 Result<ClockSample> Ptp4lSource::sample() {
-  const Result<Ptp4lState> told = client_.ask(options_.timeout_ns);
+  const Question question{monotonic_ns(), read_steered_ns()};
+  const Result<Ptp4lState> told = ask();
   answered_ = told.ok();
   if (!told.ok()) return told.error();
   const Nanoseconds now_ns = monotonic_ns();
   note(told.value(), now_ns);
+  Result<ClockSample> sample = clock_->sample();
+  if (!sample.ok()) return sample;
+  compare_times(*sample, std::exchange(last_question_, question));
+  if (const Status same = check_clock_identity(state_, judged_); !same.ok()) return same.error();
   const Nanoseconds silence_ns = now_ns - fed_at_ns_;
   const double worst = offsets_.worst_ns(silence_ns, sync_interval_ns(state_));
   const Result<Nanoseconds> error = judge_ptp4l(state_, worst, options_);
@@ -124,13 +185,14 @@ Result<ClockSample> Ptp4lSource::sample() {
     return Error{"ptp4l hears no Sync from its master any more"};
   if (follows(state_, options_) && !offsets_.are_fresh())
     return Error{"ptp4l has only just found its master: the bound needs 8 Syncs"};
+  if (const Status same = sync_times_.check(); follows(state_, options_) && !same.ok())
+    return same.error();
   trend_.add(to_string(state_.grandmaster), static_cast<double>(state_.ingress_ns) * 1e-9,
              state_.offset_ns);
-  Result<ClockSample> sample = clock_->sample();
-  if (!sample.ok()) return sample;
   assumed_ns_ = follows(state_, options_) ? earlier_hops_ns(state_, worst, options_) : 0;
   if (!accuracy_ns(state_.grandmaster_accuracy)) assumed_ns_ += options_.unknown_accuracy_ns;
-  sample->max_error_ns = saturating_add(sample->max_error_ns, error.value());
+  sample->max_error_ns =
+      saturating_add(sample->max_error_ns + steered_since_sync_ns(), error.value());
   if (options_.free_running) sample->tai_ns -= std::llround(state_.offset_ns);
   sample->synchronized = true;
   return sample;

@@ -1,14 +1,15 @@
 // Ptp4lSource: a clock that ptp4l keeps (a PHC, or the kernel's clock), judged by ptp4l itself: its
 // port state, offset, path delay and grandmaster, asked over its management socket. Owned by the
 // clock thread. Invariant: a sample counts as synchronized only while ptp4l answers, follows a
-// grandmaster and is fed by it; ptp4l may stop, restart or never have run, and nothing here fails
-// but the sample.
+// grandmaster, is fed by it, and speaks of this very clock; ptp4l may stop, restart or never have
+// run, and nothing here fails but the sample.
 #pragma once
 
 #include <memory>
 #include <string>
 
 #include "hw/clock/ptp/pmc_client.hpp"
+#include "hw/clock/ptp/same_clock.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
@@ -48,6 +49,8 @@ class Ptp4lSource final : public ClockSource {
  public:
   // `clock` is what ptp4l steers; its own max_error_ns counts on top.
   Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions& options);
+  // Says what `clock` is, if it is not the kernel's clock under ptp4l.
+  void judge(const JudgedClock& clock) { judged_ = clock; }
 
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
@@ -57,7 +60,15 @@ class Ptp4lSource final : public ClockSource {
   [[nodiscard]] bool answered() const { return answered_; }
 
  private:
+  // The moment before a question that ptp4l answered.
+  struct Question {
+    Nanoseconds at_ns = 0;       // CLOCK_MONOTONIC; 0: there was none
+    Nanoseconds steered_ns = 0;  // the kernel's clock less CLOCK_MONOTONIC_RAW
+  };
+  [[nodiscard]] Result<Ptp4lState> ask();
   void note(const Ptp4lState& told, Nanoseconds now_ns);
+  void compare_times(const ClockSample& sample, const Question& before);
+  [[nodiscard]] Nanoseconds steered_since_sync_ns() const;
 
   std::unique_ptr<ClockSource> clock_;
   Ptp4lOptions options_;
@@ -65,6 +76,11 @@ class Ptp4lSource final : public ClockSource {
   Ptp4lState state_;
   OffsetTrend trend_;
   SyncOffsets offsets_;  // in free running: by how much they changed
+  JudgedClock judged_;
+  SyncTimes sync_times_;
+  std::int64_t compared_ingress_ns_ = 0;
+  Question last_question_;
+  std::array<Nanoseconds, 2> steered_at_sync_ns_{};  // before and after the latest Sync
   bool answered_ = false;
   Nanoseconds assumed_ns_ = 0;  // part of the latest error that nobody states
   Nanoseconds fed_at_ns_ = 0;   // when the latest new Sync was seen, by CLOCK_MONOTONIC

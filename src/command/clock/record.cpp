@@ -30,10 +30,8 @@ Result<std::unique_ptr<ClockSource>> open_source(const std::string& name) {
     return std::unique_ptr<ClockSource>(std::make_unique<SystemClockSource>(options));
   }
   if (name == "chrony") {
-    SystemClockOptions kernel;
-    kernel.trust_unsynchronized = true;
     return std::unique_ptr<ClockSource>(std::make_unique<ChronySource>(
-        std::make_unique<SystemClockSource>(kernel), ChronyOptions{}));
+        std::make_unique<SystemClockSource>(measured_by_daemon()), ChronyOptions{}));
   }
   if (name.rfind("phc:", 0) != 0) return Error{"no such source: " + name};
   PhcOptions options;

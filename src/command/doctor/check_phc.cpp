@@ -4,6 +4,7 @@
 
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/node/config/phc_device.hpp"
 
 namespace driftlock::doctor {
 namespace {
@@ -59,7 +60,10 @@ Findings check_device(const Site& site) {
              "whether it shows TAI or UTC is found out",
              {"printf '[clock]\\nsource = \"phc\"\\nphc_device = \"" + of_nic + "\"\\n'"}}};
   }
-  const std::string& device = site.options.clock.phc_device;
+  const Result<std::string> named = phc_device_of(site.options.clock);
+  if (!named.ok())
+    return {{kPhcCheck, Level::kError, named.error().message, "driftlockd does not start", {}}};
+  const std::string& device = named.value();
   if (!exists(device)) {
     return {{kPhcCheck,
              Level::kError,

@@ -11,6 +11,7 @@
 #include "hw/os/tick_counter.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/node/config/phc_device.hpp"
 
 namespace driftlock::doctor {
 namespace {
@@ -98,13 +99,16 @@ Findings judge(const Site& site, const std::string& name, const PhcRun& run) {
 Findings try_phc(const Site& site) {
   constexpr const char* kName = "phc_selftest";
   PhcOptions options;
-  options.device = site.options.clock.phc_device;
+  const Result<std::string> named = phc_device_of(site.options.clock);
+  if (named.ok()) options.device = named.value();
   if (site.options.clock.source != "phc") {
     const auto abilities = timestamping_of(site.interface);
     if (!abilities || abilities->phc < 0) {
       return {{kName, Level::kNote, "no PTP clock to try", "neither configured nor the NIC's"}};
     }
     options.device = "/dev/ptp" + std::to_string(abilities->phc);
+  } else if (!named.ok()) {
+    return {{kName, Level::kError, named.error().message, "driftlockd does not start"}};
   }
   // Such a device is Amazon's, which answers some 100 reads a second and then refuses.
   if (phc_error_bound(options.device)) options.readings = 1;

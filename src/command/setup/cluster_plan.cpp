@@ -18,7 +18,7 @@ struct PlannedNode {
   std::string name;
   std::string interface;
   std::string serve;
-  std::string phc = "/dev/ptp0";
+  std::string phc{};  // empty: the clock of the interface
   std::string device{};
 };
 
@@ -92,8 +92,17 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
   if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
   if (wish.encrypts) all.emplace_back("cluster.encrypt=true");
   if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
-  if (wish.ptp == "hardware")
-    all.insert(all.end(), {"clock.source=phc", "clock.phc_device=" + node.phc});
+  if (wish.ptp == "hardware") {
+    all.emplace_back("clock.source=phc");
+    const auto names_device = [](const std::string& each) {
+      return each.starts_with("clock.phc_device=");
+    };
+    if (!node.phc.empty()) {
+      all.push_back("clock.phc_device=" + node.phc);
+    } else if (std::ranges::none_of(wish.assignments, names_device)) {
+      all.push_back("clock.phc_interface=" + node.interface);
+    }
+  }
   if (wish.ptp == "measure") all.emplace_back("clock.ptp4l_free_running=true");
   all.insert(all.end(), wish.assignments.begin(), wish.assignments.end());
   return all;

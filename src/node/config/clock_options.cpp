@@ -20,7 +20,10 @@ std::vector<OptionRow> clock_source_rows() {
        "and whose faults can be set through the admin socket, for a dry run."},
       {"clock.phc_device",
        DRIFTLOCK_TEXT(clock.phc_device, "/dev/ptp0", "an absolute path", is_absolute_path),
-       "phc: the device."},
+       "phc: the device, unless `clock.phc_interface` is set."},
+      {"clock.phc_interface",
+       DRIFTLOCK_TEXT(clock.phc_interface, "", "the name of an interface", is_interface),
+       "phc: the interface whose PTP hardware clock is read, whatever number that has."},
       {"clock.phc_max_error_ns", DRIFTLOCK_NUMBER(clock.phc_max_error_ns, -1, -1, 1'000 * kMillion),
        "phc: how far the device may be from TAI if neither ptp4l nor the device states an error; "
        "otherwise it is added to theirs. -1: unknown; the device is then judged by the kernel's "

@@ -59,7 +59,7 @@ std::string wrapped(const std::string& text, const std::string& indent, std::siz
 }
 
 // The options that people set. They are shown first.
-constexpr std::array<std::string_view, 24> kCommonOptions{"node.name",
+constexpr std::array<std::string_view, 25> kCommonOptions{"node.name",
                                                           "node.state_directory",
                                                           "port.kind",
                                                           "port.address",
@@ -76,6 +76,7 @@ constexpr std::array<std::string_view, 24> kCommonOptions{"node.name",
                                                           "cluster.peer_address",
                                                           "clock.source",
                                                           "clock.phc_device",
+                                                          "clock.phc_interface",
                                                           "clock.ptp4l_socket",
                                                           "clock.trust_unsynchronized",
                                                           "lease.term_default_ms",

@@ -67,6 +67,7 @@ struct Options {
   struct Clock {
     std::string source;
     std::string phc_device;
+    std::string phc_interface;
     std::int64_t phc_max_error_ns = 0;
     std::int64_t phc_to_tai_ns = 0;
     std::int64_t phc_readings = 0;

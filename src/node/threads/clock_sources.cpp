@@ -11,6 +11,7 @@
 #include "hw/clock/reference_bound.hpp"
 #include "hw/clock/system_clock_source.hpp"
 #include "hw/clock/vmclock_source.hpp"
+#include "src/node/config/phc_device.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/threads/rehearsal_source.hpp"
 
@@ -32,10 +33,7 @@ SystemClockOptions system_options(const Options::Clock& options) {
 
 // For a program that says itself how far off the clock is, whatever the kernel was told.
 std::unique_ptr<ClockSource> bare_system_clock(const Options::Clock& options) {
-  SystemClockOptions bare = system_options(options);
-  bare.trust_unsynchronized = true;
-  bare.assumed_error_ns = 0;
-  return std::make_unique<SystemClockSource>(bare);
+  return std::make_unique<SystemClockSource>(measured_by_daemon(system_options(options)));
 }
 
 ChronyOptions chrony_options(const Options::Clock& options) {
@@ -76,17 +74,20 @@ KeptClockOptions kept_options(const Options::Clock& options) {
 }
 
 Opened open_phc(const Options::Clock& options) {
+  const Result<std::string> device = phc_device_of(options);
+  if (!device.ok()) return device.error();
   // A device that states its bound is Amazon's, which refuses readings that follow each other
   // closely.
-  const bool limited = phc_error_bound(options.phc_device).has_value();
+  const bool limited = phc_error_bound(device.value()).has_value();
   Result<std::unique_ptr<PhcSource>> phc =
-      PhcSource::open({.device = options.phc_device,
+      PhcSource::open({.device = device.value(),
                        .max_error_ns = 0,
                        .to_tai_ns = options.phc_to_tai_ns,
                        .readings = limited ? 1 : static_cast<int>(options.phc_readings)});
   if (!phc.ok()) return Error{"clock.phc_device: " + phc.error().message};
   KeptPhcOptions kept;
-  kept.device = options.phc_device;
+  kept.device = device.value();
+  kept.added_ns = options.phc_to_tai_ns;
   kept.tai_offset_ns = options.tai_offset_s * kSecond;
   if (options.phc_timescale == "utc") kept.timescale = PhcTimescale::kUtc;
   if (options.phc_timescale == "tai" || options.phc_to_tai_ns != 0) {

@@ -92,9 +92,11 @@ def case_bad_wishes_write_nothing(service):
                          (["10.0.0.1,10.0.0.2"], "blanks separate"), (["10.0.0.1", "--set", "port.cpu=x"], "port.cpu"),
                          (["10.0.0.1,device=0000:01:00.0"], "serve=ADDRESS")):
         assert cause in init(service, *words, check=False) and not list(service.folder.glob("made*")), words
-    init(service, "fd00::1,phc=/dev/ptp3", "--ptp", "hardware", "-i", "eth0", "--set", "port.lcores=4")
+    init(service, "fd00::1,phc=/dev/ptp3", "fd00::2", "--ptp", "hardware", "-i", "eth0", "--set", "port.lcores=4")
     written = tomllib.loads((service.folder / "made/node1/driftlockd.toml").read_text())
     assert (written["clock"]["phc_device"], written["cluster"]["peer_port"]) == ("/dev/ptp3", 4779), written
+    second = tomllib.loads((service.folder / "made/node2/driftlockd.toml").read_text())["clock"]
+    assert second["phc_interface"] == "eth0" and "phc_device" not in second and "phc_interface" not in written["clock"]
     assert written["cluster"]["encrypt"] and "encrypt = true" in (service.folder / "made/client/client.key").read_text()
     key = (service.folder / "made/node1/cluster.key").read_text()
     assert "not empty" in init(service, "10.0.0.1", check=False)
@@ -126,6 +128,7 @@ def case_check_config_refuses_what_cannot_start(service):
                     "port.lcores=3", "gossip.address=0.0.0.0:4782", "probe.interface=none0",
                     "admin.group=no-such-group", "port.device=net_af_xdp0,iface=none0 port.kind=dpdk",
                     "clock.phc_device=/dev/none clock.source=phc", f"node.state_directory={config}/state",
+                    "clock.phc_interface=lo clock.source=phc",
                     "cluster.etcd_password_file=/nowhere cluster.etcd_user=me"):
         words = [f"--set={each}" for each in mistake.split()]
         assert mistake.split("=")[0] in run([DAEMON, "--check-config", config, *words], check=False), mistake

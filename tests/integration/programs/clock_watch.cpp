@@ -44,10 +44,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: clock_watch PTP4L_SOCKET | chrony\n");
     return 2;
   }
-  SystemClockOptions kernel;
-  kernel.trust_unsynchronized = true;
-  kernel.assumed_error_ns = 0;  // ptp4l or chronyd says how far off it is
-  auto clock = std::make_unique<SystemClockSource>(kernel);
+  auto clock = std::make_unique<SystemClockSource>(measured_by_daemon());
   if (std::string(argv[1]) == "chrony") {
     ChronySource source(std::move(clock), {});
     watch(source, [&] { return std::to_string(source.tracking().reference_id); });

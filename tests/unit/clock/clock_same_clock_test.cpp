@@ -1,0 +1,158 @@
+// A daemon's statement counts only for the clock that it is about.
+#include <gtest/gtest.h>
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <filesystem>
+#include <thread>
+#include <vector>
+
+#include "hw/clock/ptp/kept_phc_source.hpp"
+#include "hw/clock/system_clock_source.hpp"
+#include "hw/os/descriptor.hpp"
+#include "hw/os/unix_address.hpp"
+
+namespace driftlock {
+namespace clock_same_clock_test {
+
+using Message = std::vector<std::uint8_t>;
+constexpr Nanoseconds kSyncNs = 1'800'000'000 * kSecond;
+
+class StandingClock final : public ClockSource {
+ public:
+  explicit StandingClock(std::optional<Nanoseconds> time_ns) : time_ns_(time_ns) {}
+  [[nodiscard]] Result<ClockSample> sample() override {
+    if (!time_ns_) return Error{"nothing keeps it"};
+    return ClockSample{1'000, 1'010, *time_ns_, 0, 0, 0.0, 0.0, true};
+  }
+  [[nodiscard]] std::string name() const override { return "standing"; }
+
+ private:
+  std::optional<Nanoseconds> time_ns_;
+};
+
+// A ptp4l that follows a grandmaster, and had its last Sync at kSyncNs. The node reads /dev/ptp0.
+class SameClock : public testing::Test {
+ protected:
+  SameClock() {
+    std::filesystem::create_directories(folder_ / "class/ptp/ptp0");
+    sockaddr_un address{};
+    EXPECT_TRUE(fill_address(address, folder_ / "ptp4l"));
+    EXPECT_EQ(bind(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
+    options_.device = folder_ / "ptp0";
+    options_.sys = folder_;
+    options_.ptp4l.socket_path = folder_ / "ptp4l";
+    options_.ptp4l.timeout_ns = 30 * kSecond;
+    options_.needs_ptp4l = true;
+  }
+  ~SameClock() override { std::filesystem::remove_all(folder_); }
+
+  [[nodiscard]] Message answer(Message message) const {
+    const auto id = static_cast<PmcId>(message[52] << 8 | message[53]);
+    message.resize(104);
+    message[3] = 104;  // length
+    message[46] = 2;   // response
+    message[51] = 52;  // length of the TLV
+    const std::span data = std::span(message).subspan(54);
+    if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(PtpPortState::kSlave);
+    if (id == PmcId::kCurrentDataSet) data[15] = 200;         // path delay
+    if (id == PmcId::kTimePropertiesDataSet) data[2] = 0x08;  // TAI
+    if (id == PmcId::kTimeStatusNp) {
+      for (std::size_t i = 0; i < 8; ++i)
+        data[8 + i] = static_cast<std::uint8_t>(kSyncNs >> (56 - 8 * i));
+      data[41] = 1;  // a grandmaster is present
+    }
+    if (id == PmcId::kPortPropertiesNp) data[11] = has_software_stamps_ ? 0 : 1;
+    if (id == PmcId::kPortHwclockNp) data[13] = phc_index_;
+    const bool is_about_clock = id == PmcId::kPortPropertiesNp || id == PmcId::kPortHwclockNp;
+    if (is_about_clock && is_read_only_) message[49] = 2;  // error status
+    return message;
+  }
+
+  void serve(const std::stop_token& stop) const {
+    while (!stop.stop_requested()) {
+      pollfd waiting{socket_.get(), POLLIN, 0};
+      Message request(kPmcGetBytes);
+      sockaddr_un from{};
+      socklen_t size = sizeof(from);
+      auto* const peer = reinterpret_cast<sockaddr*>(&from);
+      if (poll(&waiting, 1, 10) <= 0) continue;
+      if (recvfrom(socket_.get(), request.data(), request.size(), 0, peer, &size) < 0) continue;
+      const Message reply = answer(request);
+      sendto(socket_.get(), reply.data(), reply.size(), 0, peer, size);
+    }
+  }
+
+  // Why the source gives no sample; empty if it gives one.
+  [[nodiscard]] std::string refusal_of(ClockSource& source) const {
+    const std::jthread daemon([this](const std::stop_token& stop) { serve(stop); });
+    const Result<ClockSample> sample = source.sample();
+    return sample.ok() ? "" : sample.error().message;
+  }
+  [[nodiscard]] std::string refusal_of_phc(Nanoseconds time_ns) const {
+    KeptPhcSource source(std::make_unique<StandingClock>(time_ns),
+                         std::make_unique<StandingClock>(std::nullopt), options_);
+    return refusal_of(source);
+  }
+
+  std::filesystem::path folder_ =
+      std::filesystem::temp_directory_path() / ("driftlock_same_" + std::to_string(getpid()));
+  Descriptor socket_{socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+  KeptPhcOptions options_;
+  bool has_software_stamps_ = false;
+  bool is_read_only_ = false;
+  std::uint8_t phc_index_ = 0;
+};
+
+TEST_F(SameClock, APhcWithAnotherTimeIsRefused) {
+  is_read_only_ = true;
+  EXPECT_EQ(refusal_of_phc(kSyncNs + kMillisecond), "");
+  EXPECT_NE(refusal_of_phc(kSyncNs - 37 * kSecond).find("behind"), std::string::npos);
+  EXPECT_NE(refusal_of_phc(kSyncNs + 3'600 * kSecond).find("ahead"), std::string::npos);
+}
+
+TEST_F(SameClock, TheDevicesOwnTimeIsCompared) {
+  options_.added_ns = -19 * kSecond;
+  EXPECT_EQ(refusal_of_phc(kSyncNs - 19 * kSecond), "");
+}
+
+TEST_F(SameClock, AnotherPhcIsRefusedAlthoughItsTimeFits) {
+  phc_index_ = 1;
+  EXPECT_NE(refusal_of_phc(kSyncNs).find("keeps /dev/ptp1"), std::string::npos);
+}
+
+TEST_F(SameClock, TheKindOfTimeStampsMustFitTheClock) {
+  Ptp4lSource kernel(std::make_unique<SystemClockSource>(measured_by_daemon()), options_.ptp4l);
+  EXPECT_NE(refusal_of(kernel).find("hardware time stamps"), std::string::npos);
+  has_software_stamps_ = true;
+  EXPECT_NE(refusal_of_phc(kSyncNs).find("software time stamps"), std::string::npos);
+}
+
+TEST(SyncTimes, OneSyncThatFitsDoesNotClearAClock) {
+  SyncTimes times;
+  EXPECT_FALSE(times.check().ok());
+  times.add(50 * kMillisecond, 100 * kMillisecond);
+  EXPECT_TRUE(times.check().ok());
+  times.add(kSecond, 100 * kMillisecond);
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_FALSE(times.check().ok());
+    times.add(0, 100 * kMillisecond);
+  }
+  EXPECT_TRUE(times.check().ok());
+}
+
+TEST(MeasuredClock, GetsNothingFromTheKernelsDiscipline) {
+  KernelClockState state{true, 700 * kMillisecond, 1'000, 0.0, 37, 0, 0};
+  set_slewing(state, 150 * kMillisecond, 7);
+  const auto sample =
+      judge_kernel_clock(measured_by_daemon(), state, {1, 2, kSecond, 0, 0, 0.0, 0.0, false});
+  ASSERT_TRUE(sample.ok());
+  EXPECT_EQ(sample->tai_ns, kSecond);
+  EXPECT_EQ(sample->max_error_ns, 0);
+}
+
+}  // namespace clock_same_clock_test
+}  // namespace driftlock
