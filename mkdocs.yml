@@ -24,6 +24,7 @@ nav:
   - Guides:
       - Clients: clients.md
       - Python client: tools/python/README.md
+      - Running a command under a lock: run.md
       - Deaths, step-downs and hangs: agent.md
       - Operations: operations.md
       - Running a cluster: cluster.md

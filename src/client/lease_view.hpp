@@ -128,6 +128,11 @@ class LockView {
     hold_max_ns_ = hold_max_ns;
     limit_.reset(saturating_add(local_ns, hold_max_ns));
   }
+  // Removes the limit, unless it has been seen to pass. Returns its length, or kNever.
+  [[nodiscard]] Nanoseconds lift_limit() {
+    static_cast<void>(limit_.move_to(kNever));
+    return std::exchange(hold_max_ns_, kNever);
+  }
   [[nodiscard]] const FinalDeadline& limit() const { return limit_; }
   // Starts the longest hold anew. False if the lock is lost.
   [[nodiscard]] bool extend(Nanoseconds local_ns) {

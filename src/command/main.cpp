@@ -145,6 +145,15 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
                      "the signal for a command that seems about to fail while another waits [run: "
                      "none; lead: stop it]")
         ->transform(CLI::Validator(signal_to_number, "SIGNAL"));
+    each->add_option_function<std::string>(
+            "--children",
+            [&settings](const std::string& word) {
+              using enum Settings::Children;
+              settings.children = word == "wait" ? kWait : (word == "stop" ? kStop : kLeave);
+            },
+            "processes that outlive the command: wait for them, stop them, or leave them running "
+            "without the lock [run: wait; lead: stop]")
+        ->check(CLI::IsMember({"wait", "stop", "leave"}));
     // For the help alone: arrange() takes it out before options are read.
     each->add_option("command", settings.command, "the command and its arguments");
   }

@@ -59,6 +59,9 @@ struct Settings {
   // The signal for the command if a node asks it to step down; 0: none. If unset, `lead` ends its
   // command.
   std::optional<int> step_down_signal;
+  // What becomes of the processes that outlive the command. If unset, `run` waits and `lead` stops.
+  enum class Children : std::uint8_t { kWait, kStop, kLeave };
+  std::optional<Children> children;
   std::vector<std::string> command;
   bool lead = false;   // run: compete for the lock again after losing the lease
   std::string prefix;  // for `holders`

@@ -61,6 +61,7 @@ std::optional<Signals::Arrived> Signals::wait(Nanoseconds timeout_ns, int readab
   }
   signalfd_siginfo info{};
   if (read(descriptor_, &info, sizeof(info)) != sizeof(info)) return std::nullopt;
+  if (info.ssi_code == SI_TIMER) return std::nullopt;  // an alarm of this process
   const bool passed_on = info.ssi_code == SI_QUEUE && info.ssi_int == kFromTerminal;
   return Arrived{static_cast<int>(info.ssi_signo), info.ssi_code <= 0 && !passed_on, false};
 }

@@ -86,6 +86,9 @@ class Lock {
   bool extend() const;
   // The time until the longest hold ends; kNever if there is none.
   [[nodiscard]] Nanoseconds hold_left_ns() const;
+  // For a program that enforces the longest hold by itself, because it must stop something before
+  // the release. Returns the length of the hold, or kNever.
+  [[nodiscard]] Nanoseconds lift_longest_hold() { return valid() ? view_->lift_limit() : kNever; }
   // Whether a node expects this program to fail soon, and asks it to release the lock.
   [[nodiscard]] bool should_step_down() const { return valid() && view_->should_step_down(); }
   [[nodiscard]] bool valid() const { return client_ != nullptr; }

@@ -1,62 +1,88 @@
 #include "src/command/run/process_tree.hpp"
 
-#include <dirent.h>
+#include <fcntl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include <sys/wait.h>
+#include <cerrno>
 #include <csignal>
-#include <cstdio>
-#include <cstdlib>
+#include <filesystem>
 #include <fstream>
-#include <memory>
-#include <optional>
 #include <sstream>
 #include <string>
+#include <vector>
+
+#include "hw/os/descriptor.hpp"
 
 namespace driftlock::cli {
 namespace {
 
-std::optional<ProcessEntry> read_entry(const std::string& pid) {
-  std::ifstream file("/proc/" + pid + "/stat");
-  std::string line;
-  if (!std::getline(file, line)) return std::nullopt;
-  // A program's name may hold spaces and parentheses: the fields begin after the last one.
-  const std::size_t name_end = line.rfind(')');
-  if (name_end == std::string::npos) return std::nullopt;
-  std::istringstream fields(line.substr(name_end + 1));
-  ProcessEntry entry;
-  entry.pid = static_cast<pid_t>(std::atol(pid.c_str()));
-  if (!(fields >> entry.state >> entry.parent >> entry.group)) return std::nullopt;
-  return entry;
+struct ProcessStatus {
+  char state = '?';
+  pid_t parent = 0;
+  pid_t group = 0;
+};
+
+struct Child {
+  pid_t pid = 0;
+  pid_t parent = 0;
+};
+
+std::string process_folder(pid_t pid) {
+  return "/proc/" + std::to_string(pid);
 }
 
-std::vector<ProcessEntry> all_processes() {
-  std::vector<ProcessEntry> all;
-  const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir("/proc"), closedir);
-  if (!directory) return all;
-  while (const dirent* each = readdir(directory.get())) {
-    if (each->d_name[0] < '1' || each->d_name[0] > '9') continue;
-    if (const auto entry = read_entry(each->d_name)) all.push_back(*entry);
+ProcessStatus read_status(pid_t pid) {
+  std::string text;
+  std::getline(std::ifstream(process_folder(pid) + "/stat"), text, '\0');
+  // A program's name may hold any character: the fields begin after the last parenthesis.
+  std::istringstream fields(text.substr(text.rfind(')') + 1));
+  ProcessStatus status;
+  fields >> status.state >> status.parent >> status.group;
+  return status;
+}
+
+void add_children(pid_t parent, std::vector<Child>& children) {
+  std::error_code trouble;
+  for (std::filesystem::directory_iterator thread(process_folder(parent) + "/task", trouble), end;
+       !trouble && thread != end; thread.increment(trouble)) {
+    std::ifstream list(thread->path() / "children");
+    for (pid_t pid = 0; list >> pid;) children.push_back({pid, parent});
   }
-  return all;
+}
+
+// A process's folder serves as a pidfd: the signal cannot reach a later process with the same id.
+void signal_process(const Descriptor& folder, pid_t pid, int signal) {
+  if (syscall(SYS_pidfd_send_signal, folder.get(), signal, nullptr, 0) != 0 && errno != ESRCH)
+    kill(pid, signal);  // before Linux 5.1, or under a seccomp filter
 }
 
 }  // namespace
 
-std::vector<ProcessEntry> descendants_of(pid_t root) {
-  const std::vector<ProcessEntry> others = all_processes();
-  std::vector<ProcessEntry> found;
-  std::vector<pid_t> parents{root};
-  while (!parents.empty()) {
-    const pid_t parent = parents.back();
-    parents.pop_back();
-    for (const ProcessEntry& each : others) {
-      if (each.parent != parent) continue;
-      parents.push_back(each.pid);
-      if (each.state != 'Z' && each.state != 'X') found.push_back(each);
-    }
+Status check_process_tree() {
+  const std::string self = std::to_string(getpid());
+  std::error_code ignored;
+  if (std::filesystem::read_symlink("/proc/self", ignored) != self)
+    return Error{"/proc is not mounted, or belongs to another pid namespace: mount it"};
+  if (access(("/proc/self/task/" + self + "/children").c_str(), R_OK) != 0)
+    return Error{"this kernel does not list a process's children (CONFIG_PROC_CHILDREN)"};
+  return done();
+}
+
+// A process that shows as a zombie is signalled too: only its main thread may have ended.
+void signal_descendants(pid_t root, int signal, pid_t group) {
+  std::vector<Child> found;
+  add_children(root, found);
+  while (!found.empty()) {
+    const Child child = found.back();  // the newest first: it may be about to fork and end
+    found.pop_back();
+    const Descriptor folder(open(process_folder(child.pid).c_str(), O_RDONLY | O_CLOEXEC));
+    const ProcessStatus status = read_status(child.pid);
+    if (!folder.is_open() || (status.parent != child.parent && status.parent != root)) continue;
+    add_children(child.pid, found);
+    if (group == 0 || status.group == group) signal_process(folder, child.pid, signal);
   }
-  return found;
 }
 
 bool has_children() {
@@ -64,17 +90,8 @@ bool has_children() {
   return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0;
 }
 
-char process_state(pid_t pid) {
-  const auto entry = read_entry(std::to_string(pid));
-  return entry ? entry->state : '?';
-}
-
-Killed kill_descendants() {
-  const std::vector<ProcessEntry> left = descendants_of(getpid());
-  bool any = false;
-  for (const ProcessEntry& each : left) any |= kill(each.pid, SIGKILL) == 0;
-  if (left.empty()) return Killed::kNoneLeft;
-  return any ? Killed::kSome : Killed::kNotAllowed;
+bool is_stopped(pid_t pid) {
+  return read_status(pid).state == 'T';
 }
 
 }  // namespace driftlock::cli

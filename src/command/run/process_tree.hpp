@@ -1,29 +1,23 @@
-// The processes that descend from one, found in /proc: whatever group or session they have moved
-// to.
+// The processes that descend from one, whatever group or session they have moved to. The kernel
+// lists each thread's children, so the cost does not grow with the host's other processes.
 #pragma once
 
 #include <sys/types.h>
 
-#include <vector>
+#include "src/base/result.hpp"
 
 namespace driftlock::cli {
 
-struct ProcessEntry {
-  pid_t pid = 0;
-  pid_t parent = 0;
-  pid_t group = 0;
-  char state = '?';  // as /proc/PID/stat says: T stopped, Z ended and not waited for
-};
+// An Error if this process cannot find its descendants.
+[[nodiscard]] Status check_process_tree();
 
-// All that run below `root`, itself not included; those that have ended are left out.
-[[nodiscard]] std::vector<ProcessEntry> descendants_of(pid_t root);
+// Signals all below `root`, or only those in the process group `group`. One pass can miss a process
+// that starts meanwhile, so a caller that kills repeats it.
+void signal_descendants(pid_t root, int signal, pid_t group = 0);
+
 // Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.
 [[nodiscard]] bool has_children();
-// '?' if there is no such process.
-[[nodiscard]] char process_state(pid_t pid);
-
-// To be repeated until nothing is left: a process that is being ended may still start another.
-enum class Killed { kNoneLeft, kSome, kNotAllowed };
-Killed kill_descendants();
+// Whether a signal has stopped the process.
+[[nodiscard]] bool is_stopped(pid_t pid);
 
 }  // namespace driftlock::cli

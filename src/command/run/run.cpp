@@ -3,10 +3,10 @@
 //   front    what the user has started; has the terminal's signals, and the exit status
 //   keeper   its child: has the session with the node, and the command below it
 //
-// Whichever of them is killed outright, the other one ends the command with all that it has
-// started. At a terminal the command is in the front's process group, as if it had been started
-// without this program: so Ctrl-C, Ctrl-Z and `fg` reach both. While it is suspended so, the keeper
-// goes on renewing.
+// Whichever of them is stopped or killed, the command ends in time with all that it has started
+// (watchdog.hpp). At a terminal the command is in the front's process group, as if it had been
+// started without this program: so Ctrl-C, Ctrl-Z and `fg` reach both. While it is suspended so,
+// the keeper goes on renewing.
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -37,6 +37,7 @@ struct Front {
   int alive = -1;     // end of a pipe, closed when the front is gone
   int again = -1;     // end of a pipe: a byte says that `lead` is to stand again
   int all_gone = -1;  // for the agent: readable once the keeper and the whole command have ended
+  Watchdog* watchdog = nullptr;
 };
 
 // An eventfd that the front sets. But as process 1 the front outlives all others, even if it is
@@ -62,10 +63,11 @@ pid_t command_group() {
 }
 
 [[noreturn]] void become(const Settings& settings, const Signals& signals, pid_t keeper,
-                         pid_t group) {
-  setpgid(0, group);
+                         const Front& front) {
+  setpgid(0, front.group);
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != keeper) _exit(kExitRunFailed);
+  if (front.group == 0) front.watchdog->kill_with_both(getpid());
+  if (!front.watchdog->enter_job() || getppid() != keeper) _exit(kExitRunFailed);
   signals.restore();
   std::vector<char*> arguments;
   for (const std::string& each : settings.command) {
@@ -87,15 +89,31 @@ int run_code(int code) {
   return code >= kExitSignal ? code : kExitRunFailed;
 }
 
+// Writes that a stopped job has sent may still be on their way. If a signal ends the wait, the
+// lease runs out instead, and the node adds the delay.
+void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signals& signals) {
+  const Nanoseconds end_ns = local_now_ns() + delay_ns;
+  for (Nanoseconds left_ns = delay_ns; left_ns > 0 && lock.still_held();
+       left_ns = end_ns - local_now_ns()) {
+    const auto signal = signals.wait(left_ns);
+    if (!signal || signal->orphaned || !ends_program(signal->number)) continue;
+    lock.leave_held();
+    static_cast<void>(client.detach());
+  }
+}
+
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& settings,
                   const Front& front, Signals& signals, const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
   Extensions extensions;
+  Supervisor supervisor(settings, front.pid, lock, client.term_ns(), *front.watchdog, report);
+  if (const Status begun = front.watchdog->begin_job(supervisor.deadlines()); !begun.ok())
+    return report.fail(kExitRunFailed, "timer", begun.error().message);
   const pid_t keeper = getpid();
   const pid_t child = fork();
   if (child < 0) return report.fail(kExitRunFailed, "fork", std::strerror(errno));
-  if (child == 0) become(settings, signals, keeper, front.group);
+  if (child == 0) become(settings, signals, keeper, front);
   setpgid(child, front.group);  // here too: whichever of the two is first
   agent.follow(child);
   if (report.json()) {
@@ -106,14 +124,12 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
                    {"pid", child}},
                   "");
   }
-  const Nanoseconds term_ns = client.term_ns();
-  const Nanoseconds grace_ns = std::min({settings.grace_ns, term_ns / 3, lock.hold_left_ns() / 10});
-  const std::optional<int> step_down =
-      settings.lead ? settings.step_down_signal : settings.step_down_signal.value_or(0);
-  Supervisor supervisor(front.pid, child, lock, {term_ns, grace_ns, step_down}, report);
-  const int status = supervisor.watch(signals, extensions);
-  if (lock.remaining_ns() == 0 || supervisor.lost_lease()) {
-    static_cast<void>(client.unlock(lock));
+  const int status = supervisor.watch(child, signals, extensions);
+  const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
+  if (is_lost || supervisor.was_orphaned())
+    wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);
+  if (is_lost || !lock.valid()) {
+    if (lock.valid()) static_cast<void>(client.unlock(lock));
     stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
@@ -160,18 +176,15 @@ int keep(Settings settings, const Front& front, bool persists, Signals& signals,
 }
 
 // False if a part of the command may still run.
-bool end_command() {
+bool end_command(const Watchdog& watchdog) {
   constexpr useconds_t kPauseUs = 500;
-  constexpr int kEmptyScansMax = 200;  // a scan misses a process that starts or ends meanwhile
-  for (int empty_scans = 0; empty_scans < kEmptyScansMax; usleep(kPauseUs)) {
+  for (const Nanoseconds end_ns = local_now_ns() + kKillPatienceNs;; usleep(kPauseUs)) {
+    const bool is_late = local_now_ns() >= end_ns;
+    watchdog.kill_job(getpid());
     while (waitpid(-1, nullptr, WNOHANG | __WALL) > 0) {
     }
-    if (!has_children()) return true;
-    const Killed killed = kill_descendants();
-    if (killed == Killed::kNotAllowed) break;
-    if (killed == Killed::kNoneLeft) ++empty_scans;
+    if (!has_children() || is_late) return !has_children();
   }
-  return false;
 }
 
 // Until the keeper has ended. As process 1 of a container this one has orphans to wait for, too.
@@ -187,11 +200,12 @@ int stand_in_front(const Front& front, pid_t keeper, Signals& signals, const Rep
         if (from_terminal != 0 && code == kExitSignal + from_terminal) die_of(from_terminal);
         return code;
       }
-      if (end_command()) eventfd_write(front.all_gone, 1);
+      if (!front.watchdog->may_job_run() || end_command(*front.watchdog))
+        eventfd_write(front.all_gone, 1);
       return report.fail(kExitRunFailed, "killed",
                          "the process that kept the lock was killed; the command was stopped");
     }
-    const auto signal = signals.wait(-1);
+    const auto signal = signals.wait(front.watchdog->check(keeper), front.watchdog->descriptor());
     if (!signal || signal->number == SIGCHLD) continue;
     told_to_end |= ends_program(signal->number);
     if (!signal->by_process && ends_program(signal->number)) from_terminal = signal->number;
@@ -220,13 +234,17 @@ Round run_once(const Settings& settings, bool persists, Signals& signals, const 
       pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return {report.fail(kExitRunFailed, "pipe", std::strerror(errno))};
   }
-  const Front front{getpid(), command_group(), life[0], again[1], all_gone.get()};
+  const Result<std::unique_ptr<Watchdog>> watchdog = Watchdog::make(settings);
+  if (!watchdog.ok()) return {report.fail(kExitRunFailed, "unguarded", watchdog.error().message)};
+  const Front front{getpid(), command_group(), life[0], again[1], all_gone.get(), watchdog->get()};
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t keeper = fork();
   if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
   if (keeper == 0) {
     close(life[1]);
-    std::exit(keep(settings, front, persists, signals, report));
+    const int code = keep(settings, front, persists, signals, report);
+    front.watchdog->clean_up();
+    std::exit(code);
   }
   close(life[0]);
   bool told_to_end = false;

@@ -1,10 +1,10 @@
 #include "src/command/run/supervisor.hpp"
 
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <ctime>
 
 #include "src/base/printable.hpp"
 #include "src/command/run/process_tree.hpp"
@@ -16,32 +16,42 @@ namespace {
 constexpr Nanoseconds kKillAheadNs = 100 * kMillisecond;
 constexpr Nanoseconds kKillAgainNs = 2 * kMillisecond;
 
-Nanoseconds local_now_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return now.tv_sec * kSecond + now.tv_nsec;
-}
-
 }  // namespace
 
-Supervisor::Supervisor(pid_t front, pid_t child, const Lock& lock, const Limits& limits,
-                       const Report& report)
+Supervisor::Supervisor(const Settings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+                       Watchdog& watchdog, const Report& report)
     : front_(front),
-      child_(child),
-      group_(getpgid(child)),
       lock_(lock),
-      limits_(limits),
-      report_(report) {}
+      watchdog_(watchdog),
+      report_(report),
+      children_(settings.children.value_or(settings.lead ? Settings::Children::kStop
+                                                         : Settings::Children::kWait)),
+      step_down_signal_(settings.lead ? settings.step_down_signal
+                                      : settings.step_down_signal.value_or(0)),
+      term_ns_(term_ns),
+      grace_ns_(std::min({settings.grace_ns, term_ns / 3, lock.hold_left_ns() / 10})),
+      kill_ahead_ns_(std::min(kKillAheadNs, term_ns / 3)),
+      hold_ends_at_ns_(saturating_add(local_now_ns(), lock.hold_left_ns())),
+      hold_max_ns_(lock.lift_longest_hold()) {}
 
-int Supervisor::watch(Signals& signals, Extensions& extensions) {
+Watchdog::Deadlines Supervisor::deadlines() const {
+  const Nanoseconds now_ns = local_now_ns();  // first, so that a pause makes the end earlier
+  const Nanoseconds end_ns = now_ns + lock_.remaining_ns();
+  return {end_ns - std::max(grace_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2};
+}
+
+int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
+  child_ = child;
+  group_ = getpgid(child);
   for (;;) {
+    watchdog_.move(deadlines());
     reap();
     if (is_over()) return status_;
-    if (extensions.take() && !lost_lease_) lock_.extend();
+    if (extensions.take()) hold_ends_at_ns_ = saturating_add(local_now_ns(), hold_max_ns_);
     step_down_if_asked();
     look_at_front();
     look_at_lease();
-    kill_where_due();
+    kill_if_due();
     const auto signal = signals.wait(next_look_ns(), extensions.descriptor());
     if (signal && signal->number != SIGCHLD) heed(*signal);
   }
@@ -49,108 +59,120 @@ int Supervisor::watch(Signals& signals, Extensions& extensions) {
 
 void Supervisor::reap() {
   int status = 0;
-  for (pid_t each = 0; (each = waitpid(-1, &status, WNOHANG)) > 0;) {
-    if (each != child_) continue;  // an orphan
+  for (pid_t each = 0; (each = waitpid(-1, &status, WNOHANG | __WALL)) > 0;) {
+    if (each != child_ || ended_) continue;  // an orphan
     ended_ = true;
     status_ = status;
   }
+  lost_lease_ |= watchdog_.has_front_killed();
 }
 
-// If the command exits by itself, its background processes keep running without the lock. If it was
-// stopped, they are stopped too.
 bool Supervisor::is_over() {
+  if (out_of_reach_ && !lock_.still_held()) return true;
   if (!ended_) return false;
   const bool made_to_end = asked_ || ending_ || WIFSIGNALED(status_);
-  if (!made_to_end || out_of_reach_ || !has_children() || descendants_of(getpid()).empty())
+  if (!has_children() || (children_ == Settings::Children::kLeave && !made_to_end)) {
+    watchdog_.end_job();
     return true;
-  end_all();
+  }
+  if (made_to_end || children_ == Settings::Children::kStop) {
+    end_all();
+  } else if (!std::exchange(waits_, true)) {
+    note("the command has ended; " + printable(lock_.key()) +
+         " stays held until its background processes end (see --children)");
+  }
   return false;
 }
 
 void Supervisor::heed(const Signals::Arrived& signal) {
+  was_orphaned_ |= signal.orphaned;
   if (signal.orphaned) return end_all();
   if (signal.number == SIGTSTP || signal.number == SIGCONT) {
     suspended_ = signal.number == SIGTSTP;
     front_stopped_at_ns_ = kNever;
   }
-  if (!signal.by_process) return;  // the terminal signals the command directly
   asked_ |= ends_program(signal.number);
-  tell_command(signal.number);
-}
-
-void Supervisor::tell_command(int signal) const {
-  for (const ProcessEntry& each : descendants_of(getpid())) {
-    if (each.pid == child_ || each.group == group_) kill(each.pid, signal);
-  }
+  // The terminal signals the command directly.
+  if (signal.by_process) signal_descendants(getpid(), signal.number, group_);
+  if (signal.by_process && !ended_ && getpgid(child_) != group_) kill(child_, signal.number);
 }
 
 void Supervisor::end_all() {
-  if (ending_) return;
-  ending_ = true;
-  kill_at_ns_ = local_now_ns() + limits_.grace_ns;
-  for (const ProcessEntry& each : descendants_of(getpid())) {
-    kill(each.pid, SIGTERM);
-    kill(each.pid, SIGCONT);  // a stopped process handles no signal
-  }
+  if (std::exchange(ending_, true)) return;
+  kill_at_ns_ = local_now_ns() + grace_ns_;
+  signal_descendants(getpid(), SIGTERM);
+  signal_descendants(getpid(), SIGCONT);  // a stopped process handles no signal
 }
 
 void Supervisor::lose_lease(const std::string& why) {
   lost_lease_ = true;
-  report_.note(why + ": stopping the command");
+  note(why + ": stopping the command");
   end_all();
+}
+
+// A reader that has stopped reading must not keep the keeper from its deadlines.
+void Supervisor::note(const std::string& text) const {
+  pollfd output{STDERR_FILENO, POLLOUT, 0};
+  if (poll(&output, 1, 0) == 1 && output.revents == POLLOUT) report_.note(text);
 }
 
 // If the front is stopped other than by Ctrl-Z, it counts as failed after one term, like any paused
 // holder.
 void Supervisor::look_at_front() {
-  if (suspended_ || lost_lease_ || process_state(front_) != 'T') {
+  if (suspended_ || lost_lease_ || !is_stopped(front_)) {
     front_stopped_at_ns_ = kNever;
     return;
   }
   const Nanoseconds now = local_now_ns();
   front_stopped_at_ns_ = std::min(front_stopped_at_ns_, now);
-  if (now - front_stopped_at_ns_ < limits_.term_ns) return;
+  if (now - front_stopped_at_ns_ < term_ns_) return;
   lose_lease("this program has been stopped for longer than its lease");
 }
 
 void Supervisor::step_down_if_asked() {
-  if (stepped_down_ || ending_ || limits_.step_down_signal == 0 || !lock_.should_step_down())
-    return;
+  if (stepped_down_ || ending_ || step_down_signal_ == 0 || !lock_.should_step_down()) return;
   stepped_down_ = true;
-  report_.note("the command seems about to fail, and another waits for " + printable(lock_.key()) +
-               ": stepping down");
-  if (!limits_.step_down_signal) return end_all();
+  note("the command seems about to fail, and another waits for " + printable(lock_.key()) +
+       ": stepping down");
+  if (!step_down_signal_) return end_all();
   asked_ = true;
   // The programs that a script has started do not know the signal, and would die of it.
-  if (!ended_) kill(child_, *limits_.step_down_signal);
+  if (!ended_) kill(child_, *step_down_signal_);
 }
 
 void Supervisor::look_at_lease() {
-  if (!lost_lease_ && lock_.hold_left_ns() <= limits_.grace_ns) {
+  if (!lost_lease_ && local_now_ns() >= hold_ends_at_ns_ - grace_ns_) {
     was_overlong_ = true;
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
   }
-  if (lost_lease_ || lock_.state() == client::HolderState::kSafe) return;
-  if (lock_.remaining_ns() > limits_.grace_ns) return;
+  const Nanoseconds left_ns = lock_.remaining_ns();
+  const bool is_safe = lock_.state() == client::HolderState::kSafe;
+  if (lost_lease_ || (left_ns > kill_ahead_ns_ && (is_safe || left_ns > grace_ns_))) return;
   lose_lease("the lease of " + printable(lock_.key()) + " is being lost");
 }
 
-void Supervisor::kill_where_due() {
-  const bool lease_ends = lock_.remaining_ns() <= std::min(kKillAheadNs, limits_.grace_ns);
-  killing_ |= lease_ends || local_now_ns() >= kill_at_ns_;
-  if (!killing_) return;
+void Supervisor::kill_if_due() {
+  if (!ending_ && !lost_lease_) return;
+  const Nanoseconds now_ns = local_now_ns();
+  if (!ending_ || lock_.remaining_ns() <= kill_ahead_ns_)
+    kill_at_ns_ = std::min(kill_at_ns_, now_ns);
+  if (now_ns < kill_at_ns_) return;
   ending_ = true;
-  if (kill_descendants() != Killed::kNotAllowed || out_of_reach_) return;
-  out_of_reach_ = true;
-  report_.note("some of what the command has started may not be ended by this user, and runs on");
+  watchdog_.kill_job(getpid());
+  if (now_ns - kill_at_ns_ < kKillPatienceNs || std::exchange(out_of_reach_, true)) return;
+  note("a process of the command survives SIGKILL: it is another user's, or it hangs in the " +
+       std::string(lock_.still_held() ? "kernel; the lock stays held until it ends" : "kernel"));
 }
 
 Nanoseconds Supervisor::next_look_ns() const {
-  if (killing_) return out_of_reach_ ? kSecond : kKillAgainNs;
-  const Nanoseconds left = lock_.remaining_ns();
-  const Nanoseconds due = std::min({lost_lease_ ? left - kKillAheadNs : left - limits_.grace_ns,
-                                    kill_at_ns_ - local_now_ns(), limits_.term_ns / 4});
-  return std::max<Nanoseconds>(due, kMillisecond);
+  const Nanoseconds now_ns = local_now_ns();
+  if (now_ns >= kill_at_ns_) return out_of_reach_ ? kill_ahead_ns_ : kKillAgainNs;
+  const Nanoseconds grace_ns = lost_lease_ ? 0 : grace_ns_;
+  const Nanoseconds hold_left_ns = lost_lease_ ? kNever : hold_ends_at_ns_ - now_ns;
+  const Nanoseconds due_ns =
+      std::min({lock_.remaining_ns() - std::max(grace_ns, kill_ahead_ns_), hold_left_ns - grace_ns,
+                kill_at_ns_ - now_ns, term_ns_ / 4});
+  return std::max(due_ns, kMillisecond);
 }
 
 }  // namespace driftlock::cli

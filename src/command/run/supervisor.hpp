@@ -1,6 +1,9 @@
-// Supervisor: the command of `driftlock run` while it has the lock. It belongs to the keeper (see
-// run.cpp), to which the kernel gives every orphan below it: so nothing that the command has
-// started is out of reach.
+// Supervisor: the job of `driftlock run` while it has the lock: the command and all that it starts.
+// It belongs to the keeper (see run.cpp), to which the kernel gives every orphan below it. So the
+// job is gone exactly if the keeper has no child.
+//
+// Invariant: while the lease lasts, watch() returns only after the job, unless the user has chosen
+// to leave its children running.
 #pragma once
 
 #include <sys/types.h>
@@ -8,58 +11,68 @@
 #include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/run/extension.hpp"
+#include "src/command/run/watchdog.hpp"
 #include "src/command/signals.hpp"
 
 namespace driftlock::cli {
 
 class Supervisor {
  public:
-  struct Limits {
-    Nanoseconds term_ns = 0;                  // of the lease
-    Nanoseconds grace_ns = 0;                 // between being asked to end and being made to
-    std::optional<int> step_down_signal = 0;  // unset: the command is ended
-  };
-  // `front`: the process that the user has started; `child`: the command.
-  Supervisor(pid_t front, pid_t child, const Lock& lock, const Limits& limits,
-             const Report& report);
+  // Takes the longest hold over from the library, which would release the lock at that time whether
+  // the job is gone or not. `front`: the process that the user has started.
+  Supervisor(const Settings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+             Watchdog& watchdog, const Report& report);
 
-  // Until the command has ended, and with it whatever of it was to end. Returns its wait status.
-  int watch(Signals& signals, Extensions& extensions);
+  [[nodiscard]] Watchdog::Deadlines deadlines() const;
+  // Until the job is gone. Returns the wait status of `child`, the command.
+  int watch(pid_t child, Signals& signals, Extensions& extensions);
   [[nodiscard]] bool lost_lease() const { return lost_lease_; }
   [[nodiscard]] bool was_overlong() const { return was_overlong_; }
+  [[nodiscard]] bool was_orphaned() const { return was_orphaned_; }
   [[nodiscard]] bool stepped_down() const { return stepped_down_; }
 
  private:
   void heed(const Signals::Arrived& signal);
-  void tell_command(int signal) const;  // also signals its process group
   void end_all();
   void lose_lease(const std::string& why);
   void look_at_front();
   void look_at_lease();
   void step_down_if_asked();
-  void kill_where_due();
+  void kill_if_due();
   void reap();
+  void note(const std::string& text) const;
   [[nodiscard]] bool is_over();
   [[nodiscard]] Nanoseconds next_look_ns() const;
 
   const pid_t front_;
-  const pid_t child_;
-  const pid_t group_;  // the command's
   const Lock& lock_;
-  const Limits limits_;
+  Watchdog& watchdog_;
   const Report& report_;
+  const Settings::Children children_;
+  const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
+  const Nanoseconds term_ns_;
+  const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL
+  const Nanoseconds kill_ahead_ns_;  // between SIGKILL and the end of the lease
+  Nanoseconds hold_ends_at_ns_;      // local, as all times here
+  const Nanoseconds hold_max_ns_;
+  pid_t child_ = 0;
+  pid_t group_ = 0;  // the command's process group
   int status_ = 0;
   bool ended_ = false;         // the command itself
+  bool waits_ = false;         // for the command's children
   bool asked_ = false;         // to end, by a signal
-  bool ending_ = false;        // the whole tree is being stopped
-  bool killing_ = false;       // all of it is made to
-  bool out_of_reach_ = false;  // this user may not signal the remaining processes
+  bool ending_ = false;        // the whole job is being stopped
+  bool out_of_reach_ = false;  // SIGKILL has not ended it
   bool suspended_ = false;     // by Ctrl-Z, as the front reported
   bool lost_lease_ = false;
   bool was_overlong_ = false;
+  bool was_orphaned_ = false;
   bool stepped_down_ = false;
-  Nanoseconds kill_at_ns_ = kNever;           // local
-  Nanoseconds front_stopped_at_ns_ = kNever;  // local
+  Nanoseconds kill_at_ns_ = kNever;
+  Nanoseconds front_stopped_at_ns_ = kNever;
 };
+
+// How long a job may survive SIGKILL before it counts as out of reach.
+inline constexpr Nanoseconds kKillPatienceNs = 5 * kSecond;
 
 }  // namespace driftlock::cli

@@ -163,6 +163,42 @@ def is_process_one(bench):
     assert (ended.returncode, ended.stdout) == (7, ""), ended
 
 
+def children_that_outlive_the_command(bench):
+    """`run` waits for them, `lead` stops them, and either does the other if it is told to."""
+    script = "setsid sleep 300 >&- 2>&- & echo child $!; exit 7"
+    for words in ("run",), ("lead",), ("run", "--children", "stop"), ("run", "--children", "leave"):
+        with bench.client(*words, "c", "--", "sh", "-c", script) as running:
+            child = int(running.wait_for(r"child (\d+)")[1])
+            if words == ("run",):
+                running.wait_for("stays held")
+                bench.call("run", "c", "--try", "--", "true", code=124)
+                os.kill(child, signal.SIGKILL)
+            assert running.wait() == 7, running.output
+            assert runs(child) == ("leave" in words), words
+            if "leave" in words:
+                os.kill(child, signal.SIGKILL)
+
+
+def keeps_the_lock_delay_after_a_longest_hold(bench):
+    with bench.client("run", "delayed", "--hold-max", "300ms", "--lock-delay", "60s", "--", "sh", "-c",
+                      "echo child $$; exec sleep 300") as running:
+        child = int(running.wait_for(r"child (\d+)")[1])
+        until("the command is stopped", lambda: not runs(child))
+        bench.call("run", "delayed", "--wait", "500ms", "--", "true", code=124)
+    bench.call("run", "delayed", "--try", "--", "true", code=124)
+
+
+def starts_nothing_that_it_cannot_stop(bench):
+    if os.geteuid() != 0:
+        print("without /proc: skipped, it takes root")
+        return
+    for before in (["unshare", "--pid", "--fork"],
+                   ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "sh"]):
+        ended = subprocess.run([*before, COMMAND, "run", "blind", "--", "echo", "it runs"], capture_output=True,
+                               text=True, timeout=PATIENCE_S, check=False, env={**os.environ, **bench.environment})
+        assert (ended.returncode, ended.stdout) == (125, "") and "/proc" in ended.stderr, ended
+
+
 def leads_again(bench):
     """`lead` stands again where the lease was lost, and ends with its command."""
     state = os.path.join(bench.folder, "lead")
@@ -196,7 +232,9 @@ def main():
             node.wait_for("ready:")
             bench.call("run", "ready", "--wait", "30s", "--", "true")
             for case in (keys_interrupt, keys_suspend, ends_with_its_supervisor, signals_end_all,
-                         leaves_what_is_ignored, is_process_one, leads_again, leads_once_whatever_the_status):
+                         leaves_what_is_ignored, is_process_one, children_that_outlive_the_command,
+                         keeps_the_lock_delay_after_a_longest_hold, starts_nothing_that_it_cannot_stop, leads_again,
+                         leads_once_whatever_the_status):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
 

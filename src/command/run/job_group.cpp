@@ -1,0 +1,125 @@
+#include "src/command/run/job_group.hpp"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+#include <vector>
+
+#include "hw/os/errno_error.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+constexpr const char* kGroupPrefix = "driftlock-job-";
+
+bool has_this_process(const std::string& group) {
+  std::ifstream members(group + "/cgroup.procs");
+  for (pid_t pid = 0; members >> pid;) {
+    if (pid == getpid()) return true;
+  }
+  return false;
+}
+
+// In a container the mount may show another part of the hierarchy than /proc names.
+Result<std::string> own_group() {
+  std::ifstream groups("/proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    if (!line.starts_with("0::")) continue;
+    for (const char* mount : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}) {
+      struct statfs system {};
+      if (statfs(mount, &system) != 0 || system.f_type != CGROUP2_SUPER_MAGIC) continue;
+      const std::string group = mount + line.substr(3);
+      if (has_this_process(group)) return group;
+    }
+  }
+  return Error{"this process is in no control group of version 2 under /sys/fs/cgroup"};
+}
+
+bool has_limits(const std::string& group) {
+  for (const char* file : {"/memory.max", "/memory.high", "/cpu.max"}) {
+    std::string limit;
+    if (std::ifstream(group + file) >> limit && limit != "max") return true;
+  }
+  return false;
+}
+
+std::vector<std::filesystem::path> groups_in(const std::filesystem::path& group) {
+  std::vector<std::filesystem::path> found;
+  std::error_code trouble;
+  std::error_code ignored;
+  for (std::filesystem::directory_iterator each(group, trouble), end; !trouble && each != end;
+       each.increment(trouble)) {
+    if (each->is_directory(ignored)) found.push_back(each->path());
+  }
+  return found;
+}
+
+void remove_group(const std::filesystem::path& group) {
+  if (rmdir(group.c_str()) == 0) return;
+  for (const auto& below : groups_in(group)) remove_group(below);
+  rmdir(group.c_str());
+}
+
+Descriptor lock_folder(const std::string& path, int how) {
+  Descriptor folder(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return flock(folder.get(), how | LOCK_NB) == 0 ? std::move(folder) : Descriptor();
+}
+
+// A group stays behind if both processes of its `run` are killed.
+void remove_abandoned_groups(const std::string& parent) {
+  for (const auto& group : groups_in(parent)) {
+    if (!group.filename().string().starts_with(kGroupPrefix)) continue;
+    if (const Descriptor unused = lock_folder(group, LOCK_EX); unused.is_open())
+      remove_group(group);
+  }
+}
+
+bool write_control(int folder, const char* file, char value) {
+  const Descriptor control(openat(folder, file, O_WRONLY | O_CLOEXEC));
+  return write(control.get(), &value, 1) == 1;
+}
+
+}  // namespace
+
+JobGroup::JobGroup(std::string path, Descriptor folder)
+    : path_(std::move(path)), folder_(std::move(folder)) {}
+
+Result<JobGroup> JobGroup::make(bool despite_limits) {
+  constexpr int kTriesMax = 20;
+  const Result<std::string> parent = own_group();
+  if (!parent.ok()) return parent.error();
+  if (!despite_limits && has_limits(parent.value())) return Error{parent.value() + " has limits"};
+  remove_abandoned_groups(parent.value());
+  // Another `run` can take the new group for an abandoned one until it is locked.
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    std::string path = parent.value() + "/" + kGroupPrefix + "XXXXXX";
+    if (mkdtemp(path.data()) == nullptr) break;
+    Descriptor folder = lock_folder(path, LOCK_EX);
+    // The job may change its user, and then read the files of its group.
+    if (folder.is_open() && chmod(path.c_str(), 0755) == 0)
+      return JobGroup(std::move(path), std::move(folder));
+    rmdir(path.c_str());
+  }
+  return errno_error("cannot make a control group in " + parent.value());
+}
+
+bool JobGroup::enter() const {
+  return write_control(folder_.get(), "cgroup.procs", '0');
+}
+
+void JobGroup::kill_members() const {
+  write_control(folder_.get(), "cgroup.kill", '1');
+}
+
+void JobGroup::remove() const {
+  remove_group(path_);
+}
+
+}  // namespace driftlock::cli

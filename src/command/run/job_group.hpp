@@ -1,0 +1,33 @@
+// JobGroup: a control group of version 2 for one job, below the group of this process. The kernel
+// kills all its members in one step, however fast they fork. Shared by the front and the keeper.
+#pragma once
+
+#include <string>
+
+#include "hw/os/descriptor.hpp"
+#include "src/base/result.hpp"
+
+namespace driftlock::cli {
+
+class JobGroup {
+ public:
+  // Runtimes such as the JVM size themselves by the limits of their own group, and a new group
+  // shows none. So it is an Error if this process's group has limits, unless `despite_limits`.
+  [[nodiscard]] static Result<JobGroup> make(bool despite_limits);
+
+  [[nodiscard]] int descriptor() const { return folder_.get(); }
+  // Moves the calling process into the group. Safe between fork() and exec().
+  [[nodiscard]] bool enter() const;
+  // Does nothing before Linux 5.14.
+  void kill_members() const;
+  // Removes the group and those below it, if they are empty.
+  void remove() const;
+
+ private:
+  JobGroup(std::string path, Descriptor folder);
+
+  std::string path_;
+  Descriptor folder_;  // its flock() shows that the group is in use
+};
+
+}  // namespace driftlock::cli

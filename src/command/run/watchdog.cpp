@@ -1,0 +1,128 @@
+#include "src/command/run/watchdog.hpp"
+
+#include <fcntl.h>
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <csignal>
+#include <new>
+
+#include "hw/os/errno_error.hpp"
+#include "hw/os/monotonic_time.hpp"
+#include "src/command/run/process_tree.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+constexpr Nanoseconds kRepeatNs = 10 * kMillisecond;
+
+bool open_pipe(std::array<Descriptor, 2>& pipe) {
+  std::array<int, 2> ends{-1, -1};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return false;
+  pipe = {Descriptor(ends[0]), Descriptor(ends[1])};
+  return true;
+}
+
+// The kernel sends `signal` to `owner` (negative: a process group) once the pipe's other end is
+// closed everywhere.
+void signal_at_close(const Descriptor& end, pid_t owner, int signal) {
+  fcntl(end.get(), F_SETOWN, owner);
+  fcntl(end.get(), F_SETSIG, signal);
+  fcntl(end.get(), F_SETFL, O_ASYNC);
+}
+
+}  // namespace
+
+Nanoseconds local_now_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_BOOTTIME, &now);
+  return to_ns(now);
+}
+
+Result<std::unique_ptr<Watchdog>> Watchdog::make(const Settings& settings) {
+  if (const Status found = check_process_tree(); !found.ok()) {
+    return Error{"the command is not started, because it could not be stopped in time: " +
+                 found.error().message};
+  }
+  std::unique_ptr<Watchdog> made(new Watchdog());
+  void* const page =
+      mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (page == MAP_FAILED) return errno_error("mmap");
+  made->shared_ = new (page) Shared();
+  made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_))
+    return errno_error("pipe");
+  if (settings.children == Settings::Children::kLeave) return made;
+  if (Result<JobGroup> group = JobGroup::make(false); group.ok())
+    made->group_ = std::move(group).value();
+  return made;
+}
+
+Watchdog::~Watchdog() {
+  clean_up();
+  if (shared_ != nullptr) munmap(shared_, sizeof(Shared));
+}
+
+void Watchdog::clean_up() const {
+  if (group_) group_->remove();
+}
+
+// A process may have left the control group, as `su` does under systemd.
+void Watchdog::kill_job(pid_t root) const {
+  if (group_) group_->kill_members();
+  signal_descendants(root, SIGKILL);
+}
+
+Status Watchdog::begin_job(const Deadlines& deadlines) {
+  sigevent event{};
+  event.sigev_notify = SIGEV_SIGNAL;
+  event.sigev_signo = SIGCONT;
+  timer_t alarm{};
+  if (timer_create(CLOCK_BOOTTIME, &event, &alarm) != 0) return errno_error("timer_create");
+  alarm_ = alarm;
+  signal_at_close(keeper_alive_[0], front_, SIGCONT);
+  move(deadlines);
+  return done();
+}
+
+void Watchdog::move(const Deadlines& deadlines) {
+  // The two clock readings behind a deadline make it jitter.
+  const Nanoseconds before_ns = shared_->front_kills_at_ns.exchange(deadlines.front_kills_at_ns);
+  if (deadlines.front_kills_at_ns + kMillisecond < before_ns) eventfd_write(news_.get(), 1);
+  const Nanoseconds at_ns = std::max(deadlines.keeper_wakes_at_ns, local_now_ns() + kRepeatNs);
+  const itimerspec times{{0, kRepeatNs}, {at_ns / kSecond, at_ns % kSecond}};
+  if (alarm_) timer_settime(*alarm_, TIMER_ABSTIME, &times, nullptr);
+}
+
+// Both ends, because a process that dies closes them in any order.
+void Watchdog::kill_with_both(pid_t process_group) const {
+  for (const Descriptor& end : both_alive_) signal_at_close(end, -process_group, SIGKILL);
+}
+
+void Watchdog::end_job() {
+  shared_->front_kills_at_ns = kNever;
+  for (const int end : {keeper_alive_[0].get(), both_alive_[0].get(), both_alive_[1].get()})
+    fcntl(end, F_SETFL, 0);
+  if (alarm_) timer_delete(*alarm_);
+  alarm_.reset();
+}
+
+bool Watchdog::enter_job() const {
+  if (group_) static_cast<void>(group_->enter());
+  return local_now_ns() < shared_->front_kills_at_ns;
+}
+
+Nanoseconds Watchdog::check(pid_t keeper) {
+  keeper_alive_[1] = {};
+  eventfd_t ignored = 0;
+  eventfd_read(news_.get(), &ignored);
+  const Nanoseconds now_ns = local_now_ns();
+  const Nanoseconds at_ns = shared_->front_kills_at_ns;
+  if (now_ns < at_ns) return at_ns == kNever ? -1 : at_ns - now_ns;
+  shared_->has_front_killed = true;
+  kill_job(keeper);
+  return kRepeatNs;
+}
+
+}  // namespace driftlock::cli

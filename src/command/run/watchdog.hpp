@@ -1,0 +1,78 @@
+// Watchdog: ends the job of `driftlock run` before its lease, whichever process of `run` (see
+// run.cpp) is stopped or killed. The front makes it, and the keeper inherits it.
+//
+//   keeper stopped               a timer of the kernel continues it before the lease ends
+//   keeper stuck                 the front kills the job at the deadline that the keeper shares
+//   keeper killed                the kernel continues the front, which kills the job
+//   front stopped or killed      the keeper ends the job (Supervisor)
+//   both killed                  the kernel kills the job's process group
+#pragma once
+
+#include <sys/types.h>
+
+#include <array>
+#include <atomic>
+#include <ctime>
+#include <memory>
+#include <optional>
+
+#include "hw/os/descriptor.hpp"
+#include "src/command/run/job_group.hpp"
+#include "src/command/settings.hpp"
+
+namespace driftlock::cli {
+
+// CLOCK_BOOTTIME, by which the client counts its lease.
+[[nodiscard]] Nanoseconds local_now_ns();
+
+class Watchdog {
+ public:
+  // An Error if a job could not be ended reliably here.
+  [[nodiscard]] static Result<std::unique_ptr<Watchdog>> make(const Settings& settings);
+  ~Watchdog();
+  Watchdog(const Watchdog&) = delete;
+  Watchdog& operator=(const Watchdog&) = delete;
+
+  // Sends SIGKILL to the job's control group and to all below `root`.
+  void kill_job(pid_t root) const;
+  [[nodiscard]] bool may_job_run() const { return shared_->front_kills_at_ns != kNever; }
+  // Removes the control group, if it is empty.
+  void clean_up() const;
+
+  // For the keeper. All times are local.
+  struct Deadlines {
+    Nanoseconds keeper_wakes_at_ns = 0;
+    Nanoseconds front_kills_at_ns = 0;
+  };
+  [[nodiscard]] Status begin_job(const Deadlines& deadlines);
+  void move(const Deadlines& deadlines);
+  void kill_with_both(pid_t process_group) const;
+  [[nodiscard]] bool has_front_killed() const { return shared_->has_front_killed; }
+  void end_job();
+
+  // For the job, between fork() and exec(). False if it must not start.
+  [[nodiscard]] bool enter_job() const;
+
+  // For the front. Call check() after the fork, if descriptor() is readable, and after the time
+  // that it returns (< 0: no limit).
+  [[nodiscard]] int descriptor() const { return news_.get(); }
+  [[nodiscard]] Nanoseconds check(pid_t keeper);
+
+ private:
+  struct Shared {
+    std::atomic<Nanoseconds> front_kills_at_ns{kNever};  // writer: the keeper
+    std::atomic<bool> has_front_killed{false};           // writer: the front
+  };
+  using Pipe = std::array<Descriptor, 2>;
+  Watchdog() = default;
+
+  const pid_t front_ = getpid();
+  Shared* shared_ = nullptr;  // a page that both processes map
+  Descriptor news_;           // eventfd: the deadline is earlier than before
+  Pipe keeper_alive_;         // only the keeper keeps the end for writing
+  Pipe both_alive_;
+  std::optional<timer_t> alarm_;
+  std::optional<JobGroup> group_;
+};
+
+}  // namespace driftlock::cli
