@@ -22,7 +22,7 @@ inline constexpr int kExitLost = 4;         // the lease was lost while the lock
 inline constexpr int kExitOutput = 5;       // standard output cannot be written
 // `run` leaves the low numbers to its command, as timeout(1) and env(1) do.
 inline constexpr int kExitRunLost = 123;
-inline constexpr int kExitRunRefused = 124;
+inline constexpr int kExitRunRefused = 124;  // another has the lock
 inline constexpr int kExitRunFailed = 125;
 inline constexpr int kExitRunNotExecutable = 126;
 inline constexpr int kExitRunNotFound = 127;

@@ -5,8 +5,9 @@
 
 #include <array>
 #include <cstdlib>
-#include <filesystem>
 
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/command/run/hold.hpp"
 
@@ -22,16 +23,43 @@ bool write_to_pipe(const char* path) {
 
 }  // namespace
 
-// A path, unlike an inherited descriptor, survives programs that close their descriptors.
+// If no folder can be written, only this user can reach the pipe, through /proc.
 Extensions::Extensions() {
-  if (const char* const outer = std::getenv("DRIFTLOCK_EXTEND")) outer_ = outer;
+  if (make_named_pipe("/tmp") || make_named_pipe("/dev/shm")) return;
   std::array<int, 2> ends{-1, -1};
   if (pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0) return;
   read_ = Descriptor(ends[0]);
   write_ = Descriptor(ends[1]);
-  std::error_code ignored;
-  const auto folder = std::filesystem::canonical("/proc/self/fd", ignored);
-  setenv("DRIFTLOCK_EXTEND", (folder / std::to_string(ends[1])).c_str(), 1);
+}
+
+// The job may change its user, so every user may write to the pipe. Only the job learns its name,
+// because others cannot list the folder.
+bool Extensions::make_named_pipe(const std::string& parent) {
+  std::string folder = parent + "/driftlock-run-XXXXXX";
+  if (mkdtemp(folder.data()) == nullptr) return false;
+  folder_ = folder;
+  path_ = folder + "/" + format_key(random_seed());
+  if (mkfifo(path_.c_str(), 0600) == 0 && chmod(path_.c_str(), 0622) == 0 &&
+      chmod(folder.c_str(), 0711) == 0) {
+    read_ = Descriptor(open(path_.c_str(), O_RDWR | O_NONBLOCK | O_CLOEXEC));
+  }
+  if (read_.is_open()) return true;
+  clean_up();
+  folder_.clear();
+  return false;
+}
+
+void Extensions::offer() {
+  if (const char* const outer = std::getenv("DRIFTLOCK_EXTEND")) outer_ = outer;
+  if (folder_.empty())
+    path_ = "/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(write_.get());
+  setenv("DRIFTLOCK_EXTEND", path_.c_str(), 1);
+}
+
+void Extensions::clean_up() const {
+  if (folder_.empty()) return;
+  unlink(path_.c_str());
+  rmdir(folder_.c_str());
 }
 
 bool Extensions::take() {
@@ -50,7 +78,7 @@ int extend_command(const Settings&, const Report& report) {
   }
   if (write_to_pipe(path)) return kExitOk;
   return report.fail(kExitLost, "lost",
-                     errno_error("`driftlock run` has ended, or is another user's").message);
+                     errno_error("`driftlock run` has ended, or its pipe is out of reach").message);
 }
 
 }  // namespace driftlock::cli

@@ -13,6 +13,7 @@
 #include "src/base/printable.hpp"
 #include "src/client/refusal.hpp"
 #include "src/command/run/detached.hpp"
+#include "src/command/run/enclosing.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -56,6 +57,8 @@ Taken refused(Client& client, const wire::Reply& reply, const Settings& settings
   Taken taken;
   taken.exit_code = kExitRefused;
   taken.reason = wire::to_string(status);
+  taken.is_held_by_another = status == wire::Status::kBusy || status == wire::Status::kTimeout ||
+                             status == wire::Status::kNotReady;
   switch (status) {
     case wire::Status::kBusy:
       taken.message = key + " is held by " + holder_of(client, settings);
@@ -144,7 +147,9 @@ void tell_who_holds(Client& client, const Settings& settings, const Report& repo
 }  // namespace
 
 Taken take(Client& client, const Settings& settings, Signals& signals, const Report& report) {
-  const client::Operation operation = acquire_of(settings);
+  const bool is_enclosed = must_not_wait_for_enclosing_hold(client, settings);
+  client::Operation operation = acquire_of(settings);
+  if (is_enclosed) operation.wait_ns = 0;
   const auto mailbox = std::make_shared<Mailbox>();
   const client::OperationId id = client.start(
       operation, [mailbox, &signals](client::OperationId, Result<client::Completion> answer) {
@@ -179,6 +184,11 @@ Taken take(Client& client, const Settings& settings, Signals& signals, const Rep
   if (interrupted != 0) {
     if (status == wire::Status::kOk) static_cast<void>(client.adopt(operation, answer.value()));
     return {std::nullopt, kExitSignal + interrupted, "interrupted", "interrupted", from_terminal};
+  }
+  if (is_enclosed && status == wire::Status::kBusy) {
+    return {std::nullopt, kExitRefused, "enclosed",
+            printable(settings.key) + " is held by the `driftlock run` or `lead` that has " +
+                "started this command, so a wait for it would never end"};
   }
   if (status != wire::Status::kOk) return refused(client, answer->reply, settings);
   Taken taken;

@@ -27,7 +27,8 @@ struct Taken {
   int exit_code = kExitOk;  // why there is no lock
   std::string reason;       // one word, for --json
   std::string message;
-  bool from_terminal = false;  // interrupted by a key
+  bool from_terminal = false;       // interrupted by a key
+  bool is_held_by_another = false;  // or may still be, after a restart or a failover
 };
 [[nodiscard]] Taken take(Client& client, const Settings& settings, Signals& signals,
                          const Report& report);

@@ -1,5 +1,6 @@
 command_run_lib = static_library('driftlock_command_run',
   'detached.cpp',
+  'enclosing.cpp',
   'extension.cpp',
   'hold.cpp',
   'job_group.cpp',

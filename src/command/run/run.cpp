@@ -21,6 +21,7 @@
 #include <sys/eventfd.h>
 #include "hw/client/agent_link.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/run/enclosing.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/run/process_tree.hpp"
 #include "src/command/run/supervisor.hpp"
@@ -38,6 +39,7 @@ struct Front {
   int again = -1;     // end of a pipe: a byte says that `lead` is to stand again
   int all_gone = -1;  // for the agent: readable once the keeper and the whole command have ended
   Watchdog* watchdog = nullptr;
+  Extensions* extensions = nullptr;
 };
 
 // An eventfd that the front sets. But as process 1 the front outlives all others, even if it is
@@ -84,9 +86,10 @@ int exit_code_of(int status) {
   return WIFSIGNALED(status) ? kExitSignal + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-int run_code(int code) {
-  if (code == kExitRefused) return kExitRunRefused;
-  return code >= kExitSignal ? code : kExitRunFailed;
+// Scripts take kExitRunRefused for "another has the lock", so no other refusal may give it.
+int run_code(const Taken& taken) {
+  if (taken.is_held_by_another) return kExitRunRefused;
+  return taken.exit_code >= kExitSignal ? taken.exit_code : kExitRunFailed;
 }
 
 // Writes that a stopped job has sent may still be on their way. If a signal ends the wait, the
@@ -106,7 +109,8 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
                   const Front& front, Signals& signals, const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
-  Extensions extensions;
+  note_enclosing_hold(settings, lock.token());
+  front.extensions->offer();
   Supervisor supervisor(settings, front.pid, lock, client.term_ns(), *front.watchdog, report);
   if (const Status begun = front.watchdog->begin_job(supervisor.deadlines()); !begun.ok())
     return report.fail(kExitRunFailed, "timer", begun.error().message);
@@ -124,7 +128,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
                    {"pid", child}},
                   "");
   }
-  const int status = supervisor.watch(child, signals, extensions);
+  const int status = supervisor.watch(child, signals, *front.extensions);
   const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
   if (is_lost || supervisor.was_orphaned())
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);
@@ -167,11 +171,11 @@ int keep(Settings settings, const Front& front, bool persists, Signals& signals,
     const auto signal = signals.wait(0);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
-    return report.fail(run_code(connection.exit_code), "no_session", connection.message);
+    return report.fail(kExitRunFailed, "no_session", connection.message);
   }
   Taken taken = take(*connection.client, settings, signals, report);
   if (!taken.lock && persists && taken.exit_code == kExitUnreachable) stand_again(front);
-  if (!taken.lock) return report.fail(run_code(taken.exit_code), taken.reason, taken.message);
+  if (!taken.lock) return report.fail(run_code(taken), taken.reason, taken.message);
   return run_with_lock(*connection.client, *agent, *taken.lock, settings, front, signals, report);
 }
 
@@ -236,7 +240,9 @@ Round run_once(const Settings& settings, bool persists, Signals& signals, const 
   }
   const Result<std::unique_ptr<Watchdog>> watchdog = Watchdog::make(settings);
   if (!watchdog.ok()) return {report.fail(kExitRunFailed, "unguarded", watchdog.error().message)};
-  const Front front{getpid(), command_group(), life[0], again[1], all_gone.get(), watchdog->get()};
+  Extensions extensions;
+  const Front front{getpid(),       command_group(), life[0],    again[1],
+                    all_gone.get(), watchdog->get(), &extensions};
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t keeper = fork();
   if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
@@ -244,6 +250,7 @@ Round run_once(const Settings& settings, bool persists, Signals& signals, const 
     close(life[1]);
     const int code = keep(settings, front, persists, signals, report);
     front.watchdog->clean_up();
+    extensions.clean_up();
     std::exit(code);
   }
   close(life[0]);

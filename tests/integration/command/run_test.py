@@ -188,6 +188,29 @@ def keeps_the_lock_delay_after_a_longest_hold(bench):
     bench.call("run", "delayed", "--try", "--", "true", code=124)
 
 
+def does_not_wait_for_itself(bench):
+    for outer, inner, code in (([], [], 125), (["--shared"], [], 125), (["--shared"], ["--shared"], 0),
+                               (["--permits-max", "1"], ["--permits-max", "1"], 125),
+                               (["--permits-max", "2"], ["--permits-max", "2"], 0)):
+        ended, said = bench.run_client("run", *outer, "x", "--", COMMAND, "run", "between", "--",
+                                       COMMAND, "run", *inner, "x", "--", "true")
+        assert ended == code and ("would never end" in said) == (code != 0), (outer, inner, said)
+    bench.call("run", "x", "--", COMMAND, "-n", "1", "run", "x", "--", "true")
+
+
+def tells_a_held_lock_from_a_wrong_request(bench):
+    with bench.client("lock", "pool", "--permits-max", "1") as holder:
+        holder.wait_for("locked")
+        bench.call("run", "pool", "--try", "--permits-max", "1", "--", "true", code=124)
+        bench.call("run", "pool", "--try", "--permits-max", "2", "--", "true", code=125)
+
+
+def is_extended_by_another_user(bench):
+    other = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.geteuid() == 0 else []
+    pipe = bench.call("run", "e", "--", *other, "sh", "-ec", 'echo >"$DRIFTLOCK_EXTEND"; echo "$DRIFTLOCK_EXTEND"')
+    assert not os.path.exists(os.path.dirname(pipe)), pipe
+
+
 def starts_nothing_that_it_cannot_stop(bench):
     if os.geteuid() != 0:
         print("without /proc: skipped, it takes root")
@@ -234,6 +257,7 @@ def main():
             for case in (keys_interrupt, keys_suspend, ends_with_its_supervisor, signals_end_all,
                          leaves_what_is_ignored, is_process_one, children_that_outlive_the_command,
                          keeps_the_lock_delay_after_a_longest_hold, starts_nothing_that_it_cannot_stop, leads_again,
+                         does_not_wait_for_itself, tells_a_held_lock_from_a_wrong_request, is_extended_by_another_user,
                          leads_once_whatever_the_status):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)

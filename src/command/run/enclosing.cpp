@@ -1,0 +1,50 @@
+#include "src/command/run/enclosing.hpp"
+
+#include <cstdlib>
+#include <string>
+
+#include "src/wire/slots.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+constexpr const char* kEnclosingVariable = "DRIFTLOCK_ENCLOSING";
+
+std::string enclosing_holds() {
+  const char* const words = std::getenv(kEnclosingVariable);
+  return words == nullptr ? "" : words;
+}
+
+std::string word_before_token(const Settings& settings) {
+  client::Operation named;
+  named.name_lock(settings.namespace_id, settings.key);
+  const auto slot = slot_of({settings.namespace_id, {named.name.bytes.data(), named.name.length}});
+  return " " + std::to_string(settings.namespace_id) + ":" + std::to_string(slot) + ":";
+}
+
+}  // namespace
+
+void note_enclosing_hold(const Settings& settings, std::uint64_t token) {
+  const std::string words = enclosing_holds() + word_before_token(settings) + std::to_string(token);
+  setenv(kEnclosingVariable, words.c_str(), 1);
+}
+
+// The node decides: the word may be of another service, or of a hold that has ended. A reader
+// within a reader counts too, because it would queue behind a writer that waits for the outer one.
+bool must_not_wait_for_enclosing_hold(Client& client, const Settings& settings) {
+  const std::string words = enclosing_holds() + " ";
+  const std::string word = word_before_token(settings);
+  if (words.find(word) == std::string::npos) return false;
+  const Result<LockClaims> claims = client.who(settings.key);
+  if (!claims.ok()) return false;
+  int permits = 0;
+  bool is_enclosed = false;
+  for (const Claimant& each : claims->claimants) {
+    if (words.find(word + std::to_string(each.token) + " ") == std::string::npos) continue;
+    is_enclosed = true;
+    permits += each.permits;
+  }
+  return is_enclosed && permits + settings.permits > settings.permits_max;
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,18 @@
+// The holds of the `driftlock run` commands that enclose this process. Each adds a word
+// NAMESPACE:SLOT:TOKEN to DRIFTLOCK_ENCLOSING.
+#pragma once
+
+#include <cstdint>
+
+#include "src/client/blocking/client.hpp"
+#include "src/command/settings.hpp"
+
+namespace driftlock::cli {
+
+// Adds this hold to the environment of the job.
+void note_enclosing_hold(const Settings& settings, std::uint64_t token);
+
+// Whether the wanted lock may come free only after this process has ended.
+[[nodiscard]] bool must_not_wait_for_enclosing_hold(Client& client, const Settings& settings);
+
+}  // namespace driftlock::cli
