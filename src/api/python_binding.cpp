@@ -295,6 +295,12 @@ bool driftlock_python1_extend(const Handle* handle, int index) {
   return (*handle->call)->holds[index].view->extend(SystemClock().local_ns());
 }
 
+void driftlock_python1_limit(const Handle* handle, int index, std::int64_t hold_max_ns) {
+  const Hold& hold = (*handle->call)->holds[index];
+  if (const auto alive = (*handle->call)->client.lock())
+    alive->limit_hold(hold.name, hold.token, hold.view, hold_max_ns);
+}
+
 bool driftlock_python1_should_step_down(const Handle* handle, int index) {
   return (*handle->call)->holds[index].view->should_step_down();
 }

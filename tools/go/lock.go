@@ -110,11 +110,18 @@ func (l *Lock) convert(ctx context.Context, mode uint8, waitNs int64) error {
 	wanted, _ := l.client.claimOf(l.name)
 	wanted.mode = mode
 	o := &operation{op: opConvert, hold: l.hold, claims: []claim{wanted}, waitNs: waitNs}
-	err := l.client.run(ctx, o, func() {
-		if o.reply == nil { // the mode is not known
-			l.client.core.submit(&operation{op: opRelease, hold: l.hold})
-		}
-	})
+	err := ErrLost
+	if l.Held() {
+		err = l.client.run(ctx, o, func() {
+			// Without a reply the mode is not known. After a longest hold, checkLimit releases.
+			if o.reply == nil && localNs() < l.limitNs {
+				l.client.core.submit(&operation{op: opRelease, hold: l.hold})
+			}
+		})
+	}
+	if err == nil && !l.Held() {
+		err = ErrLost
+	}
 	if err != nil {
 		return fmt.Errorf("driftlock: convert %q: %w", l.name, err)
 	}

@@ -219,6 +219,19 @@ func TestConversions(t *testing.T) {
 	equal[error](t, cause(c.TryLock(background, "convert", Shared())), ErrBusy)
 }
 
+func TestAConversionDoesNotShortenTheLockDelay(t *testing.T) {
+	delayed, other := must(Connect(background, Config{LockDelay: time.Minute})), connect(t)
+	defer delayed.Close()
+	reader := must(other.Lock(background, "overlong", Shared()))
+	l := must(delayed.Lock(background, "overlong", Shared(), HoldMax(200*time.Millisecond)))
+	equal(t, l.Upgrade(l.Context()) != nil, true)
+	equal(t, errors.Unwrap(l.Downgrade(background)), ErrLost)
+	equal(t, reader.Unlock(), nil)
+	briefly, cancel := context.WithTimeout(background, 500*time.Millisecond)
+	defer cancel()
+	equal(t, cause(other.Lock(briefly, "overlong")) != nil, true)
+}
+
 func TestARenewalRepairsWhatABugHasLeft(t *testing.T) {
 	c := connect(t)
 	forgotten, imagined := must(c.Lock(background, "forgotten")), must(c.Lock(background, "imagined"))

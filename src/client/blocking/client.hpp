@@ -228,6 +228,9 @@ class Client {
                                                                client::OperationId& id);
   void cancel(client::OperationId id);
   [[nodiscard]] Lock adopt(const client::Operation& operation, const Completion& granted);
+  // For a binding that re-enters holds by itself: starts a longest hold, unless the hold has one.
+  void limit_hold(const client::LockName& name, std::uint64_t token,
+                  const std::shared_ptr<client::LockView>& view, Nanoseconds hold_max_ns);
 
   // For the only lock of a client that will detach(): renews until its lease lasts for a whole term
   // from now. A node promises no lease past its horizon, which follows a long term with a delay.

@@ -240,4 +240,12 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
   receiving_ = false;
 }
 
+void Client::limit_hold(const client::LockName& name, std::uint64_t token,
+                        const std::shared_ptr<client::LockView>& view, Nanoseconds hold_max_ns) {
+  if (!usable().ok()) return;
+  const Held held(mutex_);
+  core_.limits().add(view, name, token, hold_max_ns, clock_->local_ns());
+  wake_thread();
+}
+
 }  // namespace driftlock

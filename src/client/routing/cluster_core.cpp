@@ -151,11 +151,12 @@ OperationId ClusterCore::submit(const Operation& operation, const LocalTime& now
     completion.verdict = Verdict::kSessionLost;
     return answer(std::move(completion));
   }
-  if (limits_.has_ending() && operation.op == wire::Op::kRelease &&
+  const bool converts = operation.op == wire::Op::kConvert;
+  if (limits_.has_ending() && (converts || operation.op == wire::Op::kRelease) &&
       limits_.is_ending(operation.token)) {
     Completion completion;
     completion.op = completion.reply.op = operation.op;
-    completion.reply.status = wire::Status::kRevoked;
+    completion.reply.status = converts ? wire::Status::kNotHeld : wire::Status::kRevoked;
     completion.unheard = true;
     return answer(std::move(completion));
   }
@@ -185,7 +186,8 @@ void ClusterCore::finish_cancelled(Route routed, const LocalTime& now) {
   completion.op = routed->operation().op;
   DRIFTLOCK_MARK("cancelled-between-two-sessions", routed->asked_anew > 0);
   completion.reply.op = completion.op;
-  completion.reply.status = wire::Status::kCancelled;
+  completion.reply.status =
+      is_overlong_conversion(*routed) ? wire::Status::kNotHeld : wire::Status::kCancelled;
   completion.took_ns = now.local_ns - routed->submitted_ns;
   completion.asked_anew = routed->asked_anew;
   completion.tries = routed->tries;
@@ -297,6 +299,8 @@ bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& no
   if (routed->operation().wait_ns > 0 && completion.reply.status == wire::Status::kBusy) {
     completion.reply.status = wire::Status::kTimeout;
   }
+  if (completion.reply.status == wire::Status::kCancelled && is_overlong_conversion(*routed))
+    completion.reply.status = wire::Status::kNotHeld;
   completion.took_ns = now.local_ns - routed->submitted_ns;
   completion.asked_anew = routed->asked_anew;
   completion.tries = routed->tries;
@@ -436,33 +440,6 @@ void ClusterCore::turn(const LocalTime& now) {
     moved_ = false;
     events_.push_back(
         {EventKind::kReclaimed, wire::Status::kOk, primary().lease()->safe_until_ns(), 0, 0, 0});
-  }
-}
-
-void ClusterCore::end_overlong_holds(const LocalTime& now) {
-  const auto lost = [this](std::uint64_t token) {
-    has_lost_locks_ = true;
-    events_.push_back(
-        {.kind = EventKind::kRevoked, .status = wire::Status::kRevoked, .token = token});
-  };
-  const Nanoseconds delay_ns =
-      std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond;
-  IdIndex<bool> changing;
-  for (const Routed& each : routed_) changing.set(each.operation().token, true);
-  const auto left_of = [&](const LockName& name, std::uint64_t token) {
-    using enum HoldLimits::Left;
-    if (changing.find(token) != nullptr) return kChanging;
-    for (const auto& link : links_) {
-      if (link->core().holds(token)) return link->core().is_releasing(token) ? kChanging : kHeld;
-    }
-    if (homeless_.contains(token)) return kHeld;
-    // An unanswered acquire may have a level of this hold at the node.
-    const auto asks = [&name](const auto& link) { return link->core().is_asking_for(name); };
-    return std::ranges::any_of(links_, asks) ? kChanging : kNothing;
-  };
-  for (const Operation& release : limits_.expire(now.local_ns, delay_ns, lost, left_of)) {
-    dispatch_deferred(now);
-    dispatch(routed_.add(++last_id_, release, now.local_ns), now);
   }
 }
 

@@ -80,6 +80,7 @@ class ClusterCore {
   [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
   void search(const std::vector<Endpoint>& servers, const LocalTime& now);
 
+  [[nodiscard]] HoldLimits& limits() { return limits_; }
   [[nodiscard]] bool is_open() const;
   [[nodiscard]] bool is_closed() const;
   [[nodiscard]] bool idle() const;  // no request is unanswered
@@ -131,6 +132,7 @@ class ClusterCore {
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
   void end_overlong_holds(const LocalTime& now);
+  [[nodiscard]] bool is_overlong_conversion(const Routed& routed) const;
   void turn(const LocalTime& now);
   void open_servers(const LocalTime& now);
   void forget_unopened();

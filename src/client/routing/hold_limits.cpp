@@ -13,18 +13,19 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
   }
   const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);
-  const auto add = [&](const std::shared_ptr<LockView>& view, const LockName& name,
-                       std::uint64_t token) {
-    // A late answer to an acquire that had re-entered the hold: that level ends too.
-    if (view != nullptr && has_ending() && is_ending(token)) return view->lose();
-    if (max_ns == kNever || view == nullptr || view->limit().at_ns() != kNever) return;
-    view->set_limit(max_ns, now_ns);
-    holds_.push_back({view, name, token});
-    due_ns_ = std::min(due_ns_, holds_.size() > sweep_at_ ? now_ns : view->limit().at_ns());
-  };
-  add(answer.lock, operation.name, answer.reply.token);
+  add(answer.lock, operation.name, answer.reply.token, max_ns, now_ns);
   for (std::size_t i = 0; i < answer.group.size(); ++i)
-    add(answer.group[i].lock, operation.group[i].name, answer.group[i].token);
+    add(answer.group[i].lock, operation.group[i].name, answer.group[i].token, max_ns, now_ns);
+}
+
+void HoldLimits::add(const std::shared_ptr<LockView>& view, const LockName& name,
+                     std::uint64_t token, Nanoseconds max_ns, Nanoseconds now_ns) {
+  // A late answer to an acquire that had re-entered the hold: that level ends too.
+  if (view != nullptr && has_ending() && is_ending(token)) return view->lose();
+  if (max_ns == kNever || view == nullptr || view->limit().at_ns() != kNever) return;
+  view->set_limit(max_ns, now_ns);
+  holds_.push_back({view, name, token});
+  due_ns_ = std::min(due_ns_, holds_.size() > sweep_at_ ? now_ns : view->limit().at_ns());
 }
 
 bool HoldLimits::is_ending(std::uint64_t token) const {

@@ -24,6 +24,9 @@ class HoldLimits {
     if (operation.hold_max_ns != 0 || namespace_max_ns != 0 || !holds_.empty())
       take_grants(operation, answer, namespace_max_ns, now_ns);
   }
+  // Starts a longest hold of `max_ns`, unless the hold has one.
+  void add(const std::shared_ptr<LockView>& view, const LockName& name, std::uint64_t token,
+           Nanoseconds max_ns, Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
   [[nodiscard]] bool has_ending() const { return ending_ != 0; }
   // If true, only expire() may release the hold.

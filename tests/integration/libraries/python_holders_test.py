@@ -12,6 +12,7 @@ import sys
 import threading
 import unittest
 
+from harness import until
 from service import Service, driftlock, run_cases
 from netns import run
 from driftlock.core.operation import Operation
@@ -99,6 +100,35 @@ def case_a_refused_semaphore_names_the_size(service: Service) -> None:
     with client.lock("pool", mode="semaphore", permits=1, permits_max=4, wait=30), raises(driftlock.Refused) as refused:
         client.lock("pool", mode="semaphore", permits=1, permits_max=5)
     assert "a semaphore of size 4" in str(refused.exception)
+
+
+def case_a_longest_hold_keeps_the_lock_delay(service: Service) -> None:
+    service.start()
+    client, other = service.client(lock_delay=60), service.client()
+    with raises(driftlock.LockLost), client.lock("job", wait=30, hold_max=0.2) as lock:
+        until("it is lost", lambda: not lock.still_held())
+        lock.check()
+    del lock
+    gc.collect()
+    raises(driftlock.Refused, other.lock, "job", wait=0.5)
+
+
+def case_a_longest_hold_ends_a_conversion(service: Service) -> None:
+    service.start()
+    client, other = service.client(lock_delay=0.2), service.client()
+    with other.lock("job", mode="shared", wait=30) as reader:
+        lock = client.lock("job", mode="shared", wait=30, hold_max=0.5)
+        raises(driftlock.LockLost, lock.convert, "exclusive", wait=None)
+        reader.convert("exclusive", wait=30)
+
+
+def case_a_reentry_gives_a_hold_its_first_limit(service: Service) -> None:
+    service.start()
+    client, other = service.client(), service.client()
+    limited = client.lock("limited", wait=30, hold_max=600), client.lock("limited", hold_max=0.1)
+    unlimited = client.lock("unlimited", wait=30), client.lock("unlimited", hold_max=0.2)
+    other.lock("unlimited", wait=30)
+    assert [lock.still_held() for lock in (*limited, *unlimited)] == [True, True, False, False]
 
 
 def case_a_renewal_repairs_what_a_bug_has_left(service: Service) -> None:

@@ -100,6 +100,8 @@ class Client:
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
             again = Lock(self, own, key)
             if self._grants.join(own, again, request.mode):
+                if request.hold_max_ns:
+                    own.hold.limit(request.hold_max_ns)
                 return again
             del own, again  # the wait must not keep that grant alive
         return self._backend.lock(request, functools.partial(self._new_lock, runner))

@@ -4,6 +4,7 @@ Only that thread touches the core. Other threads post work to it, so a signal ha
 change of the core's state."""
 
 import contextlib
+import functools
 import logging
 import os
 import socket
@@ -58,6 +59,11 @@ class Share(weakref.ref[Any]):
         if now_ns < self.limit_ns:
             self.limit_ns = now_ns + self.hold_max_ns
 
+    def limit(self, hold_max_ns: int) -> None:
+        if self.limit_ns == NEVER:
+            self.hold_max_ns, self.limit_ns = hold_max_ns, clocks.local_ns() + hold_max_ns
+            self.driver.post(functools.partial(self.driver.watch_limit, self))
+
     def should_step_down(self) -> bool:
         return self.acquire.holds[self.index].should_step_down
 
@@ -97,8 +103,17 @@ class Driver:
         share.hold_max_ns = min(share.hold_max_ns, share.acquire.holds[share.index].place.session.hold_max_ns or NEVER)
         if share.hold_max_ns != NEVER:
             share.limit_ns = self.core.context.now_ns + share.hold_max_ns
+            self.watch_limit(share)
+
+    def watch_limit(self, share: Share) -> None:
+        if share in self._shares:
             self._limited.add(share)
             self._limit_ns = min(self._limit_ns, share.limit_ns)
+
+    def _is_in_lock_delay(self, share: Share) -> bool:
+        """After its longest hold, a lock stays taken for the delay, whatever the program does."""
+        delay_ns = self.core.context.settings.lock_delay_ms * MS
+        return share in self._limited and share.limit_ns <= clocks.local_ns() < share.limit_ns + delay_ns
 
     def _end_overlong_holds(self) -> None:
         now_ns, delay_ns = self.core.context.now_ns, self.core.context.settings.lock_delay_ms * MS
@@ -167,7 +182,7 @@ class Driver:
         for work in self._mailbox.take_all():
             if not isinstance(work, Share):
                 work()
-            elif work in self._shares:
+            elif work in self._shares and not self._is_in_lock_delay(work):
                 self._shares.remove(work)
                 self._limited.discard(work)
                 self.core.cancel(work.acquire)

@@ -26,6 +26,9 @@ class Held(Protocol):
     def extend(self) -> None:
         """Starts the longest hold anew, unless it has ended."""
 
+    def limit(self, hold_max_ns: int) -> None:
+        """Starts a longest hold, unless there is one."""
+
     def should_step_down(self) -> bool:
         """Whether a node has asked for its release."""
 

@@ -45,6 +45,10 @@ class _Hold:
         if self.call.call:
             library.extend(self.call, self.index)
 
+    def limit(self, hold_max_ns: int) -> None:
+        if self.call.call:
+            library.limit(self.call, self.index, hold_max_ns)
+
     def should_step_down(self) -> bool:
         return library.should_step_down(self.call, self.index) if self.call.call else False
 
