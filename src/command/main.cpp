@@ -236,7 +236,8 @@ void add_operator_commands(const CommandAdder& add, Settings& settings) {
                         "take a lock from its holders at once: safe only where what it guards "
                         "refuses old tokens, or they are gone",
                         force_release_command);
-  force->add_option("key", settings.key, "the lock's name")->required();
+  force->add_option("key", settings.key, "the lock's name, or NAMESPACE:NAME as lists print it")
+      ->required();
   force->add_option("--token", settings.token, "only from the holder with this token");
   CLI::App* log_level = add("log-level", "what the node says from now on", log_level_command);
   log_level->add_option("level", settings.mode, "debug, info, warning, error or off")
@@ -407,6 +408,7 @@ int main_with(int argc, char** argv) {
     return after_output(app.exit(error) == 0 ? kExitOk : kExitUsage);
   }
   settings.command = std::move(arguments.command);
+  settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
   settings.timeout_behind = arguments.timeout_behind;
   const Report report(settings.json);
   const int refused = check(settings, arguments, report);

@@ -33,6 +33,7 @@ struct Settings {
   std::string key_file = "/etc/driftlock/client.key";
   std::optional<std::uint64_t> client_id;
   std::uint16_t namespace_id = 0;
+  bool has_namespace = false;  // the user has named one; false for the default
   Nanoseconds timeout_ns = 5 * kSecond;
   std::string admin = "/run/driftlock/admin.sock";
   bool timeout_behind = false;  // --timeout follows the subcommand

@@ -4,6 +4,7 @@
 #include <map>
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
@@ -149,7 +150,7 @@ int history_command(const Settings& settings, const Report& report) {
     question.update(
         {{"from_unix_ms", at->earliest / kMillisecond}, {"to_unix_ms", at->latest / kMillisecond}});
   }
-  const AdminAnswer answer = ask_admin(settings, question);
+  const AdminAnswer answer = ask_about_lock(settings, question, "holds");
   if (!answer.ok()) return answer.fail(report);
   const json& found = answer.value();
   const HistoryText words(found);

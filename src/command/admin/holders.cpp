@@ -7,6 +7,7 @@
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
@@ -136,7 +137,7 @@ std::string describe_claimant(const Claimant& claimant) {
 
 int holders_command(const Settings& settings, const Report& report) {
   if (settings.by_protocol) return own_locks(settings, report);
-  const AdminAnswer answer = ask_admin(settings, holders_question(settings));
+  const AdminAnswer answer = ask_about_lock(settings, holders_question(settings), "locks");
   if (!answer.ok()) return answer.fail(report);
   std::string lines;
   for (const json& lock : member(answer.value(), "locks")) {

@@ -1,5 +1,5 @@
 // What an operator looks into and sets right at a running node, through its admin socket: single
-// clients, locks that must go to others, the log's level, the clients' keys.
+// clients, the log's level, the clients' keys.
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
@@ -64,15 +64,6 @@ int clients_command(const Settings& settings, const Report& report) {
   if (member(answer.value(), "truncated") == true) lines += "\n... (--limit shows more)";
   report.result(answer.value(), lines);
   return kExitOk;
-}
-
-int force_release_command(const Settings& settings, const Report& report) {
-  const json question{{"command", "force_release"},
-                      {"scope", "cluster"},
-                      {"namespace", settings.namespace_id},
-                      {"key", settings.key},
-                      {"token", settings.token}};
-  return tell(settings, report, question, "released");
 }
 
 int log_level_command(const Settings& settings, const Report& report) {

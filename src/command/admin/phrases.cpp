@@ -26,7 +26,8 @@ json question_for(const char* command, const Settings& settings) {
   json question{{"command", command}, {"limit", settings.limit}};
   if (!settings.local) question["scope"] = "cluster";
   if (!settings.key.empty()) question["key"] = settings.key;
-  if (settings.namespace_id != 0) question["namespace"] = settings.namespace_id;
+  if (settings.namespace_id != 0 || (settings.has_namespace && !settings.key.empty()))
+    question["namespace"] = settings.namespace_id;
   if (!settings.of_host.empty()) question["host"] = settings.of_host;
   if (!settings.search.empty()) question["search"] = settings.search;
   if (const json id = json::parse(settings.of_client, nullptr, false); id.is_number_unsigned()) {

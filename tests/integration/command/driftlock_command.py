@@ -140,6 +140,26 @@ def watch_on_terminal(bench):
     return shown.decode()
 
 
+def takes_only_the_lock_that_is_meant(bench):
+    def force(*words, code):
+        ended, said = bench.run_client(*words[:-1], "force-release", words[-1])
+        assert ended == code, said
+        return said
+
+    for namespace, name in (0, "migrate"), (10, "migrate"), (11, "migrate"), (0, "11:migrate"):
+        bench.call("-n", namespace, "lock", name, "--detach", "--term", "60s")
+    assert "10:migrate" in bench.call("holders", "10:migrate")
+    until("it is recorded", lambda: "10:migrate" in bench.call("history", "10:migrate"))
+    assert "-n 10 migrate" in force("migrate", code=1)
+    assert "-n 0 11:migrate" in force("11:migrate", code=1)
+    assert "10:migrate, which was held by test" in force("10:migrate", code=0)
+    force("-n", 0, "migrate", code=0)
+    force("migrate", code=1)
+    force("-n", 0, "11:migrate", code=0)
+    force("11:migrate", code=0)
+    bench.forget_detached()
+
+
 def detaches(bench):
     taken = bench.call_json("lock", "d", "--detach", "--term", "60s")[0]
     assert oct(os.stat(taken["state_file"]).st_mode & 0o777) == "0o600"
@@ -213,7 +233,8 @@ def main():
         bench = Site.on_loopback(directory)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            for case in (asks, codes, answers, contends, shows_who_waits, shows_the_node_at_work, detaches, interrupts):
+            for case in (asks, codes, answers, contends, shows_who_waits, shows_the_node_at_work, detaches,
+                         takes_only_the_lock_that_is_meant, interrupts):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
             loses(bench, node)

@@ -1,0 +1,80 @@
+// `driftlock force-release`. It breaks mutual exclusion, so it refuses a name that fits several
+// held locks, and says whose lock it took.
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "src/base/printable.hpp"
+#include "src/command/admin/lock_names.hpp"
+#include "src/command/admin/phrases.hpp"
+#include "src/command/run/hold.hpp"
+#include "src/command/words.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+struct NamedLock {
+  std::uint16_t namespace_id = 0;
+  std::string key;
+  bool is_meant = true;  // false: only its name is the same, in a namespace that was not given
+  std::string holders;   // in words
+
+  [[nodiscard]] std::string name() const {
+    return std::to_string(namespace_id) + ":" + printable(key);
+  }
+};
+
+// Adds the held locks that `named` fits.
+void add_held(const Settings& named, const nlohmann::json& answer, std::vector<NamedLock>& found) {
+  for (const nlohmann::json& lock : member(answer, "locks")) {
+    std::vector<std::string> holders;
+    for (const nlohmann::json& holder : member(lock, "holders")) {
+      if (named.token == 0 || member(holder, "token") == named.token)
+        holders.push_back(name_claimant(holder) + " with token " + text(holder, "token"));
+    }
+    const auto space = static_cast<std::uint16_t>(number(lock, "namespace"));
+    if (!holders.empty())
+      found.push_back({space, named.key, space == named.namespace_id, joined(holders, ", ")});
+  }
+}
+
+int refuse_ambiguous(const Settings& settings, const std::vector<NamedLock>& found,
+                     const Report& report) {
+  std::string message = "nothing was released: " + printable(settings.key) +
+                        " does not say which lock is meant; give its namespace with -n";
+  for (const NamedLock& each : found) {
+    message += "\n  -n " + std::to_string(each.namespace_id) + " " + printable(each.key) +
+               "  is held by " + each.holders;
+  }
+  return report.fail(kExitRefused, "ambiguous", message);
+}
+
+}  // namespace
+
+int force_release_command(const Settings& settings, const Report& report) {
+  std::vector<Settings> readings{settings};
+  if (const std::optional<Settings> printed = read_as_printed(settings))
+    readings.push_back(*printed);
+  std::vector<NamedLock> found;
+  for (const Settings& each : readings) {
+    const AdminAnswer answer = ask_admin(settings, question_for("holders", each));
+    if (!answer.ok()) return answer.fail(report);
+    add_held(each, answer.value(), found);
+  }
+  if (found.size() > 1 || (found.size() == 1 && !found[0].is_meant))
+    return refuse_ambiguous(settings, found, report);
+  const NamedLock lock =
+      found.empty() ? NamedLock{settings.namespace_id, settings.key, true, ""} : found[0];
+  const AdminAnswer answer = ask_admin(settings, {{"command", "force_release"},
+                                                  {"scope", "cluster"},
+                                                  {"namespace", lock.namespace_id},
+                                                  {"key", lock.key},
+                                                  {"token", settings.token}});
+  if (!answer.ok()) return answer.fail(report);
+  nlohmann::json result = answer.value();
+  result.update({{"namespace", lock.namespace_id}, {"key", lock.key}, {"held_by", lock.holders}});
+  report.result(result, "released " + lock.name() +
+                            (lock.holders.empty() ? "" : ", which was held by " + lock.holders));
+  return kExitOk;
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,20 @@
+// Lists print a lock as NAMESPACE:NAME, and operators paste that. A lock's own name may look the
+// same, so both readings are tried, unless the user has named a namespace.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/settings.hpp"
+
+namespace driftlock::cli {
+
+// `settings` with its key read as NAMESPACE:NAME; nothing if it cannot be read so.
+[[nodiscard]] std::optional<Settings> read_as_printed(const Settings& settings);
+
+// Asks `question`. If the answer's `list` is empty, asks again for the lock as it is printed.
+[[nodiscard]] AdminAnswer ask_about_lock(const Settings& settings, nlohmann::json question,
+                                         const char* list);
+
+}  // namespace driftlock::cli
