@@ -1,5 +1,6 @@
 // `driftlock cluster`: the nodes, slots and clocks of a cluster, asked of any of its nodes.
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -113,33 +114,52 @@ int wait_until_settled(const Settings& settings, const Report& report) {
   }
 }
 
-// Nothing if the words are not understood.
+std::optional<std::uint16_t> whole_number(std::string_view word) {
+  std::uint16_t value = 0;
+  const auto [end, trouble] = std::from_chars(word.data(), word.data() + word.size(), value);
+  if (trouble != std::errc() || end != word.data() + word.size()) return std::nullopt;
+  return value;
+}
+
+// Nothing unless every word is understood.
 std::optional<json> cluster_question(const Settings& settings) {
   const std::vector<std::string>& words = settings.words;
+  const std::string action = words.empty() ? "nodes" : words[0];
   json question{{"command", "cluster"}};
-  if (words.empty() || words[0] == "nodes") question["scope"] = "cluster";
-  const bool shows = words.empty() || words[0] == "nodes" || words[0] == "slots";
-  if (shows || words[0] == "epochs") return question;
-  question["action"] = words[0];
-  if (words[0] == "drain" || words[0] == "undrain" || words[0] == "busiest") return question;
-  if (words[0] == "where" && words.size() == 2) {
+  if (action == "nodes") question["scope"] = "cluster";
+  if (action == "nodes" || action == "slots" || action == "epochs")
+    return words.size() <= 1 ? std::optional(question) : std::nullopt;
+  question["action"] = action;
+  const bool drains = action == "drain" || action == "undrain";
+  if ((drains || action == "busiest") && words.size() == 1) return question;
+  if (action == "where" && words.size() == 2) {
     question.update({{"key", words[1]}, {"namespace", settings.namespace_id}});
     return question;
   }
-  if (words[0] == "remove" && words.size() == 2) {
-    question["node"] = std::strtol(words[1].c_str(), nullptr, 10);
-    if (question["node"] == 0) return std::nullopt;
-    return question;
-  }
-  if (words[0] != "move" || words.size() != 3) return std::nullopt;
-  long first = 0;
-  long last = 0;
-  const int read = std::sscanf(words[1].c_str(), "%ld-%ld", &first, &last);
-  if (read < 1) return std::nullopt;
-  question["first"] = first;
-  question["last"] = read == 2 ? last : first;
-  question["node"] = std::strtol(words[2].c_str(), nullptr, 10);
+  const std::uint16_t node = whole_number(words.back()).value_or(0);
+  if (node == 0) return std::nullopt;
+  question["node"] = node;
+  if ((drains || action == "remove") && words.size() == 2) return question;
+  if (action != "move" || words.size() != 3) return std::nullopt;
+  const std::size_t dash = words[1].find('-');
+  const auto first = whole_number(words[1].substr(0, dash));
+  const auto last = dash == std::string::npos ? first : whole_number(words[1].substr(dash + 1));
+  if (!first || !last) return std::nullopt;
+  question.update({{"first", *first}, {"last", *last}});
   return question;
+}
+
+// A node drains only itself. One of an earlier release would ignore the question's `node`.
+int check_drained_node(const Settings& settings, const json& question, const Report& report) {
+  const std::string action = question.value("action", "");
+  if ((action != "drain" && action != "undrain") || !question.contains("node")) return kExitOk;
+  const AdminAnswer here = ask_admin(settings, {{"command", "cluster"}});
+  if (!here.ok()) return here.fail(report);
+  if (member(here.value(), "self") == question["node"]) return kExitOk;
+  return report.fail(kExitRefused, "other_node",
+                     "nothing was changed: this is node " + text(here.value(), "self") +
+                         "; run `driftlock cluster " + action + "` at node " +
+                         text(question, "node"));
 }
 
 int clocks_by_admin(const Settings& settings, const Report& report) {
@@ -170,6 +190,8 @@ int clocks_by_admin(const Settings& settings, const Report& report) {
 }  // namespace
 
 int cluster_command(const Settings& settings, const Report& report) {
+  if (settings.clocks && !settings.words.empty())
+    return report.fail(kExitUsage, "usage", "cluster --clocks takes no further word");
   if (settings.clocks) return clocks_by_admin(settings, report);
   if (settings.words == std::vector<std::string>{"settled"})
     return wait_until_settled(settings, report);
@@ -177,9 +199,11 @@ int cluster_command(const Settings& settings, const Report& report) {
   if (!question) {
     return report.fail(
         kExitUsage, "usage",
-        "cluster [init | nodes | slots | epochs | where LOCK | busiest | settled | drain | "
-        "undrain | move FIRST[-LAST] NODE | remove NODE]");
+        "cluster [init | nodes | slots | epochs | where LOCK | busiest | settled | drain [NODE] | "
+        "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE]");
   }
+  if (const int code = check_drained_node(settings, *question, report); code != kExitOk)
+    return code;
   const AdminAnswer answer = ask_admin(settings, *question);
   if (!answer.ok()) return answer.fail(report);
   const std::string action = settings.words.empty() ? "nodes" : settings.words[0];

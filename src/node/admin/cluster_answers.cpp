@@ -153,6 +153,10 @@ json cluster_answer(const NodeView& view, const json& question) {
     return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
   if (action == "remove") return remove(*view.cluster, question.value("node", std::int64_t{0}));
   if (action == "drain" || action == "undrain") {
+    if (question.contains("node") && question["node"] != view.node_id()) {
+      return {{"error",
+               "a node drains only itself, and this is node " + std::to_string(view.node_id())}};
+    }
     view.cluster->drain(action == "drain");
     return {{"draining", action == "drain"}};
   }

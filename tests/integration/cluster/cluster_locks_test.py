@@ -83,6 +83,15 @@ def case_a_detached_lock_has_its_term_or_fails(service):
     assert code != 0 and not list(service.folder.glob(f"driftlock*/0-{second.encode().hex()}.json")), said
 
 
+def case_no_word_of_an_order_is_ignored(service):
+    names_at_two_nodes(service)
+    for words, code in (("drain 2", 1), ("undrain 2", 1), ("drain two", 2), ("drain 1 2", 2), ("nodes 2", 2),
+                        ("remove 2x", 2), ("move 1-5x 2", 2), ("--clocks drain", 2)):
+        assert service.command(1, "cluster", *words.split())[0] == code, words
+    assert "error" in service.site(1).ask("cluster", action="drain", node=2)
+    assert service.ask(1, "cluster", "drain", "1")["draining"]
+
+
 def case_dead_holder_moves_with_its_own_lease(service):
     name, _ = names_at_two_nodes(service)
     service.client(term=60).lock(driftlock.name_beside("long", name), wait=10).release()
