@@ -18,6 +18,14 @@ Nanoseconds guard_for(Nanoseconds offset_ns) {
   return saturating_add(magnitude(offset_ns), magnitude(offset_ns));
 }
 
+// A request arrives after it was sent, so the path's delay makes this clock seem ahead, and never
+// behind. Only what no path explains is an offset.
+Nanoseconds offset_by_clients(const SkewEvidence& evidence, const AdjustmentOptions& options) {
+  if (evidence.clients < options.clients_min) return 0;
+  const Nanoseconds seen_ns = evidence.client_offset_ns;
+  return seen_ns < 0 ? -seen_ns : std::max<Nanoseconds>(seen_ns - options.client_path_max_ns, 0);
+}
+
 }  // namespace
 
 // Alerts count only where more peers agree than may be wrong: one liar accuses nobody.
@@ -25,10 +33,8 @@ Reason Adjustment::suspicion(const SkewEvidence& evidence) const {
   if (evidence.outside) return Reason::kIntervals;
   if (evidence.enough && evidence.improbable) return Reason::kEstimate;
   if (evidence.accusers > std::max<std::size_t>(evidence.faulty_max, 1)) return Reason::kAlerts;
-  if (!evidence.enough && evidence.clients >= options_.clients_min &&
-      magnitude(evidence.client_offset_ns) > evidence.client_error_ns) {
+  if (!evidence.enough && offset_by_clients(evidence, options_) > evidence.client_error_ns)
     return Reason::kClients;
-  }
   return Reason::kNone;
 }
 
@@ -55,9 +61,7 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
     found_ns_ = latest_ns_ = local_ns;
     reason_ = found;
     const Nanoseconds by_clients =
-        evidence.clients >= options_.clients_min
-            ? std::min(guard_for(evidence.client_offset_ns), options_.clients_guard_max_ns)
-            : Nanoseconds{0};
+        std::min(guard_for(offset_by_clients(evidence, options_)), options_.clients_guard_max_ns);
     guard_ns_ = std::max({guard_ns_, guard_for(evidence.offset_ns), by_clients});
     if (stage_ == Stage::kNormal) since_ns_ = local_ns;
     if (stage_ == Stage::kNormal || stage_ == Stage::kReturning) {

@@ -32,7 +32,8 @@ struct AdjustmentOptions {
   Nanoseconds calm_ns = 2 * kSecond;
   Nanoseconds return_ns = 2 * kSecond;
   Nanoseconds silence_ns = 10 * kSecond;
-  std::size_t clients_min = 3;  // clients that must agree to accuse a node's clock
+  std::size_t clients_min = 3;               // clients that must agree to accuse a node's clock
+  Nanoseconds client_path_max_ns = kSecond;  // the longest one-way delay of a client's requests
   // The most that clients can widen a bound by: nobody synchronizes them, and a few with clocks
   // that are years off must not stop a node.
   Nanoseconds clients_guard_max_ns = 50 * kMillisecond;
@@ -50,8 +51,8 @@ struct SkewEvidence {
   std::size_t accusers = 0;      // peers whose alerts name this node
   std::size_t faulty_max = 0;
   std::size_t clients = 0;           // the number of clients that state their own time
-  Nanoseconds client_offset_ns = 0;  // this clock minus theirs, median
-  Nanoseconds client_error_ns = 0;   // allowed by their bounds and the path delay
+  Nanoseconds client_offset_ns = 0;  // this clock minus theirs, plus the path's delay; median
+  Nanoseconds client_error_ns = 0;   // allowed by their bounds and this clock's
 };
 
 struct AdjustmentChange {

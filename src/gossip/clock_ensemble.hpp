@@ -26,7 +26,7 @@ struct LocalScale {
 struct ClockEnsembleOptions {
   GossipOptions gossip;
   AdjustmentOptions adjustment;
-  // The error that the path of their requests allows.
+  // How far the clients' clocks may be off.
   Nanoseconds client_error_ns = 5 * kMillisecond;
 };
 

@@ -381,9 +381,8 @@ std::vector<OptionRow> gossip_rows() {
       {"gossip.exchanges", DRIFTLOCK_NUMBER(gossip.exchanges, 3, 1, 16),
        "Exchanges with each of them: the least delayed one decides."},
       {"gossip.client_error_us", DRIFTLOCK_NUMBER(gossip.client_error_us, 5000, 1, kMillion),
-       "How far clients' clocks and the way to them may be off, before enough of them together "
-       "make "
-       "a node doubt itself."},
+       "How far clients' clocks may be off. If the median of three or more differs by more, and no "
+       "path delay explains it, a node that hears too few peers suspects its own clock."},
   };
 }
 

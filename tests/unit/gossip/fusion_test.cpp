@@ -165,6 +165,17 @@ TEST(Adjustment, ClientsAccuseWhereEnoughAgree) {
   EXPECT_EQ(adjustment.guard_ns(), 800'000);
 }
 
+TEST(Adjustment, ThePathFromDistantClientsIsNoOffset) {
+  Adjustment adjustment({});
+  SkewEvidence evidence;
+  evidence.clients = 5;
+  evidence.client_offset_ns = 300 * kMillisecond;
+  evidence.client_error_ns = 5 * kMillisecond;
+  adjustment.look(evidence, true, 0);
+  EXPECT_EQ(adjustment.stage(), Stage::kNormal);
+  EXPECT_EQ(adjustment.guard_ns(), 0);
+}
+
 // Three clients whose clocks were never set used to make a node's clock LOST (found by guests whose
 // grandmaster lives in another year).
 TEST(Adjustment, ClientsWithWrongClocksDoNotStopANode) {
