@@ -17,6 +17,25 @@ gossip::Reason reason_of(SourceVerdict verdict) {
   return verdict == SourceVerdict::kFalse ? gossip::Reason::kIntervals : gossip::Reason::kEstimate;
 }
 
+// If more than `faulty_max` clocks are wrong, a majority of the cluster that agrees still decides.
+Fused fuse_by_majority(std::span<const FusionSource> sources, std::size_t faulty_max,
+                       std::size_t nodes) {
+  Fused fused = fuse(sources, faulty_max);
+  const std::size_t majority = nodes / 2 + 1;
+  if (fused.valid || fused.voters <= majority + faulty_max) return fused;
+  Fused wider = fuse(sources, fused.voters - majority);
+  return wider.valid ? wider : fused;
+}
+
+// With few voters the fused bound covers them all, and no verdict shows that they disagree.
+bool misses_all_others(std::span<const FusionSource> sources, const Fused& fused) {
+  for (std::size_t i = 1; i < sources.size(); ++i) {
+    const bool votes = fused.verdicts[i] != SourceVerdict::kSilent && !sources[i].is_known_wrong;
+    if (votes && sources[i].hard.overlaps(sources[0].hard)) return false;
+  }
+  return true;
+}
+
 template <typename T>
 bool take_first(std::vector<T>& from, T& to) {
   if (from.empty()) return false;
@@ -61,7 +80,7 @@ const ClockEnsemble::Look& ClockEnsemble::look(const LocalNow& now, const Client
   look_.now = now;
   look_.sources.clear();
   gossip_.sources(now, look_.sources);
-  look_.fused = fuse(look_.sources, gossip_.faulty_max());
+  look_.fused = fuse_by_majority(look_.sources, gossip_.faulty_max(), gossip_.peers().size() + 1);
   look_.evidence = weigh(clients);
   adjustment_.look(look_.evidence, owns, now.local_ns);
   find_margin();
@@ -105,7 +124,9 @@ SkewEvidence ClockEnsemble::weigh(const ClientClocks& clients) const {
   const auto agreeing = static_cast<std::size_t>(
       std::count(fused.verdicts.begin() + 1, fused.verdicts.end(), SourceVerdict::kUsed));
   evidence.enough = agreeing > fused.faulty_allowed;
-  evidence.outside = fused.verdicts[0] == SourceVerdict::kFalse;
+  // A clock that was found wrong is cleared only by agreement.
+  evidence.outside = fused.verdicts[0] == SourceVerdict::kFalse ||
+                     (!adjustment_.may_take_ownership() && misses_all_others(sources, fused));
   evidence.improbable = fused.verdicts[0] == SourceVerdict::kImprobable;
   evidence.offset_ns = sources[0].estimate_ns - fused.estimate_ns;
   evidence.offset_sigma_ns = std::hypot(sources[0].sigma_ns, fused.sigma_ns);
@@ -128,7 +149,7 @@ void ClockEnsemble::find_margin() {
     // keep this clock LOST, and its node out of the cluster, until others are heard: but a node
     // that is out may know of nobody to listen to.
     margin_.guard_ns = margin.guard_ns;
-    margin_.suspected = false;
+    margin_.suspected = margin_.is_undecided = false;
     return;
   }
   margin.ticks = scale_.ticks_at(now.local_ns);
@@ -137,6 +158,7 @@ void ClockEnsemble::find_margin() {
   margin.estimate_good =
       fused.valid && (margin.suspected ? evidence.enough
                                        : fused.sigma_ns < static_cast<double>(now.clock.sigma_ns));
+  margin.is_undecided = !fused.valid && adjustment_.stage() == gossip::Stage::kSuspect;
   margin.min_rate = rate.least * scale_.ns_per_tick;
   margin.max_rate = rate.most * scale_.ns_per_tick;
   margin_ = margin;
@@ -164,8 +186,11 @@ void ClockEnsemble::accuse(const Gossip::Send& send) {
   const auto is_in = [](const std::vector<NodeId>& ids, NodeId id) {
     return std::find(ids.begin(), ids.end(), id) != ids.end();
   };
-  for (std::size_t i = 1; fused.valid && i < sources.size(); ++i) {
-    if (!accused(fused.verdicts[i])) continue;
+  for (std::size_t i = 1; i < sources.size(); ++i) {
+    // A peer that has withdrawn needs no first accusation, and does not agree again either.
+    const bool may_accuse =
+        sources[i].is_known_wrong ? is_in(accused_, sources[i].id) : fused.valid;
+    if (!may_accuse || !accused(fused.verdicts[i])) continue;
     found.push_back(sources[i].id);
     const bool is_new = !is_in(accused_, sources[i].id);
     if (!is_new && !again) continue;

@@ -9,6 +9,7 @@ namespace driftlock {
 void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
   if (!margin.known || snapshot.state == ClockState::kLost) return;
   const double age_ns = margin.age_ns(snapshot.anchor_ticks, snapshot.tai_ns_per_tick);
+  const ClockSnapshot own = snapshot;
   std::optional<Interval> common;
   if (std::fabs(age_ns) < static_cast<double>(ClockMargin::kAgeMax)) {
     const auto ticks =
@@ -34,6 +35,12 @@ void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
       widened.half_width() > snapshot.lost_ns) {
     snapshot.hard_earliest_ns = common->earliest;
     snapshot.hard_latest_ns = common->latest;
+  }
+  // A clock that may be right must not be stopped by one that may be wrong. The room is for the
+  // bound's growth until the next sample.
+  if (margin.is_undecided && widened.half_width() > snapshot.lost_ns - snapshot.lost_ns / 16) {
+    snapshot = own;
+    snapshot.state = ClockState::kSuspect;
   }
 }
 

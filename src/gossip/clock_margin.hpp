@@ -15,7 +15,8 @@ struct ClockMargin {
   double min_rate = 1.0;       // TAI per tick
   double max_rate = 1.0;
   Nanoseconds guard_ns = 0;
-  bool suspected = false;  // this node's clock is suspect
+  bool suspected = false;     // this node's clock is suspect
+  bool is_undecided = false;  // the clocks contradict each other, and none is outvoted
 
   // An older margin is ignored, so an isolated node uses its own clock alone.
   static constexpr Nanoseconds kAgeMax = 2 * kSecond;
@@ -26,7 +27,8 @@ struct ClockMargin {
 };
 
 // Widens the bound to cover the cluster's bound, if that is recent, and adds the guard. If the
-// result would be LOST, the cluster's bound replaces it. Pure.
+// result would be LOST, the cluster's bound replaces it; or, if nobody can tell who is wrong, the
+// node keeps its own. Pure.
 void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot);
 
 }  // namespace driftlock

@@ -179,6 +179,10 @@ Fused fuse(std::span<const FusionSource> sources, std::size_t faulty_max) {
       fused.verdicts[i] = SourceVerdict::kSilent;
       continue;
     }
+    if (sources[i].is_known_wrong) {
+      fused.verdicts[i] = SourceVerdict::kFalse;
+      continue;
+    }
     bounds.push_back(sources[i].hard);
     all = {std::min(all.earliest, sources[i].hard.earliest),
            std::max(all.latest, sources[i].hard.latest)};

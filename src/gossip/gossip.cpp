@@ -292,6 +292,10 @@ void Gossip::sources(const LocalNow& now, std::vector<FusionSource>& out) const 
       source.estimate_ns = std::clamp(held.estimate_at(now.local_ns, now.rate_ppb),
                                       source.hard.earliest, source.hard.latest);
       source.sigma_ns = held.sigma_at(now.local_ns);
+      // A node withdraws only if a majority has found its clock wrong.
+      const bool has_withdrawn = held.said.stage >= gossip::Stage::kWithdrawn &&
+                                 held.said.stage <= gossip::Stage::kOutside;
+      source.is_known_wrong = has_withdrawn && !source.hard.overlaps(self.hard);
     }
     out.push_back(source);
   }

@@ -19,16 +19,17 @@ class ClockEnsembleTest : public testing::Test {
     std::unique_ptr<ClockEnsemble> ensemble;
     Nanoseconds off_ns = 0;
     bool owns = true;
+    bool is_up = true;
   };
   struct Datagram {
     NodeId to = kNobody;
     std::vector<std::uint8_t> bytes;
   };
 
-  ClockEnsembleTest() {
+  explicit ClockEnsembleTest(NodeId count = 3) : nodes_(count) {
     std::vector<Peer> peers;
-    for (NodeId id = 1; id <= 3; ++id) peers.push_back({id, 0, 1});
-    for (NodeId id = 1; id <= 3; ++id) {
+    for (NodeId id = 1; id <= count; ++id) peers.push_back({id, 0, 1});
+    for (NodeId id = 1; id <= count; ++id) {
       ClockEnsembleOptions options;
       options.gossip.self = id;
       options.gossip.epoch = 1;
@@ -69,9 +70,11 @@ class ClockEnsembleTest : public testing::Test {
   void turn() {
     for (const Datagram& datagram : std::exchange(under_way_, {})) {
       Node& to = node(datagram.to);
+      if (!to.is_up) continue;
       to.ensemble->receive(datagram.bytes, to.ensemble->scale().at(ticks()), now(to), sender(to));
     }
     for (Node& each : nodes_) {
+      if (!each.is_up) continue;
       each.ensemble->step(now(each), sender(each));
       each.ensemble->look(now(each), {}, each.owns, sender(each));
       if (each.ensemble->hands_over()) each.owns = false;
@@ -88,7 +91,7 @@ class ClockEnsembleTest : public testing::Test {
   }
 
   Nanoseconds now_ns_ = kStart;
-  std::array<Node, 3> nodes_;
+  std::vector<Node> nodes_;
   std::deque<Datagram> under_way_;
 };
 
@@ -145,6 +148,56 @@ TEST_F(ClockEnsembleTest, AGuardEndsThoughNobodyIsHeardAnyMore) {
   run(12 * kSecond);
   EXPECT_EQ(published(2).state, ClockState::kSync);
   EXPECT_TRUE(node(2).ensemble->may_take_ownership());
+}
+
+TEST_F(ClockEnsembleTest, AClockThatWasFoundWrongHasNoVote) {
+  node(3).off_ns = 600 * kMillisecond;
+  run(2 * kSecond);
+  ASSERT_FALSE(node(3).ensemble->may_take_ownership());
+  node(2).is_up = false;
+  for (const bool has_left : {false, true}) {
+    for (const NodeId id : {NodeId{1}, NodeId{3}}) {
+      if (has_left) node(id).ensemble->set_peers(PeerList({{1, 0, 1}, {3, 0, 1}}));
+    }
+    run(12 * kSecond);
+    EXPECT_EQ(published(1).state, ClockState::kSync) << has_left;
+    EXPECT_LT(published(1).tai.half_width(), kMillisecond) << has_left;
+    EXPECT_FALSE(node(3).ensemble->may_take_ownership()) << has_left;
+  }
+  node(3).off_ns = 0;
+  run(5 * kSecond);
+  EXPECT_TRUE(node(3).ensemble->may_take_ownership());
+}
+
+TEST_F(ClockEnsembleTest, IfNobodyCanTellWhoIsWrongANodeAlertsAndServes) {
+  node(2).is_up = false;
+  for (const NodeId id : {NodeId{1}, NodeId{3}})
+    node(id).ensemble->set_peers(PeerList({{1, 0, 1}, {3, 0, 1}}));
+  node(3).off_ns = 100 * kMillisecond;
+  run(kSecond);
+  EXPECT_TRUE(published(3).tai.contains(now_ns_));
+  node(3).off_ns = 5 * kSecond;
+  run(2 * kSecond);
+  EXPECT_EQ(published(1).state, ClockState::kSuspect);
+  EXPECT_TRUE(published(1).tai.contains(now_ns_));
+  EXPECT_TRUE(node(1).ensemble->may_take_ownership());
+}
+
+class FiveClocksTest : public ClockEnsembleTest {
+ protected:
+  FiveClocksTest() : ClockEnsembleTest(5) {}
+};
+
+TEST_F(FiveClocksTest, TwoThatGoWrongAtOnceDoNotStopTheOtherThree) {
+  run(kSecond);
+  node(4).off_ns = 3 * kSecond;
+  node(5).off_ns = -7 * kSecond;
+  run(4 * kSecond);
+  for (NodeId id = 1; id <= 5; ++id) {
+    EXPECT_EQ(published(id).state, id <= 3 ? ClockState::kSync : ClockState::kSuspect) << id;
+    EXPECT_EQ(node(id).ensemble->may_take_ownership(), id <= 3) << id;
+    EXPECT_TRUE(published(id).tai.contains(now_ns_)) << id;
+  }
 }
 
 }  // namespace clock_ensemble_test
