@@ -33,7 +33,8 @@ ClientReach::Step ClientReach::carry_on(Check& check, bool begins, int questions
   }
   check.questions = 0;
   const bool had_nobody_to_ask = facts.pushed == check.pushed && pause_ns_ == 0;
-  return had_nobody_to_ask ? Step::kNone : Step::kYield;
+  const bool is_believed = believed_ns_ >= saturating_add(check.began_ns, -kReportLastsNs);
+  return had_nobody_to_ask || !is_believed ? Step::kNone : Step::kYield;
 }
 
 // The pause is counted turn by turn, so that no step of the clock prolongs it.
@@ -56,6 +57,7 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   const Nanoseconds away_ns = saturating_add(now_ns, -saturating_add(before.now_ns, kTurnNs + 1));
   if (heard) heard_ns_ = now_ns;
   if (facts.reported) reported_ns_ = now_ns;
+  if (facts.reported && !facts.is_refuted) believed_ns_ = now_ns;
   if (heard || away_ns >= silence_ns_ / 2) way_in_.questions = 0;
   if (was_heard || away_ns >= kQuestionOutNs || !is_within(reported_ns_, kReportLastsNs, now_ns))
     way_out_.questions = 0;
@@ -77,6 +79,26 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   yielded_ = true;
   left_ns_ = pause_ns_ = std::clamp(4 * pause_ns_, kPauseMinNs, kPauseMaxNs);
   return Step::kYield;
+}
+
+bool Reporters::are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
+                            Nanoseconds now_ns) {
+  constexpr Nanoseconds kGapNs = 2 * kSecond;
+  constexpr Nanoseconds kRefutedNs = 10 * kSecond;
+  constexpr std::size_t kHostsMax = 4096;
+  if (hosts_.size() >= kHostsMax) hosts_.clear();
+  bool are_all = true;
+  for (const std::uint64_t each : hosts) {
+    Host& host = hosts_[each];
+    if (!is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
+    host.last_ns = now_ns;
+    // An answer soon after the first report may precede a fault of the node. A report soon after
+    // an answer may be the last of a fault that is over.
+    if (answered_ns >= host.since_ns + kReportLastsNs && now_ns - answered_ns >= kUnheardNs)
+      host.refuted_ns = answered_ns;
+    are_all = are_all && is_within(host.refuted_ns, kRefutedNs, now_ns);
+  }
+  return are_all;
 }
 
 }  // namespace driftlock::cluster

@@ -13,6 +13,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <span>
 
 #include "src/base/time.hpp"
 
@@ -27,13 +29,16 @@ class ClientReach {
     std::uint64_t received = 0;  // datagrams
     std::uint64_t pushed = 0;
     std::uint64_t answers_arrived = 0;  // see EngineGauges
-    bool reported = false;  // a client reported this node unreachable since the last turn
+    bool reported = false;    // a client reported this node unreachable since the last turn
+    bool is_refuted = false;  // see Reporters: the node checks, but does not yield on that report
   };
 
   explicit ClientReach(Nanoseconds silence_ns) : silence_ns_(silence_ns) {}
 
   [[nodiscard]] Step turn(const Facts& facts);
   [[nodiscard]] bool has_yielded() const { return yielded_; }
+  // When a client last showed that it hears this node.
+  [[nodiscard]] Nanoseconds answered_at() const { return answered_ns_; }
 
  private:
   // A series of questions to all clients.
@@ -53,11 +58,30 @@ class ClientReach {
   Nanoseconds heard_ns_ = kLongAgo;
   Nanoseconds answered_ns_ = kLongAgo;  // when a client last showed that it hears this node
   Nanoseconds reported_ns_ = kLongAgo;
+  Nanoseconds believed_ns_ = kLongAgo;  // the last report that was not refuted
   Check way_in_;
   Check way_out_;
   Nanoseconds pause_ns_ = 0;  // before the last trial; 0: a client has heard this node since
   Nanoseconds left_ns_ = 0;   // the rest of pause_ns_
   bool yielded_ = false;
+};
+
+// Reporters: the hosts that report this node unreachable. If a host goes on reporting while other
+// clients hear the node, the fault is on its own path. Its reports then prove nothing when those
+// clients pause.
+class Reporters {
+ public:
+  // Notes the reports of `hosts`. True if all of them are refuted. `answered_ns`: see ClientReach.
+  [[nodiscard]] bool are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
+                                 Nanoseconds now_ns);
+
+ private:
+  struct Host {
+    Nanoseconds since_ns = kLongAgo;  // the first of its reports without a gap
+    Nanoseconds last_ns = kLongAgo;
+    Nanoseconds refuted_ns = kLongAgo;
+  };
+  std::map<std::uint64_t, Host> hosts_;
 };
 
 }  // namespace driftlock::cluster

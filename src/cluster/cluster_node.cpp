@@ -108,8 +108,10 @@ void ClusterNode::follow_coordinator() {
 
 void ClusterNode::watch_clients() {
   pass_reports_on();
+  const std::vector<std::uint64_t> reporters = member_.take_reporters();
   ClientReach::Facts facts{.now_ns = now_.tai.middle(),
-                           .reported = member_.take_yield_hint() && owns_slots_};
+                           .reported = !reporters.empty() && owns_slots_};
+  facts.is_refuted = reporters_.are_refuted(reporters, reach_.answered_at(), facts.now_ns);
   for (const EngineAccess& lcore : engines_.all()) {
     facts.received += lcore.counters->datagrams_received.read();
     facts.pushed += lcore.counters->pushes_sent.read();
@@ -141,9 +143,11 @@ void ClusterNode::pass_reports_on() {
   reports_ = reports;
   reported_at_ns_ = now_.tai.latest;
   for (const EngineAccess& lcore : engines_.all()) {
-    const std::uint64_t owner = lcore.engine->unreachable().owner.load(std::memory_order_relaxed);
+    const Unreachable& last = lcore.engine->unreachable();
+    const std::uint64_t owner = last.owner.load(std::memory_order_relaxed);
+    const std::uint64_t reporter = last.reporter.load(std::memory_order_relaxed);
     for (const auto& [id, peer] : member_.peers()) {
-      if (serves_at(peer.record, owner)) member_.report_unreachable(id);
+      if (serves_at(peer.record, owner)) member_.report_unreachable(id, reporter);
     }
   }
 }

@@ -116,8 +116,11 @@ class Member {
   // Takes that node's vote away, and deletes its record if it is silent and owns nothing.
   void remove(NodeId node);
   // Forwards clients' reports that a node is unreachable to that node, which checks them.
-  void report_unreachable(NodeId node);
-  [[nodiscard]] bool take_yield_hint() { return std::exchange(yield_hint_, false); }
+  void report_unreachable(NodeId node, std::uint64_t reporter);
+  // Who has reported this node since the last call.
+  [[nodiscard]] std::vector<std::uint64_t> take_reporters() {
+    return std::exchange(reporters_, {});
+  }
 
   // For people.
   struct Counters {
@@ -266,7 +269,7 @@ class Member {
   std::bitset<kUnfitCount> unfit_;
   bool may_take_over_ = true;
   Yielding yielding_ = Yielding::kNo;
-  bool yield_hint_ = false;
+  std::vector<std::uint64_t> reporters_;
   NodeId removed_ = 0;  // the node whose record is to be deleted
 };
 

@@ -100,7 +100,7 @@ void Member::received(const PeerMessage& message) {
   }
   if (now.state != ClockState::kLost) peer.heard_at_ns = now.tai.latest;
   if (message.op == PeerOp::kAsk) return promise(message, now);
-  if (message.op == PeerOp::kYield) yield_hint_ = true;
+  if (message.op == PeerOp::kYield) reporters_.push_back(message.sequence);
   if (message.op != PeerOp::kPromise || message.incarnation != self_.incarnation) return;
   // The first release may promise while its own swap is open.
   const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
@@ -129,12 +129,13 @@ void Member::promise(const PeerMessage& message, const ClockReading& now) {
   messages_.push_back(answer);
 }
 
-void Member::report_unreachable(NodeId node) {
+void Member::report_unreachable(NodeId node, std::uint64_t reporter) {
   if (!peers_.contains(node)) return;
   messages_.push_back({.op = PeerOp::kYield,
                        .from = self_.id,
                        .to = node,
                        .incarnation = self_.incarnation,
+                       .sequence = reporter,
                        .map_version = map_.version});
 }
 

@@ -49,6 +49,7 @@ struct EngineGauges {
 // The owner that a client last said it cannot reach (endpoint_word()), and how many have said so.
 struct Unreachable {
   std::atomic<std::uint64_t> owner{0};
+  std::atomic<std::uint64_t> reporter{0};  // a digest of that client's address
   Counter reports;
 };
 

@@ -154,7 +154,10 @@ class SlotOwnership {
 
   // Any client may fetch the map, in parts. `more` is empty.
   void write_map(const wire::PageRequest& request, std::span<wire::More> more, wire::Reply& reply);
-  void note_unreachable(std::uint64_t owner) {
+  void note_unreachable(std::uint64_t owner, const Endpoint& client) {
+    std::uint64_t reporter = client.ipv4;
+    for (const std::uint8_t byte : client.ipv6) reporter = reporter * 1'099'511'628'211 + byte;
+    unreachable_.reporter.store(reporter, std::memory_order_relaxed);
     unreachable_.owner.store(owner, std::memory_order_relaxed);
     unreachable_.reports.add();
   }

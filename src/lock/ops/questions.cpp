@@ -69,7 +69,8 @@ void Questions::write_page(std::uint32_t session, const wire::PageRequest& reque
     case Op::kSlotMap:
       if (request.unreachable != 0 &&
           ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
-        authority_.ownership.note_unreachable(request.unreachable);
+        authority_.ownership.note_unreachable(request.unreachable,
+                                              ledger_.sessions.at(session).peer);
       }
       return authority_.ownership.write_map(request, more, reply);
     case Op::kHeld:

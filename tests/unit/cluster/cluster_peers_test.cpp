@@ -108,6 +108,26 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
   EXPECT_TRUE(yields(true, false));
 }
 
+TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
+  ClientReach reach(100 * kMillisecond);
+  cluster::Reporters reporters;
+  ClientReach::Facts facts{.reported = true};
+  const auto run_for = [&](Nanoseconds span_ns, const std::vector<std::uint64_t>& hosts,
+                           bool answers) {
+    for (const Nanoseconds end_ns = facts.now_ns + span_ns; facts.now_ns < end_ns;) {
+      facts.now_ns += 10 * kMillisecond;
+      facts.is_refuted = reporters.are_refuted(hosts, reach.answered_at(), facts.now_ns);
+      facts.pushed += reach.turn(facts) == ClientReach::Step::kAskClients ? 1 : 0;
+      if (answers) facts.received = facts.answers_arrived = facts.pushed;
+    }
+  };
+  run_for(3 * kSecond, {7}, true);
+  run_for(5 * kSecond, {7}, false);
+  EXPECT_FALSE(reach.has_yielded());
+  run_for(200 * kMillisecond, {7, 8}, false);  // another host, which has not been refuted
+  EXPECT_TRUE(reach.has_yielded());
+}
+
 TEST(ClientReach, ANodeThatIsNotHeardYieldsUntilAnAnswerArrives) {
   ClientReach reach(100 * kMillisecond);
   ClientReach::Facts facts{.reported = true};
