@@ -64,6 +64,8 @@ bool serves_at(const NodeRecord& record, std::uint64_t endpoint_word) {
 void fill_duties(const Member& member, Duties& duties, std::uint16_t lcore) {
   const SlotMap& map = member.map();
   duties.version = static_cast<std::uint32_t>(map.version);
+  if (member.phase() != MemberPhase::kOusted)
+    duties.own_word = endpoint_word_of(member, {member.self().id, lcore});
   for (std::uint32_t i = 0; i < kSlotCount; ++i) {
     const SlotEntry& entry = map.slots[i];
     SlotDuty& duty = duties.slots[i];
@@ -91,6 +93,7 @@ void fill_duties(const Member& member, Duties& duties, std::uint16_t lcore) {
 
 void fill_duties(const LoneNode& node, Duties& duties, std::uint16_t lcore) {
   duties.version = node.epoch;
+  duties.own_word = word_of({node.ipv4, node.ipv6}, 0, node.udp_port + lcore);
   for (std::uint32_t i = 0; i < kSlotCount; ++i) {
     const auto owner = static_cast<std::uint16_t>(i % node.lcores);
     SlotDuty& duty = duties.slots[i];

@@ -270,7 +270,9 @@ void ClusterCore::finish(Route routed, Completion&& completion) {
 // True where it is the program's answer now.
 bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
   if (fetch_.awaits(link, completion.id)) {
-    if (fetch_.take(completion, now)) apply_map(now);
+    if (!fetch_.take(completion, now)) return false;
+    use_own_address(link, completion.reply.ticket, now);
+    apply_map(now);
     return false;
   }
   const Route* ours = link.ours.find(completion.id);

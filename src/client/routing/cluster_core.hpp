@@ -131,6 +131,7 @@ class ClusterCore {
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   void forsake(const MovingLock& lock, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
+  void use_own_address(Link& link, std::uint64_t word, const LocalTime& now);
   void end_overlong_holds(const LocalTime& now);
   [[nodiscard]] bool is_overlong_conversion(const Routed& routed) const;
   void turn(const LocalTime& now);

@@ -46,13 +46,12 @@ void ClusterCore::move_held(const LocalTime& now) {
     const std::vector<MovingLock> out = link->touch().take_out(
         [&](const wire::AcquireRequest& record, std::uint64_t token) {
           const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
-          // A grant of a later owner than the map's stays.
-          if (map_.version() == 0 || token >> 40U > map_.epoch(slot)) return false;
+          // A grant of the map's owner or of a later one stays, whatever address it came from.
+          if (map_.version() == 0 || token >> 40U >= map_.epoch(slot)) return false;
           // A new epoch ends the hold in this session, even if the slot is back here or its owner
           // has no address. Renewals here must not extend it any more.
           const Endpoint& owner = map_.owners()[slot];
-          const bool is_reowned = map_.has_changed(slot) && token >> 40U != map_.epoch(slot);
-          return is_reowned || (owner.udp_port != 0 && owner != link->endpoint);
+          return map_.has_changed(slot) || (owner.udp_port != 0 && owner != link->endpoint);
         },
         now);
     moving.insert(moving.end(), out.begin(), out.end());
@@ -68,10 +67,9 @@ void ClusterCore::move_late_grant(Link& link, const LockName& name, std::uint64_
                                   const wire::Reply& reply, const LocalTime& now) {
   if (map_.version() == 0) return;
   const std::uint32_t slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
-  if (token >> 40U > map_.epoch(slot)) return;  // granted by a later owner than is known
+  if (token >> 40U >= map_.epoch(slot)) return;  // granted by the map's owner, or a later one
   const bool elsewhere = map_.owners()[slot].udp_port != 0 && map_.owners()[slot] != link.endpoint;
-  const bool reowned = token >> 40U < map_.epoch(slot) && map_.is_newer_than(reply.map_version) &&
-                       link.core().holds_once(token);
+  const bool reowned = map_.is_newer_than(reply.map_version) && link.core().holds_once(token);
   if (!elsewhere && !reowned) return;
   const Nanoseconds end_ns = link.core().node_clock().local_when_latest_reaches(reply.lease_end_ns);
   const auto is_it = [token](const wire::AcquireRequest&, std::uint64_t each) {

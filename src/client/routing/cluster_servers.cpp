@@ -49,6 +49,21 @@ Link& ClusterCore::reach(const Endpoint& endpoint, const LocalTime& now) {
   return link;
 }
 
+// The first requests go out before the map is known, perhaps through a Service or a NAT. If the map
+// knows that node by another address, the session goes on there: a second session could not take
+// its locks over, and the first address may lead to another node later.
+void ClusterCore::use_own_address(Link& link, std::uint64_t word, const LocalTime& now) {
+  if (!map_.addresses().knows(word) || (link.ours.empty() && link.core().locks_held() == 0)) return;
+  const Endpoint own = map_.addresses().endpoint(word);
+  if (std::ranges::count(map_.owners(), own) == 0 ||
+      std::ranges::count(map_.owners(), link.endpoint) != 0 ||
+      std::ranges::count(links_, own, &Link::endpoint) != 0) {
+    return;
+  }
+  link.endpoint = own;
+  link.touch().renew_now(now);  // pushes go to the source of the newest request
+}
+
 void ClusterCore::keep_a_spare(const LocalTime& now) {
   for (std::size_t i = 0; i < map_.owners().size() && links_.size() < kSpareSessions; ++i) {
     if (map_.owners()[i].udp_port != 0) reach(map_.owners()[i], now);

@@ -31,7 +31,8 @@ struct SlotDuty {
 };
 
 struct Duties {
-  std::uint32_t version = 0;  // of the map, its low 32 bits; 0: there is none
+  std::uint32_t version = 0;   // of the map, its low 32 bits; 0: there is none
+  std::uint64_t own_word = 0;  // this lcore as the map names owners; 0: unknown
   std::array<SlotDuty, kSlotCount> slots;
   std::vector<std::uint8_t> map_bytes;  // what clients fetch: docs/protocol.md, "Slots"
   std::size_t ipv6_bytes = 0;           // at their end, for clients that ask with kWithIpv6

@@ -114,6 +114,7 @@ void SlotOwnership::write_map(const wire::PageRequest& request, std::span<wire::
   }
   reply.map_version = duties_->version;
   reply.token = bytes.size();
+  reply.ticket = duties_->own_word;
   std::size_t at = std::min<std::uint64_t>(request.from, bytes.size());
   for (wire::More& record : more) {
     const std::size_t count = std::min(record.body.size(), bytes.size() - at);

@@ -92,6 +92,22 @@ def case_no_word_of_an_order_is_ignored(service):
     assert service.ask(1, "cluster", "drain", "1")["draining"]
 
 
+def case_a_cluster_is_known_by_another_address(service):
+    name, _ = names_at_two_nodes(service)
+    run(["nft", "add table ip service; add chain ip service out { type nat hook output priority -100; };"
+         "add rule ip service out ip daddr 127.0.0.9 udp dport 4780 dnat to 127.0.0.1"])
+    try:
+        script = f"sleep 1; {sys.argv[2]} --admin {service.folder}/n1.sock holders"
+        said = run([sys.argv[2], "--server", "127.0.0.9:4780", "--key-file", service.folder / "client", "run", name,
+                    "--", "sh", "-c", script])
+        assert f"0:{name} " in said, said
+        with service.client("127.0.0.9:4780").lock(name, wait=30) as lock:
+            until("it is listed", lambda: service.ask(1, "holders", name)["locks"])
+            assert lock.still_held()
+    finally:
+        run(["nft", "delete table ip service"])
+
+
 def case_dead_holder_moves_with_its_own_lease(service):
     name, _ = names_at_two_nodes(service)
     service.client(term=60).lock(driftlock.name_beside("long", name), wait=10).release()
