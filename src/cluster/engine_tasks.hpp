@@ -80,27 +80,33 @@ class BarrierTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& /*engine*/, const ClockReading& /*now*/) override { return true; }
 };
 
-// Lists the holders in the moving slots. The list is preallocated, because an lcore never
+// Lists the holders in the moving slots. It is run once in each turn of the cluster thread until it
+// is done, so that the thread can renew its lease. The list is preallocated, because an lcore never
 // allocates.
 class HolderTask final : public EngineTask {
  public:
-  HolderTask(std::size_t holders_max, const Slicing& slicing) : records_(slicing.records) {
+  HolderTask(std::size_t holders_max, const Slicing& slicing) : slicing_(slicing) {
     holders_.reserve(holders_max);
   }
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    cursor_ = engine.hand_over(cursor_, records_, now, [this](const HandedClaim& holder) {
+    cursor_ = engine.hand_over(cursor_, slicing_.records, now, [this](const HandedClaim& holder) {
       whole_ = whole_ && holders_.size() < holders_.capacity();
       if (whole_) holders_.push_back(holder);
     });
-    return cursor_ >= engine.locks().locks_max();
+    is_done_ = cursor_ >= engine.locks().locks_max();
+    return is_done_ || ++slices_run_ % slicing_.slices == 0;
   }
+  [[nodiscard]] bool is_done() const { return is_done_; }
+  // False if there were more holders than expected.
   [[nodiscard]] bool whole() const { return whole_; }
   [[nodiscard]] std::vector<HandedClaim> take() { return std::move(holders_); }
 
  private:
-  std::uint32_t records_;
+  Slicing slicing_;
   std::vector<HandedClaim> holders_;
   std::uint32_t cursor_ = 0;  // index of the next lock
+  std::uint32_t slices_run_ = 0;
+  bool is_done_ = false;
   bool whole_ = true;
 };
 

@@ -79,11 +79,10 @@ void Engines::work() {
   if (sweeps()) sweep();
 }
 
-std::optional<std::vector<HandedClaim>> Engines::holders_to_give(std::uint16_t lcore) const {
+std::unique_ptr<HolderTask> Engines::list_holders(std::uint16_t lcore) const {
   constexpr std::size_t kSpare = 1024;  // granted since the gauge was set
-  HolderTask task(lcores_[lcore].engine->gauges().holders.read() + kSpare, slicing_);
-  lcores_[lcore].run(task);
-  return task.whole() ? std::optional(task.take()) : std::nullopt;
+  return std::make_unique<HolderTask>(lcores_[lcore].engine->gauges().holders.read() + kSpare,
+                                      slicing_);
 }
 
 }  // namespace driftlock::cluster

@@ -38,13 +38,13 @@ class Engines {
   void set_duties(const Member& member);
   // Begins to ask every session to renew.
   void ask_clients();
+  [[nodiscard]] bool sweeps() const;
   [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
   void work();
-  // Every holder in the slots that move. Nothing if there are more than expected.
-  [[nodiscard]] std::optional<std::vector<HandedClaim>> holders_to_give(std::uint16_t lcore) const;
+  // A task that lists every holder in that lcore's moving slots.
+  [[nodiscard]] std::unique_ptr<HolderTask> list_holders(std::uint16_t lcore) const;
 
  private:
-  [[nodiscard]] bool sweeps() const;
   [[nodiscard]] bool asks() const;
   void sweep();
 
