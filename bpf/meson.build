@@ -9,7 +9,7 @@ endif
 
 # -mcpu=v3: atomic exchange, which kernels have since 5.12.
 bpf_skeletons = {}
-foreach name : ['lock_probe', 'lock_stub', 'probe_cost', 'run_queue']
+foreach name : ['cut_off', 'lock_probe', 'lock_stub', 'probe_cost', 'run_queue']
   raw = custom_target(name + '_raw',
     input: name + '.bpf.c',
     output: name + '.raw.o',
@@ -32,9 +32,11 @@ endforeach
 # The skeletons are generated C: their warnings are not ours.
 skeleton_include = include_directories('.', is_system: true)
 skeleton_dep = declare_dependency(
-  sources: [bpf_skeletons['lock_probe'], bpf_skeletons['lock_stub'], bpf_skeletons['run_queue']],
+  sources: [bpf_skeletons['cut_off'], bpf_skeletons['lock_probe'], bpf_skeletons['lock_stub'],
+            bpf_skeletons['run_queue']],
   include_directories: skeleton_include)
 bpf_lib = static_library('driftlock_bpf',
+  'cut_off.cpp',
   'port_steering.cpp',
   'probe.cpp',
   'probe_counts.cpp',

@@ -1,4 +1,5 @@
 // This module under -Dbpf=disabled: whatever would load a program says why it cannot.
+#include "bpf/cut_off.hpp"
 #include "bpf/probe.hpp"
 #include "bpf/run_queue.hpp"
 
@@ -6,7 +7,9 @@ namespace driftlock {
 namespace {
 
 Error left_out() {
-  return Error{"this build has no eBPF, which the probe and AF_XDP need: build with -Dbpf=enabled"};
+  return Error{
+      "this build has no eBPF, which the probe, AF_XDP and --cut-off need: build with "
+      "-Dbpf=enabled"};
 }
 
 }  // namespace
@@ -24,6 +27,9 @@ Result<std::unique_ptr<PortSteering>> PortSteering::attach(const SteeringTarget&
   return left_out();
 }
 Result<std::unique_ptr<RunQueueWatch>> RunQueueWatch::attach() {
+  return left_out();
+}
+Result<CutOff> CutOff::attach(int) {
   return left_out();
 }
 Status check_xdp(const std::string&) {
@@ -58,6 +64,9 @@ std::string SteeringStub::argument() const {
   std::abort();
 }
 Nanoseconds RunQueueWatch::take_longest_wait(pid_t) {
+  std::abort();
+}
+void CutOff::allow_until(Nanoseconds) const {
   std::abort();
 }
 void RunQueueWatch::forget(pid_t) {

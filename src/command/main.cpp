@@ -154,6 +154,9 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
             "processes that outlive the command: wait for them, stop them, or leave them running "
             "without the lock [run: wait; lead: stop]")
         ->check(CLI::IsMember({"wait", "stop", "leave"}));
+    each->add_flag("--cut-off", settings.cut_off,
+                   "the kernel drops the command's packets once the lease is over, even if "
+                   "driftlock is frozen; needs root");
     // For the help alone: arrange() takes it out before options are read.
     each->add_option("command", settings.command, "the command and its arguments");
   }
@@ -362,6 +365,9 @@ int check(const Settings& settings, const Arguments& arguments, const Report& re
   if (settings.permits_max > 0 &&
       (settings.permits == 0 || settings.permits > settings.permits_max)) {
     return refuse("--permits is 1 to --permits-max");
+  }
+  if (settings.cut_off && settings.children == Settings::Children::kLeave) {
+    return refuse("--cut-off and --children leave exclude each other");
   }
   if ((what == "run" || what == "lead") && settings.command.empty()) {
     return refuse("what is to run while the lock is held? driftlock " + what + " " +

@@ -11,8 +11,8 @@ command_common_lib = static_library('driftlock_command_common',
 subdir('text')
 subdir('clock')
 subdir('setup')
-subdir('doctor')
 subdir('run')
+subdir('doctor')
 subdir('agent')
 subdir('admin')
 

@@ -63,6 +63,7 @@ struct Settings {
   // What becomes of the processes that outlive the command. If unset, `run` waits and `lead` stops.
   enum class Children : std::uint8_t { kWait, kStop, kLeave };
   std::optional<Children> children;
+  bool cut_off = false;  // the kernel drops the job's packets once the lease is over
   std::vector<std::string> command;
   bool lead = false;   // run: compete for the lock again after losing the lease
   std::string prefix;  // for `holders`

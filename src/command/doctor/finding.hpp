@@ -59,6 +59,7 @@ Findings check_huge_pages(const Site& site);
 Findings check_cpu(const Site& site);
 Findings check_irq(const Site& site);
 Findings check_bpf(const Site& site);
+Findings check_cut_off(const Site& site);
 Findings check_ports(const Site& site);
 Findings check_keys(const Site& site);
 Findings check_node(const Site& site);

@@ -8,5 +8,5 @@ command_run_lib = static_library('driftlock_command_run',
   'run.cpp',
   'supervisor.cpp',
   'watchdog.cpp',
-  dependencies: [hw_client_dep, json_dep, tomlplusplus_dep],
+  dependencies: [bpf_dep, hw_client_dep, json_dep, tomlplusplus_dep],
   override_options: wiring)

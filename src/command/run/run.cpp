@@ -204,8 +204,10 @@ int stand_in_front(const Front& front, pid_t keeper, Signals& signals, const Rep
         if (from_terminal != 0 && code == kExitSignal + from_terminal) die_of(from_terminal);
         return code;
       }
-      if (!front.watchdog->may_job_run() || end_command(*front.watchdog))
+      if (!front.watchdog->may_job_run() || end_command(*front.watchdog)) {
+        front.watchdog->end_job();
         eventfd_write(front.all_gone, 1);
+      }
       return report.fail(kExitRunFailed, "killed",
                          "the process that kept the lock was killed; the command was stopped");
     }

@@ -37,7 +37,7 @@ Supervisor::Supervisor(const Settings& settings, pid_t front, Lock& lock, Nanose
 Watchdog::Deadlines Supervisor::deadlines() const {
   const Nanoseconds now_ns = local_now_ns();  // first, so that a pause makes the end earlier
   const Nanoseconds end_ns = now_ns + lock_.remaining_ns();
-  return {end_ns - std::max(grace_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2};
+  return {end_ns - std::max(grace_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2, end_ns};
 }
 
 int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <csignal>
 #include <new>
+#include <string_view>
 
 #include "hw/os/errno_error.hpp"
 #include "hw/os/monotonic_time.hpp"
@@ -54,9 +55,20 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const Settings& settings) {
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_))
     return errno_error("pipe");
   if (settings.children == Settings::Children::kLeave) return made;
-  if (Result<JobGroup> group = JobGroup::make(false); group.ok())
-    made->group_ = std::move(group).value();
+  if (const Status grouped = made->make_group(settings.cut_off); !grouped.ok() && settings.cut_off)
+    return Error{"--cut-off is not available: " + grouped.error().message};
   return made;
+}
+
+Status Watchdog::make_group(bool cuts_off) {
+  Result<JobGroup> group = JobGroup::make(cuts_off);
+  if (!group.ok()) return group.error();
+  group_ = std::move(group).value();
+  if (!cuts_off) return done();
+  Result<CutOff> attached = CutOff::attach(group_->descriptor());
+  if (!attached.ok()) return attached.error();
+  cut_off_ = std::move(attached).value();
+  return done();
 }
 
 Watchdog::~Watchdog() {
@@ -87,6 +99,7 @@ Status Watchdog::begin_job(const Deadlines& deadlines) {
 }
 
 void Watchdog::move(const Deadlines& deadlines) {
+  if (cut_off_) cut_off_->allow_until(deadlines.lease_ends_at_ns);
   // The two clock readings behind a deadline make it jitter.
   const Nanoseconds before_ns = shared_->front_kills_at_ns.exchange(deadlines.front_kills_at_ns);
   if (deadlines.front_kills_at_ns + kMillisecond < before_ns) eventfd_write(news_.get(), 1);
@@ -100,7 +113,9 @@ void Watchdog::kill_with_both(pid_t process_group) const {
   for (const Descriptor& end : both_alive_) signal_at_close(end, -process_group, SIGKILL);
 }
 
+// The kernel goes on sending what a closed socket had queued.
 void Watchdog::end_job() {
+  if (cut_off_) cut_off_->allow_until(0);
   shared_->front_kills_at_ns = kNever;
   for (const int end : {keeper_alive_[0].get(), both_alive_[0].get(), both_alive_[1].get()})
     fcntl(end, F_SETFL, 0);
@@ -109,7 +124,12 @@ void Watchdog::end_job() {
 }
 
 bool Watchdog::enter_job() const {
-  if (group_) static_cast<void>(group_->enter());
+  if (group_ && !group_->enter() && cut_off_) {
+    constexpr std::string_view kWhy =
+        "driftlock: --cut-off is not available: the command cannot enter its control group\n";
+    static_cast<void>(!write(STDERR_FILENO, kWhy.data(), kWhy.size()));
+    return false;
+  }
   return local_now_ns() < shared_->front_kills_at_ns;
 }
 

@@ -6,6 +6,7 @@
 //   keeper killed                the kernel continues the front, which kills the job
 //   front stopped or killed      the keeper ends the job (Supervisor)
 //   both killed                  the kernel kills the job's process group
+//   both frozen, or killed       with --cut-off, the kernel drops the job's packets
 #pragma once
 
 #include <sys/types.h>
@@ -16,6 +17,7 @@
 #include <memory>
 #include <optional>
 
+#include "bpf/cut_off.hpp"
 #include "hw/os/descriptor.hpp"
 #include "src/command/run/job_group.hpp"
 #include "src/command/settings.hpp"
@@ -36,6 +38,8 @@ class Watchdog {
   // Sends SIGKILL to the job's control group and to all below `root`.
   void kill_job(pid_t root) const;
   [[nodiscard]] bool may_job_run() const { return shared_->front_kills_at_ns != kNever; }
+  // Call it when the job is gone, before the lock may go to another.
+  void end_job();
   // Removes the control group, if it is empty.
   void clean_up() const;
 
@@ -43,12 +47,12 @@ class Watchdog {
   struct Deadlines {
     Nanoseconds keeper_wakes_at_ns = 0;
     Nanoseconds front_kills_at_ns = 0;
+    Nanoseconds lease_ends_at_ns = 0;
   };
   [[nodiscard]] Status begin_job(const Deadlines& deadlines);
   void move(const Deadlines& deadlines);
   void kill_with_both(pid_t process_group) const;
   [[nodiscard]] bool has_front_killed() const { return shared_->has_front_killed; }
-  void end_job();
 
   // For the job, between fork() and exec(). False if it must not start.
   [[nodiscard]] bool enter_job() const;
@@ -65,6 +69,7 @@ class Watchdog {
   };
   using Pipe = std::array<Descriptor, 2>;
   Watchdog() = default;
+  [[nodiscard]] Status make_group(bool cuts_off);
 
   const pid_t front_ = getpid();
   Shared* shared_ = nullptr;  // a page that both processes map
@@ -73,6 +78,7 @@ class Watchdog {
   Pipe both_alive_;
   std::optional<timer_t> alarm_;
   std::optional<JobGroup> group_;
+  std::optional<CutOff> cut_off_;
 };
 
 }  // namespace driftlock::cli
