@@ -27,8 +27,11 @@ StampRules stamp_rules(std::string_view driver) {
             ": under flow isolation mlx5 needs REAL_TIME_CLOCK_ENABLE=1 (mlxconfig), and "
             "port.stamps_phc"};
   }
-  if (driver == "net_ice" || driver == "net_igc") {
-    return {true, driver == "net_ice",
+  // With the offload, igc also expects 16 bytes before each frame, which the NIC writes only after
+  // rte_eth_timesync_enable.
+  if (driver == "net_igc") return {.has_stamps = false};
+  if (driver == "net_ice") {
+    return {true, true,
             ": set port.stamps_phc if the kernel keeps this card's PHC; if not, port.stamps = "
             "\"counter\" starts the card's timer"};
   }

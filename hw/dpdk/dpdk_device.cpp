@@ -148,7 +148,8 @@ Status DpdkDevice::configure(const DpdkPortOptions& options, std::uint16_t queue
   rules_ = stamp_rules(info.driver_name);
   rte_eth_conf conf{};
   std::uint64_t wanted = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
-  if ((info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_TIMESTAMP) != 0 && wants_stamps(options))
+  if ((info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_TIMESTAMP) != 0 && rules_.has_stamps &&
+      wants_stamps(options))
     wanted |= RTE_ETH_RX_OFFLOAD_TIMESTAMP;
   if (options.vlan != 0) wanted |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
   conf.rxmode.offloads = info.rx_offload_capa & wanted;
@@ -252,7 +253,7 @@ Status DpdkDevice::steer(const DpdkPortOptions& options, std::uint16_t queues) {
   return done();
 }
 
-// The timers of ice and igc read the same until somebody starts them.
+// The timer of ice reads the same until somebody starts it.
 bool DpdkDevice::has_running_clock() const {
   const std::optional<PairedReading> first = read_clock();
   const std::optional<PairedReading> second = read_clock();
