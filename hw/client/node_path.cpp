@@ -5,9 +5,12 @@
 #include <netinet/udp.h>
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
+#include <string_view>
 #include "hw/os/control_message.hpp"
 #include "hw/os/errno_error.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock {
 namespace {
@@ -19,6 +22,21 @@ constexpr Nanoseconds kPatienceMaxNs = 2 * kSecond;
 bool is_stale(int error) {
   return error == ENETUNREACH || error == EINVAL || error == EADDRNOTAVAIL || error == ENODEV ||
          error == ENETDOWN;
+}
+
+bool is_offload_wanted() {
+  const char* const text = std::getenv("DRIFTLOCK_OFFLOAD");
+  return text == nullptr || std::string_view(text) != "none";
+}
+
+// The kernel may deliver several answers in one buffer.
+void note_answers(std::span<const std::uint8_t> datagrams, SegmentBackoff& segments) {
+  while (segments.waits() && datagrams.size() >= sizeof(wire::Header)) {
+    const auto header = wire::load<wire::Header>(datagrams.data());
+    segments.answered(header.nonce);
+    datagrams = datagrams.subspan(
+        std::clamp<std::size_t>(header.length, sizeof(wire::Header), datagrams.size()));
+  }
 }
 
 }  // namespace
@@ -63,8 +81,11 @@ bool NodePath::send_segments(std::span<const std::uint8_t> datagrams, std::uint1
                              Nanoseconds now_ns, std::unique_lock<std::mutex>& held) {
   // A faulty device may drop segments. A pipeline sends several times within one tick of the clock.
   if (!socket_ || (unanswered_ >= kUnansweredMin && now_ns > first_unanswered_ns_)) return false;
+  static const bool is_wanted = is_offload_wanted();
+  if (!is_wanted) return false;
   has_offload_ = has_offload_ || set_socket_option(*socket_, SOL_UDP, UDP_GRO, 1);
-  if (!has_offload_) return false;
+  if (!has_offload_ || !segments_.admit(wire::load<wire::Header>(datagrams.data()).nonce, now_ns))
+    return false;
   if (unanswered_++ == 0) first_unanswered_ns_ = now_ns;
   const std::shared_ptr<const Descriptor> socket = socket_;
   held.unlock();
@@ -85,6 +106,7 @@ Result<std::size_t> NodePath::receive(std::span<std::uint8_t> buffer) {
     if (bytes < 0 && errno != EAGAIN && errno != EINTR) return errno_error("receive");
     if (bytes <= 0) continue;
     unanswered_ = 0;
+    note_answers(buffer.first(static_cast<std::size_t>(bytes)), segments_);
     if (each == socket_.get()) patience_ns_ = kPatienceMinNs;
     return static_cast<std::size_t>(bytes);
   }

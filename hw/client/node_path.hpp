@@ -9,6 +9,7 @@
 #include <mutex>
 #include <span>
 
+#include "hw/client/segment_backoff.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/time.hpp"
 
@@ -43,6 +44,7 @@ class NodePath {
       former_;  // for late answers, and pushes until the node has seen a new request
   std::uint32_t unanswered_ = 0;  // datagrams since the last answer, or the last new socket
   bool has_offload_ = false;      // of socket_, for receiving
+  SegmentBackoff segments_;
   Nanoseconds first_unanswered_ns_ = 0;
   Nanoseconds patience_ns_ = kPatienceMinNs;
 };

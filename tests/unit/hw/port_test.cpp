@@ -129,6 +129,25 @@ TEST(SocketPort, SaysWhatToDoWhereThePortIsTaken) {
   EXPECT_NE(second.error().message.find("port free?"), std::string::npos);
 }
 
+TEST(Segments, PauseEverLongerWhileOnlySingleDatagramsAreAnswered) {
+  SegmentBackoff segments;
+  std::uint64_t nonce = 1;
+  const auto admitted_of_100 = [&](Nanoseconds now_ns, std::optional<bool> do_segments_pass) {
+    int admitted = 0;
+    for (int i = 0; i < 100; ++i, ++nonce) {
+      admitted += segments.admit(nonce, now_ns) ? 1 : 0;
+      if (do_segments_pass) segments.answered(*do_segments_pass ? nonce : ~nonce);
+    }
+    return admitted;
+  };
+  EXPECT_EQ(admitted_of_100(0, std::nullopt), 100);  // a silent node says nothing of the path
+  EXPECT_EQ(admitted_of_100(0, true), 100);
+  EXPECT_EQ(admitted_of_100(0, false), 16);
+  EXPECT_EQ(admitted_of_100(10 * kSecond, false), 16);
+  EXPECT_EQ(admitted_of_100(49 * kSecond, false), 0);
+  EXPECT_EQ(admitted_of_100(50 * kSecond, true), 100);
+}
+
 TEST(Segments, AreSplitWithSafeStampsAndAnsweredTogether) {
   const auto port = SocketPort::open({.ipv4 = INADDR_LOOPBACK}).value();
   const auto client = UdpTransport::open("127.0.0.1:" + std::to_string(port->udp_port())).value();
