@@ -1,11 +1,14 @@
 #include "hw/client/agent_link.hpp"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "hw/os/monotonic_time.hpp"
@@ -19,13 +22,6 @@ namespace {
 ino_t inode_of(int descriptor) {
   struct stat status {};
   return fstat(descriptor, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
-}
-
-// The agent sends from this socket, and so from the client's network namespace.
-Descriptor socket_for_agent() {
-  Descriptor both = udp_socket(AF_INET6);
-  if (both.is_open() && set_socket_option(both, IPPROTO_IPV6, IPV6_V6ONLY, 0)) return both;
-  return udp_socket(AF_INET);
 }
 
 bool send_will(int socket, const Will& will, std::span<const int> descriptors) {
@@ -49,10 +45,18 @@ bool send_will(int socket, const Will& will, std::span<const int> descriptors) {
 
 }  // namespace
 
-std::string agent_socket_path() {
+std::vector<std::string> agent_socket_paths() {
   const char* const named = secure_getenv("DRIFTLOCK_AGENT");
-  if (named == nullptr || *named == 0) return "/run/driftlock/agent.sock";
-  return named == std::string_view("none") ? "" : named;
+  if (named == nullptr || *named == 0)
+    return {"/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"};
+  return {named == std::string_view("none") ? "" : named};
+}
+
+// The agent sends from this socket, and so from the client's network namespace.
+Descriptor socket_for_agent() {
+  Descriptor both = udp_socket(AF_INET6);
+  if (both.is_open() && set_socket_option(both, IPPROTO_IPV6, IPV6_V6ONLY, 0)) return both;
+  return udp_socket(AF_INET);
 }
 
 Descriptor open_pidfd(pid_t process) {
@@ -109,7 +113,9 @@ bool AgentLink::reach_agent() {
     return state.revents == POLLOUT;
   disconnect();
   sockaddr_un address{};
-  if (!fill_address(address, path_) || access(path_.c_str(), F_OK) != 0) return false;
+  const auto path = std::ranges::find_if(
+      paths_, [](const std::string& each) { return access(each.c_str(), F_OK) == 0; });
+  if (path == paths_.end() || !fill_address(address, *path)) return false;
   socket_ = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   inode_ = inode_of(socket_);
   if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0)
@@ -117,9 +123,17 @@ bool AgentLink::reach_agent() {
   return socket_ >= 0;
 }
 
+// Each unread will has descriptors in flight, which count against a limit of the whole user.
+bool AgentLink::is_agent_stuck() {
+  int unread = 0;
+  const Nanoseconds now_ns = monotonic_ns();
+  if (ioctl(socket_, SIOCOUTQ, &unread) != 0 || unread == 0) all_read_at_ns_ = now_ns;
+  return now_ns - all_read_at_ns_ > kSecond;
+}
+
 void AgentLink::deliver() {
   const NotCancellable meanwhile;
-  if (!will_ || is_withdrawn_ || !reach_agent() || is_delivered_) return;
+  if (!will_ || is_withdrawn_ || !reach_agent() || is_delivered_ || is_agent_stuck()) return;
   const Descriptor udp = socket_for_agent();
   const Descriptor process = open_pidfd(process_);
   const std::array descriptors{udp.get(), process.get(), end_};

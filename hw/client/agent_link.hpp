@@ -6,14 +6,18 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "hw/os/descriptor.hpp"
 #include "src/client/local_time.hpp"
 
 namespace driftlock {
 
-// DRIFTLOCK_AGENT, else /run/driftlock/agent.sock. Empty if that variable is "none".
-[[nodiscard]] std::string agent_socket_path();
+// DRIFTLOCK_AGENT, or one empty path if that is "none". Else /run/driftlock-agent/agent.sock and
+// the former default, /run/driftlock/agent.sock.
+[[nodiscard]] std::vector<std::string> agent_socket_paths();
+// A UDP socket for both address families, if the kernel has both.
+[[nodiscard]] Descriptor socket_for_agent();
 // Not open before Linux 5.3.
 [[nodiscard]] Descriptor open_pidfd(pid_t process);
 
@@ -37,9 +41,10 @@ class AgentLink final : public client::WillKeeper {
   void disconnect();
   // False if there is no agent, or if it does not read.
   [[nodiscard]] bool reach_agent();
+  [[nodiscard]] bool is_agent_stuck();
   void deliver();
 
-  const std::string path_ = agent_socket_path();
+  const std::vector<std::string> paths_ = agent_socket_paths();
   const int end_;
   std::mutex mutex_;  // guards what follows
   pid_t process_ = getpid();
@@ -47,6 +52,7 @@ class AgentLink final : public client::WillKeeper {
   bool is_delivered_ = false;
   bool is_withdrawn_ = false;
   Nanoseconds check_at_ns_ = 0;
+  Nanoseconds all_read_at_ns_ = 0;  // when the agent was last seen to have read everything
   int socket_ = -1;
   ino_t inode_ = 0;  // of the socket
 };

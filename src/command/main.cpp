@@ -95,7 +95,7 @@ void add_probe(CLI::App& probe, Settings& settings) {
 
 void add_agent(CLI::App& agent, Settings& settings) {
   agent.add_option("--socket", settings.socket,
-                   "where to listen [DRIFTLOCK_AGENT, else /run/driftlock/agent.sock]");
+                   "where to listen [DRIFTLOCK_AGENT, else /run/driftlock-agent/agent.sock]");
   agent.add_option("--interface,-i", settings.interface,
                    "also time the clients' requests there, by eBPF");
   agent.add_option("--ports", settings.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");

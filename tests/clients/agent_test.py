@@ -176,6 +176,55 @@ def case_run(service):
     assert [client.query(name).holders for name in ("both", "delayed", "detached")] == [1, 1, 1]
 
 
+def case_a_killed_container_leaves_nothing(service):
+    """It has an init above `lead`, a lock delay, and an interface that goes down with it."""
+    run(["ip", "link", "add", "host0", "type", "veth", "peer", "name", "guest0"])
+    run(["ip", "address", "add", "10.78.0.1/24", "dev", "host0"])
+    run(["ip", "link", "set", "host0", "up"])
+    service.start(port__address="10.78.0.1", **LONG_TERM)
+    point_at(service, "10.78.0.1:4780")
+    service.start_agent()
+    init = ('echo made; until ip link set guest0 up 2>&-; do sleep 0.1; done; ip address add 10.78.0.2/24 dev guest0;'
+            '"$0" lead job --lock-delay 1s -- sh -c "echo leads; exec sleep 600"; true')
+    container = service.spawn(["unshare", "--net", "--pid", "--kill-child", "--mount-proc", "sh", "-c", init,
+                               sys.argv[2]])
+    container.wait_for("made")
+    run(["ip", "link", "set", "guest0", "netns", str(container.pid)])
+    container.wait_for("leads")
+    until("the agent reports", lambda: count(service, "driftlock_sessions_with_agent"))
+    run(["ip", "link", "set", "host0", "down"])
+    container.send_signal(signal.SIGKILL)
+    service.client("10.78.0.1:4780").lock("job", wait=60)
+    until("its interface is gone", lambda: "host0" not in run(["ip", "link"]))
+
+
+def case_a_stopped_agent_takes_few_descriptors(service):
+    service.start(**LONG_TERM)
+    agent = service.start_agent()
+    agent.send_signal(signal.SIGSTOP)
+    waiting = [service.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET | socket.SOCK_NONBLOCK))
+               for _ in range(100)]
+    assert sum(each.connect_ex(os.environ["DRIFTLOCK_AGENT"]) == 0 for each in waiting) <= 33
+    holder = command(service, "lock", "job")
+    holder.wait_for("locked")
+    agent.send_signal(signal.SIGCONT)
+    until("the holder has tried again", lambda: count(service, "driftlock_sessions_with_agent"))
+
+
+def case_default_paths(service):
+    """Clients find the agent through a read-only mount of its directory, and at the former path."""
+    service.start(**LONG_TERM)
+    point_at(service)
+    private = 'mount -t tmpfs none /run && exec "$@"'
+    agent = service.start_agent(before=["env", "-u", "DRIFTLOCK_AGENT", "unshare", "--mount", "sh", "-c", private, "sh"])
+    for view in ("mount --bind -o ro /run/driftlock-agent /run/driftlock-agent && mount -t tmpfs none /run/driftlock",
+                 "mount -t tmpfs none /run/driftlock-agent"):
+        inside = ["env", "-u", "DRIFTLOCK_AGENT", "nsenter", f"--mount=/proc/{agent.pid}/ns/mnt", "unshare", "--mount",
+                  "sh", "-c", f'{view} && exec "$@"', "sh"]
+        with service.client() as client:
+            kill_and_take(start_actors(service, before=inside), client)
+
+
 def case_step_down(service):
     service.start(**LONG_TERM)
     point_at(service)

@@ -23,6 +23,7 @@ type agentLink struct {
 	will        []byte
 	isDelivered bool
 	checkNs     int64
+	allReadNs   int64 // when the agent was last seen to have read everything
 }
 
 // willOf returns nil if no session is open at a node that hears agents.
@@ -62,9 +63,28 @@ func (a *agentLink) follow(c *core) {
 	} else if c.env.nowNs < a.checkNs {
 		return
 	}
-	if a.checkNs = c.env.nowNs + agentCheckNs; a.will != nil && a.reachAgent() && !a.isDelivered {
+	if a.checkNs = c.env.nowNs + agentCheckNs; a.will != nil && a.reachAgent() && !a.isDelivered && !a.isStuck(c.env.nowNs) {
 		a.isDelivered = a.deliver() == nil
 	}
+}
+
+// isStuck limits the unread wills. Each has descriptors in flight, which count against a limit of the whole user.
+func (a *agentLink) isStuck(nowNs int64) bool {
+	if unread, err := unix.IoctlGetInt(a.socket, unix.SIOCOUTQ); err != nil || unread == 0 {
+		a.allReadNs = nowNs
+	}
+	return nowNs-a.allReadNs > 1000*ms
+}
+
+func agentPath() string {
+	const path, formerPath = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
+	if named := os.Getenv("DRIFTLOCK_AGENT"); named != "" {
+		return named
+	}
+	if unix.Access(path, unix.F_OK) == nil {
+		return path
+	}
+	return formerPath
 }
 
 func (a *agentLink) withdraw() {
@@ -98,7 +118,7 @@ func (a *agentLink) reachAgent() bool {
 		}
 	}
 	a.close()
-	path := firstOf(os.Getenv("DRIFTLOCK_AGENT"), "/run/driftlock/agent.sock")
+	path := agentPath()
 	if path == "none" {
 		return false
 	}

@@ -34,6 +34,22 @@ Result<std::unique_ptr<Probe>> attach_probe(const Settings& settings) {
   return Probe::attach(settings.interface, options.value());
 }
 
+// Clients of earlier releases know only the former default path. One of the two is enough.
+Result<std::vector<std::unique_ptr<AgentSocket>>> listen_at_all(const Settings& settings) {
+  std::vector<std::unique_ptr<AgentSocket>> sockets;
+  std::string trouble;
+  for (const std::string& path :
+       settings.socket.empty() ? agent_socket_paths() : std::vector{settings.socket}) {
+    Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
+    if (socket.ok())
+      sockets.push_back(std::move(socket).value());
+    else if (trouble.empty())
+      trouble = socket.error().message;
+  }
+  if (sockets.empty()) return Error{trouble};
+  return sockets;
+}
+
 void log_death(const Report& report, const Will& will, pid_t process) {
   pollfd output{STDOUT_FILENO, POLLOUT, 0};
   if (poll(&output, 1, 0) != 1 || output.revents != POLLOUT)
@@ -75,9 +91,11 @@ int agent_command(const Settings& settings, const Report& report) {
                        "the agent needs pidfd_open(2), of Linux 5.3 or later");
   Result<std::unique_ptr<Probe>> probe = attach_probe(settings);
   if (!probe.ok()) return report.fail(kExitUsage, "probe", probe.error().message);
-  const std::string path = settings.socket.empty() ? agent_socket_path() : settings.socket;
-  const Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
-  if (!socket.ok()) return report.fail(kExitUsage, "socket", socket.error().message);
+  const auto sockets = listen_at_all(settings);
+  if (!sockets.ok()) return report.fail(kExitUsage, "socket", sockets.error().message);
+  const std::string& path = sockets->front()->path();
+  std::vector<int> listeners;
+  for (const auto& socket : sockets.value()) listeners.push_back(socket->descriptor());
   Result<std::unique_ptr<RunQueueWatch>> run_queue =
       settings.run_queue ? RunQueueWatch::attach() : Error{"--no-run-queue"};
   const bool times_waits = run_queue.ok();
@@ -85,7 +103,7 @@ int agent_command(const Settings& settings, const Report& report) {
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr, std::move(probe).value());
   const std::size_t clients_max = make_room_for_clients();
-  Wards wards(socket.value()->descriptor(), clients_max, std::bind_front(log_death, report));
+  Wards wards(listeners, clients_max, std::bind_front(log_death, report));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
                 "driftlock agent ready at " + printable(path) + ", for up to " +
                     std::to_string(clients_max) + " clients");

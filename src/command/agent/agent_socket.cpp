@@ -11,6 +11,10 @@
 namespace driftlock::cli {
 namespace {
 
+// A connection that waits has up to three descriptors in flight. The kernel limits those for each
+// user, in all its programs together. A client that finds no room tries again in half a second.
+constexpr int kBacklog = 32;
+
 Descriptor packet_socket() {
   return Descriptor(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
@@ -37,7 +41,7 @@ Result<std::unique_ptr<AgentSocket>> AgentSocket::listen_at(const std::string& p
   const mode_t before = umask(0111);
   const bool is_bound = bind(socket.get(), name, sizeof(address)) == 0;
   umask(before);
-  if (!is_bound || listen(socket.get(), SOMAXCONN) != 0) {
+  if (!is_bound || listen(socket.get(), kBacklog) != 0) {
     return Error{
         errno_error("cannot listen at " + path).message +
         "; set DRIFTLOCK_AGENT, for the agent and its clients, to a path that you may write"};

@@ -6,6 +6,7 @@
 
 #include "hw/os/monotonic_time.hpp"
 #include "hw/os/socket_address.hpp"
+#include "src/command/agent/container_init.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -13,44 +14,26 @@ namespace {
 constexpr int kMessagesPerTurn = 1024;  // of one socket; more than its buffer holds
 // A living client connects again within a second. One that does not has called exec().
 constexpr std::uint32_t kRoundsUnconnectedMax = 60;
+// If its process has ended too, only the rest of a `driftlock run` can still signal the death.
+constexpr std::uint32_t kRoundsEndedMax = 8;
 
 bool is_readable(int descriptor) {
   pollfd state{descriptor, POLLIN, 0};
   return poll(&state, 1, 0) == 1 && (state.revents & POLLIN) != 0;
 }
 
-int option_of(const Descriptor& socket, int option) {
-  int value = 0;
-  socklen_t size = sizeof(value);
-  return getsockopt(socket.get(), SOL_SOCKET, option, &value, &size) == 0 ? value : 0;
-}
-
 }  // namespace
 
 Witness::Send Wards::Ward::sender() const {
-  return [this](const Endpoint& node, std::span<const std::uint8_t> datagram) {
-    const SocketAddress to(family == AF_INET6 ? Endpoint{0, node.udp_port, {}, as_ipv6(node)}
-                                              : node);
-    sendto(udp.get(), datagram.data(), datagram.size(), MSG_DONTWAIT | MSG_NOSIGNAL, to.data(),
-           to.size());
-  };
+  return std::bind_front(&NoticePath::send, &path);
 }
 
-void Wards::Ward::receive() {
-  std::array<std::uint8_t, wire::kDatagramBytesMin + 1> datagram;
-  for (int count = 0; count < kMessagesPerTurn; ++count) {
-    const ssize_t length = recv(udp.get(), datagram.data(), datagram.size(), MSG_DONTWAIT);
-    if (length <= 0) return;
-    witness->receive({datagram.data(), static_cast<std::size_t>(length)});
-  }
-}
-
-Wards::Wards(int listener, std::size_t wards_max, OnDeath on_death)
-    : listener_(listener),
+Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death)
+    : listeners_(std::move(listeners)),
       wards_max_(wards_max),
       on_death_(std::move(on_death)),
       poll_(epoll_create1(EPOLL_CLOEXEC)) {
-  watch(listener, 0);
+  for (const int listener : listeners_) watch(listener, 0);
 }
 
 void Wards::watch(int descriptor, Number number) {
@@ -78,15 +61,19 @@ Nanoseconds Wards::turn() {
     if (next_ns == kNever) {
       remove(number);
     } else {
-      dead_.emplace(next_ns, number);
+      dead_.emplace(std::min(next_ns, ward.path.leave_if_due(now_ns)), number);
     }
   }
   return dead_.empty() ? kNever : dead_.begin()->first;
 }
 
 void Wards::accept_clients() {
+  for (const int listener : listeners_) accept_at(listener);
+}
+
+void Wards::accept_at(int listener) {
   for (;;) {
-    Descriptor connection(accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    Descriptor connection(accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!connection.is_open()) return;
     // The notice that has gone unanswered for longest gives way.
     if (wards_.size() >= wards_max_ && !dead_.empty())
@@ -123,17 +110,21 @@ void Wards::adopt(Number number, Registration registration) {
   forget_will(number);
   if (const auto former = by_key_.find(registration.will.key.words); former != by_key_.end())
     remove(former->second);
-  if (registration.will.nodes.empty() || option_of(registration.udp, SO_PROTOCOL) != IPPROTO_UDP)
+  if (registration.will.nodes.empty() ||
+      socket_option(registration.udp, SO_PROTOCOL) != IPPROTO_UDP)
     return;
   by_key_[registration.will.key.words] = number;
   Ward& ward = wards_.at(number);
   ward.witness.emplace(std::move(registration.will));
-  ward.udp = std::move(registration.udp);
+  ward.path = NoticePath(std::move(registration.udp));
   ward.process = std::move(registration.process);
   ward.end = std::move(registration.end);
-  ward.family = option_of(ward.udp, SO_DOMAIN);
   ward.pid = pid_of(ward.process.get());
   watch(ward.sign_of_death(), number);
+  // If a whole container is killed, nobody is left in it to make `end` readable.
+  ward.container = ward.end.is_open() ? open_container_init(ward.pid) : Descriptor();
+  if (is_readable(ward.process.get())) ward.container = {};
+  if (ward.container.is_open()) watch(ward.container.get(), number);
 }
 
 void Wards::forget_will(Number number) {
@@ -155,7 +146,8 @@ void Wards::check_death(Number number) {
   const auto has_ended = [&] {
     const auto found = wards_.find(number);
     return found != wards_.end() && found->second.witness && !found->second.witness->has_died() &&
-           is_readable(found->second.sign_of_death());
+           (is_readable(found->second.sign_of_death()) ||
+            is_readable(found->second.container.get()));
   };
   if (!has_ended()) return;
   // All that the client has ever sent has arrived by now.
@@ -165,8 +157,9 @@ void Wards::check_death(Number number) {
   Ward& ward = wards_.at(number);
   const Nanoseconds now_ns = monotonic_ns();
   ward.witness->died(now_ns);
-  dead_.emplace(ward.witness->notify(now_ns, ward.sender()), number);
   ward.connection = {};
+  ward.path.begin_leaving(ward.witness->will().lock_delay_ms * kMillisecond, now_ns);
+  dead_.emplace(ward.witness->notify(now_ns, ward.sender()), number);
   on_death_(ward.witness->will(), ward.pid);
 }
 
@@ -178,7 +171,9 @@ bool Wards::report_some(HostReader& host) {
     cursor_ = next->first;
     Ward& ward = next->second;
     if (!ward.witness || ward.witness->has_died()) continue;
-    if (!ward.connection.is_open() && ++ward.rounds_unconnected > kRoundsUnconnectedMax) {
+    if (!ward.connection.is_open() &&
+        ++ward.rounds_unconnected >
+            (is_readable(ward.process.get()) ? kRoundsEndedMax : kRoundsUnconnectedMax)) {
       remove(cursor_);
       continue;
     }

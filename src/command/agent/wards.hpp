@@ -1,24 +1,27 @@
 // Wards: the clients that have left a will with this agent. One thread.
 //
 // Invariant: a client counts as dead only if its pidfd, or the descriptor that it named instead, is
-// readable, and no withdrawal is waiting. A connection that closes says nothing.
+// readable or its whole container has ended, and no withdrawal is waiting. A connection that closes
+// says nothing.
 #pragma once
 
 #include <sys/types.h>
 
 #include <map>
 #include <set>
+#include <vector>
 
 #include "src/agent/witness.hpp"
 #include "src/command/agent/agent_socket.hpp"
 #include "src/command/agent/host_reader.hpp"
+#include "src/command/agent/notice_path.hpp"
 
 namespace driftlock::cli {
 
 class Wards {
  public:
   using OnDeath = std::function<void(const Will&, pid_t)>;
-  Wards(int listener, std::size_t wards_max, OnDeath on_death);
+  Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death);
 
   // Readable if turn() has work.
   [[nodiscard]] int descriptor() const { return poll_.get(); }
@@ -35,27 +38,28 @@ class Wards {
   struct Ward {
     std::optional<Witness> witness;
     Descriptor connection;
-    Descriptor udp;
+    NoticePath path;
     Descriptor process;
     Descriptor end;
-    pid_t pid = 0;   // in the agent's pid namespace; 0 if it is not visible there
-    int family = 0;  // of `udp`
+    Descriptor container;  // with `end`: a pidfd of the client's process 1, if that is known
+    pid_t pid = 0;         // in the agent's pid namespace; 0 if it is not visible there
     std::uint32_t rounds_unconnected = 0;
 
     [[nodiscard]] int sign_of_death() const { return end.is_open() ? end.get() : process.get(); }
     [[nodiscard]] Witness::Send sender() const;
-    void receive();
+    void receive() { path.receive(*witness); }
   };
 
   void watch(int descriptor, Number number);
   void accept_clients();
+  void accept_at(int listener);
   void read_connection(Number number);
   void adopt(Number number, Registration registration);
   void forget_will(Number number);
   void check_death(Number number);
   void remove(Number number);
 
-  const int listener_;
+  const std::vector<int> listeners_;
   const std::size_t wards_max_;
   const OnDeath on_death_;
   Descriptor poll_;

@@ -1,5 +1,6 @@
-# One agent on each host. A client's pod mounts the same hostPath at /run/driftlock.
-# With Docker or Podman: --pid=host --cgroupns=host for the agent, and -v /run/driftlock:/run/driftlock for all.
+# One agent on each host. A client's pod mounts the hostPath /run/driftlock-agent at the same place, with readOnly: true.
+# With Docker or Podman: --pid=host --cgroupns=host -v /run/driftlock-agent:/run/driftlock-agent for the agent, and
+# -v /run/driftlock-agent:/run/driftlock-agent:ro for clients. Do not give clients /run/driftlock: a node's admin socket is there.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -13,6 +14,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       # Deaths are reported without hostPID and privileges. Warnings need both, to see other pods' control groups.
+      # The end of a whole container in which `driftlock run` is not process 1 is seen only with hostPID.
       hostPID: true
       containers:
         - name: agent
@@ -22,6 +24,8 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 32Mi}
           volumeMounts:
-            - {name: run, mountPath: /run/driftlock}
+            - {name: run, mountPath: /run/driftlock-agent}
+            - {name: former, mountPath: /run/driftlock}  # only for pods that still mount this path
       volumes:
-        - {name: run, hostPath: {path: /run/driftlock, type: DirectoryOrCreate}}
+        - {name: run, hostPath: {path: /run/driftlock-agent, type: DirectoryOrCreate}}
+        - {name: former, hostPath: {path: /run/driftlock, type: DirectoryOrCreate}}

@@ -2,6 +2,7 @@
 
 import array
 import contextlib
+import fcntl
 import hashlib
 import os
 import socket
@@ -15,6 +16,8 @@ from .core.core import Core
 _CHECK_NS = 500 * MS
 _HEAD = struct.Struct("<4sIQ8s32s")
 _NODES_MAX = 1024
+_PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
+_SIOCOUTQ = 0x5411
 
 
 def _packed(node: Endpoint) -> bytes:
@@ -48,10 +51,10 @@ class AgentLink:
     """Nothing blocks and nothing raises: without an agent, locks end by their leases."""
 
     def __init__(self) -> None:
-        self._path = os.environ.get("DRIFTLOCK_AGENT") or "/run/driftlock/agent.sock"
-        self._is_possible = self._path != "none" and hasattr(os, "pidfd_open")
+        self._named = os.environ.get("DRIFTLOCK_AGENT")
+        self._is_possible = self._named != "none" and hasattr(os, "pidfd_open")
         self._socket: socket.socket | None = None
-        self._inode = self._check_ns = 0
+        self._inode = self._check_ns = self._all_read_ns = 0
         self._version: list[object] = []
         self._will = b""
         self._is_delivered = False
@@ -66,7 +69,7 @@ class AgentLink:
         self._check_ns = core.context.now_ns + _CHECK_NS
         if self._will and self._is_possible:
             try:
-                self._deliver()
+                self._deliver(core.context.now_ns)
             except OSError:
                 self.close()
 
@@ -100,12 +103,18 @@ class AgentLink:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._inode = os.fstat(self._socket.fileno()).st_ino
         self._socket.setblocking(False)
-        self._socket.connect(self._path)
+        self._socket.connect(self._named or (_PATH if os.path.exists(_PATH) else _FORMER_PATH))
         return self._socket
 
-    def _deliver(self) -> None:
+    def _is_stuck(self, agent: socket.socket, now_ns: int) -> bool:
+        """Each unread will has descriptors in flight, which count against a limit of the whole user."""
+        if not any(fcntl.ioctl(agent, _SIOCOUTQ, bytes(4))):
+            self._all_read_ns = now_ns
+        return now_ns - self._all_read_ns > 1000 * MS
+
+    def _deliver(self, now_ns: int) -> None:
         agent = self._reach_agent()
-        if self._is_delivered:
+        if self._is_delivered or self._is_stuck(agent, now_ns):
             return
         with _socket_for_agent() as udp, contextlib.ExitStack() as later:
             process = os.pidfd_open(os.getpid())
