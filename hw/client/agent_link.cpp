@@ -52,6 +52,13 @@ std::vector<std::string> agent_socket_paths() {
   return {named == std::string_view("none") ? "" : named};
 }
 
+std::string agent_socket_path() {
+  const std::vector<std::string> paths = agent_socket_paths();
+  const auto found = std::ranges::find_if(
+      paths, [](const std::string& each) { return access(each.c_str(), F_OK) == 0; });
+  return found != paths.end() ? *found : paths.front();
+}
+
 // The agent sends from this socket, and so from the client's network namespace.
 Descriptor socket_for_agent() {
   Descriptor both = udp_socket(AF_INET6);
@@ -76,6 +83,17 @@ void AgentLink::follow(pid_t child) {
   process_ = child;
   is_delivered_ = false;
   deliver();
+}
+
+void AgentLink::report_failure() {
+  const std::lock_guard held(mutex_);
+  if (!will_ || socket_ < 0) return;
+  for (std::size_t i = 0; i < will_->nodes.size(); ++i) {
+    const SocketAddress to(will_->nodes[i]);
+    const std::vector<std::uint8_t> notice = will_->report_to(i, {.has_failed = 1});
+    sendto(udp_socket(will_->nodes[i].is_ipv6() ? AF_INET6 : AF_INET).get(), notice.data(),
+           notice.size(), MSG_DONTWAIT, to.data(), to.size());
+  }
 }
 
 void AgentLink::check() {

@@ -18,6 +18,8 @@ namespace driftlock {
 [[nodiscard]] std::vector<std::string> agent_socket_paths();
 // A UDP socket for both address families, if the kernel has both.
 [[nodiscard]] Descriptor socket_for_agent();
+// The first of those paths that exists, else the first.
+[[nodiscard]] std::string agent_socket_path();
 // Not open before Linux 5.3.
 [[nodiscard]] Descriptor open_pidfd(pid_t process);
 
@@ -35,6 +37,9 @@ class AgentLink final : public client::WillKeeper {
   void withdraw() override;
   // The agent reports the signs of this child from now on. Requires an `end`.
   void follow(pid_t child);
+  // Tells the nodes that this child has ended with an error, which only its parent knows. They
+  // learn from that whether their forecasts came true. The notice is sent once, and may be lost.
+  void report_failure();
 
  private:
   [[nodiscard]] bool owns_socket() const;

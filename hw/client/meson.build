@@ -5,6 +5,7 @@ hw_client_sources = files(
   'key_file.cpp',
   'node_path.cpp',
   'process_description.cpp',
+  'program_reports.cpp',
   'server_names.cpp',
   'system_transport.cpp',
   'udp_transport.cpp',

@@ -14,21 +14,8 @@ constexpr std::uint32_t kReportsPerSearch = 16;
 
 }  // namespace
 
-// The nonce is the node's index. An answer that is replayed says nothing false: fates are final.
-void Witness::send_to(std::size_t node, wire::WitnessRecord record, const Send& send) const {
-  std::array<std::uint8_t, wire::kDatagramBytesMin> datagram{};
-  wire::store(datagram.data(), wire::Header{.length = wire::kDatagramBytesMin,
-                                            .session_id = will_.client_id,
-                                            .nonce = node,
-                                            .op_count = 1});
-  record.client_life = will_.client_life;
-  wire::store(wire::record(datagram.data(), 0), record);
-  sign_datagram(will_.key, datagram);
-  send(will_.nodes[node], datagram);
-}
-
-void Witness::report(const HostSigns& host, const PathOf& path_of, Nanoseconds now_ns,
-                     const Send& send) {
+void Witness::report(const HostSigns& host, const Usage& usage, const PathOf& path_of,
+                     Nanoseconds now_ns, const Send& send) {
   if (has_died()) return;
   const bool searches = ++reports_ <= kFirstReports || reports_ % kReportsPerSearch == 0;
   wire::WitnessRecord record{.time_ms = static_cast<std::uint32_t>(now_ns / kMillisecond) | 1U};
@@ -36,7 +23,7 @@ void Witness::report(const HostSigns& host, const PathOf& path_of, Nanoseconds n
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     if (nodes_[i].session_id == 0 && !searches) continue;
     wire::store(record.path.data(), path_of(will_.nodes[i], nodes_[i].session_id));
-    send_to(i, record, send);
+    send(will_.nodes[i], will_.report_to(i, record, usage));
   }
 }
 
@@ -55,7 +42,7 @@ Nanoseconds Witness::notify(Nanoseconds now_ns, const Send& send) {
   const bool is_gone = now_ns >= gone_ns;
   const wire::Fate fate = is_gone ? wire::Fate::kGone : wire::Fate::kDied;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    if (nodes_[i].heard < fate) send_to(i, {.fate = fate}, send);
+    if (nodes_[i].heard < fate) send(will_.nodes[i], will_.report_to(i, {.fate = fate}));
   }
   const Nanoseconds tried_ns = now_ns - (is_gone ? gone_ns : died_ns_);
   repeat_ns_ = std::min(now_ns + std::clamp(tried_ns / 2, kRepeatMinNs, kRepeatMaxNs),
@@ -64,7 +51,7 @@ Nanoseconds Witness::notify(Nanoseconds now_ns, const Send& send) {
 }
 
 void Witness::receive(std::span<const std::uint8_t> datagram) {
-  if (datagram.size() != wire::kDatagramBytesMin || !verify_datagram(will_.key, datagram)) return;
+  if (datagram.size() < wire::kDatagramBytesMin || !verify_datagram(will_.key, datagram)) return;
   const auto header = wire::load<wire::Header>(datagram.data());
   const auto record = wire::load<wire::WitnessRecord>(wire::record(datagram.data(), 0));
   if (header.kind != wire::Kind::kReply || header.nonce >= nodes_.size()) return;

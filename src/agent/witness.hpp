@@ -21,7 +21,8 @@ class Witness {
   explicit Witness(Will will) : will_(std::move(will)), nodes_(will_.nodes.size()) {}
 
   // Sends the signs of a living client, once. Call it every second.
-  void report(const HostSigns& host, const PathOf& path_of, Nanoseconds now_ns, const Send& send);
+  void report(const HostSigns& host, const Usage& usage, const PathOf& path_of, Nanoseconds now_ns,
+              const Send& send);
 
   // The kernel says that the client has ended.
   void died(Nanoseconds now_ns);
@@ -37,7 +38,6 @@ class Witness {
     wire::Fate heard = wire::Fate::kAlive;  // the last that it has acknowledged
     std::uint64_t session_id = 0;
   };
-  void send_to(std::size_t node, wire::WitnessRecord record, const Send& send) const;
 
   Will will_;
   std::vector<WitnessedNode> nodes_;  // as in the will

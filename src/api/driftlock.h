@@ -228,6 +228,17 @@ int driftlock_should_step_down(const driftlock_lock* lock);
 /* The fencing token: rises with every grant. Pass it to what the lock guards. */
 uint64_t driftlock_token(const driftlock_lock* lock);
 
+/* These two tell the host's agent what the kernel cannot see. A report counts for the clients of
+ * this process, else for its nearest parent that has one, such as the command of `driftlock lead`.
+ * They never block, and do nothing without an agent. DRIFTLOCK_INVALID if an argument is wrong.
+ *
+ * The use and limit of a resource of the program's own, in any unit: a heap after a collection, a
+ * pool. A process may report 4 resources, with names of up to 15 bytes. */
+int driftlock_report_usage(const char* name, double used, double limit);
+/* The program makes progress, and will say so again within that time: 1 s to 7 days. With 0, the
+ * agent learns the usual time. Call it also while there is no work. */
+int driftlock_report_progress(int64_t within_ns);
+
 #ifdef __cplusplus
 }
 #endif

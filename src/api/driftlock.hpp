@@ -379,4 +379,12 @@ class counting_semaphore : public api_detail::lockable {
   std::uint16_t size_;
 };
 
+// As driftlock_report_usage() and driftlock_report_progress(). They throw for a wrong argument.
+inline void report_usage(const std::string& name, double used, double limit) {
+  api_detail::check(api_detail::code(driftlock_report_usage(name.c_str(), used, limit)), name);
+}
+inline void report_progress(std::chrono::nanoseconds within = {}) {
+  api_detail::check(api_detail::code(driftlock_report_progress(within.count())), "progress");
+}
+
 }  // namespace driftlock

@@ -11,6 +11,7 @@
 #include "src/base/printable.hpp"
 #include "src/client/blocking/client.hpp"
 #include "src/command/admin/live_clock.hpp"
+#include "src/command/agent/report_command.hpp"
 #include "src/command/arguments.hpp"
 #include "src/command/clock_tools.hpp"
 #include "src/command/doctor/commands.hpp"
@@ -162,6 +163,18 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
   }
 }
 
+void add_report(const CommandAdder& add, Settings& settings) {
+  const auto within_ns = std::make_shared<Nanoseconds>(0);
+  CLI::App* command =
+      add("report", "within a command of `run` or `lead`: tell the agent of progress or a resource",
+          [within_ns](const Settings& given, const Report& report) {
+            return report_command(given, *within_ns, report);
+          });
+  command->add_option("what", settings.words, "progress; or NAME USED LIMIT")->required();
+  add_duration(*command, "--within", *within_ns,
+               "progress: the next report is due within this time [learned from earlier reports]");
+}
+
 void add_search_options(CLI::App& app, Settings& settings) {
   app.add_option("--client", settings.of_client, "only this client: its key's name or id");
   app.add_option("--host", settings.of_host, "only clients on this host: its name or address");
@@ -284,6 +297,7 @@ void add_clock(const CommandAdder& add, Settings& settings) {
 void add_commands(CLI::App& app, Settings& settings, Command& chosen) {
   const CommandAdder add{app, chosen};
   add_lock_commands(add, settings);
+  add_report(add, settings);
   add_question_commands(add, settings);
   add_operator_commands(add, settings);
   add_clock(add, settings);

@@ -38,21 +38,23 @@ struct ClientDescription {
     return all;
   }
 
-  [[nodiscard]] static ClientDescription of(std::string_view lines) {
-    ClientDescription found;
+  // The value of the last line of that name; empty if there is none.
+  [[nodiscard]] static std::string_view value_in(std::string_view lines, std::string_view name) {
+    std::string_view value;
     while (!lines.empty()) {
       const std::string_view line = lines.substr(0, lines.find('\n'));
       lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-      const std::size_t equals = line.find('=');
-      if (equals == std::string_view::npos) continue;
-      const std::string_view name = line.substr(0, equals);
-      const std::string value(line.substr(equals + 1));
-      if (name == "host") found.host = value;
-      if (name == "process") found.process = value;
-      if (name == "program") found.program = value;
-      if (name == "text") found.text = value;
+      if (line.starts_with(name) && line.substr(name.size()).starts_with('='))
+        value = line.substr(name.size() + 1);
     }
-    return found;
+    return value;
+  }
+
+  [[nodiscard]] static ClientDescription of(std::string_view lines) {
+    const auto value = [lines](std::string_view name) {
+      return std::string(value_in(lines, name));
+    };
+    return {value("host"), value("process"), value("program"), value("text")};
   }
 
   // "nightly.sh, process 4711 on web1: for the release"

@@ -42,6 +42,38 @@ SecretKey derive_witness_key(const SecretKey& client_key, std::uint64_t client_l
                     std::bit_cast<std::array<std::uint8_t, sizeof(client_life)>>(client_life));
 }
 
+Usage wire::usage_in_report(const std::uint8_t* datagram) {
+  constexpr std::size_t kAt = offsetof(UsageRecord, bytes);
+  const std::size_t records = load<Header>(datagram).op_count;
+  Usage usage;
+  if (records > 1) usage.kernel = load<ProcessUsage>(record(datagram, 1) + kAt);
+  if (records > 2) usage.own = load<OwnUsage>(record(datagram, 2) + kAt);
+  return usage;
+}
+
+// The nonce is the node's index. An answer that is replayed says nothing false: fates are final.
+std::vector<std::uint8_t> Will::report_to(std::size_t node, wire::WitnessRecord record,
+                                          const Usage& usage) const {
+  std::uint8_t records = usage.kernel.process == 0 ? 1 : 2;
+  if (records == 2 && !usage.own.names[0].view().empty()) records = 3;
+  std::vector<std::uint8_t> datagram(wire::datagram_bytes(records));
+  wire::store(datagram.data(), wire::Header{.length = static_cast<std::uint16_t>(datagram.size()),
+                                            .session_id = client_id,
+                                            .nonce = node,
+                                            .op_count = records});
+  record.client_life = client_life;
+  wire::store(wire::record(datagram.data(), 0), record);
+  const auto add = [&](std::size_t index, const auto& part) {
+    wire::UsageRecord further;
+    wire::store(further.bytes.data(), part);
+    if (index < records) wire::store(wire::record(datagram.data(), index), further);
+  };
+  add(1, usage.kernel);
+  add(2, usage.own);
+  sign_datagram(key, datagram);
+  return datagram;
+}
+
 std::vector<std::uint8_t> Will::encode() const {
   const std::size_t count = std::min(nodes.size(), kNodesMax);
   std::vector<std::uint8_t> bytes(sizeof(WillHead) + count * sizeof(WillNode));

@@ -9,6 +9,7 @@
 
 #include "src/wire/endpoint.hpp"
 #include "src/wire/mac.hpp"
+#include "src/wire/usage.hpp"
 
 namespace driftlock {
 
@@ -42,13 +43,13 @@ enum class Fate : std::uint8_t {
   kGone = 2,  // it has died, and its lock delay is over: its locks are free
 };
 
-// The only record of its datagram, in both directions. The header has the client's id.
+// The first record of its datagram, in both directions. The header has the client's id.
 struct [[gnu::packed]] WitnessRecord {
   Op op = Op::kWitness;
   Fate fate = Fate::kAlive;
   std::uint8_t slot = kNoSlot;
-  std::uint8_t reserved = 0;
-  std::uint32_t time_ms = 0;  // of the agent's host, wrapping; older signs are ignored
+  std::uint8_t has_failed = 0;  // 1: the command of `run` or `lead` has ended with an error
+  std::uint32_t time_ms = 0;    // of the agent's host, wrapping; older signs are ignored
   std::uint64_t client_life = 0;
   std::uint64_t session_id = 0;  // reply: the client's newest session here; 0: it has none
   std::array<std::uint8_t, sizeof(HostSigns)> host{};
@@ -56,6 +57,16 @@ struct [[gnu::packed]] WitnessRecord {
   std::array<std::uint8_t, 44> reserved_end{};
 };
 static_assert(sizeof(WitnessRecord) == kRecordBytes);
+
+// The second record has a ProcessUsage, and the third an OwnUsage. Earlier nodes ignore both.
+struct UsageRecord {
+  std::array<std::uint8_t, 4> head{static_cast<std::uint8_t>(Op::kWitness), 0, kNoSlot, 0};
+  std::array<std::uint8_t, sizeof(ProcessUsage)> bytes{};
+};
+static_assert(sizeof(UsageRecord) == kRecordBytes && sizeof(OwnUsage) == sizeof(ProcessUsage));
+
+// The usage in a report that check_request() has passed; all 0 if it has none.
+[[nodiscard]] Usage usage_in_report(const std::uint8_t* datagram);
 
 }  // namespace wire
 
@@ -73,6 +84,9 @@ struct Will {
   std::uint32_t lock_delay_ms = 0;
   std::vector<Endpoint> nodes;  // none: the will is withdrawn
 
+  // A signed report about this client, for the node of that index.
+  [[nodiscard]] std::vector<std::uint8_t> report_to(std::size_t node, wire::WitnessRecord record,
+                                                    const Usage& usage = {}) const;
   [[nodiscard]] std::vector<std::uint8_t> encode() const;
   [[nodiscard]] static std::optional<Will> decode(std::span<const std::uint8_t> bytes);
 };

@@ -1,5 +1,6 @@
 """One small program in each language: `actor NAME HOLD_MAX_MS` prints `asks`, waits for the lock, and prints `granted`.
-It answers each line of input with `state HELD ASKED_TO_STEP_DOWN HAS_FORECAST`; the line `extend` extends its hold."""
+It answers each line of input with `state HELD ASKED_TO_STEP_DOWN HAS_FORECAST`; the line `extend` extends its hold.
+`progress` reports progress, to be repeated within a second, and `usage SHARE` reports the resource `heap`."""
 import functools
 import pathlib
 import sys
@@ -13,11 +14,13 @@ LANGUAGES = "c", "python", "pure-python", "go", "rust"
 def actor(work: pathlib.Path, language: str) -> list[object]:
     """Its command. `work` is the folder tests/clients of a build."""
     if language == "go":
-        go(work, "build", "-o", work / "actor_go", TOP / "tests/clients/actor/actor.go")
-    elif language == "rust":
+        own = work / f"actor_go_{pathlib.Path(sys.argv[0]).stem}"  # tests run beside each other
+        go(work, "build", "-o", own, TOP / "tests/clients/actor/actor.go")
+        return [own]
+    if language == "rust":
         cargo(work, "build", "--example", "actor")
         return [work / "rust/debug/examples/actor"]
-    elif language != "c":
+    if language != "c":
         library = work.parents[1] / "hw/libdriftlock.so" if language == "python" else "none"
         return ["env", f"PYTHONPATH={TOP}/tools/python", f"DRIFTLOCK_LIBRARY={library}", sys.executable,
                 TOP / "tests/clients/actor/actor.py"]

@@ -22,8 +22,9 @@ unit_modules = {
        'client_routes', 'client_sending', 'client_session', 'client_wide', 'engine_who', 'lease_vectors'],
       [client_dep, datapath_dep, json_dep]],
     'agent': [
-      ['control_groups', 'witness'],
-      [agent_dep, datapath_dep, declare_dependency(sources: files('../../src/command/agent/control_groups.cpp'))]],
+      ['control_groups', 'self_reports', 'witness'],
+      [agent_dep, datapath_dep, declare_dependency(sources: files('../../src/command/agent/control_groups.cpp',
+        '../../src/command/agent/group_mounts.cpp', '../../src/command/agent/kernel_files.cpp'))]],
     'clock': [
       ['clock_chrony', 'clock_cloud', 'clock_estimator', 'clock_foreign_steps', 'clock_kalman',
        'clock_keeper_search', 'clock_keeper', 'clock_model', 'clock_ntpd', 'clock_ptp4l_events', 'clock_ptp4l',

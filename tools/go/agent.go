@@ -118,15 +118,26 @@ func (a *agentLink) reachAgent() bool {
 		}
 	}
 	a.close()
-	path := agentPath()
-	if path == "none" {
-		return false
-	}
-	a.socket, _ = unix.Socket(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-	if a.inode = inodeOf(a.socket); unix.Connect(a.socket, &unix.SockaddrUnix{Name: path}) != nil {
-		a.close()
+	if socket, ok := dialAgent(); ok {
+		a.socket, a.inode = socket, inodeOf(socket)
 	}
 	return a.inode != 0
+}
+
+func dialAgent() (socket int, ok bool) {
+	path := agentPath()
+	if path == "none" {
+		return 0, false
+	}
+	socket, err := unix.Socket(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return 0, false
+	}
+	if unix.Connect(socket, &unix.SockaddrUnix{Name: path}) != nil {
+		unix.Close(socket)
+		return 0, false
+	}
+	return socket, true
 }
 
 func (a *agentLink) deliver() error {

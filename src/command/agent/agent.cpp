@@ -60,9 +60,25 @@ void log_death(const Report& report, const Will& will, pid_t process) {
                     " has ended without closing its sessions");
 }
 
+const char* explanation_of(BlindSpot spot) {
+  switch (spot) {
+    case BlindSpot::kProcesses:
+      return "a client is outside the agent's pid namespace: its death is reported, but nothing "
+             "warns before; run the agent in the host's pid namespace";
+    case BlindSpot::kControlGroups:
+      return "the agent cannot see a client's control group: that client's memory limit and quota "
+             "are not followed; give the agent the host's /sys/fs/cgroup and cgroup namespace";
+    case BlindSpot::kFiles:
+      break;
+  }
+  return "the agent may not read a client's files in /proc: its disk is not followed, nor, before "
+         "Linux 6.2, its descriptors; that needs CAP_SYS_PTRACE and CAP_DAC_READ_SEARCH";
+}
+
 void serve(Wards& wards, HostReader& host, Signals& signals, const Report& report) {
   bool is_reporting = false;
   bool has_warned = false;
+  std::set<BlindSpot> explained;
   for (Nanoseconds round_ns = monotonic_ns();;) {
     const Nanoseconds notice_ns = wards.turn();
     const Nanoseconds now_ns = monotonic_ns();
@@ -75,6 +91,10 @@ void serve(Wards& wards, HostReader& host, Signals& signals, const Report& repor
     is_reporting = is_reporting && wards.report_some(host);
     if (wards.refused() != 0 && !std::exchange(has_warned, true))
       report.note("too many clients: further ones are not watched; raise `ulimit -Hn`");
+    for (const BlindSpot spot : host.blind_spots()) {
+      if (!explained.insert(spot).second) continue;
+      report.result({{"cannot_see", explanation_of(spot)}}, explanation_of(spot));
+    }
     const Nanoseconds sleep_ns = is_reporting ? 0 : std::min(notice_ns, round_ns) - now_ns;
     const auto signal = signals.wait(std::max<Nanoseconds>(sleep_ns, 0), wards.descriptor());
     if (signal && ends_program(signal->number)) return;
@@ -103,7 +123,8 @@ int agent_command(const Settings& settings, const Report& report) {
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr, std::move(probe).value());
   const std::size_t clients_max = make_room_for_clients();
-  Wards wards(listeners, clients_max, std::bind_front(log_death, report));
+  Wards wards(listeners, clients_max, std::bind_front(log_death, report),
+              std::bind_front(&HostReader::take_report, &host));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
                 "driftlock agent ready at " + printable(path) + ", for up to " +
                     std::to_string(clients_max) + " clients");

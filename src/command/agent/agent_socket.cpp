@@ -64,13 +64,14 @@ Reception receive_registration(int connection, Registration& registration) {
   if (const cmsghdr* rights = CMSG_FIRSTHDR(&message);
       rights != nullptr && rights->cmsg_type == SCM_RIGHTS)
     std::memcpy(descriptors.data(), CMSG_DATA(rights), rights->cmsg_len - CMSG_LEN(0));
-  const std::optional<Will> will = Will::decode({bytes.data(), static_cast<std::size_t>(length)});
+  const std::span<const std::uint8_t> received(bytes.data(), static_cast<std::size_t>(length));
+  const std::optional<Will> will = Will::decode(received);
   registration = {will.value_or(Will{}), Descriptor(descriptors[0]), Descriptor(descriptors[1]),
-                  Descriptor(descriptors[2])};
+                  Descriptor(descriptors[2]), ProgramReport::decode(received)};
   // If `end` was cut off for lack of descriptors, the end of the process would be taken for it.
   const bool is_whole = registration.process.is_open() && (message.msg_flags & MSG_CTRUNC) == 0;
   if (!is_whole) registration.will.nodes.clear();
-  return will ? Reception::kMessage : Reception::kClosed;
+  return will || registration.report ? Reception::kMessage : Reception::kClosed;
 }
 
 }  // namespace driftlock::cli

@@ -6,6 +6,7 @@
 
 #include "hw/os/descriptor.hpp"
 #include "src/base/result.hpp"
+#include "src/wire/program_report.hpp"
 #include "src/wire/witness.hpp"
 
 namespace driftlock::cli {
@@ -32,8 +33,9 @@ class AgentSocket {
 struct Registration {
   Will will;
   Descriptor udp;
-  Descriptor process;  // a pidfd
-  Descriptor end;      // may be closed; see AgentLink
+  Descriptor process;                   // a pidfd
+  Descriptor end;                       // may be closed; see AgentLink
+  std::optional<ProgramReport> report;  // if the message is that instead
 };
 
 enum class Reception : std::uint8_t { kMessage, kNothing, kClosed };

@@ -1,8 +1,25 @@
 #include "src/command/agent/host_reader.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "hw/os/monotonic_time.hpp"
+#include "src/command/agent/kernel_files.hpp"
 
 namespace driftlock::cli {
+namespace {
+
+// A script that only waits for one stopped program, through any number of shells, is stopped too.
+bool is_stopped(const std::vector<ProcessStatus>& tree) {
+  for (std::size_t i = 0; !tree[i].is_stopped; ++i) {
+    const bool only_waits =
+        tree[i].threads == 1 && std::ranges::count(tree, tree[i].pid, &ProcessStatus::parent) == 1;
+    if (!only_waits) return false;
+  }
+  return true;
+}
+
+}  // namespace
 
 pid_t pid_of(int pidfd) {
   return static_cast<pid_t>(
@@ -10,11 +27,19 @@ pid_t pid_of(int pidfd) {
 }
 
 void HostReader::begin_round(Nanoseconds now_ns) {
-  groups_.begin_round(now_ns);
-  for (const auto& [process, signs] : before_) {
-    if (run_queue_ && !processes_.contains(process)) run_queue_->forget(process);
-  }
-  before_ = std::exchange(processes_, {});
+  std::erase_if(watched_, [this](const auto& each) {
+    if (each.second.used_round == round_) return false;
+    if (run_queue_) run_queue_->forget(each.first);
+    return true;
+  });
+  ++round_;
+  if (!watched_.empty()) processes_.refresh();
+  usage_.begin_round();
+  groups_.begin_round(now_ns, usage_.swap_bytes());
+  read_paths();
+}
+
+void HostReader::read_paths() {
   paths_.clear();
   if (!probe_) return;
   for (const ProbeClient& client : probe_->read_clients()) {
@@ -28,23 +53,44 @@ void HostReader::begin_round(Nanoseconds now_ns) {
   }
 }
 
-HostSigns HostReader::signs_of(pid_t process) {
-  const auto [place, is_new] = processes_.try_emplace(process);
-  HostSigns& signs = place->second;
-  if (!is_new || process == 0) return signs;
-  const std::string folder = "/proc/" + std::to_string(process);
-  // The state follows the program's name, which may contain parentheses.
-  const std::string status = read_kernel_file(folder + "/stat");
-  const std::size_t name_end = status.rfind(") ");
-  if (name_end == std::string::npos) return signs;
-  const bool is_stopped = status[name_end + 2] == 'T' || status[name_end + 2] == 't';
-  signs = groups_.signs_of(read_kernel_file(folder + "/cgroup"));
-  signs.state = std::max(signs.state, is_stopped ? HostSigns::kStopped : HostSigns::kRuns);
+const HostReader::Reading& HostReader::read(pid_t process) {
+  Watched& watched = watched_[process];
+  watched.used_round = round_;
+  if (std::exchange(watched.read_round, round_) == round_) return watched.reading;
+  const std::uint32_t before = watched.reading.usage.kernel.process;
+  watched.reading = read_kernel(process);
+  if (before != 0 && before != watched.reading.usage.kernel.process) watched.reports = {};
+  watched.reports.add_to(watched.reading.usage, monotonic_ns());
+  return watched.reading;
+}
+
+HostReader::Reading HostReader::read_kernel(pid_t process) {
+  if (process == 0) blind_spots_.insert(BlindSpot::kProcesses);
+  const std::vector<ProcessStatus> tree = processes_.tree_of(process);
+  if (tree.empty()) return {};
+  const GroupSigns groups =
+      groups_.signs_of(read_kernel_file("/proc/" + std::to_string(process) + "/cgroup"));
+  Reading reading{groups.host, {usage_.usage_of(tree), {}}};
+  ProcessUsage& usage = reading.usage.kernel;
+  usage[Resource::kMemory] = groups.memory;
+  usage[Resource::kParentMemory] = groups.parent_memory;
+  if (groups.tasks.share() > usage[Resource::kThreads].share())
+    usage[Resource::kThreads] = groups.tasks;
+  HostSigns& host = reading.host;
+  host.state = std::max(host.state, is_stopped(tree) ? HostSigns::kStopped : HostSigns::kRuns);
   if (run_queue_) {
-    signs.run_queue_ms = static_cast<std::uint16_t>(
+    host.run_queue_ms = static_cast<std::uint16_t>(
         std::min<Nanoseconds>(run_queue_->take_longest_wait(process) / kMillisecond, 0xFFFF));
   }
-  return signs;
+  if (groups.is_hidden) blind_spots_.insert(BlindSpot::kControlGroups);
+  if (usage_.was_refused()) blind_spots_.insert(BlindSpot::kFiles);
+  return reading;
+}
+
+ProgramReport::Answer HostReader::take_report(pid_t watched, const ProgramReport& report) {
+  Watched& program = watched_[watched];
+  program.used_round = round_;
+  return program.reports.take(report, monotonic_ns());
 }
 
 PathSigns HostReader::path_of(const Endpoint& node, std::uint64_t session_id) const {

@@ -1,38 +1,65 @@
-// HostReader: what this host's kernel knows of the agent's clients. One thread.
+// HostReader: what this host's kernel knows of the agent's clients, and what they have reported
+// about themselves. One thread.
 #pragma once
 
 #include <sys/types.h>
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "bpf/probe.hpp"
 #include "bpf/run_queue.hpp"
+#include "src/agent/self_reports.hpp"
 #include "src/command/agent/control_groups.hpp"
+#include "src/command/agent/usage_reader.hpp"
 
 namespace driftlock::cli {
 
 // The pid of a pidfd's process; 0 if it has ended, or is outside this pid namespace.
 [[nodiscard]] pid_t pid_of(int pidfd);
 
+// What the agent cannot see from where it runs.
+enum class BlindSpot : std::uint8_t { kProcesses, kControlGroups, kFiles };
+
 class HostReader {
  public:
+  struct Reading {
+    HostSigns host;
+    Usage usage;
+  };
+
   // Either may be null.
   HostReader(std::unique_ptr<RunQueueWatch> run_queue, std::unique_ptr<Probe> probe)
       : run_queue_(std::move(run_queue)), probe_(std::move(probe)) {}
 
   // Signs cover the time from one round to the next.
   void begin_round(Nanoseconds now_ns);
-  [[nodiscard]] HostSigns signs_of(pid_t process);
+  // Covers the process's descendants too.
+  [[nodiscard]] const Reading& read(pid_t process);
   [[nodiscard]] PathSigns path_of(const Endpoint& node, std::uint64_t session_id) const;
+  [[nodiscard]] ProgramReport::Answer take_report(pid_t watched, const ProgramReport& report);
+  [[nodiscard]] const std::set<BlindSpot>& blind_spots() const { return blind_spots_; }
 
  private:
-  ControlGroups groups_;
+  struct Watched {
+    Reading reading;
+    SelfReports reports;
+    std::uint64_t read_round = 0;  // a process may have several clients
+    std::uint64_t used_round = 0;
+  };
+  [[nodiscard]] Reading read_kernel(pid_t process);
+  void read_paths();
+
+  ControlGroups groups_{visible_group_mounts()};
+  ProcessTable processes_;
+  UsageReader usage_;
   std::unique_ptr<RunQueueWatch> run_queue_;
   std::unique_ptr<Probe> probe_;
-  std::map<pid_t, HostSigns> processes_;  // of this round; a process may have several clients
-  std::map<pid_t, HostSigns> before_;
+  std::map<pid_t, Watched> watched_;
   std::multimap<std::uint64_t, std::pair<Endpoint, PathSigns>> paths_;  // by session
+  std::set<BlindSpot> blind_spots_;
+  std::uint64_t round_ = 0;
 };
 
 }  // namespace driftlock::cli

@@ -37,7 +37,7 @@ void send_from(const Descriptor& socket, const Endpoint& node,
 // Whether anything has come.
 bool receive_at(const Descriptor& socket, Witness& witness) {
   constexpr int kDatagramsMax = 1024;  // more than the socket's buffer holds
-  std::array<std::uint8_t, wire::kDatagramBytesMin + 1> datagram{};
+  std::array<std::uint8_t, wire::kDatagramBytesMax> datagram{};
   int count = 0;
   for (; socket.is_open() && count < kDatagramsMax; ++count) {
     const ssize_t length = recv(socket.get(), datagram.data(), datagram.size(), MSG_DONTWAIT);

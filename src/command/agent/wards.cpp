@@ -28,10 +28,11 @@ Witness::Send Wards::Ward::sender() const {
   return std::bind_front(&NoticePath::send, &path);
 }
 
-Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death)
+Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death, OnReport on_report)
     : listeners_(std::move(listeners)),
       wards_max_(wards_max),
       on_death_(std::move(on_death)),
+      on_report_(std::move(on_report)),
       poll_(epoll_create1(EPOLL_CLOEXEC)) {
   for (const int listener : listeners_) watch(listener, 0);
 }
@@ -101,9 +102,28 @@ void Wards::read_connection(Number number) {
       if (!ward.witness) remove(number);
       return;
     }
-    adopt(number, std::move(registration));
+    if (registration.report) {
+      take_report(ward.connection, *registration.report);
+    } else {
+      adopt(number, std::move(registration));
+    }
   }
   remove(number);  // it floods the agent
+}
+
+// A report counts for the nearest watched process: its sender, or a parent of the sender.
+void Wards::take_report(const Descriptor& connection, const ProgramReport& report) {
+  constexpr int kGenerationsMax = 64;
+  ucred sender{};
+  socklen_t size = sizeof(sender);
+  getsockopt(connection.get(), SOL_SOCKET, SO_PEERCRED, &sender, &size);
+  pid_t process = sender.pid;
+  for (int i = 0; i < kGenerationsMax && process != 0 && !pids_.contains(process); ++i)
+    process = status_of(process).value_or(ProcessStatus{}).parent;
+  const ProgramReport::Answer answer = process != 0 && pids_.contains(process)
+                                           ? on_report_(process, report)
+                                           : ProgramReport::Answer::kNotWatched;
+  send(connection.get(), &answer, sizeof(answer), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void Wards::adopt(Number number, Registration registration) {
@@ -120,6 +140,7 @@ void Wards::adopt(Number number, Registration registration) {
   ward.process = std::move(registration.process);
   ward.end = std::move(registration.end);
   ward.pid = pid_of(ward.process.get());
+  pids_.insert(ward.pid);
   watch(ward.sign_of_death(), number);
   // If a whole container is killed, nobody is left in it to make `end` readable.
   ward.container = ward.end.is_open() ? open_container_init(ward.pid) : Descriptor();
@@ -133,6 +154,7 @@ void Wards::forget_will(Number number) {
   // Closing is not enough if the client still has the same file open.
   epoll_ctl(poll_.get(), EPOLL_CTL_DEL, ward.sign_of_death(), nullptr);
   by_key_.erase(ward.witness->will().key.words);
+  pids_.erase(pids_.find(ward.pid));
   ward.witness.reset();
 }
 
@@ -178,10 +200,10 @@ bool Wards::report_some(HostReader& host) {
       continue;
     }
     ward.receive();
-    const HostSigns signs = host.signs_of(ward.pid);
+    const HostReader::Reading& reading = host.read(ward.pid);
     if (is_readable(ward.process.get())) continue;  // the pid may be another process's by now
-    ward.witness->report(signs, std::bind_front(&HostReader::path_of, &host), monotonic_ns(),
-                         ward.sender());
+    ward.witness->report(reading.host, reading.usage, std::bind_front(&HostReader::path_of, &host),
+                         monotonic_ns(), ward.sender());
   }
   return true;
 }

@@ -21,7 +21,8 @@ namespace driftlock::cli {
 class Wards {
  public:
   using OnDeath = std::function<void(const Will&, pid_t)>;
-  Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death);
+  using OnReport = std::function<ProgramReport::Answer(pid_t watched, const ProgramReport&)>;
+  Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death, OnReport on_report);
 
   // Readable if turn() has work.
   [[nodiscard]] int descriptor() const { return poll_.get(); }
@@ -54,6 +55,7 @@ class Wards {
   void accept_clients();
   void accept_at(int listener);
   void read_connection(Number number);
+  void take_report(const Descriptor& connection, const ProgramReport& report);
   void adopt(Number number, Registration registration);
   void forget_will(Number number);
   void check_death(Number number);
@@ -62,10 +64,12 @@ class Wards {
   const std::vector<int> listeners_;
   const std::size_t wards_max_;
   const OnDeath on_death_;
+  const OnReport on_report_;
   Descriptor poll_;
   std::map<Number, Ward> wards_;
   std::map<std::array<std::uint64_t, 4>, Number> by_key_;  // a client may connect again
   std::set<std::pair<Nanoseconds, Number>> dead_;          // by the time of their next notice
+  std::multiset<pid_t> pids_;                              // of the wards that have a will
   Number last_number_ = 0;
   Number cursor_ = 0;
   std::uint64_t refused_ = 0;

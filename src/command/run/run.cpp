@@ -129,6 +129,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
                   "");
   }
   const int status = supervisor.watch(child, signals, *front.extensions);
+  if (status != 0 && !supervisor.stepped_down()) agent.report_failure();
   const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
   if (is_lost || supervisor.was_orphaned())
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);

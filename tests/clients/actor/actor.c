@@ -19,6 +19,8 @@ int main(int argc, char** argv) {
   for (char line[64]; fgets(line, sizeof(line), stdin) != NULL;) {
     int64_t wait_ns = 0;
     if (strcmp(line, "extend\n") == 0) driftlock_extend(lock);
+    if (strcmp(line, "progress\n") == 0) driftlock_report_progress(1000000000);
+    if (strncmp(line, "usage ", 6) == 0) driftlock_report_usage("heap", atof(line + 6), 1);
     if (driftlock_expected_wait(client, argv[1], strlen(argv[1]), &wait_ns) != DRIFTLOCK_OK)
       return 1;
     printf("state %d %d %d\n", driftlock_still_held(lock), driftlock_should_step_down(lock),

@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
+	"strings"
 	"time"
 
 	"driftlock"
@@ -28,6 +30,10 @@ func main() {
 	for input, isAsked := bufio.NewScanner(os.Stdin), false; input.Scan(); {
 		if input.Text() == "extend" {
 			lock.Extend()
+		} else if input.Text() == "progress" {
+			must(0, driftlock.ReportProgress(time.Second))
+		} else if strings.HasPrefix(input.Text(), "usage ") {
+			must(0, driftlock.ReportUsage("heap", must(strconv.ParseFloat(input.Text()[6:], 64)), 1))
 		}
 		select {
 		case <-lock.StepDown():

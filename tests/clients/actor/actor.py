@@ -12,4 +12,8 @@ with driftlock.Client() as client:
         if line == "extend\n":
             with contextlib.suppress(driftlock.LockLost):
                 lock.extend()
+        elif line == "progress\n":
+            driftlock.report_progress(within=1)
+        elif line.startswith("usage "):
+            driftlock.report_usage("heap", float(line[6:]), 1)
         print("state", lock.still_held(), lock.should_step_down(), client.expected_wait(lock.key) > 0, flush=True)

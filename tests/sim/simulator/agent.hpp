@@ -17,8 +17,8 @@ class SimAgent {
 
   void report_alive(const Will& will) {
     const auto no_path = [](const Endpoint&, std::uint64_t) { return PathSigns{}; };
-    Witness(will).report({.state = HostSigns::kRuns}, no_path, events_.now_ns(),
-                         sender(kFirstPort));
+    Witness(will).report({.state = HostSigns::kRuns}, {.kernel = {.process = 1}, .own = {}},
+                         no_path, events_.now_ns(), sender(kFirstPort));
   }
 
   // The agent notices the death after `late_ns`.

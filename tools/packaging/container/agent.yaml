@@ -1,5 +1,6 @@
 # One agent on each host. A client's pod mounts the hostPath /run/driftlock-agent at the same place, with readOnly: true.
-# With Docker or Podman: --pid=host --cgroupns=host -v /run/driftlock-agent:/run/driftlock-agent for the agent, and
+# With Docker or Podman: --pid=host --cgroupns=host -v /sys/fs/cgroup:/sys/fs/cgroup:ro
+# -v /run/driftlock-agent:/run/driftlock-agent for the agent, and
 # -v /run/driftlock-agent:/run/driftlock-agent:ro for clients. Do not give clients /run/driftlock: a node's admin socket is there.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -26,6 +27,8 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/driftlock-agent}
             - {name: former, mountPath: /run/driftlock}  # only for pods that still mount this path
+            - {name: groups, mountPath: /sys/fs/cgroup, readOnly: true}
       volumes:
         - {name: run, hostPath: {path: /run/driftlock-agent, type: DirectoryOrCreate}}
         - {name: former, hostPath: {path: /run/driftlock, type: DirectoryOrCreate}}
+        - {name: groups, hostPath: {path: /sys/fs/cgroup, type: Directory}}

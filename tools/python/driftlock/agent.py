@@ -20,6 +20,11 @@ _PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.s
 _SIOCOUTQ = 0x5411
 
 
+def agent_path() -> str:
+    """The agent's socket, or "none"."""
+    return os.environ.get("DRIFTLOCK_AGENT") or (_PATH if os.path.exists(_PATH) else _FORMER_PATH)
+
+
 def _packed(node: Endpoint) -> bytes:
     address = node[0].partition("%")[0] if is_ipv6(node) else f"::ffff:{node[0]}"
     return socket.inet_pton(socket.AF_INET6, address) + node[1].to_bytes(2, "little")
@@ -103,7 +108,7 @@ class AgentLink:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._inode = os.fstat(self._socket.fileno()).st_ino
         self._socket.setblocking(False)
-        self._socket.connect(self._named or (_PATH if os.path.exists(_PATH) else _FORMER_PATH))
+        self._socket.connect(self._named or agent_path())
         return self._socket
 
     def _is_stuck(self, agent: socket.socket, now_ns: int) -> bool:

@@ -9,7 +9,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let lock = client.lock(&words[1])?;
     println!("granted");
     for line in std::io::stdin().lines() {
-        let is_held = match line?.as_str() {
+        let line = line?;
+        if let Some(used) = line.strip_prefix("usage ") {
+            driftlock::report_usage("heap", used.parse()?, 1.0)?;
+        } else if line == "progress" {
+            driftlock::report_progress(Some(Duration::from_secs(1)))?;
+        }
+        let is_held = match line.as_str() {
             "extend" => lock.extend().is_ok(),
             _ => lock.is_held(),
         };

@@ -16,6 +16,7 @@ mod error;
 mod future;
 mod lock;
 mod loss;
+mod report;
 mod sys;
 
 pub use client::{Client, Config};
@@ -23,3 +24,4 @@ pub use error::{last_refusal, Error, Result};
 pub use future::LockFuture;
 pub use lock::{Lock, Mode, Wait};
 pub use loss::Loss;
+pub use report::{report_progress, report_usage};

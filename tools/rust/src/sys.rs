@@ -83,6 +83,8 @@ extern "C" {
     pub fn driftlock_release_start(lock: *mut Lock);
     pub fn driftlock_still_held(lock: *const Lock) -> c_int;
     pub fn driftlock_remaining_ns(lock: *const Lock) -> i64;
+    pub fn driftlock_report_usage(name: *const c_char, used: f64, limit: f64) -> c_int;
+    pub fn driftlock_report_progress(within_ns: i64) -> c_int;
     pub fn driftlock_extend(lock: *const Lock) -> c_int;
     pub fn driftlock_should_step_down(lock: *const Lock) -> c_int;
     pub fn driftlock_expected_wait(
