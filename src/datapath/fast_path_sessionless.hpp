@@ -3,6 +3,7 @@
 #pragma once
 
 #include "src/datapath/fast_path.hpp"
+#include "src/lock/run_report.hpp"
 
 namespace driftlock {
 
@@ -79,6 +80,14 @@ template <Port P, Clock C, Observer O>
                             .p99_ns = path.p99_us * kMicrosecond,
                             .host = wire::load<HostSigns>(record.host.data()),
                             .host_ms = record.time_ms});
+  }
+  if constexpr (RunObserver<O>) {
+    if (record.fate != wire::Fate::kAlive || record.has_failed != 0) {
+      observer_.observe_run(RunReport::of_failure(record.client_life));
+    } else if (session != kNil) {
+      observer_.observe_run(
+          run_report(engine_, session, wire::usage_in_report(datagram.payload), context.now));
+    }
   }
   counters_.operations[static_cast<std::size_t>(wire::Op::kWitness)][0].add();
   counters_.datagrams_answered.add();

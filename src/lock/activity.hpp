@@ -8,6 +8,8 @@
 
 #include "src/base/time.hpp"
 #include "src/wire/requests.hpp"
+#include "src/wire/slots.hpp"
+#include "src/wire/usage.hpp"
 #include "src/wire/wire.hpp"
 #include "src/wire/witness.hpp"
 
@@ -47,10 +49,38 @@ struct PathReport {
   std::uint32_t host_ms = 0;  // when it read them, by its own clock
 };
 
+// What an agent told of a client's process, and what the lcore knows of that client.
+struct RunSigns {
+  std::uint64_t client_life = 0;
+  std::uint64_t program = 0;  // hash of the program's name in the client's description
+  LockPrint lock = 0;         // that it has held or waited for longest; 0: none
+  std::uint32_t holds = 0;    // 1 if it holds that lock
+  Usage usage;                // all 0 from an agent of an earlier version
+};
+
+struct RunReport {
+  std::uint64_t session_id = 0;
+  bool has_failed = false;  // then only the client's life is known
+  RunSigns signs;
+
+  [[nodiscard]] static RunReport of_failure(std::uint64_t client_life) {
+    RunReport report;
+    report.has_failed = true;
+    report.signs.client_life = client_life;
+    return report;
+  }
+};
+
 template <typename O>
 concept Observer = requires(O observer, const Activity& activity, const PathReport& path) {
   { observer.observe(activity) } -> std::same_as<void>;
   { observer.observe_path(path) } -> std::same_as<void>;
+};
+
+// An observer that also follows the processes of clients.
+template <typename O>
+concept RunObserver = requires(O observer, const RunReport& report) {
+  observer.observe_run(report);
 };
 
 // An observer that also forecasts waits, and acts on the engine between two bursts.

@@ -315,9 +315,10 @@ Status Node::open_probe() {
     if (!attached.ok()) return Error{"probe.interface: " + attached.error().message};
     probe = std::move(attached).value();
   }
-  predictor_ = std::make_unique<PredictorThread>(lcores_, std::move(probe),
-                                                 predictor_settings(options_.predict),
-                                                 [this] { return clock_->now(); });
+  predictor_ = std::make_unique<PredictorThread>(
+      lcores_, std::move(probe), predictor_settings(options_.predict),
+      [this] { return clock_->now(); },
+      std::bind_front(&HoldHistory::began_elsewhere, history_.get()));
   const std::string& recording = options_.predict.recording;
   return recording.empty() ? done() : predictor_->record_to(recording);
 }
@@ -377,6 +378,7 @@ Node::~Node() {
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
   record_peers();
   waits_.reset();
+  runs_.reset();
   admins_.clear();
   web_.reset();
   if (history_) history_->stop();

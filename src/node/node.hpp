@@ -19,6 +19,7 @@
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/horizon_thread.hpp"
 #include "src/node/threads/predictor_thread.hpp"
+#include "src/node/threads/run_exchange.hpp"
 #include "src/node/threads/wait_watch.hpp"
 #include "src/node/web/web_server.hpp"
 
@@ -101,6 +102,7 @@ class Node {
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;
   std::unique_ptr<WaitWatch> waits_;
+  std::unique_ptr<RunExchange> runs_;
   std::vector<std::unique_ptr<Admin>> admins_;
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
   bool serving_ = false;

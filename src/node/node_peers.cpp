@@ -83,10 +83,13 @@ void Node::start_cluster() {
   cluster_->start();
   cluster_->desk().start(
       [node = view()](cluster::NodeId from, PeerTopic topic, const std::string& question) {
+        if (topic == PeerTopic::kRuns) return answer_runs(node.predictor, question);
         return topic == PeerTopic::kHistory ? node.history.changes_for(question)
                                             : answer_peer(question, node, from);
       });
   waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
+  if (predictor_->report().predicting)
+    runs_ = std::make_unique<RunExchange>(*predictor_, *cluster_);
 }
 
 }  // namespace driftlock

@@ -31,10 +31,18 @@ constexpr std::array<Scale, kFeatures> kScales{{
     {"probe_latency", 0.75F, kMillisecondOctaves + 2.0F},
     {"probe_unanswered", 0.08F, 0.0F},
     {"memory", 1.0F, 0.0F},
-    {"throttled", 0.5F, kMillisecondOctaves + 3.0F},
+    {"throttled", 1.0F, 0.0F},
     {"pressure", 0.1F, 0.1F},
     {"run_queue", 0.5F, kMillisecondOctaves + 7.0F},
     {"stopped", 1.0F, 0.0F},
+    {"host_memory", 1.0F, 0.0F},
+    {"address_space", 1.0F, 0.0F},
+    {"descriptors", 1.0F, 0.0F},
+    {"threads", 1.0F, 0.0F},
+    {"disk", 1.0F, 0.0F},
+    {"reported", 1.0F, 0.0F},
+    {"progress", 1.0F, 0.0F},
+    {"peers", 1.0F, 0.0F},
 }};
 
 float share(std::uint32_t part, std::uint32_t whole) {
@@ -60,12 +68,18 @@ bool ClientTrends::warming() const {
   return of(Feature::kPauses).samples < kYoungest;
 }
 
-void ClientTrends::add(const ClientSample& sample) {
+void ClientTrends::add(const ClientSample& sample, float common_latency) {
   const Nanoseconds at_ns = sample.at_ns;
   add_host(sample);
   add(Feature::kPace, std::log2(1.0F + static_cast<float>(sample.operations)), at_ns);
   if (sample.hold > 0.0F) add(Feature::kHold, sample.hold, at_ns);
-  if (sample.probe_replies > 0) add(Feature::kProbeLatency, sample.probe_latency, at_ns);
+  if (sample.probe_replies > 0) {
+    const Trend& own = of(Feature::kProbeLatency);
+    const bool is_common =
+        own.samples >= kYoungest && sample.probe_latency <= common_latency + 1.0F;
+    add(Feature::kProbeLatency,
+        is_common ? std::min(sample.probe_latency, own.usual) : sample.probe_latency, at_ns);
+  }
   if (sample.probe_requests > 0) {
     add(Feature::kProbeUnanswered, 1.0F - share(sample.probe_replies, sample.probe_requests),
         at_ns);
@@ -78,55 +92,59 @@ void ClientTrends::add(const ClientSample& sample) {
 
 void ClientTrends::add_host(const ClientSample& sample) {
   constexpr Nanoseconds kAgentGoneNs = 5 * kSecond;
-  constexpr std::uint32_t kIdleReports = 8;
   const Nanoseconds at_ns = sample.at_ns;
   if (sample.host.state == HostSigns::kUnknown) {
     if (host_.state == HostSigns::kUnknown || at_ns - host_ns_ < kAgentGoneNs) return;
-    std::fill(&trend_of(Feature::kMemory), trends_.data() + kFeatures, Trend{});
-    memory_ = {};
+    std::fill(&trend_of(Feature::kMemory), trends_.data() + trends_.size(), Trend{});
     host_ = {};
     return;
   }
   host_ = sample.host;
   host_ns_ = at_ns;
-  memory_.add(share(host_.memory, HostSigns::kWhole), at_ns);
-  const float urgency = memory_.is_critical() ? 2.0F : memory_.urgency();
-  trend_of(Feature::kMemory) = {.evidence = std::min(urgency * urgency / 2.0F, 1.0F) * kEvidenceMax,
-                                .since_ns = memory_.since_ns()};
-  // A client that sleeps is not throttled, whatever its quota is. So most such reports are left
-  // out.
-  if (host_.throttled > 0 || sample.hold > 0.0F || of(Feature::kThrottled).evidence == 0.0F ||
-      ++idle_reports_ % kIdleReports == 0) {
-    add(Feature::kThrottled, 0.0F, at_ns);
-  }
-  // Throttling is evidence only if the quota was cut to a third lately.
-  const auto quota =
-      static_cast<float>(host_.processor_limit == 0 ? HostSigns::kWhole : host_.processor_limit);
-  former_quota_ = std::max(quota, former_quota_ * (1.0F - 1.0F / kUsualSamples));
-  if (host_.throttled > 0 && 3.0F * quota <= former_quota_) {
-    float& evidence = trend_of(Feature::kThrottled).evidence;
-    evidence = std::min(evidence + 2.0F * kStepMax, kEvidenceMax);
-  }
-  const std::uint16_t stall = std::max({host_.memory_stall, host_.io_stall, host_.processor_stall});
-  add(Feature::kPressure, share(stall, HostSigns::kWhole), at_ns);
-  add(Feature::kRunQueue, rough_log2(host_.run_queue_ms * kMillisecond), at_ns);
+  add_throttling(at_ns);
+  add(Feature::kPressure, share(host_.memory_stall, HostSigns::kWhole), at_ns);
+  // A thread that has used up its quota waits in the run queue, too.
+  add(Feature::kRunQueue,
+      host_.throttled > 0 ? 0.0F : rough_log2(host_.run_queue_ms * kMillisecond), at_ns);
   Trend& stopped = trend_of(Feature::kStopped);
   if (stopped.evidence == 0.0F) stopped.since_ns = at_ns;
   const float step = host_.state == HostSigns::kRuns ? -kAllowance : kStepMax;
   stopped.evidence = std::clamp(stopped.evidence + step, 0.0F, kEvidenceMax);
 }
 
-// A busy program is throttled under any quota, and so would its successor be. Only a quota that
-// leaves next to nothing counts.
-bool ClientTrends::is_failing() const {
+// A busy program is throttled under any quota, and so would its successor be. So throttling is
+// evidence only after the quota was cut. It fades slowly: a client that sleeps is not throttled.
+void ClientTrends::add_throttling(Nanoseconds at_ns) {
+  constexpr float kFadingPerReport = 0.25F;
+  Trend& trend = trend_of(Feature::kThrottled);
+  const float quota = host_.processor_limit == 0 ? HostSigns::kWhole : host_.processor_limit;
+  // A process may be moved into its control group just after its start.
+  const bool is_young = ++trend.samples <= kYoungest;
+  former_quota_ = is_young ? quota : std::max(quota, former_quota_ * (1.0F - 1.0F / kUsualSamples));
+  if (trend.evidence == 0.0F) trend.since_ns = at_ns;
+  float step = -kAllowance;
+  if (is_quota_cut()) step = host_.throttled > 0 ? 2.0F * kStepMax : -kFadingPerReport;
+  trend.evidence = std::clamp(trend.evidence + step, 0.0F, kEvidenceMax);
+}
+
+bool ClientTrends::is_quota_cut() const {
+  return host_.processor_limit != 0 &&
+         3.0F * static_cast<float>(host_.processor_limit) <= former_quota_;
+}
+
+bool ClientTrends::has_lost_quota() const {
   constexpr std::uint16_t kStarved = HostSigns::kWhole / 25;
+  return is_quota_cut() && host_.processor_limit <= kStarved;
+}
+
+std::optional<Feature> ClientTrends::starvation() const {
   constexpr std::uint16_t kRunQueueMs = 1000;
-  const auto lasts = [this](Feature feature) { return of(feature).evidence > kStepMax; };
-  return memory_.is_critical() ||
-         (lasts(Feature::kThrottled) && host_.processor_limit != 0 &&
-          host_.processor_limit <= kStarved) ||
-         (lasts(Feature::kPressure) && host_.memory_stall >= HostSigns::kWhole / 2) ||
-         (lasts(Feature::kRunQueue) && host_.run_queue_ms >= kRunQueueMs);
+  const auto lasts = [this](Feature feature) { return of(feature).evidence > 3.0F * kStepMax; };
+  if (lasts(Feature::kThrottled) && has_lost_quota()) return Feature::kThrottled;
+  if (lasts(Feature::kPressure) && host_.memory_stall >= HostSigns::kWhole / 2)
+    return Feature::kPressure;
+  if (lasts(Feature::kRunQueue) && host_.run_queue_ms >= kRunQueueMs) return Feature::kRunQueue;
+  return std::nullopt;
 }
 
 void ClientTrends::add(Feature feature, float value, Nanoseconds at_ns) {

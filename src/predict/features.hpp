@@ -12,8 +12,8 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
-#include "src/predict/memory_trend.hpp"
 #include "src/predict/sample.hpp"
 
 namespace driftlock {
@@ -27,13 +27,23 @@ enum class Feature : std::uint8_t {
   kProbeLatency,     // request to reply, at the node's interface or at the client's
   kProbeUnanswered,  // requests seen there without a reply
   // From the agent of the client's host.
-  kMemory,     // growth towards the limit; see MemoryTrend
-  kThrottled,  // time without a processor, because of the control group's quota
-  kPressure,   // time in which the whole control group was stalled
+  kMemory,     // growth towards a control group's limit; forecast by RunWatch
+  kThrottled,  // time without a processor, after the control group's quota was cut
+  kPressure,   // time in which the whole control group was stalled on memory
   kRunQueue,   // the longest wait for a processor
   kStopped,    // by a signal, a debugger or the freezer
+  // The others have no trend. RunWatch finds them.
+  kHostMemory,
+  kAddressSpace,
+  kDescriptors,
+  kThreads,
+  kDisk,
+  kReported,  // a resource that the program reports itself
+  kProgress,  // the program no longer reports progress
+  kPeers,     // PeerModels find it unlike the other runs of its program
 };
-inline constexpr std::size_t kFeatures = 12;
+inline constexpr std::size_t kTrendFeatures = 12;
+inline constexpr std::size_t kFeatures = 20;
 using FeatureSet = std::bitset<kFeatures>;
 
 const char* to_string(Feature feature);
@@ -50,7 +60,8 @@ struct Trend {
 
 class ClientTrends {
  public:
-  void add(const ClientSample& sample);
+  // `common_latency`: what many other clients see now. It is the fault of the node or the network.
+  void add(const ClientSample& sample, float common_latency = 0.0F);
   [[nodiscard]] const Trend& of(Feature feature) const {
     return trends_[static_cast<std::size_t>(feature)];
   }
@@ -58,24 +69,25 @@ class ClientTrends {
   [[nodiscard]] bool warming() const;
   // The agent's last report; kUnknown if there was none lately.
   [[nodiscard]] const HostSigns& host() const { return host_; }
-  [[nodiscard]] const MemoryTrend& memory() const { return memory_; }
-  // Whether the host's signs say that the client will soon be killed, or be too slow to renew.
-  [[nodiscard]] bool is_failing() const;
+  // What slows the client so much that it will soon fail to renew, by the host's signs.
+  [[nodiscard]] std::optional<Feature> starvation() const;
+  // Whether its quota was cut to next to nothing. A quota that it started with does not count.
+  [[nodiscard]] bool has_lost_quota() const;
 
  private:
   void add(Feature feature, float value, Nanoseconds at_ns);
 
   void add_host(const ClientSample& sample);
+  void add_throttling(Nanoseconds at_ns);
+  [[nodiscard]] bool is_quota_cut() const;
   [[nodiscard]] Trend& trend_of(Feature feature) {
     return trends_[static_cast<std::size_t>(feature)];
   }
 
-  std::array<Trend, kFeatures> trends_{};
-  MemoryTrend memory_;
+  std::array<Trend, kTrendFeatures> trends_{};
   HostSigns host_;
   Nanoseconds host_ns_ = 0;
   float former_quota_ = 0.0F;  // the highest, fading
-  std::uint32_t idle_reports_ = 0;
 };
 
 // Whether the client has been silent for longer than a live one would be. Needs no history.

@@ -152,7 +152,33 @@ double StreamingForest::score(std::span<const double> row) const {
   if (!ready()) return 0.5;
   double relative = 0.0;
   walk_all(trees_, row, [&](std::size_t i, double path) { relative += path / normal_paths_[i]; });
-  return std::exp2(-relative / static_cast<double>(trees_.size()));
+  relative /= static_cast<double>(trees_.size());
+  if (const double outer = chance_of_outer_cut(row); outer > 1e-9) {
+    const double normal = normal_paths_.front();
+    relative = (1.0 - std::pow(1.0 - outer, relative * normal)) / outer / normal;
+  }
+  return std::exp2(-relative);
+}
+
+double StreamingForest::chance_of_outer_cut(std::span<const double> row) const {
+  double inside = 0.0;
+  double outside = 0.0;
+  for (std::size_t i = 0; i < least_.size(); ++i) {
+    inside += std::max(most_[i] - least_[i], 1.0);
+    outside += std::max({least_[i] - row[i], row[i] - most_[i], 0.0});
+  }
+  return outside / (inside + outside);
+}
+
+void StreamingForest::measure_box() {
+  least_.assign(points_.row(0).begin(), points_.row(0).end());
+  most_ = least_;
+  for (std::size_t row = 1; row < points_.rows(); ++row) {
+    for (std::size_t i = 0; i < least_.size(); ++i) {
+      least_[i] = std::min(least_[i], points_.at(row, i));
+      most_[i] = std::max(most_[i], points_.at(row, i));
+    }
+  }
 }
 
 void StreamingForest::learn(std::span<const double> row) {
@@ -168,11 +194,12 @@ void StreamingForest::learn(std::span<const double> row) {
     trees_.resize(tree_count_);
     normal_paths_.resize(tree_count_);
     for (std::size_t i = 0; i < tree_count_; ++i) regrow(i);
-    return;
+    return measure_box();
   }
   const std::size_t period = std::max<std::size_t>(window_ / tree_count_, 1);
   if (ready() && learnt_ % period == 0) {
     regrow(next_tree_);
+    measure_box();
     next_tree_ = (next_tree_ + 1) % tree_count_;
   }
 }

@@ -72,6 +72,12 @@ class IsolationForest {
 // The streaming form: it remembers the last `window` points and regrows its oldest tree over a
 // sample of them after every window / trees points, so that a tree is never older than one window.
 // Memory is bounded by window and trees.
+//
+// A tree has no cut beyond its sample, and none in a column that was constant. So a row that lies
+// outside the box of the remembered points may be cut off at every level of its path, with the
+// chance that a uniform cut of the extended box falls outside the original one (S. Guha et al.,
+// "Robust random cut forest based anomaly detection on streams", 2016). Columns should therefore be
+// scaled to a spread near 1.
 class StreamingForest {
  public:
   StreamingForest(std::size_t columns, std::uint64_t seed, std::size_t window = 2048,
@@ -86,6 +92,8 @@ class StreamingForest {
 
  private:
   void regrow(std::size_t tree);
+  void measure_box();
+  [[nodiscard]] double chance_of_outer_cut(std::span<const double> row) const;
 
   const std::size_t window_;
   const std::size_t tree_count_;
@@ -94,6 +102,8 @@ class StreamingForest {
   Random random_;
   std::vector<IsolationTree> trees_;
   std::vector<double> normal_paths_;  // by tree: its own sample's
+  std::vector<double> least_;         // by column, of the remembered points
+  std::vector<double> most_;
   std::uint64_t learnt_ = 0;
   std::size_t next_tree_ = 0;
 };

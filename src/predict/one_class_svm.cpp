@@ -49,6 +49,20 @@ OnlineOneClassSvm::OnlineOneClassSvm(std::size_t columns, std::uint64_t seed, do
   for (float& phase : phases_) phase = static_cast<float>(random.uniform());
 }
 
+OnlineOneClassSvm OnlineOneClassSvm::with_width(std::size_t columns, std::uint64_t seed, double nu,
+                                                double width) {
+  OnlineOneClassSvm svm(columns, seed, nu);
+  svm.standardizes_ = false;
+  svm.variances_.assign(columns, width * width / static_cast<double>(columns));
+  // It starts as if it had learned some rows near the origin. From nothing, rho takes thousands of
+  // rows to settle if nu is small.
+  svm.map(std::vector<double>(columns));
+  svm.weights_ = svm.mapped_;
+  svm.rho_ = 0.7;
+  svm.learnt_ = 128;
+  return svm;
+}
+
 // Column by column, so that the inner loops run over the features and become vector instructions.
 void OnlineOneClassSvm::map(std::span<const double> row) const {
   std::copy(phases_.begin(), phases_.end(), mapped_.begin());
@@ -85,7 +99,7 @@ double OnlineOneClassSvm::learn(std::span<const double> row) {
   for (std::size_t f = 0; f < features_; ++f) weights_[f] = keep * weights_[f] + pull * mapped_[f];
   // rho follows the quantile nu of the products.
   rho_ += rate * (outside ? -(1.0 - nu_) : nu_);
-  for (std::size_t i = 0; i < columns_; ++i) {
+  for (std::size_t i = 0; standardizes_ && i < columns_; ++i) {
     const double off = row[i] - means_[i];
     means_[i] += rate * off;
     if (learnt_ > 1) variances_[i] = (1.0 - rate) * (variances_[i] + rate * off * off);

@@ -1,8 +1,7 @@
 // One-Class SVM with a Gaussian kernel, learned online by random Fourier features.
 //   minimize |w|^2 / 2 - rho + 1/(nu n) sum max(0, rho - <w, phi(x)>)
 // score = rho - <w, phi(x)>: higher is more unusual, 0 at the boundary that leaves about nu of the
-// data
-// outside. Features are standardized first; gamma = 1 / columns.
+// data outside. Features are standardized first; gamma = 1 / columns.
 // Sources: B. Schoelkopf et al., "Estimating the support of a high-dimensional distribution", 2001;
 // A. Rahimi, B. Recht, "Random features for large-scale kernel machines", 2007.
 #pragma once
@@ -22,7 +21,14 @@ class OnlineOneClassSvm {
  public:
   OnlineOneClassSvm(std::size_t columns, std::uint64_t seed, double nu, double rate = 1.0 / 2048,
                     std::size_t features = 256);
+  // For columns of one unit, centred on 0: they are not standardized, and gamma = 1 / width^2.
+  [[nodiscard]] static OnlineOneClassSvm with_width(std::size_t columns, std::uint64_t seed,
+                                                    double nu, double width);
   [[nodiscard]] double score(std::span<const double> row) const;
+  // <w, phi(x)> / rho: 1 at the boundary, and near 0 far outside.
+  [[nodiscard]] double similarity(std::span<const double> row) const {
+    return 1.0 - score(row) / rho_;
+  }
   // Returns the row's score from before the update.
   double learn(std::span<const double> row);
 
@@ -42,6 +48,7 @@ class OnlineOneClassSvm {
   mutable std::vector<float> mapped_;  // of the last row looked at
   double rho_ = 0.0;
   std::uint64_t learnt_ = 0;
+  bool standardizes_ = true;
 };
 
 }  // namespace driftlock

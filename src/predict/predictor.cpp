@@ -19,6 +19,36 @@ float mean_octaves(std::uint32_t sum, std::uint32_t count) {
   return count == 0 ? 0.0F : static_cast<float>(sum) / kPerOctave / static_cast<float>(count);
 }
 
+double seconds_between(Nanoseconds from_ns, Nanoseconds to_ns) {
+  return static_cast<double>(std::max<Nanoseconds>(to_ns - from_ns, 0)) / kSecond;
+}
+
+Nanoseconds nanoseconds_in(float duration_s) {
+  return static_cast<Nanoseconds>(static_cast<double>(duration_s) * kSecond);
+}
+
+// An agent of an earlier version reports only the share of the memory limit.
+Usage usage_in(const HostSigns& host, double age_s) {
+  Usage usage;
+  usage.kernel.set_age(age_s + 1.0);
+  if (host.memory != 0)
+    usage.kernel[Resource::kMemory] = {static_cast<float>(host.memory) / HostSigns::kWhole, 1.0F};
+  return usage;
+}
+
+// The latency that a quarter of the clients see in this step; 0 if they are too few to tell.
+float common_latency_of(std::span<const ClientSample> samples) {
+  constexpr std::size_t kClientsMin = 4;
+  std::vector<float> latencies;
+  for (const ClientSample& sample : samples) {
+    if (sample.probe_replies > 0) latencies.push_back(sample.probe_latency);
+  }
+  if (latencies.size() < kClientsMin) return 0.0F;
+  const auto quartile = latencies.begin() + std::ssize(latencies) / 4;
+  std::ranges::nth_element(latencies, quartile, std::greater());
+  return *quartile;
+}
+
 // Where a client's host reports, too, its view counts: it has seen the whole path.
 void add_path(ClientSample& sample, const PathLatency& path) {
   if (sample.probe_requests > 0) return;
@@ -30,18 +60,36 @@ void add_path(ClientSample& sample, const PathLatency& path) {
 }  // namespace
 
 Predictor::Predictor(std::vector<const ProfileTable*> tables, const PredictorOptions& options)
-    : tables_(std::move(tables)), options_(options), score_ends_(tables_.size()) {
-  if ((options.features >> 1U).none()) return;  // silence has no trend to learn
-  for (const Detector kind : {Detector::kForest, Detector::kSvm}) {
-    learnt_[static_cast<std::size_t>(kind)] =
-        std::make_unique<LearntDetector>(kind, options.features, options.seed);
+    : tables_(std::move(tables)),
+      options_(options),
+      score_ends_(tables_.size()),
+      models_(options.seed) {}
+
+void Predictor::collect() {
+  for (const ProfileTable* table : tables_) {
+    for (RunReport report; table->runs().pop(report);) {
+      // Without a clock there are no steps, which would empty these.
+      if (reports_.size() + failed_lives_.size() > 2 * tables_.size() * table->size()) continue;
+      if (report.has_failed) {
+        note_failure(report.signs.client_life);
+      } else {
+        reports_[report.session_id] = report.signs;
+      }
+    }
   }
+}
+
+void Predictor::note_step_down(std::uint64_t session_id) {
+  const auto past = pasts_.find(session_id);
+  if (past != pasts_.end() && past->second.run)
+    past->second.run->note_step_down(now_tai_ns_, experience_);
 }
 
 const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const PathLatency> paths,
                                         const ConductOf& conduct_of) {
   std::unordered_map<std::uint64_t, const PathLatency*> path_of;
   for (const PathLatency& path : paths) path_of[path.session_id] = &path;
+  collect();
   samples_.clear();
   for (std::size_t t = 0; t < tables_.size(); ++t) {
     for (std::size_t i = 0; i < tables_[t]->reached(); ++i) {
@@ -54,10 +102,17 @@ const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const 
         if (const auto path = path_of.find(sample.session_id); path != path_of.end()) {
           add_path(sample, *path->second);
         }
+        if (const auto report = reports_.extract(sample.session_id)) sample.run = report.mapped();
         if (conduct_of) sample.conduct = conduct_of(t, sample);
       });
     }
     score_ends_[t] = samples_.size();
+  }
+  // The last report of a session that has ended shows how far its run came.
+  for (const auto& [session_id, signs] : std::exchange(reports_, {})) {
+    const auto past = pasts_.find(session_id);
+    if (past == pasts_.end() || !past->second.run || !past->second.run->follows(signs)) continue;
+    past->second.run->add(signs, past->second.trends, options_.features, experience_);
   }
   return judge(samples_);
 }
@@ -87,32 +142,90 @@ ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_
 }
 
 const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) {
-  constexpr std::uint64_t kStepsKept = 8;  // a profile may be unreadable for a step
   summary_ = PredictorSummary{.steps = summary_.steps + 1};
+  summary_.is_ready = {true, models_.is_ready(), models_.is_ready()};
   scores_.clear();
-  for (std::size_t i = 0; i < learnt_.size(); ++i) {
-    if (learnt_[i]) summary_.is_ready[i] = learnt_[i]->is_ready(options_.alarm_rate);
-  }
+  baselines_.begin_step();
+  const float common_latency = common_latency_of(samples);
   for (const ClientSample& sample : samples) {
     Past& past = pasts_[sample.session_id];
-    past.step = summary_.steps;
-    past.trends.add(sample);
-    if (past.trends.of(Feature::kProbeUnanswered).samples > 0) ++summary_.with_path;
-    count(scores_.emplace_back(score_of(sample, past)));
+    past.trends.add(sample, common_latency);
+    take(sample, past);
   }
-  if (summary_.steps % kStepsKept == 0) {
-    std::erase_if(pasts_,
-                  [&](const auto& each) { return each.second.step + kStepsKept < summary_.steps; });
+  end_runs();
+  std::uint64_t forecast_suspects = 0;  // their hosts say why, so they do not accuse the node
+  for (const ClientSample& sample : samples) {
+    const ClientScore& score = scores_.emplace_back(score_of(sample, pasts_[sample.session_id]));
+    count(score);
+    if (score.suspect && score.warning && score.warning->cause == score.cause) ++forecast_suspects;
   }
   const std::uint64_t scored = summary_.profiles - summary_.warming;
   if (scored > 0) summary_.score_mean /= static_cast<double>(scored);
-  summary_.self_suspect =
-      scored >= options_.self_clients &&
-      static_cast<float>(summary_.suspects) >= options_.self_share * static_cast<float>(scored);
-  for (const auto& each : learnt_) {
-    if (each) each->learn();
-  }
+  summary_.self_suspect = scored >= options_.self_clients &&
+                          static_cast<float>(summary_.suspects - forecast_suspects) >=
+                              options_.self_share * static_cast<float>(scored);
+  summary_.runs_remembered = experience_.runs.size();
+  summary_.forecasts = experience_.forecasts;
+  models_.learn();
   return summary_;
+}
+
+void Predictor::take(const ClientSample& sample, Past& past) {
+  now_tai_ns_ = sample.at_ns;
+  past.step = summary_.steps;
+  if (past.number == 0) {
+    past.number = ++arrivals_;
+    past.first_ns = sample.at_ns;
+  }
+  if (past.trends.of(Feature::kProbeUnanswered).samples > 0) ++summary_.with_path;
+  follow_run(sample, past);
+  past.traits.add(sample);
+  // Without an agent, the peers of a session are the other sessions of its key.
+  Cohort cohort = Cohort::of(sample.client_id, seconds_between(past.first_ns, sample.at_ns));
+  if (past.run) {
+    // A leader does other work than the candidates that wait behind it.
+    cohort = Cohort::of(past.run->signs().program ^ (past.run->is_leader() ? 1U : 0U),
+                        past.run->signs().usage.kernel.age());
+  }
+  baselines_.add(cohort, past.traits.values(), std::exchange(past.cohort, cohort) != cohort);
+}
+
+void Predictor::follow_run(const ClientSample& sample, Past& past) {
+  RunSigns signs = sample.run;
+  if (signs.usage.kernel.process == 0) {
+    const bool has_usage = past.run && past.run->signs().usage.kernel.process != 0;
+    if (sample.host.state != HostSigns::kUnknown && !has_usage) {
+      signs.usage = usage_in(sample.host, seconds_between(past.first_ns, sample.at_ns));
+    } else if (past.trends.host().state != HostSigns::kUnknown || !past.run) {
+      return;
+    } else {
+      return past.run->lose_sight();
+    }
+  }
+  if (past.has_failed) return;
+  if (past.run && !past.run->follows(signs)) {
+    std::exchange(past.run, nullptr)->end(false, sample.at_ns, experience_);
+    past.traits = {};
+  }
+  if (!past.run) past.run = std::make_unique<RunWatch>(signs);
+  past.run->add(signs, past.trends, options_.features, experience_);
+}
+
+void Predictor::end_runs() {
+  constexpr std::uint64_t kStepsKept = 2;  // a profile may be unreadable for a step
+  for (auto each = pasts_.begin(); each != pasts_.end();) {
+    Past& past = each->second;
+    const bool is_gone = past.step + kStepsKept < summary_.steps;
+    if (past.run && failed_lives_.contains(past.run->signs().client_life)) past.has_failed = true;
+    if (past.run && (is_gone || past.has_failed))
+      std::exchange(past.run, nullptr)->end(past.has_failed, now_tai_ns_, experience_);
+    each = is_gone ? pasts_.erase(each) : std::next(each);
+  }
+  failed_lives_.clear();
+}
+
+float Predictor::threshold() const {
+  return static_cast<float>(-std::log(options_.alarm_rate));
 }
 
 ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
@@ -121,56 +234,77 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
                      .index = sample.index,
                      .warming = past.trends.warming(),
                      .conduct = sample.conduct,
-                     .host = past.trends.host(),
-                     .memory_left_s = past.trends.memory().seconds_left()};
-  float evidence = 0.0F;
-  for (std::size_t i = 1; i < kFeatures; ++i) {
-    const Trend& trend = past.trends.of(static_cast<Feature>(i));
-    if (!options_.features[i]) continue;
-    evidence += trend.evidence;
-    if (trend.evidence <= result.trend.evidence) continue;
-    result.cause = static_cast<Feature>(i);
-    result.trend = trend;
-  }
-  ask_detectors(past.trends, evidence, result);
-  const auto threshold = static_cast<float>(-std::log(options_.alarm_rate));
-  past.suspect = is_alarming(result.strangeness, threshold, past.suspect);
+                     .host = past.trends.host()};
+  sum_trends(past.trends, result);
+  compare_with_peers(past, result);
+  past.suspect = is_alarming(result.strangeness, threshold(), past.suspect);
   result.suspect = past.suspect;
-  result.is_failing = past.suspect && past.trends.is_failing();
-  float relative = result.strangeness / threshold;
+  if (past.run) result.warning = past.run->warning();
+  result.is_failing = result.warning && result.warning->is_failing;
+  if (result.warning && result.warning->is_suspect) {
+    result.suspect = true;
+    result.cause = result.warning->cause;
+    result.trend = result.warning->lasted_s == 0.0F && !result.warning->forecast
+                       ? past.trends.of(result.cause)
+                       : Trend{.since_ns = sample.at_ns - nanoseconds_in(result.warning->lasted_s)};
+  }
   if (options_.features[0] && is_silent(sample)) {
     result.suspect = true;
     result.cause = Feature::kSilence;
     result.trend = {.since_ns = sample.at_ns - sample.silent_ms * kMillisecond};
-    relative = std::max(relative, 1.0F);
   }
+  float relative = result.strangeness / threshold();
+  if (result.suspect && !past.suspect) relative = std::max(relative, 1.0F);
   result.warming = result.warming && !result.suspect;
   result.score = result.warming ? 0.0F : score_at(relative);
   return result;
 }
 
-// Every detector gives its opinion. The chosen one decides, or the trend while that one learns.
-void Predictor::ask_detectors(const ClientTrends& trends, float evidence, ClientScore& score) {
-  const auto threshold = static_cast<float>(-std::log(options_.alarm_rate));
-  for (std::size_t i = 0; i < learnt_.size(); ++i) {
-    LearntDetector* const model = learnt_[i].get();
-    if (model != nullptr && score.warming) continue;
-    if (model != nullptr) model->offer(trends);
-    if (!summary_.is_ready[i]) continue;
-    // Without evidence there is no cause to tell, whatever a model says.
-    const float strangeness = model != nullptr && evidence > 0.0F
-                                  ? static_cast<float>(model->judge(trends))
-                                  : evidence / kEvidencePerNat;
-    score.opinions[i] = score_at(strangeness / threshold);
-    if (strangeness >= threshold) ++summary_.alarms[i];
-    if (model == nullptr || i == static_cast<std::size_t>(options_.detector))
-      score.strangeness = strangeness;
+void Predictor::sum_trends(const ClientTrends& trends, ClientScore& score) {
+  float evidence = 0.0F;
+  for (std::size_t i = 1; i < kTrendFeatures; ++i) {
+    const Trend& trend = trends.of(static_cast<Feature>(i));
+    if (!options_.features[i]) continue;
+    evidence += trend.evidence;
+    if (trend.evidence <= score.trend.evidence) continue;
+    score.cause = static_cast<Feature>(i);
+    score.trend = trend;
+  }
+  score.strangeness = evidence / kEvidencePerNat;
+  score.opinions[0] = score_at(score.strangeness / threshold());
+  if (score.strangeness >= threshold()) ++summary_.alarms[0];
+}
+
+// Both models give their opinion. If one of them is the chosen detector, it replaces the sum.
+void Predictor::compare_with_peers(Past& past, ClientScore& score) {
+  const bool compares = options_.features[static_cast<std::size_t>(Feature::kPeers)];
+  const PeerBaseline* const baseline = compares ? baselines_.of(past.cohort) : nullptr;
+  const std::optional<Difference> found =
+      baseline != nullptr ? models_.judge(past.number, past.traits.values(), *baseline)
+                          : std::nullopt;
+  const Nanoseconds since_ns = std::exchange(past.differs_ns, 0);
+  if (!found) return;
+  const auto unit = static_cast<float>(-std::log(PredictorOptions{}.alarm_rate));
+  const ByDetector<float> strangeness{0.0F, unit * found->by_forest, unit * found->by_svm};
+  if (is_alarming(std::ranges::max(strangeness), threshold(), since_ns != 0)) {
+    past.differs_ns = since_ns != 0 ? since_ns : now_tai_ns_;
+    score.difference = found;
+    score.differs_ns = past.differs_ns;
+  }
+  for (std::size_t i = 1; i < strangeness.size(); ++i) {
+    score.opinions[i] = score_at(strangeness[i] / threshold());
+    if (strangeness[i] >= threshold()) ++summary_.alarms[i];
+    if (i != static_cast<std::size_t>(options_.detector)) continue;
+    score.strangeness = strangeness[i];
+    score.cause = Feature::kPeers;
+    score.trend = {.since_ns = past.differs_ns};
   }
 }
 
 void Predictor::count(const ClientScore& score) {
   if (score.host.state != HostSigns::kUnknown) ++summary_.with_agent;
   if (score.is_failing) ++summary_.failing;
+  if (score.warning && score.warning->backs_off) ++summary_.backed_off;
   ++summary_.profiles;
   if (score.warming) ++summary_.warming;
   summary_.score_mean += static_cast<double>(score.score);

@@ -6,20 +6,21 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
-#include <memory>
-#include "src/predict/learnt_detector.hpp"
+#include "src/predict/peer_models.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/score.hpp"
 
 namespace driftlock {
 
 struct PredictorOptions {
-  // The default detector decides until another one has learned enough.
+  // The default detector decides about a client that has too few peers for a model.
   Detector detector = Detector::kTrend;
   FeatureSet features = FeatureSet().set();
   double alarm_rate = 1e-5;  // false alarms per scoring of an ordinary client
@@ -55,6 +56,9 @@ struct PredictorSummary {
   std::uint64_t failing = 0;
   ByDetector<std::uint64_t> alarms{};  // sessions that each detector alone would call suspect
   ByDetector<bool> is_ready{true};
+  std::uint64_t backed_off = 0;
+  std::uint64_t runs_remembered = 0;
+  ForecastTally forecasts{};
 };
 
 class Predictor {
@@ -68,6 +72,14 @@ class Predictor {
   // The second half of a step, for a replay: a sample of every session present.
   const PredictorSummary& judge(std::span<const ClientSample> samples);
 
+  // Takes the agents' reports from the lcores. Call it many times a second.
+  void collect();
+  // The client's process was killed, or ended with an error.
+  void note_failure(std::uint64_t client_life) { failed_lives_.insert(client_life); }
+  // The node has asked the session's client to step down.
+  void note_step_down(std::uint64_t session_id);
+  [[nodiscard]] RunMemory& runs() { return experience_.runs; }
+
   [[nodiscard]] const std::vector<ClientSample>& samples() const { return samples_; }
   // The last step's scores: of all sessions, or of one table.
   [[nodiscard]] const std::vector<ClientScore>& scores() const { return scores_; }
@@ -80,14 +92,26 @@ class Predictor {
  private:
   struct Past {
     ClientTrends trends;
-    ProfileTotals totals;  // at the last step
+    RunTraits traits;
+    std::unique_ptr<RunWatch> run;  // null without an agent
+    ProfileTotals totals;           // at the last step
+    Cohort cohort;
+    std::uint64_t number = 0;  // in the order of arrival, from 1
     std::uint64_t step = 0;
-    bool suspect = false;  // by its trends
+    Nanoseconds first_ns = 0;
+    Nanoseconds differs_ns = 0;  // since when a model finds it unlike its peers; 0: none does
+    bool suspect = false;        // by the detector that decides
+    bool has_failed = false;     // reports that were on their way are ignored
   };
 
   [[nodiscard]] ClientSample sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns);
+  void take(const ClientSample& sample, Past& past);
+  void follow_run(const ClientSample& sample, Past& past);
+  void end_runs();
   [[nodiscard]] ClientScore score_of(const ClientSample& sample, Past& past);
-  void ask_detectors(const ClientTrends& trends, float evidence, ClientScore& score);
+  void sum_trends(const ClientTrends& trends, ClientScore& score);
+  void compare_with_peers(Past& past, ClientScore& score);
+  [[nodiscard]] float threshold() const;
   void count(const ClientScore& score);
 
   const std::vector<const ProfileTable*> tables_;
@@ -97,7 +121,13 @@ class Predictor {
   std::vector<std::size_t> score_ends_;            // in scores_, by table
   std::unordered_map<std::uint64_t, Past> pasts_;  // by session
   PredictorSummary summary_;
-  ByDetector<std::unique_ptr<LearntDetector>> learnt_;  // null for the trend
+  std::unordered_map<std::uint64_t, RunSigns> reports_;  // since the last step, by session
+  std::unordered_set<std::uint64_t> failed_lives_;       // since the last step
+  Experience experience_;
+  PeerBaselines baselines_;
+  PeerModels models_;
+  std::uint64_t arrivals_ = 0;
+  Nanoseconds now_tai_ns_ = 0;  // of the last sample
 };
 
 }  // namespace driftlock

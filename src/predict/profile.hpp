@@ -3,10 +3,12 @@
 // none (sequence), and judges the differences between two copies. Totals wrap.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
 
+#include "src/base/spsc_ring.hpp"
 #include "src/base/time.hpp"
 #include "src/lock/activity.hpp"
 #include "src/predict/cell.hpp"
@@ -106,7 +108,9 @@ struct ProfileTally {
 class ProfileTable {
  public:
   explicit ProfileTable(std::size_t sessions_max)
-      : size_(sessions_max), profiles_(std::make_unique<ClientProfile[]>(sessions_max)) {}
+      : size_(sessions_max),
+        profiles_(std::make_unique<ClientProfile[]>(sessions_max)),
+        runs_(std::clamp<std::size_t>(sessions_max, 16, 4096)) {}
 
   [[nodiscard]] std::size_t size() const { return size_; }
   // One past the highest place ever used: a scan can stop there. reader: any thread; may lag behind
@@ -120,6 +124,9 @@ class ProfileTable {
   void set_recording(bool on) { recording_.store(on, std::memory_order_relaxed); }
   [[nodiscard]] bool recording() const { return recording_.load(std::memory_order_relaxed); }
   [[nodiscard]] ClientProfile& at(std::size_t index) { return profiles_[index]; }
+  // Agents' reports are too large for a profile, and outlive it. producer: the lcore; consumer: the
+  // predictor thread.
+  [[nodiscard]] SpscRing<RunReport>& runs() const { return runs_; }
   // Passes a copy to `take`. False if the index is unused, or an update lasts for more than a few
   // tries. reader: any thread.
   template <typename Take>
@@ -144,6 +151,7 @@ class ProfileTable {
 
   const std::size_t size_;
   const std::unique_ptr<ClientProfile[]> profiles_;
+  mutable SpscRing<RunReport> runs_;
   std::atomic<bool> recording_{true};
   std::atomic<std::size_t> reached_{0};
 };
@@ -154,6 +162,10 @@ class ProfileRecorder {
   explicit ProfileRecorder(ProfileTable& table) : table_(table) {}
   void observe(const Activity& activity);
   void observe_path(const PathReport& report);
+  // If the ring is full, the report is lost, like a datagram.
+  void observe_run(const RunReport& report) {
+    if (table_.recording()) static_cast<void>(table_.runs().push(report));
+  }
 
  private:
   // Changes a profile so that readers see the whole change or none.

@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "src/base/time.hpp"
+#include "src/lock/activity.hpp"
 #include "src/wire/witness.hpp"
 
 namespace driftlock {
@@ -38,11 +39,14 @@ struct ClientSample {
   float probe_latency = 0.0F;
   Conduct conduct;
   HostSigns host{};  // kUnknown if no agent has reported in this step
+  RunSigns run{};    // likewise all 0
 };
-static_assert(sizeof(ClientSample) == 96 && std::is_trivially_copyable_v<ClientSample>);
+static_assert(sizeof(ClientSample) == 304 && std::is_trivially_copyable_v<ClientSample>);
 
 // A recording is these bytes, then samples in the byte order of its node.
-inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '2', '\n'};
+inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '3', '\n'};
+// In version 2, a sample ends before `run`.
+inline constexpr std::array<char, 8> kSamplesMagic2{'d', 'l', 's', 'a', 'm', 'p', '2', '\n'};
 // In version 1, a sample ends before `host`.
 inline constexpr std::array<char, 8> kSamplesMagic1{'d', 'l', 's', 'a', 'm', 'p', '1', '\n'};
 

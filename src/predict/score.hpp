@@ -2,9 +2,12 @@
 #pragma once
 
 #include <cstdint>
-
 #include <optional>
+#include <tuple>
+
 #include "src/predict/features.hpp"
+#include "src/predict/peer_models.hpp"
+#include "src/predict/run_watch.hpp"
 
 namespace driftlock {
 
@@ -27,7 +30,14 @@ struct ClientScore {
   ByDetector<std::optional<float>> opinions{};  // each one's `score`; none while it learns
   bool is_failing = false;                      // by its host's signs
   HostSigns host{};
-  float memory_left_s = 0.0F;
+  std::optional<Warning> warning{};
+  std::optional<Difference> difference{};  // if a model finds it unlike its peers
+  Nanoseconds differs_ns = 0;              // since when
+
+  // Whether an operator is told something of it.
+  [[nodiscard]] bool is_noted() const {
+    return suspect || difference || (warning && warning->backs_off);
+  }
 };
 
 // Hysteresis: an alarm lasts until the score falls below half the threshold.
@@ -36,7 +46,8 @@ struct ClientScore {
 }
 
 [[nodiscard]] inline bool is_worse(const ClientScore& a, const ClientScore& b) {
-  return a.suspect != b.suspect ? a.suspect : a.score > b.score;
+  return std::tuple(a.suspect, a.is_noted(), a.score) >
+         std::tuple(b.suspect, b.is_noted(), b.score);
 }
 
 }  // namespace driftlock

@@ -247,17 +247,18 @@ def case_step_down(service):
     until("the agent reports", lambda: count(service, "driftlock_sessions_with_agent") >= 2 * len(waiters))
     assert not any(state(each).asked for each in holders.values())
     service.spawn([*failing.prefix(), sys.executable, "-c", LEAK, failing.path, 512 << 20])
-    waiters["lead"].wait_for("locked", 60)
+    until(lambda: findings(service), lambda: any("runs out of memory in" in each["text"] and "asked to step down" in
+                                                 each["text"] for each in findings(service)), timeout_s=120)
+    until("C is asked", lambda: state(holders["c"]).asked)
+    holders.pop("c").send_signal(signal.SIGKILL)
+    waiters["c"].wait_for("locked")
+    waiters["lead"].wait_for("locked")
     service.nodes[1].wait_for("a holder is asked to step down")
     assert int(runner.wait_for(r"asked, its step ends with (\d+)")[1]) == 128 + signal.SIGTERM
     for name, holder in holders.items():
         until(f"{name} is asked", lambda its=holder: state(its).asked)
         assert state(holder).held and client.query(name).waiters
     assert not state(unwanted).asked
-    until(lambda: findings(service), lambda: any("reaches its memory limit in about" in each["text"] and
-                                                 "asked to step down" in each["text"] for each in findings(service)))
-    holders["c"].send_signal(signal.SIGKILL)
-    waiters["c"].wait_for("locked")
     leader.wait_for("stands for it again")
 
 

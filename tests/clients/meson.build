@@ -22,6 +22,8 @@ actors = [executable('actor_c', 'actor/actor.c', dependencies: libdriftlock_dep)
           executable('restless', 'actor/restless.c', dependencies: libdriftlock_dep)]
 agent_test = [files('agent_test.py'), driftlockd, driftlock_exe]
 test('agent', python, args: agent_test, depends: actors, env: client_environment, kwargs: long_test, timeout: 900)
+test('reports', python, args: [files('reports_test.py'), driftlockd, driftlock_exe], depends: actors,
+  env: client_environment, kwargs: long_test, timeout: 900)
 test('agent_with_many', python, args: agent_test + ['restless'], depends: actors,
   env: client_environment + {'PROCESSES': '10000'}, suite: 'scale', kwargs: alone, timeout: 1800)
 test('go_and_rust', python, args: [files('lint.py'), meson.current_build_dir()], env: client_environment,

@@ -9,7 +9,14 @@ from typing import Any
 from .appliance import Appliance
 from .machines import Failure, MemoryGroup, Program, run, until
 
-LEAK = "import time\nkept = []\nprint('leads', flush=True)\nwhile True: kept.append(b'x' * 2**19); time.sleep(0.1)"
+LEAK = """
+import time
+kept = [b"x" * (205 << 20)]
+print("leads", flush=True)
+while True:
+    kept.append(b"x" * (1 << 17))
+    time.sleep(0.1)
+"""
 
 
 def span(seconds: float) -> str:
@@ -50,7 +57,7 @@ def kill_holder(appliance: Appliance) -> None:
 
 def leak_memory(appliance: Appliance) -> None:
     """A leader leaks memory, is named, and steps down before it dies"""
-    group = MemoryGroup(128 << 20)
+    group = MemoryGroup(256 << 20)
     appliance.callback(group.remove)
     alice = appliance.spawn("leader", *group.prefix, *appliance.command(), "lead", "scheduler", "--",
                             sys.executable, "-c", LEAK)
@@ -58,10 +65,10 @@ def leak_memory(appliance: Appliance) -> None:
     began = time.time()
     bob = appliance.spawn("successor", *appliance.command("bob"), "lead", "scheduler", "--",
                           "sh", "-c", "date '+leads %s.%N'; exec sleep infinity")
-    print("alice leads, and leaks 5 MiB a second towards a limit of 128 MiB. bob waits.")
+    print("alice leads, loads 205 MiB, and leaks 1.25 MiB a second towards a limit of 256 MiB. bob waits.")
     led = float(bob.line_with("leads 1").split()[1])
     owner = appliance.ask("cluster", action="where", key="scheduler")["node"]
-    print(f"node {owner} logs:", appliance.nodes[owner].line_with("memory limit").split(" ", 2)[2])
+    print(f"node {owner} logs:", appliance.nodes[owner].line_with("runs out of memory").split(" ", 2)[2])
     print("alice prints:", alice.line_with(" down"))
     print(f"bob leads {span(led - began)} after the leak began.")
     if alice.process.poll() is not None or holds(appliance, "scheduler")[0]["state"] != "released":

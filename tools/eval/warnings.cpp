@@ -86,7 +86,9 @@ class WarningTally {
     const bool faulty = fault != nullptr && sample.at_ns >= fault->began_ns;
     if (!faulty) healthy_ns_ += step_ns;
     Alarms& alarms = alarms_[sample.session_id];
-    const bool silent = score.suspect && score.cause == Feature::kSilence;
+    // Silence and forecasts have no threshold.
+    const bool silent = score.suspect && (score.cause == Feature::kSilence ||
+                                          (score.warning && score.warning->is_suspect));
     for (std::size_t i = 0; i < thresholds_.size(); ++i) {
       const bool before = alarms.by_trend[i] || alarms.silent;
       alarms.by_trend[i] = is_alarming(score.strangeness, thresholds_[i], alarms.by_trend[i]);
@@ -150,9 +152,8 @@ PredictorOptions predictor_options(const WarningOptions& options) {
     chosen.features[i] =
         std::ranges::count(options.features, to_string(static_cast<Feature>(i))) != 0;
   }
-  if (chosen.detector != Detector::kTrend && (chosen.features >> 1U).none()) {
-    refuse_replay("--detector " + options.detector + " needs a feature beside silence");
-  }
+  if (chosen.detector != Detector::kTrend)
+    chosen.features.set(static_cast<std::size_t>(Feature::kPeers));
   return chosen;
 }
 
@@ -160,11 +161,12 @@ void replay(const WarningOptions& options) {
   std::ifstream file(options.recording, std::ios::binary);
   std::array<char, kSamplesMagic.size()> magic{};
   if (!file.read(magic.data(), magic.size()) ||
-      (magic != kSamplesMagic && magic != kSamplesMagic1)) {
+      (magic != kSamplesMagic && magic != kSamplesMagic2 && magic != kSamplesMagic1)) {
     refuse_replay(options.recording + ": not a file that predict.recording has written");
   }
-  const std::streamsize bytes =
-      magic == kSamplesMagic ? sizeof(ClientSample) : offsetof(ClientSample, host);
+  std::streamsize bytes = sizeof(ClientSample);
+  if (magic == kSamplesMagic2) bytes = offsetof(ClientSample, run);
+  if (magic == kSamplesMagic1) bytes = offsetof(ClientSample, host);
   Predictor predictor({}, predictor_options(options));
   WarningTally tally(read_faults(options.faults));
   std::vector<ClientSample> step;
@@ -178,6 +180,7 @@ void replay(const WarningOptions& options) {
       // A gap longer than any interval means that there were no sessions.
       const bool gap = before_ns == 0 || at_ns < before_ns || at_ns - before_ns > 61 * kSecond;
       for (std::size_t i = 0; i < step.size(); ++i) {
+        if (step[i].conduct.asked_to_step_down != 0) predictor.note_step_down(step[i].session_id);
         tally.add(step[i], predictor.scores()[i], gap ? 0 : at_ns - before_ns);
       }
       before_ns = at_ns;

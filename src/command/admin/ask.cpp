@@ -63,6 +63,21 @@ std::string describe_action(const std::string& name, const json& action) {
   return line;
 }
 
+// A node of an earlier version has no forecasts.
+std::string describe_forecasts(const json& answer) {
+  const json forecasts = member(answer, "forecasts");
+  if (forecasts.empty()) return "";
+  const std::int64_t came_true =
+      number(forecasts, "within") + number(forecasts, "earlier") + number(forecasts, "later");
+  return "\nforecasts  " + std::to_string(came_true) + " of " +
+         std::to_string(came_true + number(forecasts, "refuted")) + " came true " +
+         formatted("(%.1f expected), ", forecasts.value("expected", 0.0)) +
+         text(forecasts, "within") + " of those within their interval; " +
+         text(forecasts, "averted") + " averted by a step-down\nruns       " +
+         text(answer, "runs_remembered") + " remembered, " + text(answer, "backed_off") +
+         " left alone after a step-down";
+}
+
 }  // namespace
 
 int predict_command(const Settings& settings, const Report& report) {
@@ -80,6 +95,7 @@ int predict_command(const Settings& settings, const Report& report) {
     lines += "\nrevoked    " + text(found, "revoked") + "\nheld back  " +
              text(found, "out_of_budget") + " by budget  " + text(found, "self_suspicions") +
              " times by self-suspicion  " + text(found, "pauses") + " own pauses";
+    lines += describe_forecasts(found);
   }
   report.result(found, lines);
   return kExitOk;

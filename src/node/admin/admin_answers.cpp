@@ -177,6 +177,13 @@ const char* action_text(OrderKind kind) {
   return to_string(kind);
 }
 
+json forecasts_answer(const ForecastTally& tally) {
+  json answer{{"expected", tally.expected()}};
+  for (std::size_t i = 0; i < kForecastOutcomeNames.size(); ++i)
+    answer[kForecastOutcomeNames[i]] = tally.count(static_cast<ForecastOutcome>(i));
+  return answer;
+}
+
 // The kill switch, and what prediction has done so far.
 json predict_answer(const NodeView& view, const json& question) {
   if (question.contains("mode")) {
@@ -206,6 +213,9 @@ json predict_answer(const NodeView& view, const json& question) {
   }
   return {{"mode", to_string(report.mode)},
           {"actions", std::move(actions)},
+          {"forecasts", forecasts_answer(report.predictor.forecasts)},
+          {"runs_remembered", report.predictor.runs_remembered},
+          {"backed_off", report.predictor.backed_off},
           {"out_of_budget", renewal.out_of_budget},
           {"self_suspect", renewal.self_suspect},
           {"self_suspicions", renewal.self_suspicions},

@@ -8,6 +8,7 @@
 
 #include "src/lock/ops/claimants.hpp"
 #include "src/node/admin/whole_cluster.hpp"
+#include "src/node/threads/finding_words.hpp"
 #include "src/node/threads/findings.hpp"
 
 namespace driftlock {
@@ -131,12 +132,22 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
 }
 
 json finding_answer(const ClientFinding& finding) {
-  return {{"text", finding.sentence()}, {"session_id", finding.session_id},
-          {"name", finding.name},       {"program", finding.program},
-          {"cause", finding.cause},     {"suspect", finding.kind == ClientFinding::Kind::kSuspect},
-          {"what", finding.what},       {"for_ms", finding.for_ns / kMillisecond},
-          {"locks", finding.locks},     {"holds", finding.holds},
-          {"waiters", finding.waiters}, {"done", finding.done}};
+  json answer{
+      {"text", finding.sentence()}, {"session_id", finding.session_id},
+      {"name", finding.name},       {"program", finding.program},
+      {"cause", finding.cause},     {"suspect", finding.kind == ClientFinding::Kind::kSuspect},
+      {"what", finding.what},       {"for_ms", finding.for_ns / kMillisecond},
+      {"locks", finding.locks},     {"holds", finding.holds},
+      {"waiters", finding.waiters}, {"done", finding.done}};
+  if (finding.warning && finding.warning->forecast) {
+    const Forecast& forecast = *finding.warning->forecast;
+    answer["forecast"] = {
+        {"resource", resource_name(*finding.warning)}, {"used", finding.warning->amount.used},
+        {"limit", finding.warning->amount.limit},      {"probability", forecast.probability},
+        {"earliest_s", forecast.earliest_s},           {"latest_s", forecast.latest_s},
+        {"confidence", Forecast::kConfidence}};
+  }
+  return answer;
 }
 
 json line_answer(const ClientLine& line, const ClockReading& now) {
@@ -173,7 +184,7 @@ json clients_list_answer(const NodeView& view, const json& question) {
   HoldCount held(view.lcores.front()->keyring.places());
   for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(held);
   for (auto& [id, line] : clients) line.holding = held.of(id);
-  const std::vector<ClientFinding> findings = find_findings(view.lcores, report.worst, report.mode);
+  const std::vector<ClientFinding> findings = view.predictor.findings(report);
   for (const ClientFinding& finding : findings) {
     const auto found = clients.find(finding.client_id);
     if (found == clients.end()) continue;

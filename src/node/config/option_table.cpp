@@ -269,7 +269,7 @@ std::vector<OptionRow> predict_rows() {
       {"predict.detector",
        Choice{DRIFTLOCK_FIELD(std::string, predict.detector), "trend", {"trend", "forest", "svm"}},
        "What decides that a client is suspect: the sum of its trends, or an Isolation Forest or a "
-       "One-Class SVM over those of all clients."},
+       "One-Class SVM that compares it with its peers."},
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),

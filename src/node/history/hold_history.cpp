@@ -109,6 +109,18 @@ bool HoldHistory::complete(HoldRecord& hold) const {
   return true;
 }
 
+Nanoseconds HoldHistory::began_elsewhere(std::uint16_t namespace_id, std::string_view key,
+                                         std::uint64_t token) const {
+  HoldRecord hold;
+  hold.namespace_id = namespace_id;
+  hold.key = key;
+  hold.token = token;
+  const std::lock_guard held(mutex_);
+  const HoldRecord* known = own_.find(hold);
+  const bool has_moved = known != nullptr && instant_of(known->began) < known->arrived_ns;
+  return has_moved ? instant_of(known->began) : kNever;
+}
+
 std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRecord>& held) {
   const std::lock_guard guard(mutex_);
   read_trails();

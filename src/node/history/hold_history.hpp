@@ -34,6 +34,9 @@ class HoldHistory {
   void catch_up();
   // Gives a hold from the lock table its recorded beginning. False if there is no record of it.
   bool complete(HoldRecord& hold) const;
+  // When a hold began at another node; kNever if it began here, or is not recorded.
+  [[nodiscard]] Nanoseconds began_elsewhere(std::uint16_t namespace_id, std::string_view key,
+                                            std::uint64_t token) const;
   // The encoded excerpts of this node's records and of its copies. `held`: from the lock table.
   [[nodiscard]] std::string select(const HoldQuery& query, const std::vector<HoldRecord>& held);
   // Answers another node's PeerTopic::kHistory.

@@ -43,21 +43,53 @@ struct Overlong {
   bool is_long_awaited = false;
 };
 
-// Whether a client has waited long during this one hold. Candidates in an election do not count.
-bool is_long_awaited(const Engine& engine, std::uint32_t holder, Nanoseconds now_ns) {
+Nanoseconds age_of(const Claim& claim, Nanoseconds now_ns) {
+  constexpr std::uint32_t kAheadUs = -10'000'000U;  // the clock's middle may go back a little
+  const std::uint32_t age_us = wrapped_us(now_ns) - claim.since_us;
+  return age_us < kAheadUs ? age_us * kMicrosecond : 0;
+}
+
+// The first waiter behind a holder that is no candidate in an election; kNil if there is none.
+std::uint32_t first_real_waiter(const Engine& engine, std::uint32_t holder) {
   const LockTable& locks = engine.locks();
-  const auto is_old = [&](std::uint32_t claim) {
-    const std::uint32_t age_us = wrapped_us(now_ns) - locks.claim(claim).since_us;
-    constexpr std::uint32_t kAheadUs = -10'000'000U;  // the clock's middle may go back a little
-    return age_us < kAheadUs && age_us * kMicrosecond >= engine.options().long_wait_ns;
-  };
-  std::uint32_t budget = is_old(holder) ? kClaimsScanned : 0;
+  std::uint32_t budget = kClaimsScanned;
   for (std::uint32_t i = locks.first_waiter(locks.lock_of(holder)); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
-    if (!engine.sessions().origin(engine.sessions().at(locks.claim(i).session)).stands_by)
-      return is_old(i);
+    if (!engine.sessions().origin(engine.sessions().at(locks.claim(i).session)).stands_by) return i;
   }
-  return false;
+  return kNil;
+}
+
+// Whether a client has waited long during this one hold.
+bool is_long_awaited(const Engine& engine, std::uint32_t holder, Nanoseconds now_ns) {
+  const auto is_old = [&](std::uint32_t claim) {
+    return claim != kNil &&
+           age_of(engine.locks().claim(claim), now_ns) >= engine.options().long_wait_ns;
+  };
+  return is_old(holder) && is_old(first_real_waiter(engine, holder));
+}
+
+// After a move, the holder and its waiters come back at different times.
+std::uint32_t young_awaited_hold(const Engine& engine, const Session& session, Nanoseconds now_ns) {
+  std::uint32_t found = kNil;
+  visit_holds(engine.locks(), session, [&](std::uint32_t claim) {
+    if (age_of(engine.locks().claim(claim), now_ns) < 2 * engine.options().long_wait_ns &&
+        first_real_waiter(engine, claim) != kNil) {
+      found = claim;
+    }
+  });
+  return found;
+}
+
+void note_young_hold(const Engine& engine, std::uint32_t claim, SessionFacts& facts) {
+  const LockTable& locks = engine.locks();
+  std::array<std::uint8_t, wire::kKeyBytesMax> key{};
+  const std::size_t length = locks.copy_key(locks.lock_of(claim), key);
+  facts.young.namespace_id = locks.namespace_of(locks.lock_of(claim));
+  facts.young.key.assign({reinterpret_cast<const char*>(key.data()), length});
+  facts.young.token = locks.claim(claim).token;
+  facts.young.long_wait_ns = engine.options().long_wait_ns;
+  copy_name(engine, claim, facts.young.name);
 }
 
 // Predictions use the client's clock, which lags by `behind_ns`.
@@ -91,7 +123,7 @@ void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name) {
 
 SessionSurvey::SessionSurvey(const ProfileTable& profiles, std::vector<std::uint64_t> wanted)
     : profiles_(profiles), wanted_(std::move(wanted)) {
-  found_.reserve(wanted_.size() + kNotedMax);
+  found_.reserve(wanted_.size() + 2 * kNotedMax);
 }
 
 bool SessionSurvey::run(Engine& engine, const ClockReading& now) {
@@ -120,9 +152,12 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
     overlong = {kNil, last.held_us * kMicrosecond, last.predicted_us * kMicrosecond,
                 last.ended_tai_ns};
   });
+  const std::uint32_t young = young_awaited_hold(engine, session, now_ns);
   if (!std::ranges::binary_search(wanted_, session.id)) {
-    if ((!clock_is_off && overlong.held_ns == 0) || others_ == kNotedMax) return;
-    ++others_;
+    const bool has_finding = clock_is_off || overlong.held_ns != 0;
+    std::size_t& noted = has_finding ? others_ : young_;
+    if ((!has_finding && young == kNil) || noted == kNotedMax) return;
+    ++noted;
   }
   SessionFacts& facts = found_.emplace_back();
   facts.session_id = session.id;
@@ -139,6 +174,7 @@ void SessionSurvey::visit(const Engine& engine, std::uint32_t index, const Clock
   facts.is_long_awaited = overlong.is_long_awaited;
   facts.ended_ns = overlong.ended_ns;
   if (overlong.claim != kNil) copy_name(engine, overlong.claim, facts.overlong_lock);
+  if (young != kNil) note_young_hold(engine, young, facts);
 }
 
 }  // namespace driftlock

@@ -46,6 +46,16 @@ struct SessionFacts {
   Nanoseconds ended_ns = 0;  // 0: it goes on
   bool is_long_awaited = false;
   ShortText overlong_lock;
+  // Another client waits for this hold, which is young at this node. If the hold has moved here, it
+  // may be much older.
+  struct YoungHold {
+    std::uint16_t namespace_id = 0;
+    ShortText key;
+    ShortText name;
+    std::uint64_t token = 0;  // 0: there is none
+    Nanoseconds long_wait_ns = 0;
+  };
+  YoungHold young;
 };
 
 class SessionSurvey final : public EngineTask {
@@ -65,6 +75,7 @@ class SessionSurvey final : public EngineTask {
   const std::vector<std::uint64_t> wanted_;
   std::vector<SessionFacts> found_;
   std::size_t others_ = 0;
+  std::size_t young_ = 0;  // noted only for a young hold; kNotedMax too
   std::uint32_t cursor_ = 0;
 };
 

@@ -22,6 +22,9 @@ class ShardObserver {
   void observe_path(const PathReport& report) {
     if (recorder_) recorder_->observe_path(report);
   }
+  void observe_run(const RunReport& report) {
+    if (recorder_) recorder_->observe_run(report);
+  }
   void trace(const Session& session, std::span<const std::uint8_t> key, const wire::Reply& reply) {
     trace::answered(session, key, reply);
   }

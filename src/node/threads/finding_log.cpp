@@ -19,11 +19,16 @@ void log_begin(const ClientFinding& finding) {
           {client, {"ahead_ms", std::to_string(finding.clock_off_ns / kMillisecond)}, text});
     case ClientFinding::Kind::kOverlongHold:
       return log_line(LogLevel::kInfo, "a hold is overlong", {text, client, session});
+    case ClientFinding::Kind::kRepeat:
+      return log_line(LogLevel::kInfo, "a client repeats what an earlier run stepped down for",
+                      {text, client, session, {"cause", finding.cause}});
+    case ClientFinding::Kind::kPeers:
+      return log_line(LogLevel::kInfo, "a client differs from its peers", {text, client, session});
   }
 }
 
 void log_end(const ClientFinding& finding) {
-  if (finding.kind == ClientFinding::Kind::kOverlongHold) return;
+  if (finding.kind > ClientFinding::Kind::kClock) return;
   log_line(LogLevel::kInfo,
            finding.kind == ClientFinding::Kind::kClock
                ? "a client's clock is right again, or the client has gone"

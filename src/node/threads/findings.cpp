@@ -1,87 +1,17 @@
 #include "src/node/threads/findings.hpp"
 
 #include <algorithm>
-#include <cmath>
-#include <cstdio>
 #include <cstdlib>
 
 #include "src/node/lcore/session_survey.hpp"
+#include "src/node/threads/finding_words.hpp"
 #include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {
 
-std::string formatted(const char* format, double number) {
-  std::array<char, 48> text{};
-  std::snprintf(text.data(), text.size(), format, number);
-  return text.data();
-}
-
-std::string duration(Nanoseconds duration_ns) {
-  const auto ms = static_cast<double>(duration_ns) / 1e6;
-  if (ms < 1000.0) return formatted(ms < 10.0 ? "%.2g ms" : "%.0f ms", ms);
-  return formatted(ms < 10'000.0 ? "%.1f s" : "%.0f s", ms / 1e3);
-}
-
-std::string amount(Feature feature, float value) {
-  const auto number = static_cast<double>(value);
-  switch (feature) {
-    case Feature::kPace:
-      return formatted("%.0f", std::exp2(number) - 1.0);
-    case Feature::kRepeats:
-    case Feature::kPressure:
-    case Feature::kProbeUnanswered:
-      return formatted("%.0f%%", 100.0 * number);
-    default:
-      return duration(static_cast<Nanoseconds>(std::exp2(number)));
-  }
-}
-
-std::string percent_of_whole(std::uint16_t share) {
-  const double percent = 100.0 * share / HostSigns::kWhole;
-  return formatted(percent < 10.0 ? "%.2g%%" : "%.0f%%", percent);
-}
-
-const char* if_stopped(const HostSigns& host) {
-  if (host.state == HostSigns::kFrozen) return " (its control group is frozen)";
-  return host.state == HostSigns::kStopped ? " (its process is stopped)" : "";
-}
-
-std::string what_is_unlike(const ClientScore& score, Nanoseconds for_ns) {
-  if (score.cause == Feature::kSilence)
-    return "silent for " + duration(for_ns) + if_stopped(score.host);
-  if (score.cause == Feature::kMemory) {
-    return "reaches its memory limit in about " +
-           formatted("%.0f s (", std::ceil(static_cast<double>(score.memory_left_s))) +
-           percent_of_whole(score.host.memory) + " used)";
-  }
-  if (score.cause == Feature::kStopped)
-    return "has been stopped for much of the last " + duration(for_ns) + if_stopped(score.host);
-  if (score.cause == Feature::kThrottled && score.host.processor_limit % HostSigns::kWhole != 0) {
-    return "is throttled to " + percent_of_whole(score.host.processor_limit) +
-           " of a processor, since " + duration(for_ns) + " ago";
-  }
-  struct Words {
-    const char* before;
-    const char* after;
-  };
-  constexpr std::array<Words, kFeatures> kWords{{{"", ""},
-                                                 {"pauses for ", ""},
-                                                 {"keeps locks for ", ""},
-                                                 {"sends ", " operations between two scorings"},
-                                                 {"repeats ", " of its requests"},
-                                                 {"gets answers after ", ""},
-                                                 {"gets no answer to ", " of its requests"},
-                                                 {"", ""},
-                                                 {"is throttled for ", " a second"},
-                                                 {"is stalled for ", " of the time"},
-                                                 {"waits ", " for a processor"},
-                                                 {"", ""}}};
-  const Words& words = kWords[static_cast<std::size_t>(score.cause)];
-  return words.before + amount(score.cause, score.trend.recent) + words.after + " (usually up to " +
-         amount(score.cause, score.trend.usual + score.trend.deviation) + "), since " +
-         duration(for_ns) + " ago";
-}
+constexpr const char* kBacksOff =
+    "the node backs off: an earlier run stepped down for the same reason";
 
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
                           PredictionMode mode) {
@@ -89,12 +19,14 @@ std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
   std::string done = mode == PredictionMode::kAct ? "nothing done" : "nothing done: mode shadow";
   if (score.is_failing && mode == PredictionMode::kAct)
     done = conduct.asked_to_step_down != 0 ? "asked to step down" : "goes behind healthy waiters";
+  if (score.warning && score.warning->backs_off) done = kBacksOff;
   if (conduct.unanswered > 0) {
     done =
         conduct.unanswered == 1 ? "asked to renew, no answer" : "asked to renew twice, no answer";
   }
   if (conduct.revoked > 0) done += ", locks revoked: " + std::to_string(conduct.revoked);
-  if (score.cause == Feature::kSilence) done += ", lease ends in " + duration(facts.lease_left_ns);
+  if (score.cause == Feature::kSilence)
+    done += ", lease ends in " + duration_words(facts.lease_left_ns);
   return done;
 }
 
@@ -125,15 +57,42 @@ ClientFinding suspect_finding(const SessionFacts& facts, const ClientScore& scor
     finding.what = "was silent, and is heard again";
     return finding;
   }
-  finding.what = what_is_unlike(score, finding.for_ns);
+  finding.what = cause_words(score, finding.for_ns);
   finding.done = what_was_done(score, facts, mode);
+  if (score.warning && score.warning->cause == score.cause) finding.warning = score.warning;
   return finding;
+}
+
+ClientFinding repeat_finding(const SessionFacts& facts, const Warning& warning) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kRepeat, to_string(warning.cause));
+  finding.for_ns = static_cast<Nanoseconds>(warning.lasted_s) * kSecond;
+  finding.what = forecast_words(warning);
+  finding.done = kBacksOff;
+  finding.warning = warning;
+  return finding;
+}
+
+ClientFinding peers_finding(const SessionFacts& facts, const Difference& difference,
+                            Nanoseconds since_ns) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kPeers, to_string(Feature::kPeers));
+  finding.for_ns = std::max<Nanoseconds>(facts.now_ns - since_ns, 0);
+  finding.what = difference_words(difference);
+  return finding;
+}
+
+void add_score_findings(const SessionFacts& facts, const ClientScore& score, PredictionMode mode,
+                        std::vector<ClientFinding>& findings) {
+  if (score.suspect) findings.push_back(suspect_finding(facts, score, mode));
+  if (score.warning && score.warning->backs_off && !score.warning->is_suspect)
+    findings.push_back(repeat_finding(facts, *score.warning));
+  if (score.difference && !(score.suspect && score.cause == Feature::kPeers))
+    findings.push_back(peers_finding(facts, *score.difference, score.differs_ns));
 }
 
 ClientFinding clock_finding(const SessionFacts& facts) {
   ClientFinding finding = about(facts, ClientFinding::Kind::kClock, "clock");
   finding.clock_off_ns = facts.clock_off_ns;
-  finding.what = "has its clock " + duration(std::abs(facts.clock_off_ns)) +
+  finding.what = "has its clock " + duration_words(std::abs(facts.clock_off_ns)) +
                  (facts.clock_off_ns > 0 ? " ahead" : " behind");
   return finding;
 }
@@ -141,17 +100,29 @@ ClientFinding clock_finding(const SessionFacts& facts) {
 ClientFinding overlong_finding(const SessionFacts& facts) {
   ClientFinding finding = about(facts, ClientFinding::Kind::kOverlongHold, "overlong_hold");
   const std::string lengths =
-      " for " + duration(facts.held_ns) +
-      (facts.predicted_ns > 0 ? " (predicted " + duration(facts.predicted_ns) + ")" : "");
+      " for " + duration_words(facts.held_ns) +
+      (facts.predicted_ns > 0 ? " (predicted " + duration_words(facts.predicted_ns) + ")" : "");
   if (facts.ended_ns == 0) {
     finding.for_ns = facts.held_ns;
     if (facts.is_long_awaited) finding.cause = "long_wait";
     finding.what = "has held " + printable(facts.overlong_lock.view()) + lengths;
   } else {
     finding.for_ns = std::max<Nanoseconds>(facts.now_ns - facts.ended_ns, 0);
-    finding.what = "held a lock" + lengths + " until " + duration(finding.for_ns) + " ago";
+    finding.what = "held a lock" + lengths + " until " + duration_words(finding.for_ns) + " ago";
   }
   return finding;
+}
+
+// A holder that hung before its lock moved is named again as soon as a waiter has followed it.
+void add_time_before_move(const MovedHoldBegan& began, SessionFacts& facts) {
+  const SessionFacts::YoungHold& hold = facts.young;
+  if (hold.token == 0) return;
+  const Nanoseconds began_ns = began(hold.namespace_id, hold.key.view(), hold.token);
+  if (began_ns == kNever || facts.now_ns - began_ns < hold.long_wait_ns) return;
+  facts.held_ns = facts.now_ns - began_ns;
+  facts.predicted_ns = facts.ended_ns = 0;
+  facts.is_long_awaited = true;
+  facts.overlong_lock = hold.name;
 }
 
 }  // namespace
@@ -169,21 +140,20 @@ std::string ClientFinding::sentence() const {
 }
 
 std::vector<ClientFinding> find_findings(const Lcores& lcores, std::span<const ClientScore> scores,
-                                         PredictionMode mode) {
+                                         PredictionMode mode, const MovedHoldBegan& began) {
   std::vector<std::uint64_t> wanted;
   for (const ClientScore& score : scores) {
-    if (score.suspect) wanted.push_back(score.session_id);
+    if (score.is_noted()) wanted.push_back(score.session_id);
   }
   std::ranges::sort(wanted);
   std::vector<ClientFinding> findings;
   for (const auto& lcore : lcores) {
     SessionSurvey survey(*lcore->profiles, wanted);
     lcore->shard->ask(survey);
-    for (const SessionFacts& facts : survey.found()) {
+    for (SessionFacts facts : survey.found()) {
+      add_time_before_move(began, facts);
       const auto score = std::ranges::find(scores, facts.session_id, &ClientScore::session_id);
-      if (score != scores.end() && score->suspect) {
-        findings.push_back(suspect_finding(facts, *score, mode));
-      }
+      if (score != scores.end()) add_score_findings(facts, *score, mode, findings);
       if (facts.clock_off_ns != 0) findings.push_back(clock_finding(facts));
       if (facts.held_ns != 0) findings.push_back(overlong_finding(facts));
     }

@@ -2,6 +2,8 @@
 // unusual, since when, the affected locks and waiters, and the node's actions. Any control thread.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -13,7 +15,13 @@
 namespace driftlock {
 
 struct ClientFinding {
-  enum class Kind : std::uint8_t { kSuspect, kClock, kOverlongHold };
+  enum class Kind : std::uint8_t {
+    kSuspect,
+    kClock,
+    kOverlongHold,
+    kRepeat,  // it grows as an earlier run did, which stepped down
+    kPeers,   // it differs from the other runs of its program
+  };
 
   Kind kind = Kind::kSuspect;
   std::uint64_t client_id = 0;
@@ -27,16 +35,22 @@ struct ClientFinding {
   std::vector<std::string> locks;  // the first few that it holds, those with waiters first
   std::uint32_t holds = 0;
   std::uint32_t waiters = 0;
-  std::string done;  // the node's actions
+  std::string done;                // the node's actions
+  std::optional<Warning> warning;  // if that is what the finding tells
 
   // "backup-3 silent for 2.1 s, holds w0, 1 waits; asked to renew twice, no answer"
   [[nodiscard]] std::string sentence() const;
 };
 
-// Findings for the suspects among `scores`, and for all sessions whose clock is off or whose hold
-// lasts ten times as long as predicted. Suspects come first. Texts are printable.
+// When a hold began at another node, by the history. kNever if it began here, or is not recorded.
+using MovedHoldBegan = std::function<Nanoseconds(std::uint16_t namespace_id, std::string_view key,
+                                                 std::uint64_t token)>;
+
+// Findings for the noted sessions among `scores`, and for all sessions whose clock is off or whose
+// hold lasts ten times as long as predicted. Suspects come first. Texts are printable.
 [[nodiscard]] std::vector<ClientFinding> find_findings(const Lcores& lcores,
                                                        std::span<const ClientScore> scores,
-                                                       PredictionMode mode);
+                                                       PredictionMode mode,
+                                                       const MovedHoldBegan& began);
 
 }  // namespace driftlock

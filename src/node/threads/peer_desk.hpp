@@ -13,7 +13,7 @@
 namespace driftlock {
 
 // The first byte of a question.
-enum class PeerTopic : char { kAdmin = 'A', kHistory = 'H' };
+enum class PeerTopic : char { kAdmin = 'A', kHistory = 'H', kRuns = 'R' };
 
 class PeerDesk {
  public:

@@ -40,12 +40,14 @@ class ForgetProfiles final : public EngineTask {
 }  // namespace
 
 PredictorThread::PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> probe,
-                                 const Settings& settings, std::function<ClockReading()> now)
+                                 const Settings& settings, std::function<ClockReading()> now,
+                                 MovedHoldBegan began)
     : lcores_(lcores),
       probe_(std::move(probe)),
       interval_ns_(settings.interval_ns),
       look_ns_(settings.renewal.interval_ns),
       now_(std::move(now)),
+      began_(std::move(began)),
       wanted_mode_(PredictionMode::kOff) {
   if (lcores.front()->profiles != nullptr) {
     wanted_mode_ = settings.renewal.mode;
@@ -91,6 +93,17 @@ bool PredictorThread::set_mode(PredictionMode mode) {
   if (policies_.empty()) return mode == PredictionMode::kOff;
   wanted_mode_.store(mode);
   return true;
+}
+
+RunMemory::Changes PredictorThread::runs_since(std::uint64_t change, std::size_t count_max) const {
+  const std::lock_guard lock(runs_mutex_);
+  return predictor_ ? predictor_->runs().changes(change, count_max) : RunMemory::Changes{};
+}
+
+void PredictorThread::remember_runs(std::span<const RunRecord> records) {
+  if (!predictor_) return;
+  const std::lock_guard lock(runs_mutex_);
+  for (const RunRecord& record : records) predictor_->runs().note(record);
 }
 
 Status PredictorThread::record_to(const std::string& path) {
@@ -144,6 +157,7 @@ void PredictorThread::score() {
   if (!predictor_ || policies_.front().mode() == PredictionMode::kOff) {
     found.predictor = PredictorSummary{.steps = found.predictor.steps};
   } else if (now.state != ClockState::kLost) {
+    const std::lock_guard lock(runs_mutex_);
     found.predictor = predictor_->step(
         now.tai.middle(), paths, [this](std::size_t lcore, const ClientSample& sample) {
           return policies_[lcore].take_conduct(sample.index, sample.session_id);
@@ -164,7 +178,7 @@ void PredictorThread::score() {
 void PredictorThread::survey() {
   const PredictionMode mode = policies_.front().mode();
   std::vector<ClientFinding> findings;
-  if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode);
+  if (mode != PredictionMode::kOff) findings = find_findings(lcores_, report().worst, mode, began_);
   queue_trends_.add(survey_queues(lcores_));
   {
     const std::lock_guard lock(mutex_);
@@ -192,6 +206,7 @@ void PredictorThread::follow(PredictionMode wanted) {
 void PredictorThread::look() {
   const PredictionMode wanted = wanted_mode_.load();
   if (wanted != policies_.front().mode()) follow(wanted);
+  predictor_->collect();
   const ClockReading now = now_();
   if (now.state == ClockState::kLost) return;
   const Nanoseconds now_ns = now.tai.middle();
@@ -202,11 +217,8 @@ void PredictorThread::look() {
     OrderOutcome outcome;
     while (shard.next_outcome(outcome)) {
       policy.take_outcome(outcome, now_ns);
-      if (outcome.kind == OrderKind::kStepDown && outcome.result == OrderResult::kDone &&
-          std::exchange(last_asked_to_step_down_, outcome.session_id) != outcome.session_id) {
-        log_line(LogLevel::kInfo, "a holder is asked to step down",
-                 {{"session", std::to_string(outcome.session_id)}});
-      }
+      if (outcome.kind == OrderKind::kStepDown && outcome.result == OrderResult::kDone)
+        note_step_down(outcome.session_id);
     }
     policy.turn(*lcores_[i]->profiles, now_ns,
                 [&shard](const SessionOrder& order) { return shard.order(order); });
@@ -216,6 +228,15 @@ void PredictorThread::look() {
   const std::lock_guard lock(mutex_);
   report_.mode = wanted;
   report_.renewal = sum;
+}
+
+void PredictorThread::note_step_down(std::uint64_t session_id) {
+  if (std::exchange(last_asked_to_step_down_, session_id) != session_id) {
+    log_line(LogLevel::kInfo, "a holder is asked to step down",
+             {{"session", std::to_string(session_id)}});
+  }
+  const std::lock_guard lock(runs_mutex_);
+  predictor_->note_step_down(session_id);
 }
 
 // Single steps are for debugging: people are told findings.

@@ -1,7 +1,7 @@
 // PredictorThread: scans every session many times a second (liveness, renewal policy) and scores
 // them at a slower pace, with the probe. Owns the probe, the predictor and a policy for each lcore;
-// its orders go by the shards' rings. start(), stop() by the main thread; report(), set_mode() by
-// any control thread.
+// its orders go by the shards' rings. start(), stop() by the main thread; the other calls by any
+// control thread.
 #pragma once
 
 #include <atomic>
@@ -48,7 +48,7 @@ class PredictorThread {
   // If the lcores have no profiles: no scores and no orders. `probe` null: no probe. `now` tells
   // the node's clock.
   PredictorThread(const Lcores& lcores, std::unique_ptr<Probe> probe, const Settings& settings,
-                  std::function<ClockReading()> now);
+                  std::function<ClockReading()> now, MovedHoldBegan began);
   ~PredictorThread();
   PredictorThread(const PredictorThread&) = delete;
   PredictorThread& operator=(const PredictorThread&) = delete;
@@ -58,8 +58,15 @@ class PredictorThread {
   void start();
   void stop();
   [[nodiscard]] PredictorReport report() const;
+  // Scans the sessions now, with the scores of a report.
+  [[nodiscard]] std::vector<ClientFinding> findings(const PredictorReport& report) const {
+    return find_findings(lcores_, report.worst, report.mode, began_);
+  }
   // The kill switch; takes effect at the next scan. False if profiling is off.
   [[nodiscard]] bool set_mode(PredictionMode mode);
+  // The memory of earlier runs, for and from the other nodes.
+  [[nodiscard]] RunMemory::Changes runs_since(std::uint64_t change, std::size_t count_max) const;
+  void remember_runs(std::span<const RunRecord> records);
 
  private:
   void run(const std::stop_token& stopping);
@@ -67,6 +74,7 @@ class PredictorThread {
   void survey();
   void look();
   void follow(PredictionMode wanted);
+  void note_step_down(std::uint64_t session_id);
   static void log_records(RenewalPolicy& policy);
   [[nodiscard]] std::vector<PathLatency> paths_of(const std::vector<ProbeClient>& clients) const;
 
@@ -75,6 +83,7 @@ class PredictorThread {
   const Nanoseconds interval_ns_;
   const Nanoseconds look_ns_;
   const std::function<ClockReading()> now_;
+  const MovedHoldBegan began_;
   std::unique_ptr<Predictor> predictor_;
   std::unique_ptr<SampleRecorder> recorder_;  // null: nothing is recorded
   FindingLog finding_log_;
@@ -82,6 +91,7 @@ class PredictorThread {
   QueueTrends queue_trends_;
   std::vector<RenewalPolicy> policies_;      // by lcore; none: nobody is profiled
   std::atomic<PredictionMode> wanted_mode_;  // writer: control threads; reader: this one
+  mutable std::mutex runs_mutex_;            // guards the predictor's memory of runs
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;
   PredictorReport report_;  // guarded by mutex_

@@ -390,12 +390,28 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
   out.gauge("driftlock_score_max_ratio", "Highest score of a client, 0 to 1.", summary.score_max);
 }
 
+void write_forecasts(MetricWriter& out, const PredictorSummary& summary) {
+  out.counter("driftlock_forecasts_total",
+              "Forecasts that a resource runs out, by what came of them.");
+  for (std::size_t i = 0; i < kForecastOutcomeNames.size(); ++i) {
+    out.value(summary.forecasts.count(static_cast<ForecastOutcome>(i)),
+              {{"outcome", kForecastOutcomeNames[i]}});
+  }
+  out.counter("driftlock_forecasts_expected_total",
+              "Sum of the probabilities of the scored forecasts: how many should have come true.",
+              summary.forecasts.expected());
+  out.gauge("driftlock_runs_remembered", "Records of earlier runs, one for each resource.",
+            summary.runs_remembered);
+  out.gauge("driftlock_sessions_backed_off",
+            "Sessions that are left alone because an earlier run stepped down for the same reason.",
+            summary.backed_off);
+}
+
 // Bounded, because each is a series of its own; those with most waiters come first.
 void write_findings(MetricWriter& out, const std::vector<ClientFinding>& findings) {
   constexpr std::size_t kSeriesMax = 32;
-  out.gauge(
-      "driftlock_client_finding_waiters",
-      "Waiters behind a client that is suspect, whose clock is off or whose hold is overlong.");
+  out.gauge("driftlock_client_finding_waiters",
+            "Waiters behind a client that is suspect, or has another finding.");
   for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {
     const ClientFinding& finding = findings[i];
     out.value(finding.waiters,
@@ -471,6 +487,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   if (report.probing) write_probe(out, report);
   if (report.predicting) {
     write_predictor(out, report.predictor);
+    write_forecasts(out, report.predictor);
     write_findings(out, report.findings);
     write_renewal(out, report);
   }

@@ -11,7 +11,7 @@ import tempfile
 from netns import Process, need_namespaces, run
 
 SHOWN = (r"port +dpdk +net_af_xdp", r"kept by +ptp4l", r"runs [\d.]+ m?s after the kill", r"died at ",
-         r"alice .*reaches its memory limit", r"bob leads [\d.]+ s after", r"clock of node 3 is .* ms ahead",
+         r"alice .*runs out of memory", r"bob leads [\d.]+ s after", r"clock of node 3 is .* ms ahead",
          r"moved from node", r"Locks lost: 0 of 12", r"3 nodes with [1-9]\d+ rules.* [1-9]\d* datagrams", r"^== Done")
 
 

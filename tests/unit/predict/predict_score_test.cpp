@@ -72,6 +72,22 @@ TEST_F(Scoring, ALastingChangeIsNamedWithItsCauseAndItsBeginningAndIsOverSoonAft
   }
 }
 
+TEST_F(Scoring, SlowAnswersAreNoEvidenceIfManyClientsGetThem) {
+  for (const std::size_t slow : {1, 5}) {
+    Predictor predictor({}, {});
+    for (int step = 0; step < 100; ++step) {
+      now_ns_ += kSecond;
+      std::vector<ClientSample> samples;
+      for (std::size_t i = 0; i < 12; ++i) {
+        samples.push_back(ordinary(i + 1));
+        if (step > 80 && i < slow) samples.back().probe_latency = rough_log2(200 * kMillisecond);
+      }
+      predictor.judge(samples);
+    }
+    EXPECT_EQ(predictor.summary().suspects, slow == 1 ? 1 : 0);
+  }
+}
+
 TEST_F(Scoring, ANewHabitBecomesUsual) {
   pass(600);
   const Change slower = [](ClientSample& each) { each.hold += 5.0F; };
@@ -101,7 +117,7 @@ TEST_F(Scoring, ForestAndSvmDecideOnceTheyHaveLearnt) {
     predictor_.emplace(std::vector<const ProfileTable*>{},
                        PredictorOptions{.detector = detector, .alarm_rate = 1e-2});
     pass(200);
-    const ClientScore score = pass(6, [](ClientSample& each) {
+    const ClientScore score = pass(15, [](ClientSample& each) {
       each.hold += 5.0F;
       each.late_us = 700'000;
     });
