@@ -1,7 +1,9 @@
-"""Control groups that bound one process each: its memory, its processor time, its reading from a disk."""
+"""Control groups that bound one process each: its memory, its processor time, its threads, its reading from a disk."""
 
+import contextlib
 import os
 import pathlib
+import signal
 import time
 
 ROOT = pathlib.Path("/sys/fs/cgroup")
@@ -29,10 +31,13 @@ def disk_of(path: pathlib.Path) -> str:
 
 
 class Group:
-    """`controller`: memory, cpu, blkio or freezer."""
+    """`controller`: memory, cpu, pids, blkio or freezer."""
 
-    def __init__(self, controller: str, name: str) -> None:
-        self.path = parent_of(controller) / f"driftlock-{os.getpid()}-{name}"
+    def __init__(self, controller: str, name: str, parent: "Group | None" = None) -> None:
+        if parent and UNIFIED:
+            parent._write("cgroup.subtree_control", "+memory")
+        self.path: pathlib.Path
+        self.path = (parent.path if parent else parent_of(controller)) / f"driftlock-{os.getpid()}-{name}"
         self.path.mkdir()
 
     def _write(self, name: str, value: object) -> None:
@@ -67,11 +72,20 @@ class Group:
             self._write("cpu.cfs_period_us", period_us)
             self._write("cpu.cfs_quota_us", quota_us)
 
+    def limit_tasks(self, count: int) -> None:
+        self._write("pids.max", count)
+
     def limit_reading(self, disk: str, bytes_per_second: int | None) -> None:
         if UNIFIED:
             self._write("io.max", f"{disk} rbps={bytes_per_second or 'max'}")
         else:
             self._write("blkio.throttle.read_bps_device", f"{disk} {bytes_per_second or 0}")
+
+    def kill_and_remove(self) -> None:
+        for pid in (self.path / "cgroup.procs").read_text().split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
+        self.remove()
 
     def remove(self) -> None:
         """Its process has ended; the kernel may need a moment to agree."""

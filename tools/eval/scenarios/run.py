@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Real client processes that die in seven ways, beside healthy ones. docs/prediction.md tells the figures.
+"""Real processes that fail, beside healthy ones. docs/prediction-measurements.md has the figures.
 
-warnings: records a fleet, and tells how long before their failure clients are named, at what false alarms.
-replay:   the same table and plot from a recording that is in FOLDER already.
+programs: Redis, memcached, sort, a JVM, Node, Go and others under `lead`: who is named, and who is stopped.
+replicas: fleets of ten with one odd replica: the sum, the forest and the SVM at equal false alarms.
+warnings: a large fleet of clients that die in seven ways: how long before their failure they are named.
 takeover: prediction against fixed leases: time to the next grant, and wrong revocations.
-leaders:  how many failing leaders hand over in time, and how long nobody leads.
 
-Needs root, nft and gnuplot. All traffic stays in network namespaces of its own.
+Needs root, and `tools/install scenarios`. All traffic stays in network namespaces of its own.
 """
 
 import argparse
@@ -17,52 +17,65 @@ import signal
 import sys
 
 import fleet
-import leaders
+import programs
+import replicas
 import tables
 import takeover
 from stage import Stage
 
+MINUTES = {"programs": 10, "replicas": 5, "warnings": 25, "takeover": 4}
+
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["warnings", "replay", "takeover", "leaders"])
+    parser.add_argument("what", choices=[*MINUTES, "replay"], help="`replay` is `warnings --replay`")
     parser.add_argument("build", type=pathlib.Path, help="a build with -Dstudies=true")
     parser.add_argument("folder", type=pathlib.Path, help="for records and results, on a disk")
+    parser.add_argument("--replay", action="store_true", help="replicas, warnings: use the recording that is in FOLDER")
     parser.add_argument("--clients", type=int, default=1800, help="warnings: healthy ones [%(default)s]")
-    parser.add_argument("--each", type=int, default=12, help="warnings, leaders: faults of each kind [%(default)s]")
-    parser.add_argument("--minutes", type=float, default=25, help="warnings: 4 at least [%(default)s]")
+    parser.add_argument("--each", type=int, help="faults of each kind [replicas: 2, warnings: 12]")
+    parser.add_argument("--minutes", type=float, help="4 at least [programs: 10, replicas: 5, warnings: 25]")
     parser.add_argument("--rounds", type=int, default=4, help="takeover: of 80 s each [%(default)s]")
     parser.add_argument("--seed", type=int, default=1)
-    arguments = parser.parse_args()
-    if arguments.minutes < 4 or min(arguments.clients, arguments.each, arguments.rounds) < 1:
+    given = parser.parse_args()
+    if given.what == "replay":
+        given.what, given.replay = "warnings", True
+    given.minutes = MINUTES[given.what] if given.minutes is None else given.minutes
+    given.each = (2 if given.what == "replicas" else 12) if given.each is None else given.each
+    if given.minutes < 4 or min(given.clients, given.each, given.rounds) < 1:
         parser.error("--minutes is 4 at least; --clients, --each and --rounds are 1 at least")
-    if not (arguments.build / "tools/eval/driftlock-eval").exists():
-        parser.error(f"{arguments.build} has no tools/eval/driftlock-eval: build it with -Dstudies=true")
-    if arguments.what == "replay" and not (arguments.folder / "faults.txt").exists():
-        parser.error(f"{arguments.folder} has no recording: `warnings` makes one")
-    if arguments.what != "replay" and os.geteuid() != 0:
+    if not (given.build / "tools/eval/driftlock-eval").exists():
+        parser.error(f"{given.build} has no tools/eval/driftlock-eval: build it with -Dstudies=true")
+    if given.replay:
+        if given.what not in ("replicas", "warnings") or not (given.folder / "faults.txt").exists():
+            parser.error(f"{given.folder} has no recording: `replicas` and `warnings` make one")
+        return given
+    if os.geteuid() != 0:
         parser.error("network namespaces and control groups need root")
-    needed = {"warnings": ["ip", "nft", "gnuplot"], "replay": ["gnuplot"]}
-    for program in needed.get(arguments.what, ["ip", "nft"]):
+    workloads = ["redis-server", "memcached", "javac", "node", "go"] if given.what == "programs" else []
+    for program in ["ip", "nft", *workloads]:
         if not shutil.which(program):
-            parser.error(f"{program} is not installed: tools/install does that")
-    return arguments
+            parser.error(f"{program} is not installed: `tools/install scenarios` does that")
+    return given
 
 
 def main() -> None:
-    arguments = parse()
-    build, folder = arguments.build.resolve(), arguments.folder.resolve()
+    given = parse()
+    build, folder, length_s = given.build.resolve(), given.folder.resolve(), 60 * given.minutes
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    if arguments.what != "replay":
+    if not given.replay:
         with Stage(build, folder) as stage:
             stage.set_up()
-            if arguments.what == "takeover":
-                return print(takeover.compare(stage, arguments.rounds, arguments.seed))
-            if arguments.what == "leaders":
-                return print(leaders.hand_over(stage, arguments.each, arguments.seed))
-            fleet.record(stage, arguments.clients, arguments.each, 60 * arguments.minutes, arguments.seed)
-    print(tables.report(build / "tools/eval/driftlock-eval", folder))
-    print(f"\nplot: {folder / 'warnings.svg'}")
+            if given.what == "takeover":
+                return print(takeover.compare(stage, given.rounds, given.seed))
+            if given.what == "programs":
+                return print(programs.run(stage, length_s, given.seed))
+            if given.what == "replicas":
+                replicas.record(stage, given.each, length_s, given.seed)
+            else:
+                fleet.record(stage, given.clients, given.each, length_s, given.seed)
+    report = replicas.report if given.what == "replicas" else tables.report
+    print(report(build / "tools/eval/driftlock-eval", folder))
 
 
 if __name__ == "__main__":

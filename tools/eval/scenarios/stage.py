@@ -3,16 +3,18 @@ Whatever is made or started here is gone at the end."""
 
 import contextlib
 import ctypes
+import json
 import mmap
 import os
 import pathlib
 import secrets
 import signal
+import socket
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 NODE_ADDRESS = "10.77.1.1"
 FIRST_PORT = 4780
@@ -123,7 +125,8 @@ class Stage(contextlib.ExitStack):
         state = self.memory / f"node-{secrets.token_hex(4)}"
         state.mkdir()
         common = [f"auth.keys_file={self.keys}", "node.new_service=true", f"node.state_directory={state}",
-                  "admin.socket=", "metrics.address=", f"port.address={NODE_ADDRESS}",
+                  f"admin.socket={self.memory}/admin-{number}", "metrics.address=",
+                  f"port.address={NODE_ADDRESS}",
                   f"port.udp_port={FIRST_PORT + number}", "port.idle_sleep_us=1000",
                   "clock.trust_unsynchronized=true", "log.level=error"]
         words = [word for setting in [*common, *settings] for word in ("--set", setting)]
@@ -132,12 +135,22 @@ class Stage(contextlib.ExitStack):
             raise SystemExit("driftlockd does not start; its own message says why")
         return f"{NODE_ADDRESS}:{FIRST_PORT + number}"
 
-    def agent(self) -> subprocess.Popen[bytes]:
-        """Starts an agent with a probe at the clients' interface, for the clients that start from now on."""
+    def ask(self, number: int, command: str, **question: object) -> Any:
+        """Asks at a node's admin socket."""
+        with socket.socket(socket.AF_UNIX) as admin:
+            admin.connect(f"{self.memory}/admin-{number}")
+            admin.sendall(json.dumps({"command": command, **question}).encode() + b"\n")
+            return json.loads(admin.makefile().readline())
+
+    def findings(self, number: int) -> list[dict[str, Any]]:
+        return [each for client in self.ask(number, "clients")["clients"] for each in client.get("findings", [])]
+
+    def agent(self, probes: bool = True) -> subprocess.Popen[bytes]:
+        """Starts an agent for the clients that start from now on. Its probe is at their interface."""
         path = self.memory / "agent.sock"
         os.environ["DRIFTLOCK_AGENT"] = str(path)
-        agent = self.start("clients", [self.build / "tools/driftlock/driftlock", "agent", "--interface", "eth0"],
-                           subprocess.DEVNULL)
+        agent = self.start("clients", [self.build / "tools/driftlock/driftlock", "agent",
+                                       *(["--interface", "eth0"] if probes else [])], subprocess.DEVNULL)
         while not path.exists():
             if agent.poll() is not None:
                 raise SystemExit("the agent does not start; its own message says why")

@@ -1,4 +1,4 @@
-"""Replays a recording with each detector and without each feature: tables, and a plot by gnuplot."""
+"""Replays a recording with all features and without each one, and prints a table."""
 
 import json
 import math
@@ -50,38 +50,19 @@ def named_after(line: Line, kind: str) -> str:
             f"time from fault to failure (median); {sum(each <= 0.5 for each in parts)} of {len(parts)} within half.")
 
 
-def plot(curves: dict[str, list[Line]], path: pathlib.Path) -> None:
-    script = ["set terminal svg size 900,340 font 'sans-serif,12' background 'white'",
-              f"set output {json.dumps(str(path))}", "set multiplot layout 1,2", "set logscale x", "set grid",
-              "set xrange [0.1:*]", "set xlabel 'false alarms a client and day'", "set key bottom right"]
-    for number, lines in enumerate(curves.values()):
-        script.append(f"$d{number} << END")
-        for line in lines[1:]:
-            warnings = warnings_of(line, GRADUAL) or [0]
-            script.append(f"{line['false_alarms_per_client_day']} {max(statistics.median(warnings), 0)} "
-                          f"{100 * sum(each > 0 for each in warnings) / len(warnings)}")
-        script.append("END")
-    for column, label in (2, "median warning, s"), (3, "gradual failures named before, %"):
-        script += [f"set ylabel '{label}'", "set yrange [0:*]", "plot " + ", ".join(
-            f"$d{number} using 1:{column} with lines linewidth 2 title '{name}'" for number, name in enumerate(curves))]
-    subprocess.run(["gnuplot"], input="\n".join(script) + "\nunset multiplot\n", text=True, check=True)
-
-
 def report(program: pathlib.Path, folder: pathlib.Path) -> str:
-    """The table; the plot is left in `warnings.svg`."""
-    curves = {name: replay(program, folder, "--detector", name) for name in ("trend", "forest", "svm")}
-    default = curves["trend"][0]
+    lines = replay(program, folder)
+    default = lines[0]
     lasted = [statistics.median(default["kinds"].get(kind, {}).get("fault_s", [0])) for kind in KINDS]
     rows = [["", "false alarms a client and day", "named before", *KINDS], ["---"] * (3 + len(KINDS)),
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],
-            row("the node's defaults", default), *(row(name, at_one_a_day(lines)) for name, lines in curves.items())]
+            row("the node's defaults", default), row("trend", at_one_a_day(lines))]
     lacks = {f"`{each}`": {each} for each in FEATURES[1:]} | {"a probe": {"probe_latency", "probe_unanswered"},
                                                               "the host's signs": set(HOST),
                                                               "any feature but `silence`": set(FEATURES[1:])}
     for title, lacking in lacks.items():
         features = ",".join(set(FEATURES) - lacking)
         rows.append(row(f"trend without {title}", at_one_a_day(replay(program, folder, "--features", features))))
-    plot(curves, folder / "warnings.svg")
     return (f"{default['client_days']:.1f} healthy client-days. Median warning in seconds; negative: after the failure."
             "\n\n" + "\n".join(f"| {' | '.join(each)} |" for each in rows) + "\n\n" +
             "\n".join(named_after(default, kind) for kind in ("memory", "processor")))
