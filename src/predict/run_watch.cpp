@@ -13,11 +13,13 @@ namespace {
 
 constexpr float kFollowedShare = 0.05F;  // below it, no trend is kept
 constexpr float kJudgedShare = 0.5F;     // below it, nothing is forecast or remembered
+constexpr float kDoubtfulShare = 0.8F;
 constexpr float kExhaustedShare = 0.9999F;
 constexpr float kSuspectProbability = 0.5F;
 constexpr float kFailingProbability = 0.6F;
-// A warm-up that comes this near to the limit is suspect for less time than an alert waits.
 constexpr float kImminentSeconds = 10.0F;
+// A failure that is imminent but unlikely is named for less time than an alert waits.
+constexpr double kUnlikelySeconds = 11.0;
 constexpr float kFailingSeconds = 20.0F;
 constexpr double kBackOffSeconds = 3600.0;
 constexpr double kStoppedSeconds = 10.0;
@@ -76,16 +78,17 @@ void RunWatch::add(const RunSigns& signs, const ClientTrends& trends, const Feat
   last_ = signs;
   if (holds_anew) unheld_s_ = age_s();
   if (trends.host().state <= HostSigns::kRuns || has_run) ran_s_ = age_s();
-  warning_.reset();
+  std::optional<Warning> gravest;
   const auto consider = [&](const std::optional<Warning>& found) {
     const bool counts = found && features[static_cast<std::size_t>(found->cause)];
-    if (counts && gravity_of(found) > gravity_of(warning_)) warning_ = found;
+    if (counts && gravity_of(found) > gravity_of(gravest)) gravest = found;
   };
   consider(judge_stop());
   consider(judge_progress(experience.runs));
   consider(judge_starvation(trends, experience.runs));
   for (std::size_t resource = 0; resource < kResources; ++resource)
     consider(follow(resource, experience));
+  warning_ = gravest;
 }
 
 Warning RunWatch::about(std::size_t resource) const {
@@ -126,7 +129,7 @@ std::optional<Warning> RunWatch::follow(std::size_t resource, Experience& experi
   followed.trend.add(amount.share(), age_s());
   std::optional<Warning> warning = judge(resource, experience);
   if (!warning) {
-    followed.warned_s = 0.0;
+    if (!followed.is_near) followed.warned_s = 0.0;
     return warning;
   }
   if (followed.warned_s == 0.0) followed.warned_s = age_s();
@@ -160,8 +163,9 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   expected.age_s += forecast.latest_s;
   const Precedents precedents = experience.runs.precedents(expected);
   forecast.probability = with_precedents(forecast.probability, precedents);
-  warning.is_suspect =
-      forecast.probability >= kSuspectProbability || (followed.is_near && precedents.survived == 0);
+  const bool is_new = followed.warned_s == 0.0 || age_s() - followed.warned_s < kUnlikelySeconds;
+  warning.is_suspect = forecast.probability >= kSuspectProbability ||
+                       (followed.is_near && is_new && precedents.survived == 0);
   if (!warning.is_suspect) return std::nullopt;
   warning.is_failing =
       forecast.probability >= kFailingProbability && forecast.latest_s <= kFailingSeconds;
@@ -171,7 +175,9 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
 }
 
 void RunWatch::back_off(Warning& warning, const Precedents& precedents) const {
-  warning.backs_off = precedents.stepped_down && age_s() < kBackOffSeconds;
+  // A run that was in the same trouble before the other stepped down is no successor.
+  const bool was_warned = warning_ && warning_->cause == warning.cause && !warning_->backs_off;
+  warning.backs_off = precedents.stepped_down && !was_warned && age_s() < kBackOffSeconds;
   warning.is_failing = warning.is_failing && !warning.backs_off;
 }
 
@@ -248,7 +254,10 @@ void RunWatch::end(bool has_failed, Nanoseconds now_tai_ns, Experience& experien
                                  each.forecast);
       }
     }
-    if (followed.trend.peak() < kJudgedShare) continue;
+    // A run that failed near a limit is no proof that this level is safe, even without a trend.
+    const bool is_doubtful =
+        has_failed && !is_exhausted && last_.usage.amount(resource).share() >= kDoubtfulShare;
+    if (followed.trend.peak() < kJudgedShare || is_doubtful) continue;
     RunRecord record = record_of(about(resource));
     record.noted_tai_ns = now_tai_ns;
     record.end = is_exhausted ? RunEnd::kExhausted : RunEnd::kSurvived;

@@ -120,7 +120,7 @@ def namespace(guest):
 def main():
     need_qemu()
     folder = sys.argv[1] + "-groups"
-    with Lab(folder, *image.build(folder, [*sys.argv[2:], "/usr/bin/unshare"])) as lab:
+    with Lab(folder, *image.build(folder, *sys.argv[2:], "/usr/bin/unshare")) as lab:
         guest = lab.start("host", "10.0.0.1/24")
         guest.wait_until_up()
         guest.write("/tmp/grow", GROW)

@@ -86,6 +86,12 @@ int exit_code_of(int status) {
   return WIFSIGNALED(status) ? kExitSignal + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
+// A command that somebody has told to end has not failed.
+bool is_failure(int status) {
+  const int code = exit_code_of(status);
+  return code != 0 && !ends_program(code - kExitSignal);
+}
+
 // Scripts take kExitRunRefused for "another has the lock", so no other refusal may give it.
 int run_code(const Taken& taken) {
   if (taken.is_held_by_another) return kExitRunRefused;
@@ -129,7 +135,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
                   "");
   }
   const int status = supervisor.watch(child, signals, *front.extensions);
-  if (status != 0 && !supervisor.stepped_down()) agent.report_failure();
+  if (is_failure(status) && !supervisor.stepped_down()) agent.report_failure();
   const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
   if (is_lost || supervisor.was_orphaned())
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);

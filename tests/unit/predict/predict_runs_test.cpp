@@ -101,6 +101,13 @@ TEST_F(Runs, AWarmUpNeitherAlertsNorStepsDown) {
   }
 }
 
+TEST_F(Runs, AWarmUpInLongStepsDoesNotAlertWhileItsNextStepIsOverdue) {
+  const Story story =
+      lead(600, uses([](int at) { return 0.15 * std::min(at / 40 + 1, 6) - 0.03; }));
+  EXPECT_GT(story.named, 0);
+  EXPECT_EQ(story.alerted + story.stepped_down, 0);
+}
+
 TEST_F(Runs, AHeapThatIsCollectedAndANoisyPlateauAreHealthy) {
   Random random(3);
   const Story heap = lead(3000, uses([](int at) { return 0.3 + at % 20 * 0.03; }));
@@ -166,6 +173,11 @@ TEST_F(Runs, AFailureConfirmsTheLeakAndBringsTheNextWarningForward) {
   const Story third = lead(400, leak);
   EXPECT_LT(third.named, first.named - 60);
   EXPECT_GT(third.stepped_down, 0);
+}
+
+TEST_F(Runs, ARunThatFailedNearItsLimitWithoutATrendIsNoSurvivor) {
+  EXPECT_EQ(lead(100, uses([](int at) { return at < 50 ? 0.99 : 1.1; })).failed, 50);
+  EXPECT_GT(lead(400, fills(0.98, 200)).stepped_down, 0);
 }
 
 TEST_F(Runs, ALateFailureSaysNothingAgainstTheNextWarmUp) {
