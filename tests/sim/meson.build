@@ -44,6 +44,8 @@ endif
 if with_bench
   test('prediction_recordings', find_program('python3'),
     args: [files('../integration/prediction/recordings_test.py'), driftlock_eval], suite: 'eval')
+  test('memory_traces', find_program('python3'),
+    args: [files('../integration/prediction/memory_traces_test.py'), driftlock_eval], suite: 'eval')
   # Gossip and fusion: exits 1 where the fused bound misses the truth.
   test('fusion', driftlock_eval,
     args: ['fusion', '--nodes', '3,4,7,10,30', '--correlation', '0,0.9', '--seeds', '4'],

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "src/base/text_hash.hpp"
+#include "src/command/text/cells.hpp"
 #include "src/predict/predictor.hpp"
 #include "tools/eval/commands.hpp"
 #include "tools/eval/csv.hpp"
@@ -66,6 +67,11 @@ Status add_row(const std::vector<std::string>& cells, const Places& places,
   }
   const std::string& program = cells[places[0]];
   const std::string& run = cells[places[1]];
+  if (run.empty()) return Error{"run is empty"};
+  if (!traces.empty() && traces.back().run == run && traces.back().program != program &&
+      numbers[3] > traces.back().rows.back().second) {
+    return Error{"program changes within run " + run};
+  }
   if (traces.empty() || traces.back().run != run || traces.back().program != program)
     traces.push_back({program, run, {}});
   std::vector<TraceRow>& rows = traces.back().rows;
@@ -82,7 +88,8 @@ Result<std::vector<Trace>> read_traces(const std::string& path) {
   if (!cells.ok()) return cells.error();
   Places places{};
   for (std::size_t i = 0; i < kColumns.size(); ++i) {
-    const auto found = std::ranges::find(cells->names, kColumns[i]);
+    const auto found = std::ranges::find(
+        cells->names, kColumns[i], [](const std::string& name) { return table::lower(name); });
     if (found == cells->names.end())
       return Error{path + ": no column is named " + std::string(kColumns[i])};
     places[i] = static_cast<std::size_t>(found - cells->names.begin());

@@ -200,6 +200,7 @@ TEST_F(Runs, IntervalsComeToHoldFourOfFiveFailures) {
   const auto missed = static_cast<double>(tally().count(ForecastOutcome::kEarlier) +
                                           tally().count(ForecastOutcome::kLater));
   EXPECT_NEAR(within / (within + missed), Forecast::kConfidence, 0.06);
+  take_another_lock();
   lead(100, fills(0.85, 20));
   EXPECT_GT(tally().count(ForecastOutcome::kRefuted), 0);
 }
