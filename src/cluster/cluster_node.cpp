@@ -173,8 +173,7 @@ void ClusterNode::follow_stop() {
 
 void ClusterNode::tell_duties() {
   MoveOrder order;
-  // New duties would wait for the sweep after the last move, which takes long with many locks.
-  if (!engines_.sweeps() && !sender_.is_settling(member_, now_) && member_.next_move(order))
+  if (!sender_.is_settling(member_, now_) && member_.next_move(order))
     sender_.begin(order, member_, now_);
   const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
   if (ready && member_.freeze(*ready)) {
