@@ -81,8 +81,8 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   return Step::kYield;
 }
 
-bool Reporters::are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
-                            Nanoseconds now_ns) {
+bool ReportingHosts::are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
+                                 Nanoseconds now_ns) {
   constexpr Nanoseconds kGapNs = 2 * kSecond;
   constexpr Nanoseconds kRefutedNs = 10 * kSecond;
   constexpr std::size_t kHostsMax = 4096;

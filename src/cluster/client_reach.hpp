@@ -29,8 +29,9 @@ class ClientReach {
     std::uint64_t received = 0;  // datagrams
     std::uint64_t pushed = 0;
     std::uint64_t answers_arrived = 0;  // see EngineGauges
-    bool reported = false;    // a client reported this node unreachable since the last turn
-    bool is_refuted = false;  // see Reporters: the node checks, but does not yield on that report
+    bool reported = false;  // a client reported this node unreachable since the last turn
+    bool is_refuted =
+        false;  // see ReportingHosts: the node checks, but does not yield on that report
   };
 
   explicit ClientReach(Nanoseconds silence_ns) : silence_ns_(silence_ns) {}
@@ -66,10 +67,10 @@ class ClientReach {
   bool yielded_ = false;
 };
 
-// Reporters: the hosts that report this node unreachable. If a host goes on reporting while other
-// clients hear the node, the fault is on its own path. Its reports then prove nothing when those
-// clients pause.
-class Reporters {
+// ReportingHosts: the hosts that report this node unreachable. If a host goes on reporting while
+// other clients hear the node, the fault is on its own path. Its reports then prove nothing when
+// those clients pause.
+class ReportingHosts {
  public:
   // Notes the reports of `hosts`. True if all of them are refuted. `answered_ns`: see ClientReach.
   [[nodiscard]] bool are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,

@@ -120,7 +120,7 @@ class ClusterNode {
   Member member_;
   PeerChannel channel_;
   ClientReach reach_;
-  Reporters reporters_;
+  ReportingHosts reporters_;
   DiskWatch disk_;
   HolderSender sender_;
   HolderReceiver receiver_;

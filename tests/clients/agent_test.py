@@ -215,8 +215,8 @@ def case_default_paths(service):
     """Clients find the agent through a read-only mount of its directory, and at the former path."""
     service.start(**LONG_TERM)
     point_at(service)
-    private = 'mount -t tmpfs none /run && exec "$@"'
-    agent = service.start_agent(before=["env", "-u", "DRIFTLOCK_AGENT", "unshare", "--mount", "sh", "-c", private, "sh"])
+    private = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh"]
+    agent = service.start_agent(before=["env", "-u", "DRIFTLOCK_AGENT", *private])
     for view in ("mount --bind -o ro /run/driftlock-agent /run/driftlock-agent && mount -t tmpfs none /run/driftlock",
                  "mount -t tmpfs none /run/driftlock-agent"):
         inside = ["env", "-u", "DRIFTLOCK_AGENT", "nsenter", f"--mount=/proc/{agent.pid}/ns/mnt", "unshare", "--mount",

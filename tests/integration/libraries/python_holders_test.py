@@ -108,8 +108,6 @@ def case_a_longest_hold_keeps_the_lock_delay(service: Service) -> None:
     with raises(driftlock.LockLost), client.lock("job", wait=30, hold_max=0.2) as lock:
         until("it is lost", lambda: not lock.still_held())
         lock.check()
-    del lock
-    gc.collect()
     raises(driftlock.Refused, other.lock, "job", wait=0.5)
 
 

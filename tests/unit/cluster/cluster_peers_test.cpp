@@ -110,7 +110,7 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
 
 TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
   ClientReach reach(100 * kMillisecond);
-  cluster::Reporters reporters;
+  cluster::ReportingHosts reporters;
   ClientReach::Facts facts{.reported = true};
   const auto run_for = [&](Nanoseconds span_ns, const std::vector<std::uint64_t>& hosts,
                            bool answers) {
