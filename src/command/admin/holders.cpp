@@ -1,6 +1,7 @@
 // `driftlock holders` and `driftlock watch`: who has which lock, and who waits for it. The first
 // asks at the node's admin socket, or with --mine by the protocol; the second works for any client.
 #include <nlohmann/json.hpp>
+#include <set>
 #include <thread>
 
 #include "hw/client/election.hpp"
@@ -80,6 +81,38 @@ json holders_question(const Settings& settings) {
   return question;
 }
 
+// A node answers one question at a time, and its peers must answer within seconds. So a long list
+// is asked for in pages. A lock that comes or goes meanwhile can shift another one out of them.
+AdminAnswer ask_holders(const Settings& settings) {
+  constexpr std::uint32_t kPageLocks = 1000;
+  json question = holders_question(settings);
+  const std::size_t wanted = std::size_t{settings.skip} + settings.limit;
+  if (wanted <= kPageLocks || !settings.key.empty())
+    return ask_about_lock(settings, question, "locks");
+  question.update({{"limit", kPageLocks}, {"skip", 0}, {"skips", json::object()}});
+  json whole{{"locks", json::array()}};
+  std::set<std::string> seen;
+  for (bool goes_on = true; goes_on;) {
+    AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok()) return answer;
+    json page = answer.value();
+    // A node of an earlier release knows no pages.
+    if (!page.contains("skips")) return ask_admin(settings, holders_question(settings));
+    for (json& lock : page["locks"]) {
+      const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
+      if (is_new && seen.size() > settings.skip && seen.size() <= wanted)
+        whole["locks"].push_back(std::move(lock));
+    }
+    goes_on =
+        page["truncated"] == true && seen.size() < wanted && page["skips"] != question["skips"];
+    question["skips"] = page["skips"];
+    if (seen.size() > wanted) page["truncated"] = true;
+    for (const char* field : {"locks", "skips"}) page.erase(field);
+    whole.update(page);
+  }
+  return {std::move(whole), kExitOk, ""};
+}
+
 std::string nothing_found(const Settings& settings) {
   std::string which;
   if (!settings.key.empty()) which = " for " + printable(settings.key);
@@ -137,7 +170,7 @@ std::string describe_claimant(const Claimant& claimant) {
 
 int holders_command(const Settings& settings, const Report& report) {
   if (settings.by_protocol) return own_locks(settings, report);
-  const AdminAnswer answer = ask_about_lock(settings, holders_question(settings), "locks");
+  const AdminAnswer answer = ask_holders(settings);
   if (!answer.ok()) return answer.fail(report);
   std::string lines;
   for (const json& lock : member(answer.value(), "locks")) {

@@ -180,6 +180,15 @@ json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
   return locks;
 }
 
+// A node that has not answered, or runs an earlier release, stays where it was.
+json next_skips(json skips, const NodeAnswers& answers) {
+  for (const NodeAnswer& each : answers) {
+    if (each.answer.contains("next_skip"))
+      skips[std::to_string(each.node)] = each.answer["next_skip"];
+  }
+  return skips;
+}
+
 }  // namespace
 
 HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
@@ -221,6 +230,8 @@ json holders_part(const NodeView& view, const json& question) {
                     .search = search_of(view, question),
                     .skip = question.value("skip", std::size_t{0})};
   if (question.contains("namespace")) filter.namespace_id = question["namespace"];
+  if (question.contains("skips"))
+    filter.skip = question["skips"].value(std::to_string(view.node_id()), std::size_t{0});
   const bool waiting = question.value("waiting", false);
   LockLook look(locks_wanted(question), waiting, filter);
   // A slot may come or go during the scan.
@@ -235,7 +246,8 @@ json holders_part(const NodeView& view, const json& question) {
     if (entry.waiters != 0) add_forecast(contended, locks.back());
     if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
   }
-  return {{"locks", std::move(locks)},
+  return {{"next_skip", filter.skip + locks.size()},
+          {"locks", std::move(locks)},
           {"truncated", look.truncated()},
           {"deadlocks", deadlocks_answer(look)},
           {"known_slots", known.to_string()},
@@ -253,9 +265,11 @@ json holders_answer(const NodeView& view, const json& question) {
   NodeAnswers answers = gather(view, asked, holders_part(view, asked));
   const SlotSources sources = sources_of(answers);
   json::array_t locks = joined_locks(answers, sources);
-  json joined{{"locks", json::array()}, {"truncated", locks.size() > skip + limit}};
-  for (std::size_t i = skip; i < std::min(locks.size(), skip + limit); ++i)
-    joined["locks"].push_back(std::move(locks[i]));
+  const bool is_page = question.contains("skips");  // then the limit is for each node
+  const std::size_t end = is_page ? locks.size() : std::min(locks.size(), skip + limit);
+  json joined{{"locks", json::array()}, {"truncated", locks.size() > end}};
+  for (std::size_t i = skip; i < end; ++i) joined["locks"].push_back(std::move(locks[i]));
+  if (is_page) joined["skips"] = next_skips(question["skips"], answers);
   json deadlocks = json::array();
   std::set<cluster::NodeId> heard;
   for (NodeAnswer& each : answers) {

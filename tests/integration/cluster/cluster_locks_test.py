@@ -108,6 +108,18 @@ def case_a_cluster_is_known_by_another_address(service):
         run(["nft", "delete table ip service"])
 
 
+def case_a_long_list_comes_in_pages(service):
+    names_at_two_nodes(service)
+    client = service.client()
+    held = [client.lock(f"k{number}", wait=30) for number in range(3600)]
+    listed = service.ask(1, "holders", "--limit", "100000")
+    assert sorted(lock["key"] for lock in listed["locks"]) == sorted(lock.key for lock in held)
+    assert not listed["truncated"] and "skips" not in listed
+    part = service.ask(2, "holders", "--skip", "3000", "--limit", "500")
+    assert part["truncated"] and len(part["locks"]) == 500
+    assert len(service.ask(3, "holders", "--local", "--limit", "1001")["locks"]) == 1001
+
+
 def case_dead_holder_moves_with_its_own_lease(service):
     name, _ = names_at_two_nodes(service)
     service.client(term=60).lock(driftlock.name_beside("long", name), wait=10).release()
