@@ -151,6 +151,9 @@ void Ptp4lSource::compare_times(const ClockSample& sample, const Question& befor
     if (judged_.kind == JudgedClock::kKernel || std::abs(utc_lag_ns) < std::abs(lag_ns))
       lag_ns = utc_lag_ns;
   }
+  // A configured ingressLatency moves the Sync's time, and half of that shows as path delay.
+  const Nanoseconds latency_ns = std::llround(2 * std::max(measured_delay_ns(state_), 0.0));
+  if (lag_ns < 0) lag_ns = std::min<Nanoseconds>(lag_ns + latency_ns, 0);
   const bool is_first = before.at_ns == 0;
   const Nanoseconds unseen_ns = is_first ? std::llround(2 * sync_interval_ns(state_)) : 0;
   const Question& since = is_first ? last_question_ : before;
