@@ -224,7 +224,7 @@ Result<Ptp4lState> PmcClient::ask(Nanoseconds timeout_ns) {
 
 Status PmcClient::ask_which_clock(Ptp4lState& state, Nanoseconds timeout_ns) {
   const Nanoseconds deadline_ns = monotonic_ns() + timeout_ns;
-  const Status told = get(PmcId::kPortPropertiesNp, state, deadline_ns);
+  Status told = get(PmcId::kPortPropertiesNp, state, deadline_ns);
   if (!told.ok() || state.software_stamps.value_or(true)) return told;
   return get(PmcId::kPortHwclockNp, state, deadline_ns);
 }

@@ -18,7 +18,7 @@
 namespace driftlock::cli {
 namespace {
 
-struct ProcessStatus {
+struct StatFields {
   char state = '?';
   pid_t parent = 0;
   pid_t group = 0;
@@ -33,12 +33,12 @@ std::string process_folder(pid_t pid) {
   return "/proc/" + std::to_string(pid);
 }
 
-ProcessStatus read_status(pid_t pid) {
+StatFields read_stat_fields(pid_t pid) {
   std::string text;
   std::getline(std::ifstream(process_folder(pid) + "/stat"), text, '\0');
   // A program's name may hold any character: the fields begin after the last parenthesis.
   std::istringstream fields(text.substr(text.rfind(')') + 1));
-  ProcessStatus status;
+  StatFields status;
   fields >> status.state >> status.parent >> status.group;
   return status;
 }
@@ -78,7 +78,7 @@ void signal_descendants(pid_t root, int signal, pid_t group) {
     const Child child = found.back();  // the newest first: it may be about to fork and end
     found.pop_back();
     const Descriptor folder(open(process_folder(child.pid).c_str(), O_RDONLY | O_CLOEXEC));
-    const ProcessStatus status = read_status(child.pid);
+    const StatFields status = read_stat_fields(child.pid);
     if (!folder.is_open() || (status.parent != child.parent && status.parent != root)) continue;
     add_children(child.pid, found);
     if (group == 0 || status.group == group) signal_process(folder, child.pid, signal);
@@ -91,7 +91,7 @@ bool has_children() {
 }
 
 bool is_stopped(pid_t pid) {
-  return read_status(pid).state == 'T';
+  return read_stat_fields(pid).state == 'T';
 }
 
 }  // namespace driftlock::cli
