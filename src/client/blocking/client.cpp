@@ -398,24 +398,15 @@ Result<PingAnswer> Client::ping() {
   return answer;
 }
 
-bool Client::renew_for_whole_term(const Lock& lock) {
-  constexpr Nanoseconds kPauseMaxNs = 50 * kMillisecond;
-  const Nanoseconds began_ns = local_ns();
-  for (Nanoseconds pause_ns = kMillisecond;; pause_ns = std::min(2 * pause_ns, kPauseMaxNs)) {
-    if (!lock.still_held()) return false;
-    {
-      Held held(mutex_);
-      const double term_ns =
-          static_cast<double>(core_.save().term_ns) / (1.0 + options_.session.drift_bound);
-      if (lock.view_->granted_until_ns() >= began_ns + static_cast<Nanoseconds>(term_ns))
-        return true;
-      if (local_ns() - began_ns >= options_.patience_ns) return false;
-      core_.renew_now(clock_->read());
-      ++unsent_;
-      pass_on(held);
-    }
-    std::this_thread::sleep_for(std::chrono::nanoseconds(pause_ns));
-  }
+bool Client::renew_for_whole_term(const Lock& lock, Nanoseconds from_ns) {
+  Held held(mutex_);
+  const double term_ns =
+      static_cast<double>(core_.save().term_ns) / (1.0 + options_.session.drift_bound);
+  if (lock.view_->granted_until_ns() >= from_ns + static_cast<Nanoseconds>(term_ns)) return true;
+  core_.renew_now(clock_->read());
+  ++unsent_;
+  pass_on(held);
+  return false;
 }
 
 client::SavedSession Client::detach() {

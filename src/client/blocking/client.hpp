@@ -232,10 +232,10 @@ class Client {
   void limit_hold(const client::LockName& name, std::uint64_t token,
                   const std::shared_ptr<client::LockView>& view, Nanoseconds hold_max_ns);
 
-  // For the only lock of a client that will detach(): renews until its lease lasts for a whole term
-  // from now. A node promises no lease past its horizon, which follows a long term with a delay.
-  // False if that takes longer than options.patience_ns, or if the lock is lost.
-  [[nodiscard]] bool renew_for_whole_term(const Lock& lock);
+  // For the only lock of a client that will detach(): whether its lease lasts for a whole term from
+  // the local time `from_ns`. If not, a renewal is sent. A node promises no lease past its horizon,
+  // which follows a long term with a delay.
+  [[nodiscard]] bool renew_for_whole_term(const Lock& lock, Nanoseconds from_ns);
   // Leaves the session open on the node, for resume() in another process: its locks stay held until
   // its lease ends. In a cluster it picks a session that holds locks. Call it with no operation in
   // flight; the Client is unusable afterwards.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "hw/client/connect.hpp"
 #include "hw/client/key_file.hpp"
@@ -198,8 +199,20 @@ Taken take(Client& client, const Settings& settings, Signals& signals, const Rep
 
 namespace {
 
+bool await_whole_term(Client& client, const Lock& lock, Nanoseconds timeout_ns) {
+  constexpr Nanoseconds kPauseMaxNs = 50 * kMillisecond;
+  const Nanoseconds began_ns = client.local_ns();
+  for (Nanoseconds pause_ns = kMillisecond; lock.still_held();
+       pause_ns = std::min(2 * pause_ns, kPauseMaxNs)) {
+    if (client.renew_for_whole_term(lock, began_ns)) return true;
+    if (client.local_ns() - began_ns >= timeout_ns) break;
+    std::this_thread::sleep_for(std::chrono::nanoseconds(pause_ns));
+  }
+  return false;
+}
+
 int detach(Client& client, Lock& lock, const Settings& settings, const Report& report) {
-  if (!client.renew_for_whole_term(lock)) {
+  if (!await_whole_term(client, lock, settings.timeout_ns)) {
     const std::string left = format_duration(lock.remaining_ns());
     static_cast<void>(client.unlock(lock));
     return report.fail(kExitRefused, "short_lease",
