@@ -28,7 +28,8 @@ Witness::Send Wards::Ward::sender() const {
   return std::bind_front(&NoticePath::send, &path);
 }
 
-Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death, OnReport on_report)
+Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death,
+             OnReport on_report)
     : listeners_(std::move(listeners)),
       wards_max_(wards_max),
       on_death_(std::move(on_death)),
