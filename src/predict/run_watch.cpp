@@ -14,6 +14,9 @@ namespace {
 constexpr float kFollowedShare = 0.05F;  // below it, no trend is kept
 constexpr float kJudgedShare = 0.5F;     // below it, nothing is forecast or remembered
 constexpr float kDoubtfulShare = 0.8F;
+// The kernel kills a little below a memory limit: it charges the group for more than the agent
+// sees.
+constexpr float kBrinkShare = 0.99F;
 constexpr float kExhaustedShare = 0.9999F;
 constexpr float kSuspectProbability = 0.5F;
 constexpr float kFailingProbability = 0.6F;
@@ -158,7 +161,9 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   } else {
     return std::nullopt;
   }
-  followed.is_near = forecast.earliest_s <= kImminentSeconds;
+  const bool is_at_brink =
+      warning.cause == Feature::kMemory && followed.trend.peak() >= kBrinkShare;
+  followed.is_near = forecast.earliest_s <= kImminentSeconds || is_at_brink;
   RunRecord expected = record_of(warning);
   expected.age_s += forecast.latest_s;
   const Precedents precedents = experience.runs.precedents(expected);
@@ -167,8 +172,8 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   warning.is_suspect = forecast.probability >= kSuspectProbability ||
                        (followed.is_near && is_new && precedents.survived == 0);
   if (!warning.is_suspect) return std::nullopt;
-  warning.is_failing =
-      forecast.probability >= kFailingProbability && forecast.latest_s <= kFailingSeconds;
+  warning.is_failing = forecast.probability >= kFailingProbability &&
+                       (forecast.latest_s <= kFailingSeconds || is_at_brink);
   back_off(warning, precedents);
   warning.is_suspect = !warning.backs_off;
   return warning;

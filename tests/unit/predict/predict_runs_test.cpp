@@ -130,8 +130,12 @@ TEST_F(Runs, ALeakOfAnyResourceIsNamedFromSecondsToDays) {
         lead(lengths[i] + 1, uses([=](int at) { return at / lasts; }, kinds[i].first), false);
     EXPECT_EQ(story.cause, kinds[i].second);
     EXPECT_GE(story.failed - story.named, std::max(8, lengths[i] / 20)) << lasts;
-    EXPECT_GT(story.stepped_down, story.failed - 25) << lasts;
+    EXPECT_GT(story.stepped_down, story.failed - std::max(25, lengths[i] / 99)) << lasts;
   }
+}
+
+TEST_F(Runs, ASlowLeakOfMemoryStepsDownBeforeTheKernelKillsJustBelowTheLimit) {
+  EXPECT_NEAR(lead(1000, uses([](int at) { return 0.98 + at / 43'200.0; })).stepped_down, 432, 5);
 }
 
 TEST_F(Runs, ALeakInStepsOrUnderASawtoothIsNamed) {
