@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "src/predict/traits.hpp"
@@ -20,7 +21,10 @@ struct Cohort {
   int age_band = -1;  // negative: too young to be compared
 
   [[nodiscard]] static Cohort of(std::uint64_t program, double age_s);
-  auto operator<=>(const Cohort&) const = default;
+  bool operator==(const Cohort&) const = default;
+  bool operator<(const Cohort& other) const {
+    return std::pair(program, age_band) < std::pair(other.program, other.age_band);
+  }
 };
 
 struct PeerBaseline {

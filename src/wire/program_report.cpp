@@ -24,7 +24,7 @@ Result<ProgramReport> ProgramReport::of_usage(std::string_view name, double used
 }
 
 Result<ProgramReport> ProgramReport::of_progress(Nanoseconds within_ns) {
-  constexpr Nanoseconds kLongestNs = 7 * 86'400 * kSecond;
+  constexpr Nanoseconds kLongestNs = 7 * (86'400 * kSecond);
   if (within_ns != 0 && (within_ns < kSecond || within_ns > kLongestNs))
     return Error{"the time to the next report of progress is from 1 s to 7 days"};
   ProgramReport report;

@@ -20,7 +20,9 @@ def connect() -> socket.socket:
 
 def main() -> None:
     kind, total, seconds = sys.argv[1], int(sys.argv[2]) // len(VALUE), float(sys.argv[3])
-    send: Callable[[bytes], object] = sys.stdout.buffer.write if kind == "lines" else connect().sendall
+    send: Callable[[bytes], object] = sys.stdout.buffer.write
+    if kind != "lines":
+        send = connect().sendall
     if kind == "redis":
         send(b"CLIENT REPLY OFF\r\n")
     form = {"redis": b"SET k%d %b\r\n", "memcached": b"set k%d 0 0 8000 noreply\r\n%b\r\n", "lines": b"%d%b\n"}[kind]
