@@ -56,20 +56,27 @@ Precedents RunMemory::precedents(const RunRecord& now) const {
   const auto subject = by_subject_.find(now.subject);
   if (subject == by_subject_.end()) return found;
   Nanoseconds stepped_down_ns = kLongAgo;
-  Nanoseconds exhausted_ns = kLongAgo;
+  Nanoseconds survived_ns = kLongAgo;
+  std::vector<Nanoseconds> exhausted_ns;
   for (const Change change : subject->second) {
     const RunRecord& earlier = by_change_.at(change);
     if (earlier.run == now.run) continue;
     if (earlier.end == RunEnd::kSurvived) {
       found.survived += vouches_for(earlier, now.peak) ? 1 : 0;
+      survived_ns = std::max(survived_ns, earlier.noted_tai_ns);
     } else if (earlier.end == RunEnd::kSteppedDown) {
       stepped_down_ns = std::max(stepped_down_ns, earlier.noted_tai_ns);
     } else if (earlier.age_s <= kAgeRatioMax * now.age_s) {
-      ++found.exhausted;
-      exhausted_ns = std::max(exhausted_ns, earlier.noted_tai_ns);
+      exhausted_ns.push_back(earlier.noted_tai_ns);
     }
   }
-  found.stepped_down = stepped_down_ns > exhausted_ns;
+  const auto failures_after = [&](Nanoseconds time_ns) {
+    return std::ranges::count_if(exhausted_ns, [=](Nanoseconds each) { return each >= time_ns; });
+  };
+  // Two failures in a row show that the program has changed.
+  if (failures_after(survived_ns) >= 2) found.survived = 0;
+  found.exhausted = static_cast<int>(exhausted_ns.size());
+  found.stepped_down = stepped_down_ns != kLongAgo && failures_after(stepped_down_ns) == 0;
   return found;
 }
 

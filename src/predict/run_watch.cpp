@@ -45,6 +45,14 @@ auto gravity_of(const std::optional<Warning>& warning) {
                     warning->forecast ? warning->forecast->probability : 1.0F);
 }
 
+// Step-downs are remembered for all resources together: a program that comes near two limits is
+// still stopped only once.
+RunRecord for_any_resource(RunRecord record, std::uint64_t program, LockPrint lock) {
+  record.subject = TextHash().add(program).add(lock).value();
+  record.peak = 0.0F;
+  return record;
+}
+
 // Keeps a few forecasts for scoring: the next one is due halfway to the last one's interval.
 void state(std::vector<StatedForecast>& stated, const StatedForecast& now) {
   constexpr std::size_t kStatedMax = 16;
@@ -174,8 +182,8 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   if (!warning.is_suspect) return std::nullopt;
   warning.is_failing = forecast.probability >= kFailingProbability &&
                        (forecast.latest_s <= kFailingSeconds || is_at_brink);
-  back_off(warning, precedents);
-  warning.is_suspect = !warning.backs_off;
+  back_off(warning, experience.runs.precedents(for_any_resource(expected, last_.program, lock_)));
+  warning.is_suspect = !warning.backs_off || warning.amount.share() >= kExhaustedShare;
   return warning;
 }
 
@@ -236,6 +244,7 @@ void RunWatch::note_step_down(Nanoseconds now_tai_ns, Experience& experience) {
   if (!warning_ || !warning_->is_failing) return;
   was_asked_ = true;
   RunRecord record = record_of(*warning_);
+  if (warning_->forecast) record = for_any_resource(record, last_.program, lock_);
   record.noted_tai_ns = now_tai_ns;
   record.end = RunEnd::kSteppedDown;
   experience.runs.note(record);
@@ -245,27 +254,41 @@ void RunWatch::end(bool has_failed, Nanoseconds now_tai_ns, Experience& experien
   constexpr double kUnseenSeconds = 0.5;  // mean time from the last report to the end
   for (std::size_t resource = 0; resource < kResources; ++resource) {
     const Followed& followed = followed_[resource];
-    const bool is_at_limit = last_.usage.amount(resource).share() >= kExhaustedShare;
+    const float share = last_.usage.amount(resource).share();
+    const bool is_at_limit = share >= kExhaustedShare;
     const bool is_exhausted = followed.exhausted_s != 0.0
                                   ? has_failed || is_at_limit
                                   : has_failed && (followed.is_near || is_at_limit);
+    const bool is_averted = was_asked_ && followed.is_near;
     if (is_exhausted) {
       experience.forecasts.add_failure(followed.stated,
                                        age_s() + (is_at_limit ? -1 : 1) * kUnseenSeconds);
     } else {
-      const bool is_averted = was_asked_ && followed.is_near;
       for (const StatedForecast& each : followed.stated) {
         experience.forecasts.add(is_averted ? ForecastOutcome::kAverted : ForecastOutcome::kRefuted,
                                  each.forecast);
       }
     }
-    // A run that failed near a limit is no proof that this level is safe, even without a trend.
-    const bool is_doubtful =
-        has_failed && !is_exhausted && last_.usage.amount(resource).share() >= kDoubtfulShare;
-    if (followed.trend.peak() < kJudgedShare || is_doubtful) continue;
+    // A run that stepped down, or failed near a limit without a trend, proves nothing either way.
+    const bool is_doubtful = is_averted || (has_failed && share >= kDoubtfulShare);
+    if (followed.trend.peak() < kJudgedShare || (is_doubtful && !is_exhausted)) continue;
     RunRecord record = record_of(about(resource));
     record.noted_tai_ns = now_tai_ns;
     record.end = is_exhausted ? RunEnd::kExhausted : RunEnd::kSurvived;
+    experience.runs.note(record);
+    if (is_exhausted || was_asked_)
+      experience.runs.note(for_any_resource(record, last_.program, lock_));
+  }
+  // A hang or a stall ends no run by itself. So the back-off from one is over after a single run.
+  for (const Feature cause :
+       {Feature::kProgress, Feature::kThrottled, Feature::kPressure, Feature::kRunQueue}) {
+    Warning warning;
+    warning.cause = cause;
+    RunRecord record = record_of(warning);
+    if (was_asked_ || !is_leader() || !experience.runs.precedents(record).stepped_down) continue;
+    record.noted_tai_ns = now_tai_ns;
+    record.age_s = 0.0F;
+    record.end = RunEnd::kExhausted;
     experience.runs.note(record);
   }
 }

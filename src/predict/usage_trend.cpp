@@ -8,12 +8,21 @@
 namespace driftlock {
 namespace {
 
-constexpr std::size_t kCornersMax = 32;
+constexpr std::size_t kCornersMax = 48;
 constexpr double kSamplesPerWindowMin = 3.0;  // one large allocation may span two samples
 constexpr double kThirdsRatioMax = 4.0;       // of the largest to the smallest rise in a third
 constexpr int kLevels = 48;                   // at which the pauses in a window are measured
 constexpr double kExtrapolationMax = 50.0;    // time left, in lengths of the steady window
 constexpr double kSpreadMin = 0.04;
+
+// A cache that fills grows ever more slowly. If its rises go on shrinking by the same factor, their
+// sum is finite, and may be less than the room that is left.
+bool levels_off(const std::array<double, 3>& rises, double room) {
+  constexpr double kShrinkingMax = 0.8;
+  if (rises[1] >= kShrinkingMax * rises[0] || rises[2] >= kShrinkingMax * rises[1]) return false;
+  const double factor = std::sqrt(rises[2] / rises[0]);
+  return rises[2] * factor / (1.0 - factor) < room;
+}
 
 }  // namespace
 
@@ -40,20 +49,23 @@ void UsageTrend::forget_old_peak(float share, double at_s) {
   day_began_s_ = at_s;
 }
 
-// Drops the corner that bends the line least, relative to the growth since. That keeps the detail
-// that each window needs.
+// Drops the corner that bends the line least and for the shortest time, both relative to what came
+// since. That keeps the detail that each window needs.
 void UsageTrend::drop_least_corner() {
   std::size_t least = 1;
-  double least_bend = HUGE_VAL;
+  double least_loss = HUGE_VAL;
   for (std::size_t i = 1; i + 1 < corners_.size(); ++i) {
     const Corner& before = corners_[i - 1];
     const Corner& after = corners_[i + 1];
     const double part = (corners_[i].at_s - before.at_s) / (after.at_s - before.at_s);
     const double bend = std::abs(std::lerp(before.peak, after.peak, part) - corners_[i].peak) /
                         std::max<double>(peak() - before.peak, 1e-9);
-    if (bend >= least_bend) continue;
+    const double reach = (after.at_s - before.at_s) / (corners_.back().at_s - before.at_s);
+    // Small bends would add up to a large one if a single line could reach back ever further.
+    const double loss = bend * std::sqrt(reach) + 0.1 * reach * reach * reach;
+    if (loss >= least_loss) continue;
     least = i;
-    least_bend = bend;
+    least_loss = loss;
   }
   corners_.erase(corners_.begin() + static_cast<std::ptrdiff_t>(least));
 }
@@ -126,6 +138,14 @@ std::optional<Growth> UsageTrend::growth() const {
     window_s *= std::numbers::sqrt2;
   }
   if (!chosen || chosen->left_s > kExtrapolationMax * steady_s) return std::nullopt;
+  // A longer window too: a few small steps hide that a growth slows down.
+  for (const double window_s : {steady_s, 1.5 * steady_s}) {
+    const auto third = [&](double ago) {
+      const double to_s = corners_.back().at_s - ago * window_s / 3.0;
+      return peak_at(to_s) - peak_at(to_s - window_s / 3.0);
+    };
+    if (levels_off({third(2), third(1), third(0)}, 1.0 - peak())) return std::nullopt;
+  }
   chosen->steady_s = steady_s;
   return chosen;
 }

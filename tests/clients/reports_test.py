@@ -95,7 +95,7 @@ def case_limits_of_the_kernel(service):
         named.update({each["cause"]: each["locks"] for each in findings(service) if "forecast" in each})
         return not any(each.running() for each in leaders)
     until("all have failed", all_have_failed, timeout_s=120)
-    assert named == {kind: [kind] for kind in limits}, named
+    assert named == {kind: [kind] for kind in limits}, (named, [each.output for each in leaders])
     until("their forecasts are scored", lambda: sum(
         service.ask(1, "predict")["forecasts"][each] for each in ("within", "earlier", "later")) >= len(limits))
 

@@ -103,7 +103,9 @@ def pressure(guest):
     limit(guest, "pressure", "memory.high", "16M")
     lead(guest, "pressure", "sleep 15; dd if=/dev/zero of=/tmp/data bs=64k count=1000")
     candidate(guest, "pressure")
-    return finding(guest, "pressure", "pressure")
+    said(guest, "pressure", "stepping down")
+    said(guest, "node", "stalled on memory")
+    return guest.run("grep -o 'is stalled on memory[^,]*' /tmp/node.log").splitlines()[0] + "; it steps down"
 
 
 def namespace(guest):

@@ -19,7 +19,7 @@ Result<double> parse_amount(const std::string& word) {
 
 Result<ProgramReport> parse_report(const std::vector<std::string>& words, Nanoseconds within_ns) {
   if (words.size() == 1 && words[0] == "progress") return ProgramReport::of_progress(within_ns);
-  if (words.size() != 3 || within_ns != 0) {
+  if (words.size() != 3 || words[0] == "progress" || within_ns != 0) {
     return Error{
         "use `driftlock report progress [--within TIME]` or `driftlock report NAME USED LIMIT`"};
   }

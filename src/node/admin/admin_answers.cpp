@@ -166,7 +166,7 @@ const char* action_text(OrderKind kind) {
     case OrderKind::kAskNormal:
       return "asked to renew again";
     case OrderKind::kFail:
-      return "marked as suspect";
+      return "overtaken while it is silent";
     case OrderKind::kRestore:
       return "trusted again";
     case OrderKind::kStepDown:

@@ -10,8 +10,7 @@
 namespace driftlock {
 namespace {
 
-constexpr const char* kBacksOff =
-    "the node backs off: an earlier run stepped down for the same reason";
+constexpr const char* kBacksOff = "the node backs off: an earlier run has stepped down already";
 
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
                           PredictionMode mode) {

@@ -108,6 +108,42 @@ TEST_F(Runs, AWarmUpInLongStepsDoesNotAlertWhileItsNextStepIsOverdue) {
   EXPECT_EQ(story.alerted + story.stepped_down, 0);
 }
 
+TEST_F(Runs, AWarmUpThatLevelsOffDoesNotAlert) {
+  for (const double pace_s : {10.0, 100.0, 1000.0}) {
+    take_another_lock();
+    const auto approaches = [=](int at) {
+      return std::floor(1000 * (1 - std::exp(-at / pace_s))) / 1024;
+    };
+    const Story story = lead(static_cast<int>(10 * pace_s), uses(approaches));
+    EXPECT_EQ(story.alerted + story.stepped_down, 0) << pace_s;
+  }
+}
+
+TEST_F(Runs, AServiceNearTwoLimitsIsStoppedOnce) {
+  const Course service = [](int at, ClientSample& sample) {
+    uses([](int age) { return std::min(age / 100.0, 0.98); }, Resource::kDescriptors)(at, sample);
+    fills(0.98, 200)(at, sample);
+  };
+  EXPECT_GT(lead(400, service).stepped_down, 0);
+  for (int run = 0; run < 3; ++run) EXPECT_EQ(lead(400, service).stepped_down, 0);
+}
+
+TEST_F(Runs, ASuccessorThatHasRunOutAndLivesOnAlerts) {
+  const Course limps = uses([](int at) { return std::min(at / 100.0, 1.0); });
+  EXPECT_GT(lead(400, limps).stepped_down, 0);
+  const Story second = lead(400, limps);
+  EXPECT_EQ(std::pair(second.named, second.stepped_down), std::pair(100, 0));
+  EXPECT_GT(second.alerted, 0);
+}
+
+TEST_F(Runs, TwoFailuresInARowOutweighAHealthyPast) {
+  for (int run = 0; run < 8; ++run) lead(300, fills(0.98, 100), false);
+  for (int run = 0; run < 2; ++run) EXPECT_GT(lead(300, fills(2.001, 200), false).failed, 0);
+  const Story third = lead(300, fills(2.001, 200), false);
+  EXPECT_LT(third.alerted, third.failed - 20);
+  EXPECT_GT(third.alerted, 0);
+}
+
 TEST_F(Runs, AHeapThatIsCollectedAndANoisyPlateauAreHealthy) {
   Random random(3);
   const Story heap = lead(3000, uses([](int at) { return 0.3 + at % 20 * 0.03; }));
@@ -241,6 +277,8 @@ TEST_F(Runs, AHolderWithoutProgressStepsDownButAnIdleCandidateIsHealthy) {
   const Story successor = lead(4000, hangs(30, 0));
   EXPECT_EQ(std::tuple(successor.named, successor.backed_off, successor.stepped_down),
             std::tuple(41, 41, 3600));
+  EXPECT_EQ(lead(100, hangs(30, 0)).stepped_down, 0);
+  EXPECT_EQ(lead(100, hangs(30, 0)).stepped_down, 51) << "one run was left alone";
   move();
   EXPECT_LT(lead(100, hangs(-1000, 2)).named, 10) << "it hung before its lock moved here";
 }

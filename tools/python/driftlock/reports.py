@@ -47,8 +47,8 @@ def report_usage(name: str, used: float, limit: float) -> None:
 def report_progress(within: float | None = None) -> None:
     """Reports that the program makes progress, and will say so again `within` seconds. With None, the agent learns
     the usual time. Call it also while there is no work."""
-    if within is not None and not _is_between(within, 1, _WITHIN_MAX_S):
-        raise WrongArgument("the time to the next report of progress is from 1 s to 7 days")
+    if within not in (None, 0) and not _is_between(within, 1, _WITHIN_MAX_S):
+        raise WrongArgument("the time to the next report of progress is a number of seconds, from 1 s to 7 days")
     now_s, within_s = time.monotonic(), within or 0.0
     if now_s < _last_progress[0] + _PROGRESS_EVERY_S and within_s == _last_progress[1]:
         return
