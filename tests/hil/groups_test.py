@@ -45,7 +45,7 @@ def lead(guest, group, script, name=None, before=""):
 
 
 def candidate(guest, lock):
-    guest.run(f"{COMMAND} lead {lock} -- echo follows >/tmp/candidate.log 2>&1 &")
+    guest.run(f"{COMMAND} lead {lock} -- sh -c 'echo follows; exec sleep 9999' >/tmp/candidate.log 2>&1 &")
 
 
 def limit(guest, group, file, value):
