@@ -250,8 +250,13 @@ std::vector<LockState> LockModel::convert(const LockState& state, const HistoryO
   if (operation.outcome == Outcome::kNotHeld) {
     if (!mine) return {state};
     if (!may_be_over(*held, place)) return {};
+    // The hold may stay at a node until its lease ends, as after a release. If its slot moved away
+    // and back, the former owner may have converted it before.
+    LockState converted = state;
+    find(converted, operation.token)->permits = operation.permits;
     after.holders.erase(held);
-    return {after, state};  // as at a release
+    if (used(converted) > operation.size) return {after, state};
+    return {after, state, converted};
   }
   if (operation.outcome != Outcome::kOk) return {state};
   const bool maybe = uncertain_.contains(operation.token) ||
