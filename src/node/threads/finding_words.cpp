@@ -63,7 +63,7 @@ std::string use_words(const Warning& warning) {
     return formatted("%.0f of ", use.used) + formatted("%.0f", use.limit);
   if (warning.cause == Feature::kReported)
     return formatted("%.7g of ", use.used) + formatted("%.7g", use.limit);
-  const std::string share = formatted("%.1f%%", std::floor(1000.0 * use.share()) / 10.0);
+  std::string share = formatted("%.1f%%", std::floor(1000.0 * use.share()) / 10.0);
   // An agent of an earlier version tells the share alone.
   if (use.limit <= 1.0F) return share;
   return share + " of " + bytes_words(use.limit);
