@@ -49,7 +49,7 @@ struct PathReport {
   std::uint32_t host_ms = 0;  // when it read them, by its own clock
 };
 
-// What an agent told of a client's process, and what the lcore knows of that client.
+// An agent's report on a client's process, with the client's program and lock from the lcore.
 struct RunSigns {
   std::uint64_t client_life = 0;
   std::uint64_t program = 0;  // hash of the program's name in the client's description

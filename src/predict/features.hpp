@@ -69,7 +69,7 @@ class ClientTrends {
   [[nodiscard]] bool warming() const;
   // The agent's last report; kUnknown if there was none lately.
   [[nodiscard]] const HostSigns& host() const { return host_; }
-  // What slows the client so much that it will soon fail to renew, by the host's signs.
+  // The cause, if the host's signs show that the client is too starved to keep renewing.
   [[nodiscard]] std::optional<Feature> starvation() const;
   // Whether its quota was cut to next to nothing. A quota that it started with does not count.
   [[nodiscard]] bool has_lost_quota() const;

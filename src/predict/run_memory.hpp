@@ -33,7 +33,7 @@ struct RunRecord {
 };
 static_assert(sizeof(RunRecord) == 40);
 
-// What became of the earlier runs that were where a run is now.
+// Outcomes of the earlier runs that reached the level of the current run.
 struct Precedents {
   int survived = 0;
   int exhausted = 0;

@@ -20,7 +20,7 @@
 
 namespace driftlock {
 
-// What all runs at a node learn from each other.
+// The records of earlier runs and the scores of forecasts. All runs at a node share them.
 struct Experience {
   RunMemory runs;
   ForecastTally forecasts;

@@ -1,4 +1,4 @@
-// What a client's processes use of limited resources, as its host's agent tells the nodes.
+// The use and limit of each resource of a client's processes, as the agent reports them.
 // docs/protocol.md, "Agents".
 #pragma once
 

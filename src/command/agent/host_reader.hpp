@@ -19,7 +19,7 @@ namespace driftlock::cli {
 // The pid of a pidfd's process; 0 if it has ended, or is outside this pid namespace.
 [[nodiscard]] pid_t pid_of(int pidfd);
 
-// What the agent cannot see from where it runs.
+// Kinds of information that the agent lacks the namespace, mount or permission to read.
 enum class BlindSpot : std::uint8_t { kProcesses, kControlGroups, kFiles };
 
 class HostReader {
