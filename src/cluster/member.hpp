@@ -117,7 +117,7 @@ class Member {
   void remove(NodeId node);
   // Forwards clients' reports that a node is unreachable to that node, which checks them.
   void report_unreachable(NodeId node, std::uint64_t reporter);
-  // Who has reported this node since the last call.
+  // The hosts that have reported this node as unreachable since the last call.
   [[nodiscard]] std::vector<std::uint64_t> take_reporters() {
     return std::exchange(reporters_, {});
   }

@@ -60,7 +60,7 @@ struct Settings {
   // The signal for the command if a node asks it to step down; 0: none. If unset, `lead` ends its
   // command.
   std::optional<int> step_down_signal;
-  // What becomes of the processes that outlive the command. If unset, `run` waits and `lead` stops.
+  // The option --children. If it is unset, `run` waits for them and `lead` stops them.
   enum class Children : std::uint8_t { kWait, kStop, kLeave };
   std::optional<Children> children;
   bool cut_off = false;  // the kernel drops the job's packets once the lease is over
