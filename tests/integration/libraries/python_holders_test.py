@@ -117,6 +117,7 @@ def case_a_longest_hold_ends_a_conversion(service: Service) -> None:
     with other.lock("job", mode="shared", wait=30) as reader:
         lock = client.lock("job", mode="shared", wait=30, hold_max=0.5)
         raises(driftlock.LockLost, lock.convert, "exclusive", wait=None)
+        until("the node has the release", lambda: other.query("job").holders == 1)
         reader.convert("exclusive", wait=30)
 
 

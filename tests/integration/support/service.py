@@ -161,6 +161,7 @@ def run_cases(cases):
         os.execvpe("unshare", ["unshare", "--net", sys.executable, *sys.argv], {**os.environ, "IN_OWN_NETWORK": "1"})
     run(["ip", "link", "set", "lo", "up"])
     os.umask(0o077)
+    sys.argv[1:3] = map(os.path.abspath, sys.argv[1:3])  # Meson's are relative, and a case may change the directory
     for name in sys.argv[3:] or [each.removeprefix("case_") for each in cases if each.startswith("case_")]:
         with Service() as service:
             try:
