@@ -7,10 +7,14 @@ namespace driftlock {
 
 Forecast forecast_of(const Growth& growth, float peak, double leak_odds, double width) {
   constexpr double kDeviations = 1.2816;  // hold 80% of a normal distribution
-  constexpr double kReportSeconds = 0.5;  // a failure is seen only between two reports
+  constexpr double kReportSeconds = 1.0;  // a failure is seen only between two reports
+  // Growth::spread is how much the past growth varied. Real programs err about twice as much: they
+  // change their pace, and fail a little below their limit.
+  constexpr double kErrorPerSpread = 2.0;
   const double support = std::clamp(growth.steady_s / growth.left_s, 0.0, 50.0);
   const double weighted_odds = leak_odds * std::pow(support, 0.2);
-  const double factor = std::exp(std::min(kDeviations * width * growth.spread, 3.0));
+  const double factor =
+      std::exp(std::min(kDeviations * kErrorPerSpread * width * growth.spread, 3.0));
   // The step that crosses the limit comes up to one period after the mean line does.
   const double earliest_s = growth.left_s / factor + 0.1 * growth.step_s - kReportSeconds * width;
   const double latest_s = growth.left_s * factor + 0.9 * growth.step_s + kReportSeconds * width;
