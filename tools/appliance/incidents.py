@@ -1,13 +1,15 @@
-"""Four incidents at a running appliance. Each checks what it claims, and prints the times that it has measured."""
+"""Incidents at a running appliance. Each checks what it claims, and prints the times that it has measured."""
 
+import contextlib
 import re
 import signal
+import socket
 import sys
 import time
 from typing import Any
 
 from .appliance import Appliance
-from .machines import Failure, MemoryGroup, Program, run, until
+from .machines import HUB, Failure, Freezer, MemoryGroup, Program, address, run, until
 
 LEAK = """
 import time
@@ -16,6 +18,17 @@ print("leads", flush=True)
 while True:
     kept.append(b"x" * (1 << 17))
     time.sleep(0.1)
+"""
+# Each write is the time just before it is sent, so one that was already on its way does not count as late.
+WRITE = """
+import contextlib, os, socket, sys, time
+resource = socket.socket(type=socket.SOCK_DGRAM)
+print("keeper", os.getppid(), flush=True)
+for _ in range(3000):
+    with contextlib.suppress(OSError):
+        resource.sendto(str(time.monotonic()).encode(), (sys.argv[1], int(sys.argv[2])))
+    print("tries", time.monotonic(), flush=True)
+    time.sleep(0.05)
 """
 
 
@@ -53,6 +66,42 @@ def kill_holder(appliance: Appliance) -> None:
     typed(appliance, "history", "deploy", only="(?!gap)")
     if holds(appliance, "deploy")[0]["state"] != "died":
         raise Failure("the agent did not report alice's death")
+
+
+def count_late_writes(appliance: Appliance, *options: str) -> int:
+    """Of a job whose `run` is frozen past its lease: those that arrive although another has the lock."""
+    with socket.socket(type=socket.SOCK_DGRAM) as resource:
+        resource.bind((address(HUB), 0))
+        alice = appliance.spawn("writer", *appliance.command(), "run", "ledger", "--term", "2s", *options, "--",
+                                sys.executable, "-c", WRITE, *resource.getsockname())
+        with Freezer(alice.process.pid, int(alice.line_with("keeper").split()[1])):
+            bob = appliance.spawn("next", *appliance.command("bob"), "lock", "ledger")
+            bob.line_with("token")
+            granted = time.monotonic()
+            until("alice's job to write ten more times",
+                  lambda: sum(float(line[6:]) > granted for line in alice.lines() if line.startswith("tries ")) >= 10)
+        alice.end()
+        bob.end()
+        late = 0
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                late += float(resource.recv(64, socket.MSG_DONTWAIT)) > granted
+        return late
+
+
+def freeze_holder(appliance: Appliance) -> None:
+    """A holder is frozen past its lease, and the kernel stops its job's writes"""
+    try:
+        run(*appliance.command(), "run", "ledger", "--cut-off", "--", "true")
+    except Failure as refusal:
+        print(f"Not shown on this machine: {str(refusal).partition(' failed: ')[2].strip()}")
+        return
+    print("alice's job writes to a resource that checks no token. Her `driftlock run` is frozen until bob has the lock.")
+    print(f"Late writes without --cut-off: {count_late_writes(appliance)}.")
+    late = count_late_writes(appliance, "--cut-off")
+    print(f"Late writes with --cut-off: {late}.")
+    if late:
+        raise Failure("a job has written after it had lost its lock")
 
 
 def leak_memory(appliance: Appliance) -> None:

@@ -1,4 +1,4 @@
-"""Machines on one machine: network namespaces on a bridge, their programs, and a control group.
+"""Machines on one machine: network namespaces on a bridge, their programs, and control groups.
 
 This process moves into namespaces of its own first. So the kernel removes all interfaces and mounts when it ends,
 however it ends.
@@ -109,6 +109,10 @@ class Program:
                 ["setpriv", "--pdeathsig=KILL", "--bounding-set=-sys_time", "--inh-caps=-sys_time", *map(str, words)],
                 stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
 
+    def lines(self) -> list[str]:
+        """The whole lines that the program has printed."""
+        return self._log.read_text(errors="replace").split("\n")[:-1]
+
     def line_with(self, text: str) -> str:
         """Waits until the program has printed such a line."""
         def find() -> str | None:
@@ -125,6 +129,23 @@ class Program:
             return self.process.wait(10)
         self.process.kill()
         return self.process.wait()
+
+
+class Freezer(contextlib.ExitStack):
+    """Freezes children of this process until it is closed. Unlike SIGSTOP, no signal continues them."""
+
+    def __init__(self, *processes: int) -> None:
+        super().__init__()
+        lines = pathlib.Path("/proc/self/cgroup").read_text().splitlines()
+        mount = run("findmnt", "--first-only", "--noheadings", "--output=TARGET", "--types=cgroup2").strip()
+        own = pathlib.Path(mount + next(line[3:] for line in lines if line.startswith("0::")))
+        group = own / f"driftlock-appliance-{os.getpid()}-frozen"
+        group.mkdir()
+        self.callback(group.rmdir)
+        (group / "cgroup.freeze").write_text("1")
+        for pid in processes:
+            (group / "cgroup.procs").write_text(str(pid))
+            self.callback((own / "cgroup.procs").write_text, str(pid))
 
 
 class MemoryGroup:

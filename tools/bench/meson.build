@@ -101,6 +101,11 @@ bench_probe_cost = executable('bench_probe_cost', 'probe_cost.cpp', bpf_skeleton
   dependencies: [datapath_dep, libbpf_dep])
 benchmark('probe_cost', bench_probe_cost, timeout: 120)
 
+bench_cut_off_cost = executable('bench_cut_off_cost', 'cut_off_cost.cpp', '../../src/command/run/job_group.cpp',
+  include_directories: root_include, dependencies: [bpf_dep, hw_dep])
+benchmark('cut_off_cost', bench_cut_off_cost, timeout: 120)
+test('bench_cut_off_cost', bench_cut_off_cost, suite: 'bench', is_parallel: false, timeout: 120)
+
 test('bench_plot', find_program('../../tests/integration/run'),
   args: [files('../../tests/integration/pictures/bench_plot_test.py'), bench_open_loop, files('plot_open_loop.py')],
   suite: 'bench', is_parallel: false, timeout: 120)
