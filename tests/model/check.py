@@ -40,6 +40,9 @@ RUNS = [
     *(Run("leases", guard, False) for guard in (
         "NO_CARRY_END", "NO_SAME_MAP", "NO_LEAVING_OUT", "NO_RECORD_CONDITION", "NO_MAP_CONDITION",
         "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING", "NO_OPEN_SWAP")),
+    Run("vouching"),
+    *(Run("vouching", guard, False) for guard in (
+        "NO_LAPSE", "NO_MAJORITY", "NO_STATEMENT", "NO_SINCE", "NO_VOUCHED_HORIZON", "NO_DISK")),
     Run("moves"),
     *(Run("moves", guard, False) for guard in ("NO_MEMORY", "NO_CALLING_OFF", "NO_CAP")),
     Run("holders"),
