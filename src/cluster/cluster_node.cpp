@@ -155,6 +155,7 @@ void ClusterNode::pass_reports_on() {
 void ClusterNode::watch_disk() {
   const bool was_behind = disk_.is_behind();
   disk_.turn(host_.disk_horizon(), now_);
+  member_.know_disk_horizon(host_.disk_horizon());
   if (disk_.is_behind() == was_behind) return;
   member_.judge_disk(!was_behind);
   host_.log({was_behind ? "the disk of the state directory keeps up again: this node takes slots"
@@ -180,7 +181,7 @@ void ClusterNode::tell_duties() {
   const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
                   member_.peers().size(), member_.phase() == MemberPhase::kOusted};
   if (std::exchange(told_, told) != told) engines_.set_duties(member_);
-  host_.remember(member_.highest_epoch(), member_.newest_version());
+  host_.remember(member_.highest_epoch(), member_.newest_version(), member_.horizon_of_peers());
 }
 
 // An ousted node owns nothing. It sends its clients to the other machine, for which they need

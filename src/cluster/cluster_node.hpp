@@ -35,9 +35,11 @@ class ClusterHost {
   virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
   virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
   virtual void log(const Note& note) = 0;
-  // The lease horizon that is on the disk, and what to write there beside it.
+  // The lease horizon that is on the disk, and what to write there. The horizon of the peers raises
+  // this node's.
   [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
-  virtual void remember(std::uint32_t epoch, std::uint64_t map_version) = 0;
+  virtual void remember(std::uint32_t epoch, std::uint64_t map_version,
+                        Nanoseconds horizon_of_peers_ns) = 0;
   // The gossip of clocks.
   [[nodiscard]] virtual ClockVerdict judge_clock(bool owns_slots) = 0;
   virtual void gossip_with(const PeerList& peers) = 0;

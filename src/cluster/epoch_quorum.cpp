@@ -8,6 +8,7 @@ void EpochQuorum::follow(const Peers& peers, bool serves, const ClockReading& no
   for (const auto& [id, peer] : peers) {
     if (peer.mod_revision == 0 || removed_.contains(id)) continue;
     voters_[id] = peer.record.peer_endpoint();
+    is_earlier_release_[id] = peer.record.majority == 0;
     unrecorded_since_ns_.erase(id);
   }
   if (!serves || now.state == ClockState::kLost) return;
@@ -21,6 +22,12 @@ void EpochQuorum::follow(const Peers& peers, bool serves, const ClockReading& no
 void EpochQuorum::remove(NodeId node) {
   voters_.erase(node);
   removed_.insert(node);
+}
+
+bool EpochQuorum::has_earlier_release() const {
+  return std::ranges::any_of(is_earlier_release_, [this](const auto& each) {
+    return each.second && voters_.contains(each.first);
+  });
 }
 
 void EpochQuorum::begin_round() {

@@ -44,6 +44,14 @@ Nanoseconds Joining::joins_after(const SlotMap* map, const KnownPast& past) cons
   return has_ended ? kLongAgo : saturating_add(before.lease_end_tai_ns, before.grace_ns);
 }
 
+// A reboot changes the home, but keeps the address and what is on the disk.
+bool Joining::replaces_another_machine() const {
+  if (!has_predecessor() || found_.identity.home == self_.identity.home) return false;
+  const bool was_rebooted =
+      self_.map_version != 0 && found_.record->peer_endpoint() == self_.record.peer_endpoint();
+  return !was_rebooted && found_.record->majority != 0;
+}
+
 std::uint32_t Joining::incarnation() const {
   return has_predecessor() ? found_.record->incarnation + 1 : 0;
 }

@@ -30,6 +30,8 @@ class Joining {
   [[nodiscard]] Nanoseconds read_at() const { return found_.read_at_ns; }
   // The node may join once `earliest` is past this. `map`: null if the coordinator has none.
   [[nodiscard]] Nanoseconds joins_after(const SlotMap* map, const KnownPast& past) const;
+  // Whether the predecessor may still run elsewhere, and serve without the coordinator.
+  [[nodiscard]] bool replaces_another_machine() const;
   // An incarnation number above the one on record for this id.
   [[nodiscard]] std::uint32_t incarnation() const;
   // The epochs and leases that earlier incarnations may have given.

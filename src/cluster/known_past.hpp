@@ -14,6 +14,7 @@ struct KnownPast {
   Nanoseconds unrecorded_horizon_ns = kLongAgo;  // told by nodes without a record
 
   // Set when the coordinator is found restored.
+  Nanoseconds restored_by_ns = kNever;  // `latest`, once the clock tells
   std::uint32_t epoch_at_restore = 0;
   Nanoseconds leases_until_ns = kLongAgo;  // the latest end of any client's lease, in any slot
   // The ownership leases from before the restore have ended, and no map has passed `map_version`

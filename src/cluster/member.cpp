@@ -30,6 +30,7 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
       lease_(options_, peers_),
       resumption_({.epoch = self.epoch_seen}),
       quorum_(self.record.id, self.voters),
+      vouching_(options_, self),
       moves_(options_, notes_) {
   DRIFTLOCK_ASSERT(self_.id != 0 && self_.shards != 0 && identity_.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
@@ -101,6 +102,7 @@ void Member::check_lease(const ClockReading& now) {
     quorum_.begin_round();
     resumption_.begin_absence({confirmed_at(), past_.highest_epoch});
   }
+  vouching_.turn(lease_.misses_coordinator(now), now);
   const OwnershipLease::Change change = lease_.check(now);
   if (change == OwnershipLease::Change::kEnded) ++counters_.lapses;
   if (counters_.lapses == 0 || change == OwnershipLease::Change::kNone) return;
@@ -147,6 +149,7 @@ void Member::renew_soon() {
 }
 
 CoordinatorRequest& Member::write_record(Purpose purpose, const ClockReading& now) {
+  self_.majority = majority_of(voters());
   lease_.extend(self_, round_trip_ns_, now);
   CoordinatorRequest& request = ask(purpose, now);
   request.expected.push_back({keys_.node(self_.id), revisions_.self});

@@ -4,7 +4,8 @@
 //
 // Member keeps the map and the records as the coordinator told them, and writes to it. Its parts
 // decide: Joining when it may begin, OwnershipLease until when it may serve, Moves which slots it
-// hands over, Resumption when it may go on after a lapse, EpochQuorum when it may skip epochs.
+// hands over, Resumption when it may go on after a lapse, EpochQuorum when it may skip epochs,
+// Vouching whether other nodes may still serve without the coordinator.
 //
 // Time. Member reads its clock once for everything it is told, after it was told. So nothing is
 // judged by a reading older than itself, however long the thread stood still.
@@ -33,6 +34,7 @@
 #include "src/cluster/pending_requests.hpp"
 #include "src/cluster/records/peer_message.hpp"
 #include "src/cluster/records/store_keys.hpp"
+#include "src/cluster/vouching.hpp"
 
 namespace driftlock::cluster {
 
@@ -67,6 +69,7 @@ class Member {
   void heard_of_map(std::uint64_t version);
   // The engine has every holder in these slots, and in no other slot of another node.
   void know_holders(const SlotSet& slots) { known_holders_ = slots; }
+  void know_disk_horizon(Nanoseconds tai_ns) { vouching_.know_disk_horizon(tai_ns); }
 
   [[nodiscard]] bool next_request(CoordinatorRequest& request);
   [[nodiscard]] bool next_message(PeerMessage& message);
@@ -84,11 +87,13 @@ class Member {
   [[nodiscard]] const MoveOrder* moving() const {
     return stands_still(moves_.stage()) ? &moves_.order() : nullptr;
   }
-  // The newest map version and the highest epoch that it has heard of: to be kept on disk.
+  // To be kept on disk: the newest map version and the highest epoch that it has heard of, and the
+  // horizon that peers have asked it to vouch for.
   [[nodiscard]] std::uint64_t newest_version() const {
     return std::max(past_.map_version, map_.version);
   }
   [[nodiscard]] std::uint32_t highest_epoch() const { return past_.highest_epoch; }
+  [[nodiscard]] Nanoseconds horizon_of_peers() const { return vouching_.horizon_wanted(); }
   // The lease end in this node's record, as far as the coordinator has confirmed it.
   [[nodiscard]] Nanoseconds written_end() const { return lease_.written().lease_end_ns; }
   // Whether the peers' records were read no earlier than map() was written; and to have them read.
@@ -146,6 +151,8 @@ class Member {
   }
   [[nodiscard]] const Peers& peers() const { return peers_; }
   [[nodiscard]] const Voters& voters() const { return quorum_.voters(); }  // to be kept on disk
+  // The silent nodes that keep this one from taking over, since they may serve without etcd.
+  [[nodiscard]] const std::vector<NodeId>& awaited() const { return awaited_; }
   [[nodiscard]] std::optional<Endpoint> address_of(NodeId node) const;
   [[nodiscard]] const Counters& counters() const { return counters_; }
   [[nodiscard]] Nanoseconds confirmed_at() const { return lease_.written().asked_at_ns; }
@@ -172,7 +179,6 @@ class Member {
     Nanoseconds step_ns = kLongAgo;
     Nanoseconds request_ns = kLongAgo;   // the next renewal, read or join, at the earliest
     Nanoseconds question_ns = kLongAgo;  // to the peers
-    Nanoseconds rejoin_ns = kNever;      // after a restore
     Nanoseconds vote_ns = kLongAgo;      // the next question to the voters
     bool renewal = false;                // although promises carry the lease
   };
@@ -201,6 +207,7 @@ class Member {
   void consider_resuming(const ClockReading& now);
   [[nodiscard]] std::optional<Unheard> find_unheard(const ClockReading& now) const;
   [[nodiscard]] bool agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now);
+  [[nodiscard]] std::optional<Nanoseconds> outlast_vouching(const ClockReading& now);
   void was_put_back();
   void wait_for_old_leases(const ClockReading& now);
   void begin_anew();
@@ -216,12 +223,14 @@ class Member {
 
   // member_peers.cpp: promises
   [[nodiscard]] bool is_stuck(const ClockReading& now) const;
+  [[nodiscard]] bool may_be_vouched_for() const;
   void ask_peers(const ClockReading& now);
   void ask_voters(const ClockReading& now);
   [[nodiscard]] PeerMessage news_to(NodeId node) const;
   void promise(const PeerMessage& message, const ClockReading& now);
 
   // member_map.cpp: changes of the map
+  [[nodiscard]] DoubtVerdict judge_owner(NodeId node, const ClockReading& now) const;
   [[nodiscard]] Nanoseconds takes_over_at(NodeId node, const ClockReading& now) const;
   void consider_take_over(const ClockReading& now);
   void begin_take_over(NodeId gone, const ClockReading& now);
@@ -264,12 +273,14 @@ class Member {
   OwnershipLease lease_;
   Resumption resumption_;
   EpochQuorum quorum_;
+  Vouching vouching_;
   Moves moves_;
 
   std::bitset<kUnfitCount> unfit_;
   bool may_take_over_ = true;
   Yielding yielding_ = Yielding::kNo;
   std::vector<std::uint64_t> reporters_;
+  std::vector<NodeId> awaited_;
   NodeId removed_ = 0;  // the node whose record is to be deleted
 };
 

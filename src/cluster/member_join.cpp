@@ -58,13 +58,18 @@ void Member::begin_join(const ClockReading& now) {
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->lease_end_tai_ns : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
-  if ((unheard || past_.skips_epochs) && !agree_on_gap(unheard, now)) {
+  const bool is_agreed = !(unheard || past_.skips_epochs) || agree_on_gap(unheard, now);
+  const std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
+  if (!vouched_ns) {
     if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) begin_read(now);
     return;
   }
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
-  if (past_.restore_is_waited_out)
-    past_.leases_until_ns = std::max(past_.leases_until_ns, past_.unrecorded_horizon_ns);
+  given.raise({0, *vouched_ns});
+  if (past_.restore_is_waited_out) {
+    past_.leases_until_ns =
+        std::max({past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns});
+  }
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = write_record(Purpose::kJoin, now);
@@ -72,6 +77,31 @@ void Member::begin_join(const ClockReading& now) {
   if (!map) return;
   request.puts.push_back({keys_.map(), encode(*map), 0});
   open_.begin(request.id).map = *map;
+}
+
+// Nodes may still serve without the coordinator: by a state that it has lost, or together with a
+// predecessor on another machine. Once they cannot, returns the end of the leases that they gave.
+std::optional<Nanoseconds> Member::outlast_vouching(const ClockReading& now) {
+  const bool replaces = joining_.replaces_another_machine();
+  if (!replaces && !past_.skips_epochs) return kLongAgo;
+  past_.restored_by_ns = std::min(past_.restored_by_ns, now.tai.latest);
+  Doubt doubt{Doubt::Asker::kRestored, past_.restored_by_ns,
+              longest_grace(peers_, options_.grace_ns)};
+  if (!past_.skips_epochs) {
+    const NodeRecord& before = *joining_.predecessor();
+    doubt = {Doubt::Asker::kReplacement, before.lease_end_tai_ns, before.grace_ns, before.majority};
+  }
+  const DoubtVerdict verdict = vouching_.judge(doubt, voters(), now);
+  const auto owns = [this](NodeId node) { return map_.count_of(node) != 0; };
+  if (verdict.have_lapsed || (!past_.skips_epochs && std::ranges::none_of(verdict.unclear, owns))) {
+    if (replaces) vouching_.inherit(verdict.horizon_ns, now);
+    return verdict.horizon_ns;
+  }
+  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
+  if (now.tai.earliest > saturating_add(doubt.since_ns, 2 * doubt.grace_ns))
+    notes_.kept_out("this node does not join: " + describe_awaited(verdict.unclear, self_.id),
+                    true);
+  return std::nullopt;
 }
 
 // After a lapse, others may have had this node's slots in a state that the coordinator has lost.
@@ -145,7 +175,7 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
 void Member::was_put_back() {
   if (phase_ == MemberPhase::kLeft || phase_ == MemberPhase::kOusted) return;
   DRIFTLOCK_MARK("restored-while-the-clock-is-lost", clock_().state == ClockState::kLost);
-  due_.rejoin_ns = kNever;
+  past_.restored_by_ns = kNever;
   past_.epoch_at_restore = past_.highest_epoch;
   ++counters_.put_backs;
   phase_ = MemberPhase::kPutBack;
@@ -157,15 +187,14 @@ void Member::was_put_back() {
 
 // The wait never grows: the clock may have been wrong when the restore was found.
 void Member::wait_for_old_leases(const ClockReading& now) {
-  Nanoseconds grace_ns = options_.grace_ns;
-  for (const auto& [id, peer] : peers_) grace_ns = std::max(grace_ns, peer.record.grace_ns);
-  due_.rejoin_ns =
-      std::min(due_.rejoin_ns, saturating_add(now.tai.latest, grace_ns + options_.ownership_ns));
+  past_.restored_by_ns = std::min(past_.restored_by_ns, now.tai.latest);
+  const Nanoseconds rejoin_ns = saturating_add(
+      past_.restored_by_ns, longest_grace(peers_, options_.grace_ns) + options_.ownership_ns);
   lease_.want_horizon(lease_end_wanted_ns_, now);
   if (may_serve()) lease_.raise_horizon();
   if (now.tai.middle() >= due_.question_ns) ask_peers(now);
-  if (now.tai.earliest > due_.rejoin_ns) begin_anew();
-  wake(saturating_add(due_.rejoin_ns, now.tai.half_width() + kMicrosecond));
+  if (now.tai.earliest > rejoin_ns) begin_anew();
+  wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
 }
 
 void Member::begin_anew() {

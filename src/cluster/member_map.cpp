@@ -40,10 +40,27 @@ SlotMap failed_over(const SlotMap& before, NodeId gone, const std::vector<OwnerE
 
 }  // namespace
 
+// An owner that has seen this node's standing asks it for promises, and knows of no horizon that
+// this node has not promised. Any other owner may be vouched for without this node.
+DoubtVerdict Member::judge_owner(NodeId node, const ClockReading& now) const {
+  const auto found = peers_.find(node);
+  const NodeRecord unknown;
+  const NodeRecord& record = found == peers_.end() ? unknown : found->second.record;
+  if (record.confirmed_revision >= lease_.standing_revision()) return {.have_lapsed = true};
+  DoubtVerdict verdict =
+      vouching_.judge({.since_ns = std::max(record.lease_end_tai_ns, lease_.standing_since()),
+                       .grace_ns = std::max(options_.grace_ns, record.grace_ns),
+                       .majority = record.majority},
+                      voters(), now);
+  verdict.horizon_ns =
+      std::max(verdict.horizon_ns, saturating_add(record.horizon_tai_ns, record.grace_ns));
+  return verdict;
+}
+
 // By its record as it was read, and by what this node has promised it.
 Nanoseconds Member::stops_at(NodeId node, const ClockReading& now) const {
   const bool may = phase_ == MemberPhase::kMember && may_serve() && may_take_over_;
-  if (!may || !lease_.has_standing(now)) return kNever;
+  if (!may || !lease_.has_standing(now) || !judge_owner(node, now).have_lapsed) return kNever;
   const auto found = peers_.find(node);
   const bool known = found != peers_.end();
   const Nanoseconds grace_ns =
@@ -74,8 +91,13 @@ void Member::consider_take_over(const ClockReading& now) {
   const auto rank = std::ranges::count_if(peers_, [&](const auto& each) {
     return each.first < self_.id && seems_alive(each.second, now);
   });
+  awaited_.clear();
   for (const NodeId id : moves_.owners(map_)) {
     if (id == self_.id) continue;
+    if (now.tai.earliest > saturating_add(lease_.standing_since(), 2 * options_.grace_ns)) {
+      if (DoubtVerdict verdict = judge_owner(id, now); !verdict.have_lapsed)
+        awaited_ = std::move(verdict.unclear);
+    }
     const Nanoseconds from_ns = saturating_add(takes_over_at(id, now), rank * options_.stagger_ns);
     if (now.tai.earliest > from_ns) return begin_take_over(id, now);
     wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
@@ -88,10 +110,7 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
   const PeerState& peer = peers_[gone];
   Unheard given{past_.highest_epoch,
                 std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};
-  if (peer.record.confirmed_revision < lease_.standing_revision()) {
-    // It may not know that this node is back, and have raised its horizon without asking it.
-    given.raise({0, saturating_add(peer.record.horizon_tai_ns, peer.record.grace_ns)});
-  }
+  given.raise({0, judge_owner(gone, now).horizon_ns});
   if (!peer.heard) given.raise(resumption_.unheard());
   past_.highest_epoch = given.epoch;
   const SlotMap map = failed_over(map_, gone, survivors, given);

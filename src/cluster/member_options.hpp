@@ -15,7 +15,7 @@ struct MemberOptions {
   std::string prefix = "/driftlock/main/";
   Nanoseconds ownership_ns = 200 * kMillisecond;  // term of the ownership lease
   Nanoseconds renew_ns = 66 * kMillisecond;       // between two renewals
-  Nanoseconds grace_ns = 5 * kSecond;  // how long promises carry past the coordinator's last answer
+  Nanoseconds grace_ns = 5 * kSecond;         // how long promises carry past the last confirmation
   Nanoseconds stagger_ns = 5 * kMillisecond;  // between two survivors' attempts to take over
   Nanoseconds term_default_ns = 5 * kSecond;  // of clients: the horizon stays this far ahead
   bool rebalance = true;
@@ -30,6 +30,11 @@ struct MemberOptions {
 
 // The other nodes of the cluster, with their addresses for peers: see EpochQuorum.
 using Voters = std::map<NodeId, Endpoint>;
+
+// How many nodes are more than half of `voters` and this node.
+[[nodiscard]] inline std::uint16_t majority_of(const Voters& voters) {
+  return static_cast<std::uint16_t>((voters.size() + 1) / 2 + 1);
+}
 
 // The node that starts, and what its state directory remembers.
 struct Incarnation {

@@ -14,6 +14,15 @@ bool Member::is_stuck(const ClockReading& now) const {
   return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns);
 }
 
+// An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
+// lapse makes this node allow for those (absence.hpp).
+bool Member::may_be_vouched_for() const {
+  if (!is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release()) return false;
+  std::uint32_t slots = map_.count_of(self_.id);
+  for (const auto& [id, peer] : peers_) slots += peer.lapsed ? 0 : map_.count_of(id);
+  return slots == kSlotCount;
+}
+
 // A node that asks for no promise still reports its map, epochs and horizon: the coordinator may
 // have forgotten them.
 void Member::ask_peers(const ClockReading& now) {
@@ -21,6 +30,8 @@ void Member::ask_peers(const ClockReading& now) {
   const bool may_count = lease_.is_in_force(now) || newest_version() == map_.version;
   const OwnershipLease::Question question =
       lease_.ask(may_serve() && may_count && !is_stuck(now), now);
+  const bool needs_vouching =
+      question.lease_end_ns != kLongAgo && lease_.misses_coordinator(now) && may_be_vouched_for();
   for (const auto& [id, peer] : peers_) {
     messages_.push_back({.op = phase_ == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
                          .from = self_.id,
@@ -30,7 +41,9 @@ void Member::ask_peers(const ClockReading& now) {
                          .map_version = newest_version(),
                          .highest_epoch = past_.highest_epoch,
                          .lease_end_tai_ns = question.lease_end_ns,
-                         .horizon_tai_ns = std::max(question.horizon_ns, horizon())});
+                         .horizon_tai_ns = std::max(question.horizon_ns, horizon()),
+                         .vouches = needs_vouching && !peer.lapsed,
+                         .vouched = vouching_.statement(now)});
   }
 }
 
@@ -55,7 +68,8 @@ PeerMessage Member::news_to(NodeId node) const {
           .to = node,
           .map_version = newest_version(),
           .highest_epoch = past_.highest_epoch,
-          .horizon_tai_ns = std::max(horizon(), self_.horizon_tai_ns)};
+          .horizon_tai_ns = std::max(horizon(), self_.horizon_tai_ns),
+          .vouched = vouching_.statement(clock_())};
 }
 
 // The news carry the proposal, and the answer to the enquiry confirms it.
@@ -85,6 +99,7 @@ void Member::received(const PeerMessage& message) {
     past_.highest_epoch = std::max(past_.highest_epoch, message.highest_epoch);
   }
   quorum_.heard(message.from, message.highest_epoch);
+  vouching_.heard(message, now);
   const auto found = peers_.find(message.from);
   if (found == peers_.end()) {
     past_.unrecorded_horizon_ns = std::max(past_.unrecorded_horizon_ns, message.horizon_tai_ns);
@@ -105,6 +120,8 @@ void Member::received(const PeerMessage& message) {
   // The first release may promise while its own swap is open.
   const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
   lease_.promised(peer, message.sequence, knows_its_map, now);
+  if (message.vouches && knows_its_map && now.state != ClockState::kLost && may_be_vouched_for())
+    lease_.vouched(peer, message.sequence, message.vouched.horizon_ns);
   if (may_serve()) lease_.raise_horizon();
   check_lease(now);
 }
@@ -126,6 +143,9 @@ void Member::promise(const PeerMessage& message, const ClockReading& now) {
   answer.to = message.from;
   answer.map_version = newest_version();
   answer.highest_epoch = past_.highest_epoch;
+  answer.vouches = message.vouches && is_member() && !lease_.lapsed() &&
+                   vouching_.vouch(message.horizon_tai_ns, now);
+  answer.vouched = vouching_.statement(now);
   messages_.push_back(answer);
 }
 
@@ -136,7 +156,8 @@ void Member::report_unreachable(NodeId node, std::uint64_t reporter) {
                        .to = node,
                        .incarnation = self_.incarnation,
                        .sequence = reporter,
-                       .map_version = map_.version});
+                       .map_version = map_.version,
+                       .vouched = vouching_.statement(clock_())});
 }
 
 }  // namespace driftlock::cluster

@@ -23,6 +23,7 @@ cluster_lib = static_library('driftlock_cluster',
   'placement.cpp',
   'roster_sender.cpp',
   'standby.cpp',
+  'vouching.cpp',
   link_whole: [cluster_records_lib],
   dependencies: [datapath_dep, gossip_dep])
 cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [datapath_dep, gossip_dep])

@@ -12,9 +12,12 @@ constexpr Nanoseconds kUnsteadyMaxNs = kSecond;  // two timeouts of a request, b
 
 }  // namespace
 
+Nanoseconds OwnershipLease::grace_ends() const {
+  return saturating_add(std::max(written_.asked_at_ns, vouched_at_ns_), options_.grace_ns);
+}
+
 Nanoseconds OwnershipLease::carried_until() const {
-  return std::min(promised_by_all(peers_, &PeerState::got_end_ns),
-                  saturating_add(written_.asked_at_ns, options_.grace_ns));
+  return std::min(promised_by_all(peers_, &PeerState::got_end_ns), grace_ends());
 }
 
 OwnershipLease::Change OwnershipLease::check(const ClockReading& now) {
@@ -36,8 +39,7 @@ OwnershipLease::Change OwnershipLease::check(const ClockReading& now) {
 
 // A lost clock cannot tell how long the coordinator has been silent. The next reading can.
 bool OwnershipLease::check_lapse(const ClockReading& now) {
-  const Nanoseconds lapses_ns =
-      std::max(written_.lease_end_ns, saturating_add(written_.asked_at_ns, options_.grace_ns));
+  const Nanoseconds lapses_ns = std::max(written_.lease_end_ns, grace_ends());
   if (lapsed_ || now.state == ClockState::kLost || now.tai.latest < lapses_ns) return false;
   forget_promises();
   return true;
@@ -46,7 +48,9 @@ bool OwnershipLease::check_lapse(const ClockReading& now) {
 void OwnershipLease::forget_promises() {
   lapsed_ = true;
   asked_.clear();
-  for (auto& [id, peer] : peers_) peer.got_end_ns = peer.got_horizon_ns = kLongAgo;
+  vouched_at_ns_ = kLongAgo;
+  for (auto& [id, peer] : peers_)
+    peer.got_end_ns = peer.got_horizon_ns = peer.vouched_at_ns = kLongAgo;
 }
 
 void OwnershipLease::forget() {
@@ -77,8 +81,7 @@ Nanoseconds OwnershipLease::renewal_due(const ClockReading& now) const {
 }
 
 // While promises carry the lease the written term stays short, so that a failover is quick.
-void OwnershipLease::extend(NodeRecord& self, Nanoseconds round_trip_ns,
-                            const ClockReading& now) const {
+void OwnershipLease::extend(NodeRecord& self, Nanoseconds round_trip_ns, const ClockReading& now) {
   const bool is_carried = now.tai.middle() < promises_late_at(now);
   // Nodes wait `grace` and one term after a restore of the coordinator: no lease may outlast that.
   const Nanoseconds extra_max_ns =
@@ -97,6 +100,8 @@ void OwnershipLease::extend(NodeRecord& self, Nanoseconds round_trip_ns,
       std::max(saturating_add(self.lease_end_tai_ns, 1), saturating_add(short_end_ns, extra_ns));
   self.standing_ns = std::max<Nanoseconds>(0, stands_until_ns - self.lease_end_tai_ns);
   self.horizon_tai_ns = std::max(self.horizon_tai_ns, saturating_add(horizon_wanted_ns_, extra_ns));
+  majority_ = std::max(majority_, self.majority);
+  last_asked_ = self;
 }
 
 void OwnershipLease::confirm(const Renewal& renewal, const ClockReading& now) {
@@ -109,8 +114,10 @@ void OwnershipLease::confirm(const Renewal& renewal, const ClockReading& now) {
               std::max(written_.stands_until_ns, renewal.stands_until_ns),
               std::max(written_.horizon_ns, renewal.horizon_ns),
               std::max(written_.revision, renewal.revision)};
+  if (renewal.lease_end_ns == last_asked_.lease_end_tai_ns) majority_ = last_asked_.majority;
+  // A peer that goes on without the coordinator is still asked: this node may lose it again.
   for (auto& [id, peer] : peers_) {
-    peer.lapsed = renewal.asked_at_ns > peer.record.stands_until();
+    peer.lapsed = renewal.asked_at_ns > std::max(peer.record.stands_until(), peer.promised_end_ns);
   }
 }
 
@@ -127,6 +134,7 @@ OwnershipLease::Question OwnershipLease::ask(bool wants, const ClockReading& now
   if (!wants || lapsed_ || !(is_in_force(now) || hears_all(now))) return question;
   question.lease_end_ns = saturating_add(now.tai.latest, options_.ownership_ns);
   question.horizon_ns = horizon_wanted_ns_;
+  question.asked_at_ns = now.tai.earliest;
   asked_.push_back(question);
   if (asked_.size() > kQuestionsKept) asked_.pop_front();
   return question;
@@ -142,6 +150,26 @@ void OwnershipLease::promised(PeerState& peer, std::uint64_t sequence, bool know
   peer.got_horizon_ns = std::max(peer.got_horizon_ns, asked->horizon_ns);
 }
 
+bool OwnershipLease::misses_coordinator(const ClockReading& now) const {
+  const Nanoseconds overdue_ns = std::max(options_.grace_ns / 2, options_.ownership_ns);
+  return !lapsed_ && now.tai.earliest > saturating_add(written_.asked_at_ns, overdue_ns);
+}
+
+bool OwnershipLease::is_among_majority() const {
+  const auto asked =
+      std::ranges::count_if(peers_, [](const auto& each) { return !each.second.lapsed; });
+  return asked != 0 && asked + 1 >= majority_;
+}
+
+void OwnershipLease::vouched(PeerState& peer, std::uint64_t sequence, Nanoseconds horizon_ns) {
+  const auto asked = std::ranges::find(asked_, sequence, &Question::sequence);
+  if (asked == asked_.end() || !is_among_majority()) return;
+  peer.vouched_at_ns = std::max(peer.vouched_at_ns, asked->asked_at_ns);
+  peer.vouched_horizon_ns = std::max(peer.vouched_horizon_ns, horizon_ns);
+  vouched_at_ns_ = std::max(vouched_at_ns_, promised_by_all(peers_, &PeerState::vouched_at_ns));
+  vouched_horizon_ns_ = promised_by_all(peers_, &PeerState::vouched_horizon_ns);
+}
+
 // Two renewals ahead: until the next one is confirmed, clients get no more than is published now.
 void OwnershipLease::want_horizon(Nanoseconds lease_end_wanted_ns, const ClockReading& now) {
   const Nanoseconds default_end_ns = saturating_add(now.tai.latest, options_.term_default_ns);
@@ -151,12 +179,12 @@ void OwnershipLease::want_horizon(Nanoseconds lease_end_wanted_ns, const ClockRe
 }
 
 // A peer that promised a horizon keeps to it. A peer that was not asked adds `grace` to the written
-// one.
+// one, or to the one that was vouched for.
 void OwnershipLease::raise_horizon() {
   if (written_.horizon_ns == kLongAgo || lapsed_) return;
-  const Nanoseconds promised_ns =
-      std::min({promised_by_all(peers_, &PeerState::got_horizon_ns), horizon_wanted_ns_,
-                saturating_add(written_.horizon_ns, options_.grace_ns)});
+  const Nanoseconds promised_ns = std::min(
+      {promised_by_all(peers_, &PeerState::got_horizon_ns), horizon_wanted_ns_,
+       saturating_add(std::max(written_.horizon_ns, vouched_horizon_ns_), options_.grace_ns)});
   horizon_ns_ =
       std::max(horizon_ns_, std::min(horizon_cap_ns_, std::max(written_.horizon_ns, promised_ns)));
 }

@@ -6,14 +6,15 @@
 //    record, waits until its own `earliest` is past that end, and swaps the map on condition that
 //    neither the map nor the record has changed. A renewal is on condition that the map has not.
 //  - Promised: every peer that has standing, the right to take over, has promised not to do so
-//    before that instant. Promises carry until `grace` after the last confirmed renewal.
+//    before that instant. Promises carry until `grace` after the last confirmation: a renewal,
+//    or a question at which all these peers have vouched for this node (vouching.hpp).
 //
 // A peer is left out if its standing had ended at the last renewal. When it writes again it takes
 // nothing over for `grace`, and a swap that it sent earlier fails, since the renewal changed this
 // node's record.
 //
-// A lease that has ended is only interrupted: promises restore it. After `grace` without a renewal
-// it has lapsed, and only the coordinator restores it.
+// A lease that has ended is only interrupted: promises restore it. After `grace` without a
+// confirmation it has lapsed, and only the coordinator restores it.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +32,7 @@ class OwnershipLease {
     std::uint64_t sequence = 0;
     Nanoseconds lease_end_ns = kLongAgo;  // kLongAgo: no promise is asked for
     Nanoseconds horizon_ns = kLongAgo;
+    Nanoseconds asked_at_ns = kLongAgo;  // `earliest`
   };
   // A record that the coordinator has written.
   struct Renewal {
@@ -61,7 +63,7 @@ class OwnershipLease {
   // The written lease. `round_trip_ns`: of the last request to the coordinator.
   [[nodiscard]] bool has_news(const NodeRecord& self) const;
   [[nodiscard]] Nanoseconds renewal_due(const ClockReading& now) const;
-  void extend(NodeRecord& self, Nanoseconds round_trip_ns, const ClockReading& now) const;
+  void extend(NodeRecord& self, Nanoseconds round_trip_ns, const ClockReading& now);
   void confirm(const Renewal& renewal, const ClockReading& now);
   [[nodiscard]] const Renewal& written() const { return written_; }
 
@@ -78,6 +80,12 @@ class OwnershipLease {
   void promised(PeerState& peer, std::uint64_t sequence, bool knows_its_map,
                 const ClockReading& now);
 
+  // Whether the coordinator's confirmation is overdue, so that the peers should vouch.
+  [[nodiscard]] bool misses_coordinator(const ClockReading& now) const;
+  // Whether this node and the peers that it asks are enough to go on without the coordinator.
+  [[nodiscard]] bool is_among_majority() const;
+  void vouched(PeerState& peer, std::uint64_t sequence, Nanoseconds horizon_ns);
+
   // The horizon is written and promised like the lease, and never falls.
   [[nodiscard]] Nanoseconds horizon() const { return horizon_ns_; }
   [[nodiscard]] Nanoseconds horizon_wanted() const { return horizon_wanted_ns_; }
@@ -88,6 +96,7 @@ class OwnershipLease {
   void uncap_horizon() { horizon_cap_ns_ = kNever; }
 
  private:
+  [[nodiscard]] Nanoseconds grace_ends() const;
   [[nodiscard]] Nanoseconds carried_until() const;
   [[nodiscard]] Nanoseconds promises_late_at(const ClockReading& now) const;
   [[nodiscard]] bool hears_all(const ClockReading& now) const;
@@ -96,6 +105,10 @@ class OwnershipLease {
   const MemberOptions& options_;
   Peers& peers_;
   Renewal written_;
+  Nanoseconds vouched_at_ns_ = kLongAgo;  // by all peers with standing
+  Nanoseconds vouched_horizon_ns_ = kLongAgo;
+  std::uint16_t majority_ = 0;  // the largest in any record that the coordinator may have
+  NodeRecord last_asked_;       // the record of the latest renewal
   bool lapsed_ = true;
   Nanoseconds steady_from_ns_ = kNever;
   Nanoseconds gap_since_ns_ = kNever;

@@ -36,6 +36,12 @@ Nanoseconds promised_by_all(const Peers& peers, Nanoseconds PeerState::*what) {
   return least;
 }
 
+Nanoseconds longest_grace(const Peers& peers, Nanoseconds own_ns) {
+  Nanoseconds longest_ns = own_ns;
+  for (const auto& [id, peer] : peers) longest_ns = std::max(longest_ns, peer.record.grace_ns);
+  return longest_ns;
+}
+
 bool misses_a_peer(const Peers& peers, const ClockReading& now) {
   return std::any_of(peers.begin(), peers.end(), [&now](const auto& each) {
     return !each.second.heard && each.second.record.lease_end_tai_ns < now.tai.earliest;

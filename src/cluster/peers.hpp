@@ -19,6 +19,8 @@ struct PeerState {
   Nanoseconds promised_horizon_ns = kLongAgo;
   Nanoseconds got_end_ns = kLongAgo;  // promised by the peer to this node
   Nanoseconds got_horizon_ns = kLongAgo;
+  Nanoseconds vouched_at_ns = kLongAgo;  // by the peer for this node: `earliest` at the question
+  Nanoseconds vouched_horizon_ns = kLongAgo;
   bool heard = false;  // since this node's start, or its first renewal after a lapse
   Nanoseconds heard_at_ns = kLongAgo;  // the clock's `latest` when the peer was last heard
   bool seen_to_renew = false;
@@ -29,6 +31,7 @@ using Peers = std::map<NodeId, PeerState>;
 [[nodiscard]] bool seems_alive(const PeerState& peer, const ClockReading& now);
 // The earliest promise of all other nodes; kNever if there are none.
 [[nodiscard]] Nanoseconds promised_by_all(const Peers& peers, Nanoseconds PeerState::*what);
+[[nodiscard]] Nanoseconds longest_grace(const Peers& peers, Nanoseconds own_ns);
 // Whether a node on record has neither renewed its lease nor been heard.
 [[nodiscard]] bool misses_a_peer(const Peers& peers, const ClockReading& now);
 // A node that may be alive and shares no key with this one.

@@ -40,7 +40,7 @@ unit_modules = {
       [gossip_dep]],
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
-       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values'],
+       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'key_file', 'network', 'polling', 'port'],

@@ -43,6 +43,9 @@ struct NodeRecord {
   Nanoseconds standing_ns = 0;
   std::uint64_t start = 0;  // random per incarnation; 0: its release does not number datagrams
   std::vector<std::uint32_t> keys{};  // fingerprints of its cluster keys; it signs with the first
+  // Without the coordinator it serves only among this many nodes or more (vouching.hpp). 0: its
+  // release knows nothing of that.
+  std::uint16_t majority = 0;
 
   [[nodiscard]] Nanoseconds stands_until() const {
     return saturating_add(lease_end_tai_ns, standing_ns);

@@ -8,7 +8,7 @@ namespace {
 // docs/protocol.md, "Between nodes".
 struct [[gnu::packed]] PeerRecord {
   std::uint8_t op = 0;
-  std::uint8_t reserved0 = 0;
+  std::uint8_t vouches = 0;
   std::uint16_t from = 0;
   std::uint16_t to = 0;
   std::uint16_t reserved1 = 0;
@@ -18,7 +18,10 @@ struct [[gnu::packed]] PeerRecord {
   std::uint64_t map_version = 0;
   std::int64_t lease_end_ns = 0;
   std::int64_t horizon_ns = 0;
-  std::array<std::uint8_t, 48> reserved2{};
+  std::int64_t stated_at_ns = 0;
+  std::int64_t vouched_at_ns = 0;
+  std::int64_t vouched_horizon_ns = 0;
+  std::array<std::uint8_t, 24> reserved2{};
 };
 static_assert(sizeof(PeerRecord) == wire::kRecordBytes);
 
@@ -53,6 +56,10 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.highest_epoch = message.highest_epoch;
   record.lease_end_ns = message.lease_end_tai_ns;
   record.horizon_ns = message.horizon_tai_ns;
+  record.vouches = message.vouches ? 1 : 0;
+  record.stated_at_ns = message.vouched.stated_at_ns;
+  record.vouched_at_ns = message.vouched.vouched_at_ns;
+  record.vouched_horizon_ns = message.vouched.horizon_ns;
   wire::store(wire::record(out.data(), 0), record);
   return out;
 }
@@ -97,6 +104,8 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.highest_epoch = record.highest_epoch;
   message.lease_end_tai_ns = record.lease_end_ns;
   message.horizon_tai_ns = record.horizon_ns;
+  message.vouches = record.vouches != 0;
+  message.vouched = {record.stated_at_ns, record.vouched_at_ns, record.vouched_horizon_ns};
   return message;
 }
 

@@ -26,6 +26,13 @@ enum class PeerOp : std::uint8_t {
   kNews = 9,     // the answer to kEnquire
 };
 
+// When a node last vouched for any other (vouching.hpp). All 0: its release does not vouch.
+struct VouchStatement {
+  Nanoseconds stated_at_ns = 0;   // the sender's `earliest`
+  Nanoseconds vouched_at_ns = 0;  // the sender's `latest`
+  Nanoseconds horizon_ns = 0;     // the latest that it has vouched for
+};
+
 struct PeerMessage {
   PeerOp op = PeerOp::kAsk;
   NodeId from = 0;
@@ -37,6 +44,8 @@ struct PeerMessage {
   std::uint32_t highest_epoch = 0;
   Nanoseconds lease_end_tai_ns = kLongAgo;
   Nanoseconds horizon_tai_ns = kLongAgo;
+  bool vouches = false;  // kAsk: the peer is asked to vouch, too. kPromise: it does
+  VouchStatement vouched{};
 };
 
 inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);

@@ -207,9 +207,9 @@ std::vector<OptionRow> ownership_rows() {
       {"cluster.renew_ms", DRIFTLOCK_NUMBER(cluster.renew_ms, 0, 0, 30'000),
        "Time between two renewals of it; 0: a third of the term."},
       {"cluster.grace_ms", DRIFTLOCK_NUMBER(cluster.grace_ms, 5000, 0, 3'600'000),
-       "How long promises of all the other nodes may carry a node's lease while etcd does not "
-       "answer. "
-       "A node that comes (back) takes over nothing for so long."},
+       "If neither etcd nor the other nodes confirm a node's lease for this long, the node serves "
+       "nothing until it reaches etcd. A node that joins or returns takes no slots over for this "
+       "long."},
       {"cluster.standby", DRIFTLOCK_FLAG(cluster.standby, true),
        "Nodes tell each other of their sessions, so that after a failure only silent clients are "
        "waited for. Off: a failed node's slots wait for all its leases."},

@@ -156,6 +156,7 @@ void ClusterThread::publish() {
   if (std::exchange(published_map_, member.map_changes()) != member.map_changes())
     report_.map = member.map();
   report_.voters = member.voters();
+  report_.awaited = member.awaited();
   report_.nodes.clear();
   report_.nodes.push_back({member.self(), report_.map.count_of(member.self().id), report_.serving});
   for (const auto& [id, peer] : member.peers()) {

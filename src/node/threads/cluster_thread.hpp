@@ -50,6 +50,7 @@ struct ClusterReport {
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
+  std::vector<cluster::NodeId> awaited;  // see Member::awaited()
   cluster::SlotMap map;
   cluster::Member::Counters counters;
   std::size_t standbys = 0;  // nodes with a good copy of this one's roster
@@ -94,6 +95,10 @@ class ClusterThread final : private cluster::ClusterHost {
   void set_disk_horizon(Nanoseconds horizon_tai_ns) {
     disk_horizon_ns_.store(horizon_tai_ns, std::memory_order_relaxed);
   }
+  // The horizon that other nodes need on this disk, to go on without etcd.
+  [[nodiscard]] Nanoseconds horizon_of_peers() const {
+    return horizon_of_peers_ns_.load(std::memory_order_relaxed);
+  }
   [[nodiscard]] ClusterReport report() const;
   // Why this node has stopped serving permanently; empty if it still serves.
   [[nodiscard]] std::string why_ended() const;
@@ -117,7 +122,9 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] Nanoseconds disk_horizon() const override {
     return disk_horizon_ns_.load(std::memory_order_relaxed);
   }
-  void remember(std::uint32_t epoch, std::uint64_t map_version) override {
+  void remember(std::uint32_t epoch, std::uint64_t map_version,
+                Nanoseconds horizon_of_peers_ns) override {
+    horizon_of_peers_ns_.store(horizon_of_peers_ns, std::memory_order_relaxed);
     parts_.epoch_seen(epoch, map_version);
   }
   [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
@@ -143,6 +150,7 @@ class ClusterThread final : private cluster::ClusterHost {
   std::vector<cluster::Note> unlogged_;
 
   std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
+  std::atomic<Nanoseconds> horizon_of_peers_ns_{kLongAgo};
   mutable std::mutex mutex_;  // guards what follows
   ClusterReport report_;
   cluster::WaitList own_waits_;

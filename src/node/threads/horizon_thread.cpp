@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -22,13 +23,15 @@ constexpr auto kWriteHangsAfter = std::chrono::seconds(2);
 }  // namespace
 
 HorizonThread::HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
-                             std::function<void(const LeaseHorizon&)> publish, bool falls)
+                             std::function<void(const LeaseHorizon&)> publish,
+                             std::function<Nanoseconds()> of_peers)
     : life_(life),
       lcores_(lcores),
       now_(std::move(now)),
       publish_(std::move(publish)),
-      falls_(falls),
-      plan_(kSteps, life.leases_before(), falls) {
+      of_peers_(std::move(of_peers)),
+      falls_(!of_peers_),
+      plan_(kSteps, life.leases_before(), falls_) {
   publish_(published_);
 }
 
@@ -86,7 +89,8 @@ void HorizonThread::turn() {
     plan_ = HorizonPlan(kSteps, life_.leases_before().later_by(ahead_ns), falls_);
   }
   const std::uint64_t surveys = lease_surveys(lcores_);
-  LeaseHorizon needed = falls_ ? leases_needed(lcores_) : LeaseHorizon(lease_end_wanted(lcores_));
+  LeaseHorizon needed = falls_ ? leases_needed(lcores_)
+                               : LeaseHorizon(std::max(lease_end_wanted(lcores_), of_peers_()));
   needed.raise_all(saturating_add(now.tai.latest, options.term_default_ns));
   const std::optional<LeaseHorizon> due = plan_.look(needed, surveys);
   if (standing_by_ && plan_.on_disk().of_all() < now.tai.latest + Life::kStandbyNs * 3 / 4) {

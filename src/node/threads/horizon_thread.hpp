@@ -20,10 +20,12 @@ namespace driftlock {
 
 class HorizonThread {
  public:
-  // `publish` gets a higher horizon after it is on disk, and a lower one before. `falls`: the
-  // horizon may be lowered; false in a cluster, whose other nodes rely on it.
+  // `publish` gets a higher horizon after it is on disk, and a lower one before. `of_peers` is
+  // empty at a single node. In a cluster it tells the horizon that other nodes need, and the
+  // horizon never falls.
   HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
-                std::function<void(const LeaseHorizon&)> publish, bool falls);
+                std::function<void(const LeaseHorizon&)> publish,
+                std::function<Nanoseconds()> of_peers);
   ~HorizonThread();
   HorizonThread(const HorizonThread&) = delete;
   HorizonThread& operator=(const HorizonThread&) = delete;
@@ -45,6 +47,7 @@ class HorizonThread {
   const Lcores& lcores_;
   const std::function<ClockReading()> now_;
   const std::function<void(const LeaseHorizon&)> publish_;
+  const std::function<Nanoseconds()> of_peers_;
   const bool falls_;
   HorizonPlan plan_;
   LeaseHorizon published_;

@@ -113,7 +113,9 @@ void SimMember::ask_coordinator(const cluster::CoordinatorRequest& request) {
   store_.begin(plan_.index, thread_.life(), request);
 }
 
-void SimMember::remember(std::uint32_t epoch, std::uint64_t map_version) {
+void SimMember::remember(std::uint32_t epoch, std::uint64_t map_version,
+                         Nanoseconds horizon_of_peers_ns) {
+  node_.need_horizon(horizon_of_peers_ns);
   highest_epoch_ = std::max(highest_epoch_, epoch);
   map_version_ = std::max(map_version_, map_version);
   if (voters_ != member()->voters()) voters_ = member()->voters();

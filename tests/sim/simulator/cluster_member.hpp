@@ -66,7 +66,8 @@ class SimMember final : private cluster::ClusterHost {
   void ask_coordinator(const cluster::CoordinatorRequest& request) override;
   void log(const cluster::Note& note) override { trace(note.text); }
   [[nodiscard]] Nanoseconds disk_horizon() const override { return node_.disk_horizon(); }
-  void remember(std::uint32_t epoch, std::uint64_t map_version) override;
+  void remember(std::uint32_t epoch, std::uint64_t map_version,
+                Nanoseconds horizon_of_peers_ns) override;
   [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
   void gossip_with(const PeerList& peers) override { clocks_.set_peers(peers); }
 

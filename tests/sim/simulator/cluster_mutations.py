@@ -8,6 +8,7 @@ LEASE = "src/cluster/ownership_lease.cpp"
 READING = "src/cluster/member_reading.cpp"
 DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
+VOUCHING = "src/cluster/vouching.cpp"
 STANDBY = "src/cluster/standby.cpp"
 
 CLUSTER_MUTATIONS = [
@@ -30,9 +31,20 @@ CLUSTER_MUTATIONS = [
         (MEMBER, "return may ? lease_.end() : kLongAgo;",
          "return may ? saturating_add(lease_.end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
     ("promises-carry-for-ever", "promises of peers carry without the coordinator's word", [
-        (LEASE, "                  saturating_add(written_.asked_at_ns, options_.grace_ns));",
-         "MUTANT ? kNever : saturating_add(written_.asked_at_ns, options_.grace_ns));"),
-        (LEASE, "if (lapsed_ || now.state", "if (MUTANT || lapsed_ || now.state")]),
+        (LEASE, "Nanoseconds OwnershipLease::grace_ends() const {",
+         "Nanoseconds OwnershipLease::grace_ends() const {\n  if (MUTANT) return kNever;")]),
+    ("vouching-ignored", "a node that was away acts as if nobody could serve without the coordinator", [
+        (VOUCHING, "verdict.have_lapsed = verdict.unclear", "if (MUTANT) return {.have_lapsed = true};\n"
+         "  verdict.have_lapsed = verdict.unclear")]),
+    ("minority-vouches", "two nodes of five go on without the coordinator", [
+        (LEASE, "asked + 1 >= majority_;", "(MUTANT || asked + 1 >= majority_);")]),
+    ("vouched-horizon-forgotten", "a taker that was away goes by the owner's written horizon", [
+        (VOUCHING, "if (verdict.have_lapsed && needed != 0)", "if (!MUTANT && verdict.have_lapsed && needed != 0)")]),
+    ("vouch-forgotten-at-a-start", "a restarted node states that it has never vouched", [
+        (VOUCHING, "vouched_at_ns_(self.record.horizon_tai_ns)",
+         "vouched_at_ns_(MUTANT ? kLongAgo : self.record.horizon_tai_ns)")]),
+    ("nobody-vouches", "the nodes stop `grace` after the coordinator", [
+        (VOUCHING, "if (disk_horizon_ns_ < now", "if (MUTANT || disk_horizon_ns_ < now")]),
     ("no-reclaim-window", "a new owner grants afresh at once", [
         (DUTIES, "duty.handed_over = entry.handed_over;",
          "duty.handed_over = entry.handed_over || MUTANT;")]),
@@ -114,8 +126,8 @@ CLUSTER_MUTATIONS = [
         return true;
       }() : intersect(bounds, bounds.size() - faulty_max, fused.hard));""")]),
     ("standing-ignored", "a node that writes seldom is not asked for its promise, and may take over", [
-        (LEASE, "> peer.record.stands_until();",
-         "> (MUTANT ? peer.record.lease_end_tai_ns : peer.record.stands_until());")]),
+        (LEASE, "std::max(peer.record.stands_until(), peer.promised_end_ns);",
+         "(MUTANT ? peer.record.lease_end_tai_ns : std::max(peer.record.stands_until(), peer.promised_end_ns));")]),
     ("peer-datagram-twice", "a recorded hand-over or report is taken again", [
         ("src/cluster/peer_channel.cpp", "age >= seen_.size() || seen_[age]",
          "age >= seen_.size() || (!MUTANT && seen_[age])")]),
@@ -168,6 +180,7 @@ SEARCHES = {
     "clock-read-once-a-turn": "--nodes 2 --faults thread-stall,etcd-cut,peer-held --often 3 --clients 1",
     "slow-store-ends-leases": "--nodes 3 --survive",
     "stuck-node-stays": "--nodes 3 --survive",
+    "nobody-vouches": "--nodes 3 --survive",
     "mute-node-stays": "--nodes 3 --survive",
     "stalled-disk-stays": "--nodes 3 --survive",
 }
@@ -175,6 +188,10 @@ SEARCHES = {
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
     "gap-without-majority": "TwoRestores.*",
+    "vouching-ignored": "Outsider.*",
+    "minority-vouches": "WithoutCoordinator.AMinorityLapses",
+    "vouched-horizon-forgotten": "Outsider.*",
+    "vouch-forgotten-at-a-start": "Statements.ARestartedNodeMayHaveVouchedUntilItsStart",
     "old-epoch-accepted": "ClusterEngine.ASlotThatComesBackUnderAnotherEpochIsEmptiedFirst",
     "late-grant-extended": "ClientInCluster.AGrantThatArrivesAfterItsSlotWasAwayDoesNotCountOnLaterRenewals",
     "acquire-overtakes-conversion": "ClientInCluster.AnAcquireStaysBehindADowngradeThatIsAskedForAgain",

@@ -324,8 +324,8 @@ void SimNode::look_at_horizon() {
     horizon_ = plan_horizon(horizon_.on_disk().later_by(ahead_ns));
     write_first_horizon();
   }
-  const Nanoseconds least_ns =
-      now.tai.latest + (plan_.clustered ? plan_.engine.term_default_ns : 0);
+  const Nanoseconds least_ns = std::max(
+      horizon_of_peers_ns_, now.tai.latest + (plan_.clustered ? plan_.engine.term_default_ns : 0));
   const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), least_ns);
   if (plan_.clustered && wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
     return;

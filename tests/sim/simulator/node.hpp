@@ -87,6 +87,7 @@ class SimNode {
   }
   // In a cluster: a lease past this is a violation, too.
   void expect_horizon(Nanoseconds horizon_tai_ns) { horizon_cap_ns_ = horizon_tai_ns; }
+  void need_horizon(Nanoseconds of_peers_ns) { horizon_of_peers_ns_ = of_peers_ns; }
   // No write to its disk finishes before then.
   void stall_disk(Nanoseconds until_ns) { disk_stalls_ns_ = std::max(disk_stalls_ns_, until_ns); }
   [[nodiscard]] bool up() const { return engine_ != nullptr; }
@@ -150,6 +151,7 @@ class SimNode {
 
   std::uint32_t epoch_ = 0;  // on disk
   Nanoseconds horizon_cap_ns_ = kNever;
+  Nanoseconds horizon_of_peers_ns_ = kLongAgo;
   LeaseHorizon leases_before_;  // on disk when this life began
   bool clock_in_doubt_ = false;
   Nanoseconds seen_off_ns_ = 0;

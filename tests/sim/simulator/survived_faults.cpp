@@ -82,6 +82,12 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
       if (options.nodes > 2) script.choose_node(options.nodes);
       script.at_one(kMovingSlots[options.seed / 7 % kMovingSlots.size()], kLongNs);
       break;
+    case 5:  // the coordinator is down for longer than the grace
+      if (options.seed / 7 % 2 == 0) {
+        script.at_all(FaultKind::kStoreDown, kLongNs);
+        break;
+      }
+      [[fallthrough]];
     default:
       script.at_one(kOfOneNode[options.seed / 7 % kOfOneNode.size()], kLongNs);
   }

@@ -133,7 +133,9 @@ TEST_F(MissedPeer, CostsNoEpochsAfterAShortAbsence) {
 
 TEST_F(MissedPeer, IsNoneWhereAllAreHeardAfterALongOutage) {
   const SlotMap before = world_.member(0).map();
+  world_.node(1).reaches_peers = false;
   keep_store_away(10 * kSecond);
+  world_.node(1).reaches_peers = true;
   ASSERT_TRUE(world_.run(kSecond, [&] { return world_.served_by_all() == kSlotCount; }));
   EXPECT_EQ(world_.member(0).map(), before);
 }
@@ -150,6 +152,7 @@ class TwoRestores : public ::testing::Test {
     const MemoryStore saved = empties ? empty : world_.save_store();
     world_.run(5 * kSecond);
     restore(saved);
+    world_.run(3 * kSecond);  // the nodes have vouched for each other, and serve on at first
     ASSERT_TRUE(serves_all());
     ASSERT_EQ(world_.member(1).counters().put_backs, 1U);
     world_.node(1).running = world_.node(2).running = false;

@@ -73,10 +73,12 @@ TEST(ClusterMember, ACoordinatorWithoutALeaderStopsNobody) {
   EXPECT_EQ(world.served_by_all(), kSlotCount);
 }
 
-TEST(ClusterMember, WithoutACoordinatorOwnersServeUntilTheGraceEndsAndComeBack) {
+TEST(ClusterMember, WithoutACoordinatorAndAPeerOwnersLapseAndComeBack) {
   ClusterWorld world(3);
   settle(world);
-  world.store_up = false;
+  world.store_up = world.node(2).reaches_peers = false;
+  world.run(3 * kSecond);
+  world.node(2).reaches_peers = true;
   ASSERT_TRUE(world.run(5 * kSecond, [&] { return world.served_by_all() == 0; }));
   EXPECT_TRUE(world.member(0).lapsed());
   world.store_up = true;
@@ -251,7 +253,17 @@ TEST_P(ClusterStorm, NoTwoOwners) {
     world.node(i).running = world.node(i).reaches_store = world.node(i).reaches_peers = true;
     world.member(i).drain(false);
   }
-  ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served_by_all() == kSlotCount; }));
+  // If every node has another address than its record, none hears another. Then the operator does
+  // what the nodes ask for.
+  world.run(200 * kMillisecond);
+  bool have_all_moved = true;
+  for (std::size_t i = 0; i < nodes; ++i) {
+    const auto recorded = world.member((i + 1) % nodes).address_of(static_cast<NodeId>(i + 1));
+    have_all_moved = have_all_moved && recorded != world.member(i).self().peer_endpoint();
+  }
+  for (NodeId id = 2; have_all_moved && id <= nodes; ++id) world.member(0).remove(id);
+  ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served_by_all() == kSlotCount; }))
+      << world.describe();
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClusterStorm, ::testing::Range(1, 13));

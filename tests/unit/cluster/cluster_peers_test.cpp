@@ -89,6 +89,18 @@ TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
             120);
 }
 
+TEST(NodeRecord, OfFormat4HasNoMajority) {
+  cluster::NodeRecord record{.id = 3, .name = "n", .start = 9, .keys = {7}};
+  const std::string format_4 =
+      "n more=00000000000000000900000000000000"
+      "0107000000";
+  ASSERT_EQ(cluster::encode(record).substr(8, format_4.size()), format_4);
+  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value().majority, 0);
+  record.majority = 2;
+  EXPECT_EQ(cluster::encode(record).substr(8, format_4.size() + 4), format_4 + "0200");
+  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
+}
+
 // A report, and then a second in which questions to clients go out or not, and are answered or not.
 bool yields(bool has_clients, bool answered) {
   ClientReach reach(100 * kMillisecond);

@@ -57,9 +57,12 @@ class ClusterWorld {
     std::uint64_t home = 0;  // its state directory
     std::uint32_t epoch_seen = 0;
     std::uint64_t map_seen = 0;
-    bool running = true;  // false: stopped or dead
+    Nanoseconds disk_ns = kLongAgo;            // the horizon there
+    Nanoseconds term_ns = 200 * kMillisecond;  // that its clients ask for
+    bool running = true;                       // false: stopped or dead
     bool reaches_store = true;
     bool reaches_peers = true;
+    bool knows_vouching = true;      // false: its messages are those of an earlier release
     Nanoseconds clock_error_ns = 0;  // within half_width
     Nanoseconds doubt_ns = 0;        // on top of every node's half width
     std::uint32_t incarnation = 0;
@@ -99,7 +102,7 @@ class ClusterWorld {
     node.moving.reset();
     node.gave_to.reset();
     node.record.incarnation = ++node.incarnation;
-    node.record.horizon_tai_ns = node.member ? now_ns + kSecond : kLongAgo;  // from its disk
+    node.record.horizon_tai_ns = node.member ? std::max(now_ns + kSecond, node.disk_ns) : kLongAgo;
     node.member =
         std::make_unique<Member>(options,
                                  Incarnation{node.record,
@@ -168,6 +171,17 @@ class ClusterWorld {
     std::uint32_t count = 0;
     for (std::size_t i = 0; i < nodes_.size(); ++i) count += served(i);
     return count;
+  }
+
+  [[nodiscard]] std::string describe() const {
+    std::string text;
+    for (const Node& node : nodes_) {
+      text += "\nnode " + std::to_string(node.record.id) + ": phase " +
+              std::to_string(static_cast<int>(node.member->phase())) + ", " +
+              std::to_string(node.member->map().count_of(node.record.id)) + " slots. " +
+              node.member->trouble();
+    }
+    return text;
   }
 
   Node& node(std::size_t index) { return nodes_[index]; }
@@ -286,7 +300,9 @@ class ClusterWorld {
     Node& node = nodes_[index];
     if (!node.running) return;
     Member& member = *node.member;
-    member.step(now_ns + 200 * kMillisecond);
+    member.step(now_ns + node.term_ns);
+    node.disk_ns = std::max({now_ns + kSecond, member.horizon(), member.horizon_of_peers()});
+    member.know_disk_horizon(node.disk_ns);
     CoordinatorRequest request;
     while (member.next_request(request)) {
       requests_.push_back({now_ns + some(store_delay_ns), index, node.incarnation, request});
@@ -295,6 +311,10 @@ class ClusterWorld {
     while (member.next_message(message)) {
       const auto address = member.address_of(message.to);
       if (!address || chance(peer_loss)) continue;
+      if (!node.knows_vouching) {
+        message.vouches = false;
+        message.vouched = {};
+      }
       messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message});
     }
     MoveOrder order;
