@@ -15,6 +15,7 @@
 #include "hw/os/socket_address.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/cluster/duties.hpp"
+#include "src/node/admin/health.hpp"
 #include "src/node/capabilities.hpp"
 #include "src/node/config/phc_device.hpp"
 #include "src/node/lcore/keyring_change.hpp"
@@ -243,6 +244,8 @@ Status Node::make_lcores() {
     }
   }
   if (cluster_keys_.empty() && lcores_.size() > 1) share_slots();
+  std::function<Nanoseconds()> of_peers;
+  if (!cluster_keys_.empty()) of_peers = [this] { return cluster_->horizon_of_peers(); };
   horizon_ = std::make_unique<HorizonThread>(
       *life_, lcores_, [this] { return clock_->now(); },
       [this](const LeaseHorizon& horizon) {
@@ -252,7 +255,7 @@ Status Node::make_lcores() {
           for (const auto& lcore : lcores_) lcore->engine->set_lease_horizon(horizon);
         }
       },
-      cluster_keys_.empty());
+      std::move(of_peers));
   return done();
 }
 
@@ -374,6 +377,8 @@ NodeView Node::view() {
 }
 
 Node::~Node() {
+  if (const auto lack = admins_.empty() ? std::nullopt : lack_of_room(view()))
+    log_line(LogLevel::kWarning, lack->text);
   // Who asks goes first, who is asked last; the lcore before what it reads.
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
   record_peers();
@@ -399,6 +404,9 @@ void Node::record_end() const {
   const ClockReading now = clock_->now();
   LeaseHorizon last;
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
+  // Neither what this incarnation has vouched for is forgotten, nor what the one before has.
+  if (cluster_)
+    last.raise_all(std::max(cluster_->horizon_of_peers(), life_->leases_before().last()));
   const Status recorded = life_->record_horizon(last, now.tai.earliest, true);
   if (recorded.ok()) return;
   log_line(LogLevel::kWarning, "the end is not recorded; the next start waits for leases longer",

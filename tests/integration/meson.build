@@ -237,7 +237,7 @@ test('python_cluster_ipv6', python,
 # A whole service on a loopback of its own.
 slow_log = shared_module('slow_log', 'programs/slow_log.c')
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'cut_off': 'command',
-                        'etcd': 'cluster', 'restores': 'cluster',
+                        'absences': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],

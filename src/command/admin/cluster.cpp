@@ -31,6 +31,8 @@ std::string describe_nodes(const json& cluster) {
                   text(node, "name").c_str());
     lines += line.data();
   }
+  for (const json& node : member(cluster, "stopped"))
+    lines += formatted("\n%4s      0  stopped", text(node, "node").c_str());
   lines += describe_problems(cluster);
   if (cluster.contains("settled"))
     return lines + (cluster["settled"] == true ? "\nsettled" : "\nnot settled");
@@ -126,7 +128,7 @@ std::optional<json> cluster_question(const Settings& settings) {
   const std::vector<std::string>& words = settings.words;
   const std::string action = words.empty() ? "nodes" : words[0];
   json question{{"command", "cluster"}};
-  if (action == "nodes") question["scope"] = "cluster";
+  if (action == "nodes" || action == "remove") question["scope"] = "cluster";
   if (action == "nodes" || action == "slots" || action == "epochs")
     return words.size() <= 1 ? std::optional(question) : std::nullopt;
   question["action"] = action;
@@ -220,6 +222,9 @@ int cluster_command(const Settings& settings, const Report& report) {
   if (action == "where") lines = describe_owner(answer.value());
   if (action == "busiest") lines = describe_busiest(answer.value());
   if (action == "epochs") lines = describe_epochs(answer.value());
+  if (answer.value().contains("warning")) lines += "\nwarning: " + text(answer.value(), "warning");
+  if (action == "remove" && answer.value().contains("incomplete"))
+    lines += "\nrepeat the command at " + text(answer.value(), "incomplete");
   report.result(answer.value(), lines);
   return kExitOk;
 }

@@ -273,7 +273,7 @@ json answer_question(const json& question, const NodeView& view, const std::stri
     if (command == "log_level") return log_level_answer(question);
     if (command == "reload_keys") return reload_keys_answer(view);
     if (command == "predict") return predict_answer(view, question);
-    if (command == "cluster") return cluster_answer(view, question);
+    if (command == "cluster") return cluster_answer(view, question, asker);
     return {{"error",
              "no such command: there are status, holders, history, options, clients, clock, "
              "clocks, predict, "
@@ -302,9 +302,12 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   if (command == "holders") return holders_part(view, question);
   if (command == "history") return history_part(view, question);
   if (command == "clients") return clients_list_answer(view, question);
-  if (command != "force_release") return {{"error", "it does not know the command " + command}};
+  const bool removes = command == "cluster" && question.value("action", "") == "remove";
+  if (command != "force_release" && !removes)
+    return {{"error", "it does not know the command " + command}};
   const std::string asker = question.value("by", "") + " at node " + std::to_string(from);
-  json answer = force_release_answer(view, question, asker);
+  json answer =
+      removes ? cluster_answer(view, question, asker) : force_release_answer(view, question, asker);
   audit_order(view, question, answer, asker);
   return answer;
 }

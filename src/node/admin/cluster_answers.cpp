@@ -68,6 +68,10 @@ json show(const NodeView& view, const json& question) {
               {"lapses", report.counters.lapses},
               {"slots_taken_over", report.counters.take_overs},
               {"slots_moved", report.counters.moves}};
+  answer["stopped"] = json::array();
+  for (const cluster::NodeId id : stopped_voters(report))
+    answer["stopped"].push_back(
+        {{"node", id}, {"peer_address", address_text(report.voters.at(id))}});
   answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
   if (answer["settled"]) answer["longest_silence_ns"] = longest_silence(report, now);
   const json own{{"problems", problem_answers(view, judge_health(view))}};
@@ -114,13 +118,34 @@ json remove(ClusterThread& cluster, std::int64_t id) {
   for (const ClusterReport::NodeLine& line : report.nodes) {
     if (line.record.id != id) continue;
     if (line.alive || node == report.self) return {{"error", who + " runs: stop it first"}};
-    if (line.slots != 0 && report.serving)
+    if (line.slots != 0 && report.serving && std::ranges::count(report.awaited, node) == 0)
       return {{"error", who + " still owns slots: wait until they are taken over"}};
     is_known = true;
   }
-  if (!is_known) return {{"error", "there is no " + who}};
+  if (!is_known) return {{"error", "there is no " + who}, {"reason", "no_such_node"}};
   cluster.remove(node);
   return {{"removing", id}};
+}
+
+// Each node keeps its own list of voters. The node that is asked decides, and tells the others.
+json remove_everywhere(const NodeView& view, json order, const std::string& asker) {
+  json answer = remove(*view.cluster, order.value("node", std::int64_t{0}));
+  if (answer.contains("error") || !is_for_cluster(view, order)) return answer;
+  order["by"] = asker;
+  for (const NodeAnswer& each : ask_peers(view, order)) {
+    const bool knows_none = each.answer.value("reason", "") == "no_such_node";
+    if (!each.ok() && !knows_none && each.node != order["node"])
+      note_incomplete(answer, each.failure());
+  }
+  return answer;
+}
+
+json drain(const NodeView& view, bool draining) {
+  view.cluster->drain(draining);
+  json answer{{"draining", draining}};
+  if (const std::optional<Problem> lack = lack_of_room(view); lack && draining)
+    answer["warning"] = lack->text;
+  return answer;
 }
 
 }  // namespace
@@ -142,7 +167,7 @@ void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::Node
   }
 }
 
-json cluster_answer(const NodeView& view, const json& question) {
+json cluster_answer(const NodeView& view, const json& question, const std::string& asker) {
   if (view.cluster == nullptr) {
     return {{"error", "this node is alone: cluster.coordinator = \"standalone\""}};
   }
@@ -151,14 +176,13 @@ json cluster_answer(const NodeView& view, const json& question) {
   if (action == "where") return where(view.cluster->report(), question);
   if (action == "busiest")
     return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
-  if (action == "remove") return remove(*view.cluster, question.value("node", std::int64_t{0}));
+  if (action == "remove") return remove_everywhere(view, question, asker);
   if (action == "drain" || action == "undrain") {
     if (question.contains("node") && question["node"] != view.node_id()) {
       return {{"error",
                "a node drains only itself, and this is node " + std::to_string(view.node_id())}};
     }
-    view.cluster->drain(action == "drain");
-    return {{"draining", action == "drain"}};
+    return drain(view, action == "drain");
   }
   if (action != "move")
     return {{"error", "a cluster has show, where, busiest, drain, undrain, move, remove"}};

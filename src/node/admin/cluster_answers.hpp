@@ -10,7 +10,8 @@ namespace driftlock {
 
 // {"command": "cluster"}, with "action": "show" (or nothing), "drain", "undrain", or "move" with
 // "first", "last" (slots) and "node".
-[[nodiscard]] nlohmann::json cluster_answer(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json cluster_answer(const NodeView& view, const nlohmann::json& question,
+                                            const std::string& asker);
 
 // Adds the deadlocks that none of the nodes in `heard` sees in its own table.
 void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::NodeId>& heard,

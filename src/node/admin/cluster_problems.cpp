@@ -51,6 +51,12 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
   }
   if (!report.trouble.empty()) return {{"etcd", Weight::kStopsLocks, report.trouble, kCheckEtcd}};
   Problems problems;
+  if (!report.awaited.empty()) {
+    problems.push_back(
+        {"take_over_waits", Weight::kStopsLocks,
+         "this node takes no slots over: " + cluster::describe_awaited(report.awaited, report.self),
+         "start the silent nodes, or remove them"});
+  }
   if (report.disk_is_behind)
     problems.push_back({"disk_slow", Weight::kNotReady, cluster::kDiskIsBehindText,
                         "mend or relieve the disk of node.state_directory"});
@@ -113,7 +119,20 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
          "node " + std::to_string(node.record.id) + " does not gossip, so nobody checks its clock",
          "upgrade that node", node.record.id});
   }
+  for (const cluster::NodeId id : stopped_voters(report)) {
+    problems.push_back(
+        {"node_stopped", Weight::kWarning,
+         "node " + std::to_string(id) + " is stopped, and still counts when a majority is needed",
+         "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
+  }
   judge_etcd(report, now, problems);
+}
+
+std::vector<cluster::NodeId> stopped_voters(const ClusterReport& report) {
+  std::vector<cluster::NodeId> stopped;
+  for (const auto& [id, address] : report.voters) stopped.push_back(id);
+  for (const ClusterReport::NodeLine& node : report.nodes) std::erase(stopped, node.record.id);
+  return stopped;
 }
 
 bool is_settled(const ClusterReport& report, const ClockReading& now, bool rebalances) {

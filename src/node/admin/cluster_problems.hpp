@@ -11,6 +11,9 @@ namespace driftlock {
 // Adds to the problems of the node itself. The clock is not LOST.
 void judge_cluster(const ClusterReport& report, const ClockReading& now, Problems& problems);
 
+// The nodes that have a vote, but no record in etcd.
+[[nodiscard]] std::vector<cluster::NodeId> stopped_voters(const ClusterReport& report);
+
 // Nothing is wrong, and no slot is still to be moved: a procedure may go on to its next step.
 [[nodiscard]] bool is_settled(const ClusterReport& report, const ClockReading& now,
                               bool rebalances);

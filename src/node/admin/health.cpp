@@ -63,12 +63,18 @@ void judge_gossip(const NodeView& view, Problems& problems) {
   }
 }
 
+// At the lcore that has most.
+std::int64_t most_of(const NodeView& view, Counter EngineGauges::*gauge) {
+  std::int64_t most = 0;
+  for (const auto& lcore : view.lcores)
+    most = std::max(most, static_cast<std::int64_t>((lcore->engine->gauges().*gauge).read()));
+  return most;
+}
+
 void judge_tables(const NodeView& view, Problems& problems) {
   const auto judge = [&](const char* cause, const std::string& what, Counter EngineGauges::*gauge,
                          const std::string& option, std::int64_t limit) {
-    std::int64_t most = 0;
-    for (const auto& lcore : view.lcores)
-      most = std::max(most, static_cast<std::int64_t>((lcore->engine->gauges().*gauge).read()));
+    const std::int64_t most = most_of(view, gauge);
     if (most * 10 <= limit * 9) return;
     problems.push_back({cause, most >= limit ? Weight::kStopsLocks : Weight::kWarning,
                         "the table of " + what + " has " + std::to_string(most) + " of " +
@@ -101,6 +107,23 @@ Nanoseconds ready_in(const NodeView& view) {
   return std::max<Nanoseconds>(0, saturating_add(after_ns, -view.clock.now().tai.earliest));
 }
 
+// Locks spread evenly over the slots, and the other nodes are taken to have this one's limits.
+std::optional<Problem> lack_of_room(const NodeView& view) {
+  if (view.cluster == nullptr) return std::nullopt;
+  const std::int64_t owners = std::ranges::count_if(
+      view.cluster->report().nodes, [](const auto& node) { return node.alive && node.slots != 0; });
+  if (owners < 2) return std::nullopt;
+  const std::int64_t needed = most_of(view, &EngineGauges::locks_in_use) * owners / (owners - 1);
+  const std::int64_t limit = view.options.limits.locks_max;
+  if (needed * 10 <= limit * 9) return std::nullopt;
+  return Problem{"no_room", Weight::kWarning,
+                 "if a node stops or fails, locks may be lost: the others would each need room for "
+                 "about " +
+                     std::to_string(needed) + " locks, and limits.locks_max is " +
+                     std::to_string(limit),
+                 "add a node before you stop one; then raise limits.locks_max at each node"};
+}
+
 Problems judge_health(const NodeView& view) {
   const ClockReading now = view.clock.now();
   Problems problems;
@@ -120,6 +143,7 @@ Problems judge_health(const NodeView& view) {
     problems.push_back(earlier_leases(view));
   }
   judge_tables(view, problems);
+  if (std::optional<Problem> lack = lack_of_room(view)) problems.push_back(*std::move(lack));
   if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {
     problems.push_back({"deadlock", Weight::kWarning, "clients wait for each other's locks",
                         "`driftlock holders --waiting` names them; end one"});

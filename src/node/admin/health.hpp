@@ -2,6 +2,7 @@
 // metrics for alerts all show this list. Any control thread; no lcore and no other node is asked.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 #include "src/node/node_view.hpp"
@@ -26,6 +27,8 @@ struct Problem {
 };
 using Problems = std::vector<Problem>;
 
+// Nothing if the other nodes have room for the locks of any one node.
+[[nodiscard]] std::optional<Problem> lack_of_room(const NodeView& view);
 // The worst first.
 [[nodiscard]] Problems judge_health(const NodeView& view);
 // Null if the node is ready to grant locks. Held locks are unaffected either way.

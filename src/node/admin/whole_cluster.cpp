@@ -14,6 +14,7 @@ using nlohmann::json;
 void add_peer_problems(const NodeAnswer& peer, json& problems) {
   for (json problem : peer.answer.value("problems", json::array())) {
     const bool is_common = problem["cause"] == "deadlock" || problem["cause"] == "former_leases" ||
+                           problem["cause"] == "no_room" ||
                            problem.value("cause", "").starts_with("etcd");
     const auto is_same = [&](const json& known) {
       return known.at("cause") == problem["cause"] &&

@@ -11,9 +11,9 @@ from netns import run
 from service import driftlock, run_cases
 
 
-def names_at_two_nodes(service):
+def names_at_two_nodes(service, **changes):
     service.start_etcd()
-    service.three_nodes()
+    service.three_nodes(**changes)
     return [next(name for i in itertools.count() if service.ask(3, "cluster", "where", name := f"k{i}")["node"] == node)
             for node in (1, 2)]
 
@@ -71,12 +71,12 @@ def case_group(service):
 
 
 def case_a_detached_lock_has_its_term_or_fails(service):
-    first, second = names_at_two_nodes(service)
+    first, second = names_at_two_nodes(service, cluster__grace_ms=30_000)
     before = service.ask(1, "clock")["earliest_ns"]
     taken = service.ask(1, "lock", first, "--detach", "--term", "20s")
     lock, = service.ask(1, "holders", first)["locks"]
     assert lock["holders"][0]["lease_end_ns"] >= taken["lease_end_ns"] >= before + 20_000_000_000, (taken, lock)
-    # Without etcd, no horizon rises by more than cluster.grace_ms.
+    # Without etcd, a horizon rises by more than cluster.grace_ms only after half of that time.
     service.etcd.send_signal(signal.SIGSTOP)
     code, said = service.command(2, "--timeout", "1s", "lock", second, "--detach", "--term", "60s")
     service.etcd.send_signal(signal.SIGCONT)
