@@ -109,8 +109,9 @@ void ClusterNode::follow_coordinator() {
 void ClusterNode::watch_clients() {
   pass_reports_on();
   const std::vector<std::uint64_t> reporters = member_.take_reporters();
+  const bool could_yield = owns_slots_ && !member_.is_coordinator_late(now_);
   ClientReach::Facts facts{.now_ns = now_.tai.middle(),
-                           .reported = !reporters.empty() && owns_slots_};
+                           .reported = !reporters.empty() && could_yield};
   facts.is_refuted = reporters_.are_refuted(reporters, reach_.answered_at(), facts.now_ns);
   for (const EngineAccess& lcore : engines_.all()) {
     facts.received += lcore.counters->datagrams_received.read();

@@ -104,6 +104,12 @@ class Member {
   // Once `earliest` is past it, that node serves nothing until it has read the map, and this one
   // may take over from it. kNever while this one has no standing.
   [[nodiscard]] Nanoseconds stops_at(NodeId node, const ClockReading& now) const;
+  // Whether a change of the map would probably get no answer, and stop its slots meanwhile.
+  [[nodiscard]] bool is_coordinator_late(const ClockReading& now) const {
+    return !notes_.is_answered() ||
+           now.tai.latest >
+               saturating_add(unanswered_since_ns_, options_.ownership_ns + 2 * round_trip_ns_);
+  }
 
   // The operator's order. To undrain ends a yield, too.
   void drain(bool draining);

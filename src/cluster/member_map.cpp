@@ -178,8 +178,8 @@ void Member::consider_move(const ClockReading& now) {
   }
   const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
   const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
-  if (lease_.is_in_force(now) && moves_.choose(last_id_ + 1, map_, self_, is_quick, now))
-    ++last_id_;
+  if (!lease_.is_in_force(now) || is_coordinator_late(now)) return;
+  if (moves_.choose(last_id_ + 1, map_, self_, is_quick, now)) ++last_id_;
 }
 
 bool Member::next_owner_lives(const ClockReading& now) const {

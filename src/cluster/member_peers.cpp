@@ -6,12 +6,17 @@
 
 namespace driftlock::cluster {
 
-// True if slots stand still until the coordinator answers this node, and the answer is overdue.
-// Promises would keep the peers from taking those slots over until the clients' leases had ended.
+// True if slots stand still until the coordinator answers this node, the answer is overdue, and a
+// peer has reached the coordinator since. Promises would keep that peer from taking the slots over
+// until the clients' leases had ended.
 bool Member::is_stuck(const ClockReading& now) const {
   const bool needs_answer = moving() != nullptr || newest_version() != map_.version;
   const Nanoseconds patience_ns = options_.quiet_ns() + round_trip_ns_;
-  return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns);
+  const auto does_better = [this](const auto& each) {
+    return each.second.renewed_at_ns > unanswered_since_ns_;
+  };
+  return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns) &&
+         std::ranges::any_of(peers_, does_better);
 }
 
 // An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
@@ -43,7 +48,8 @@ void Member::ask_peers(const ClockReading& now) {
                          .lease_end_tai_ns = question.lease_end_ns,
                          .horizon_tai_ns = std::max(question.horizon_ns, horizon()),
                          .vouches = needs_vouching && !peer.lapsed,
-                         .vouched = vouching_.statement(now)});
+                         .vouched = vouching_.statement(now),
+                         .renewed_at_ns = confirmed_at()});
   }
 }
 
@@ -114,7 +120,10 @@ void Member::received(const PeerMessage& message) {
     return;
   }
   if (now.state != ClockState::kLost) peer.heard_at_ns = now.tai.latest;
-  if (message.op == PeerOp::kAsk) return promise(message, now);
+  if (message.op == PeerOp::kAsk) {
+    peer.renewed_at_ns = message.renewed_at_ns == 0 ? kNever : message.renewed_at_ns;
+    return promise(message, now);
+  }
   if (message.op == PeerOp::kYield) reporters_.push_back(message.sequence);
   if (message.op != PeerOp::kPromise || message.incarnation != self_.incarnation) return;
   // The first release may promise while its own swap is open.
@@ -146,6 +155,7 @@ void Member::promise(const PeerMessage& message, const ClockReading& now) {
   answer.vouches = message.vouches && is_member() && !lease_.lapsed() &&
                    vouching_.vouch(message.horizon_tai_ns, now);
   answer.vouched = vouching_.statement(now);
+  answer.renewed_at_ns = confirmed_at();
   messages_.push_back(answer);
 }
 

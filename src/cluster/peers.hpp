@@ -22,7 +22,8 @@ struct PeerState {
   Nanoseconds vouched_at_ns = kLongAgo;  // by the peer for this node: `earliest` at the question
   Nanoseconds vouched_horizon_ns = kLongAgo;
   bool heard = false;  // since this node's start, or its first renewal after a lapse
-  Nanoseconds heard_at_ns = kLongAgo;  // the clock's `latest` when the peer was last heard
+  Nanoseconds heard_at_ns = kLongAgo;    // the clock's `latest` when the peer was last heard
+  Nanoseconds renewed_at_ns = kLongAgo;  // as its last question said
   bool seen_to_renew = false;
 };
 using Peers = std::map<NodeId, PeerState>;

@@ -21,7 +21,8 @@ struct [[gnu::packed]] PeerRecord {
   std::int64_t stated_at_ns = 0;
   std::int64_t vouched_at_ns = 0;
   std::int64_t vouched_horizon_ns = 0;
-  std::array<std::uint8_t, 24> reserved2{};
+  std::int64_t renewed_at_ns = 0;
+  std::array<std::uint8_t, 16> reserved2{};
 };
 static_assert(sizeof(PeerRecord) == wire::kRecordBytes);
 
@@ -60,6 +61,7 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.stated_at_ns = message.vouched.stated_at_ns;
   record.vouched_at_ns = message.vouched.vouched_at_ns;
   record.vouched_horizon_ns = message.vouched.horizon_ns;
+  record.renewed_at_ns = message.renewed_at_ns;
   wire::store(wire::record(out.data(), 0), record);
   return out;
 }
@@ -106,6 +108,7 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.horizon_tai_ns = record.horizon_ns;
   message.vouches = record.vouches != 0;
   message.vouched = {record.stated_at_ns, record.vouched_at_ns, record.vouched_horizon_ns};
+  message.renewed_at_ns = record.renewed_at_ns;
   return message;
 }
 

@@ -46,6 +46,8 @@ struct PeerMessage {
   Nanoseconds horizon_tai_ns = kLongAgo;
   bool vouches = false;  // kAsk: the peer is asked to vouch, too. kPromise: it does
   VouchStatement vouched{};
+  // When the sender asked for its last confirmed renewal; 0: its release does not say.
+  Nanoseconds renewed_at_ns = 0;
 };
 
 inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);

@@ -49,7 +49,11 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
                  ? "give each machine its own cluster.node_id"
                  : "if this lasts, check that etcd and most nodes run: `driftlock doctor`"}};
   }
-  if (!report.trouble.empty()) return {{"etcd", Weight::kStopsLocks, report.trouble, kCheckEtcd}};
+  if (!report.trouble.empty()) {
+    return {{"etcd", Weight::kStopsLocks, report.trouble,
+             std::string(kCheckEtcd) +
+                 "; the nodes serve on while they reach each other, so stop none of them"}};
+  }
   Problems problems;
   if (!report.awaited.empty()) {
     problems.push_back(

@@ -17,7 +17,7 @@ def outlast_grace(service):
     """Waits until each node has a lease that etcd's last confirmation could not have given it."""
     ends_ns = service.ask(1, "clock")["latest_ns"] + 2 * GRACE_S * 1_000_000_000
     for number in service.nodes:
-        until(f"node {number} serves on", lambda at=number: service.ask(at, "cluster").get("serve_until_ns", 0) > ends_ns)
+        until("it serves on", lambda at=number: service.ask(at, "cluster").get("serve_until_ns", 0) > ends_ns)
 
 
 def case_etcd_is_away(service):
@@ -27,11 +27,13 @@ def case_etcd_is_away(service):
     held = [client.lock(f"old/{i}", wait=30) for i in range(20)]
     service.etcd.send_signal(signal.SIGSTOP)
     outlast_grace(service)
+    service.ask(1, "cluster", "drain")
     held += [client.lock(f"new/{i}", wait=30) for i in range(20)]
     before_ns = service.ask(1, "clock")["earliest_ns"]
     assert service.ask(1, "lock", "long", "--detach", "--term", "60s")["lease_end_ns"] >= before_ns + 60_000_000_000
     service.ask(1, "unlock", "long")
     assert (1, "etcd") in causes(service, 1)
+    service.ask(1, "cluster", "undrain")
     service.etcd.send_signal(signal.SIGCONT)
     service.settled()
     time.sleep(GRACE_S)  # until then, nodes that have come back take nothing over

@@ -52,6 +52,27 @@ TEST(WithoutCoordinator, AMomentOfItAtOneNodeStopsNobody) {
   EXPECT_TRUE(keeps_serving_all(world, 6 * kSecond));
 }
 
+TEST(WithoutCoordinator, ADrainWaitsForIt) {
+  ClusterWorld world(3);
+  world.run(3 * kSecond);
+  world.store_up = false;
+  world.run(kSecond);
+  world.member(0).drain(true);
+  ASSERT_TRUE(keeps_serving_all(world, 5 * kSecond));
+  world.store_up = true;
+  EXPECT_TRUE(world.run(kSecond, [&] { return world.member(1).map().count_of(1) == 0; }));
+}
+
+TEST(WithoutCoordinator, AMoveThatWasUnderWayStopsOnlyItsSlots) {
+  ClusterWorld world(3);
+  world.run(3 * kSecond);
+  world.member(0).drain(true);
+  ASSERT_TRUE(world.run(kSecond, [&] { return world.member(0).moving() != nullptr; }));
+  world.store_up = false;
+  world.run(6 * kSecond);
+  EXPECT_EQ(world.served_by_all(), kSlotCount - world.options.move_slots_max);
+}
+
 TEST(WithoutCoordinator, AMinorityLapses) {
   ClusterWorld world(5);
   world.run(4 * kSecond);

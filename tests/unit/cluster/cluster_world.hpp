@@ -314,6 +314,7 @@ class ClusterWorld {
       if (!node.knows_vouching) {
         message.vouches = false;
         message.vouched = {};
+        message.renewed_at_ns = 0;
       }
       messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message});
     }
