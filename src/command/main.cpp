@@ -31,15 +31,17 @@ constexpr const char* kFooter =
     "3 no answer from the node; 4 the lease was lost; 5 the output cannot be written;\n"
     "128+N ended by signal N.\n"
     "`run` exits as its command does, else 123 the lease was lost and the command stopped;\n"
-    "124 the lock was refused; 125 driftlock failed; 126, 127 the command cannot be run, found.";
+    "124 another has the lock; 125 the lock was refused for another reason, or driftlock failed;\n"
+    "126 the command cannot be executed; 127 it was not found.";
 
 void add_duration(CLI::App& app, const std::string& name, Nanoseconds& value,
                   const std::string& help) {
   app.add_option_function<std::string>(
       name,
-      [&value](const std::string& given) {
+      [&value, name](const std::string& given) {
         const Result<Nanoseconds> parsed = parse_duration(given);
-        if (!parsed.ok()) throw CLI::ValidationError(parsed.error().message);
+        if (!parsed.ok())
+          throw CLI::ValidationError(name.substr(0, name.find(',')), parsed.error().message);
         value = parsed.value();
       },
       help);
@@ -138,7 +140,7 @@ void add_lock_commands(const CommandAdder& add, Settings& settings) {
   add("extend", "within a command of `run` or `lead`: start its --hold-max anew", extend_command);
   for (CLI::App* each : {run, lead}) {
     add_duration(*each, "--grace", settings.grace_ns,
-                 "SIGTERM this long before a lease that is not renewed ends, SIGKILL then [1s]");
+                 "the time between SIGTERM and SIGKILL if the job must end [1s]");
     add_duration(*each, "--hold-max", settings.hold_max_ns,
                  "stop the command and release the lock after so long without `driftlock extend` "
                  "[no limit]");

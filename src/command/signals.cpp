@@ -66,6 +66,15 @@ std::optional<Signals::Arrived> Signals::wait(Nanoseconds timeout_ns, int readab
   return Arrived{static_cast<int>(info.ssi_signo), info.ssi_code <= 0 && !passed_on, false};
 }
 
+int Signals::ending_signal() {
+  sigset_t pending;
+  sigpending(&pending);
+  for (const int signal : kCaught) {
+    if (ends_program(signal) && sigismember(&pending, signal) == 1) return signal;
+  }
+  return 0;
+}
+
 void Signals::wake() {
   const std::uint64_t one = 1;
   static_cast<void>(!write(waker_, &one, sizeof(one)));
@@ -86,6 +95,13 @@ void Signals::pass_on(pid_t child, const Arrived& signal) {
   sigval value{};
   value.sival_int = signal.by_process ? 0 : kFromTerminal;
   sigqueue(child, signal.number, value);
+}
+
+void Signals::write_from_background() {
+  sigset_t stop;
+  sigemptyset(&stop);
+  sigaddset(&stop, SIGTTOU);
+  sigprocmask(SIG_BLOCK, &stop, nullptr);
 }
 
 void Signals::suspend() {

@@ -26,6 +26,8 @@ class Signals {
   };
   // Waits for a signal, wake(), the timeout (< 0: none) or input at `readable`.
   [[nodiscard]] std::optional<Arrived> wait(Nanoseconds timeout_ns, int readable = -1);
+  // The number of a signal that ends the program and that wait() has not returned yet; 0 if none.
+  [[nodiscard]] static int ending_signal();
   void wake();  // from any thread
   // Restores the original signal state in a child, before exec.
   void restore() const;
@@ -35,6 +37,8 @@ class Signals {
   void follow(int alive);
   // Forwards a signal and its origin to such a child.
   static void pass_on(pid_t child, const Arrived& signal);
+  // Lets this process write to its terminal from another process group. restore() undoes that.
+  static void write_from_background();
   // Stops this process as the terminal's key does, until it is continued.
   static void suspend();
 

@@ -96,7 +96,7 @@ def freeze_holder(appliance: Appliance) -> None:
     except Failure as refusal:
         print(f"Not shown on this machine: {str(refusal).partition(' failed: ')[2].strip()}")
         return
-    print("alice's job writes to a resource that checks no token. Her `driftlock run` is frozen until bob has the lock.")
+    print("alice's job writes to a resource that checks no token. Her `run` is frozen until bob has the lock.")
     print(f"Late writes without --cut-off: {count_late_writes(appliance)}.")
     late = count_late_writes(appliance, "--cut-off")
     print(f"Late writes with --cut-off: {late}.")

@@ -102,9 +102,13 @@ Status Client::usable() const {
 Status Client::wait_until_open() {
   std::unique_lock held(mutex_);
   const Nanoseconds deadline = clock_->local_ns() + options_.patience_ns;
+  const auto is_interrupted = [this] {
+    return options_.is_interrupted && options_.is_interrupted();
+  };
   // The I/O thread wakes at least every kSleepMax and tells of it.
-  changed_.wait(held,
-                [&] { return core_.is_open() || clock_->local_ns() >= deadline || stopping_; });
+  changed_.wait(held, [&] {
+    return core_.is_open() || clock_->local_ns() >= deadline || stopping_ || is_interrupted();
+  });
   leave_will();
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "hw/os/socket_address.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 
@@ -97,6 +98,10 @@ int doctor_command(const DoctorSettings& settings, bool as_json) {
     return code;
   }
   for (const Finding& finding : findings) print(finding);
+  if (findings.empty() && !settings.only.empty()) {
+    std::printf("no check is named %s, or it does not apply here; `driftlock doctor` shows all\n",
+                printable(settings.only).c_str());
+  }
   const auto count = [&findings](Level level) {
     return std::count_if(findings.begin(), findings.end(),
                          [level](const Finding& finding) { return finding.level == level; });

@@ -4,7 +4,10 @@
 #include <sys/stat.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdlib>
+#include <ctime>
+#include <filesystem>
 
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
@@ -13,6 +16,32 @@
 
 namespace driftlock::cli {
 namespace {
+
+constexpr const char* kFolderPrefix = "driftlock-run-";
+
+// A folder stays behind if both processes of its `run` are killed. Its pipe then has no reader, nor
+// has the pipe of a folder that is just being made.
+void remove_abandoned_folders(const std::string& parent) {
+  constexpr std::time_t kYoungSeconds = 60;
+  namespace fs = std::filesystem;
+  std::error_code trouble;
+  for (fs::directory_iterator each(parent, trouble), end; !trouble && each != end;
+       each.increment(trouble)) {
+    struct stat status {};
+    const fs::path& folder = each->path();
+    if (!folder.filename().string().starts_with(kFolderPrefix) ||
+        lstat(folder.c_str(), &status) != 0 || !S_ISDIR(status.st_mode) ||
+        status.st_uid != geteuid() || status.st_mtime > std::time(nullptr) - kYoungSeconds) {
+      continue;
+    }
+    std::error_code ignored;
+    if (const fs::directory_iterator pipe(folder, ignored); pipe != end && pipe->is_fifo(ignored)) {
+      const Descriptor writer(open(pipe->path().c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC));
+      if (!writer.is_open() && errno == ENXIO && unlink(pipe->path().c_str()) == 0)
+        rmdir(folder.c_str());
+    }
+  }
+}
 
 bool write_to_pipe(const char* path) {
   const Descriptor pipe(open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC));
@@ -35,7 +64,8 @@ Extensions::Extensions() {
 // The job may change its user, so every user may write to the pipe. Only the job learns its name,
 // because others cannot list the folder.
 bool Extensions::make_named_pipe(const std::string& parent) {
-  std::string folder = parent + "/driftlock-run-XXXXXX";
+  remove_abandoned_folders(parent);
+  std::string folder = parent + "/" + kFolderPrefix + "XXXXXX";
   if (mkdtemp(folder.data()) == nullptr) return false;
   folder_ = folder;
   path_ = folder + "/" + format_key(random_seed());

@@ -168,7 +168,7 @@ int keep(Settings settings, const Front& front, bool persists, Signals& signals,
                      command.substr(command.rfind('/') + 1);
   settings.process = front.pid;
   setpgid(0, 0);  // the terminal's keys are the front's to hear
-  std::signal(SIGTTOU, SIG_IGN);
+  Signals::write_from_background();
   prctl(PR_SET_NAME, kKeeperName);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   signals.follow(front.alive);

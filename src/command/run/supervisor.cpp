@@ -91,7 +91,11 @@ void Supervisor::heed(const Signals::Arrived& signal) {
     suspended_ = signal.number == SIGTSTP;
     front_stopped_at_ns_ = kNever;
   }
-  asked_ |= ends_program(signal.number);
+  // A command may take SIGHUP for a reload. If it dies of that signal, the job is ended all the
+  // same.
+  asked_ |= ends_program(signal.number) && (signal.number != SIGHUP || ended_);
+  // The command has succeeded, but not the job.
+  if (waits_ && ends_program(signal.number) && status_ == 0) status_ = W_EXITCODE(0, signal.number);
   // The terminal signals the command directly.
   if (signal.by_process) signal_descendants(getpid(), signal.number, group_);
   if (signal.by_process && !ended_ && getpgid(child_) != group_) kill(child_, signal.number);

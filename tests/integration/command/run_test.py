@@ -5,16 +5,19 @@ usage: run_test.py DRIFTLOCKD DRIFTLOCK
 """
 
 import os
+import pathlib
 import pty
 import select
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import time
 
 from harness import Site, until
+from netns import Process
 
 COMMAND = sys.argv[2]
 PATIENCE_S = 60
@@ -179,6 +182,48 @@ def children_that_outlive_the_command(bench):
                 os.kill(child, signal.SIGKILL)
 
 
+def a_reload_ends_nothing(bench):
+    script = 'trap "(sleep 0.5; echo finished) & exit 0" HUP; echo ready; while :; do sleep 0.1; done'
+    with bench.client("run", "h", "--", "sh", "-c", script) as running:
+        running.wait_for("ready")
+        os.kill(running.pid, signal.SIGHUP)
+        assert running.wait() == 0 and "finished" in running.output, running.output
+
+
+def an_interrupted_wait_for_children_fails(bench):
+    with bench.client("run", "i", "--", "sh", "-c", "sleep 300 & exit 0") as running:
+        running.wait_for("stays held")
+        os.kill(running.pid, signal.SIGTERM)
+        assert running.wait() == 128 + signal.SIGTERM, running.output
+
+
+def a_signal_ends_the_wait_for_a_node(bench):
+    for words in ("run", "m", "--", "true"), ("lock", "m"):
+        with socket.socket(type=socket.SOCK_DGRAM) as mute:
+            mute.bind(("127.0.0.1", 0))
+            mute.settimeout(PATIENCE_S)
+            with Process([COMMAND, "--server", f"127.0.0.1:{mute.getsockname()[1]}", "--timeout", "1h", *words],
+                         environment=bench.environment) as waiting:
+                mute.recv(2000)
+                os.kill(waiting.pid, signal.SIGTERM)
+                assert waiting.wait() == 128 + signal.SIGTERM, waiting.output
+
+
+def passes_on_no_signal_state_of_its_own(bench):
+    words = ["grep", "-E", "^Sig(Ign|Blk)", "/proc/self/status"]
+    with Process(words) as alone, bench.client("run", "t", "--", *words) as within:
+        assert (alone.wait(), alone.output) == (within.wait(), within.output)
+
+
+def removes_what_a_killed_run_has_left(bench):
+    left = pathlib.Path(tempfile.mkdtemp(prefix="driftlock-run-", dir="/tmp"))
+    os.mkfifo(left / "pipe")
+    os.utime(left, (0, 0))
+    bench.call("run", "x", "--", "sh", "-ec", 'touch -d 2000-01-01 "${DRIFTLOCK_EXTEND%/*}"; "$0" run y -- true; '
+               '"$0" extend', COMMAND)
+    assert not left.exists()
+
+
 def keeps_the_lock_delay_after_a_longest_hold(bench):
     with bench.client("run", "delayed", "--hold-max", "300ms", "--lock-delay", "60s", "--", "sh", "-c",
                       "echo child $$; exec sleep 300") as running:
@@ -258,7 +303,9 @@ def main():
                          leaves_what_is_ignored, is_process_one, children_that_outlive_the_command,
                          keeps_the_lock_delay_after_a_longest_hold, starts_nothing_that_it_cannot_stop, leads_again,
                          does_not_wait_for_itself, tells_a_held_lock_from_a_wrong_request, is_extended_by_another_user,
-                         leads_once_whatever_the_status):
+                         leads_once_whatever_the_status, a_reload_ends_nothing, an_interrupted_wait_for_children_fails,
+                         a_signal_ends_the_wait_for_a_node, passes_on_no_signal_state_of_its_own,
+                         removes_what_a_killed_run_has_left):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
 
