@@ -383,6 +383,25 @@ void Engine::set_duties(const Duties* duties) {
   }
 }
 
+bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, Duties* duties,
+                     const ClockReading& now) {
+  if (now.state == ClockState::kLost || authority_.ownership.last_handed_over_end() == kNever)
+    return false;
+  const auto is_taken_in = [this](const HandedClaim& claim) {
+    const std::uint64_t hash = ledger_.locks.hash(claim.name());
+    return locking_.is_held(hash, claim.name(), claim.token) || transfers_.take_in(claim);
+  };
+  if (!std::ranges::all_of(holders, is_taken_in)) {
+    forget_taken_in(now);
+    return false;
+  }
+  if (duties != nullptr) duties->slots[slot].handed_over = true;
+  authority_.ownership.know_lone_holders(slot);
+  ledger_.vacancies.put_off();
+  transfers_.follow_duties();
+  return true;
+}
+
 void Engine::forget_taken_in(const ClockReading& now) {
   transfers_.forget();
   queues_.serve(now);

@@ -157,6 +157,26 @@ class Engine {
     return given;
   }
 
+  // A single node's hand-over to its next incarnation. After the lcore has ended, bequeath() adds
+  // each holder to the std::vector<HandedClaim> at list_of(slot), unless that is null.
+  template <typename ListOf>
+  void bequeath(const ClockReading& now, ListOf&& list_of) {
+    authority_.leases.begin_hand_over(now);
+    visit_locks(0, locks().locks_max(), [&](std::uint32_t lock) {
+      auto* const list = list_of(ledger_.slot_of_lock(lock));
+      HandedClaim claim;
+      for (std::uint32_t i = locks().first_holder(lock); list != nullptr && i != kNil;
+           i = locks().next_holder(i)) {
+        if (transfers_.describe(lock, i, claim)) list->push_back(claim);
+      }
+    });
+  }
+  // Called by a task. Takes in all earlier holders of the slot, and grants there from now on.
+  // `duties`: the engine's, if it has any. False if nothing was done: the clock is not known yet,
+  // or a holder does not fit.
+  [[nodiscard]] bool inherit(std::uint16_t slot, std::span<const HandedClaim> holders,
+                             Duties* duties, const ClockReading& now);
+
   // In a cluster: nothing is served and no lease extended after this time. writer: the cluster
   // thread; reader: the lcore.
   void set_serve_until(Nanoseconds until_tai_ns) {

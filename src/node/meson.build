@@ -11,6 +11,7 @@ subdir('web')
 node_lib = static_library('driftlock_node',
   'engine_setup.cpp',
   'node.cpp',
+  'node_holds.cpp',
   'node_peers.cpp',
   'service_manager.cpp',
   'start_check.cpp',

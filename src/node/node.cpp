@@ -116,6 +116,8 @@ Status Node::open_parts() {
     if (!served.ok()) return served;
   }
   serving_ = true;
+  read_left_holds();
+  inherit_holds();
   audit_->start();
   history_->start();
   if (cluster_) start_cluster();
@@ -404,9 +406,8 @@ void Node::record_end() const {
   const ClockReading now = clock_->now();
   LeaseHorizon last;
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
-  // Neither what this incarnation has vouched for is forgotten, nor what the one before has.
-  if (cluster_)
-    last.raise_all(std::max(cluster_->horizon_of_peers(), life_->leases_before().last()));
+  if (cluster_) last.raise_all(cluster_->horizon_of_peers());
+  leave_holds(last, now);
   const Status recorded = life_->record_horizon(last, now.tai.earliest, true);
   if (recorded.ok()) return;
   log_line(LogLevel::kWarning, "the end is not recorded; the next start waits for leases longer",

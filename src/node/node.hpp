@@ -13,6 +13,7 @@
 #include "src/node/config/options.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/state/former_peers.hpp"
+#include "src/node/state/left_holds.hpp"
 #include "src/node/state/life.hpp"
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/threads/cluster_thread.hpp"
@@ -51,6 +52,9 @@ class Node {
   // An Error if a client has shown that the state directory is out of date; the node must restart.
   [[nodiscard]] Status check_past();
   void record_peers();  // once a second
+  // Takes in the holders that the previous incarnation has left. Call it once a second: it needs
+  // the clock.
+  void inherit_holds();
   [[nodiscard]] bool waits_for_unknown_past() const;
   // False when an lcore's epoch has few fencing tokens left: the next start begins another.
   [[nodiscard]] bool has_tokens() const;
@@ -76,6 +80,8 @@ class Node {
   [[nodiscard]] Status open_doors();
   void tell_of_leases_before() const;
   void record_end() const;
+  void read_left_holds();
+  void leave_holds(const LeaseHorizon& last, const ClockReading& now) const;
   [[nodiscard]] NodeView view();
 
   const Options options_;
@@ -105,6 +111,7 @@ class Node {
   std::unique_ptr<RunExchange> runs_;
   std::vector<std::unique_ptr<Admin>> admins_;
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
+  LeftHolds left_holds_;              // that are not taken in yet
   bool serving_ = false;
   std::mutex keys_mutex_;  // one reload at a time
 };

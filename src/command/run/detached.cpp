@@ -4,14 +4,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
+#include <climits>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
+#include "hw/os/descriptor.hpp"
+#include "hw/os/errno_error.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/report.hpp"
 #include "src/wire/long_name.hpp"
@@ -84,57 +89,28 @@ std::string existing_path(std::uint16_t namespace_id, const std::string& key) {
   return "";
 }
 
-}  // namespace
-
-Status check_detachable(std::uint16_t namespace_id, const std::string& key) {
-  const Result<std::string> place = place_to_write();
-  if (!place.ok()) return place.error();
-  if (existing_path(namespace_id, key).empty()) return done();
-  const Result<DetachedLock> before = load_detached(namespace_id, key);
-  if (!before.ok()) return before.error();
-  const Nanoseconds left_ns = before->session.lease_end_ns - SystemClock().read().tai_ns;
-  if (left_ns <= 0) return done();  // the node has the last word on whether it is free
-  return Error{"a lock on " + printable(key) + " is detached already, until " +
-               format_until(left_ns) + ": `driftlock unlock " + printable(key) + "` releases it"};
+// The places above do not all survive a reboot, so a copy lies here. Hosts may share a home.
+std::string lasting_place() {
+  std::string state = environment("XDG_STATE_HOME");
+  if (const std::string home = environment("HOME"); state.empty() && !home.empty())
+    state = home + "/.local/state";
+  std::array<char, HOST_NAME_MAX + 1> host{};
+  if (state.empty() || gethostname(host.data(), host.size() - 1) != 0) return "";
+  return state + "/driftlock-" + host.data();
 }
 
-Result<std::string> save_detached(const DetachedLock& lock) {
-  const Result<std::string> place = place_to_write();
-  if (!place.ok()) return place;
-  forget_detached(lock.namespace_id, lock.key);  // wherever one of before may lie
-  const std::string path = place.value() + "/" + file_name(lock.namespace_id, lock.key);
-  const json object{{"server", lock.server},
-                    {"namespace", lock.namespace_id},
-                    {"key", lock.key},
-                    {"token", lock.token},
-                    {"owner_ipv4", lock.session.owner.ipv4},
-                    {"owner_ipv6", lock.session.owner.ipv6},
-                    {"owner_port", lock.session.owner.udp_port},
-                    {"session_id", lock.session.session_id},
-                    {"session_key", format_key(lock.session.key)},
-                    {"encrypted", lock.session.encrypted},
-                    {"epoch", lock.session.epoch},
-                    {"term_ns", lock.session.term_ns},
-                    {"lease_end_ns", lock.session.lease_end_ns},
-                    {"sequences", lock.session.sequences}};
-  const std::string text = object.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+Status write_state(const std::string& path, const std::string& text) {
   const std::string fresh = path + ".new";
-  const int file = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  const Descriptor file(
+      open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR));
   const bool written =
-      file >= 0 && write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  if (file >= 0) close(file);
-  if (!written || rename(fresh.c_str(), path.c_str()) != 0) {
-    return Error{path + ": " + std::strerror(errno)};
-  }
-  return path;
+      write(file.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size());
+  if (!written || rename(fresh.c_str(), path.c_str()) != 0) return errno_error(path);
+  return done();
 }
 
-Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string& key) {
-  const std::string path = existing_path(namespace_id, key);
-  if (path.empty()) {
-    return Error{"no lock on " + printable(key) + " was detached here by this user (namespace " +
-                 std::to_string(namespace_id) + ")"};
-  }
+Result<DetachedLock> read_state(const std::string& path, std::uint16_t namespace_id,
+                                const std::string& key) {
   const Status secret = check_secret_file(path);
   if (!secret.ok()) return secret.error();
   std::ifstream file(path);
@@ -164,9 +140,73 @@ Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string
   }
 }
 
+// Without a usable home there is no copy.
+void write_lasting_copy(const std::string& name, const std::string& text) {
+  const std::filesystem::path place = lasting_place();
+  std::error_code ignored;
+  std::filesystem::create_directories(place.parent_path(), ignored);
+  mkdir(place.c_str(), S_IRWXU);
+  if (check_place(place).ok()) static_cast<void>(write_state(place / name, text));
+}
+
+}  // namespace
+
+Status check_detachable(std::uint16_t namespace_id, const std::string& key) {
+  const Result<std::string> place = place_to_write();
+  if (!place.ok()) return place.error();
+  const std::string path = existing_path(namespace_id, key);
+  if (path.empty()) return done();
+  const Result<DetachedLock> before = read_state(path, namespace_id, key);
+  if (!before.ok()) return before.error();
+  const Nanoseconds left_ns = before->session.lease_end_ns - SystemClock().read().tai_ns;
+  if (left_ns <= 0) return done();  // the node has the last word on whether it is free
+  return Error{"a lock on " + printable(key) + " is detached already, until " +
+               format_until(left_ns) + ": `driftlock unlock " + printable(key) + "` releases it"};
+}
+
+Result<std::string> save_detached(const DetachedLock& lock) {
+  const Result<std::string> place = place_to_write();
+  if (!place.ok()) return place;
+  forget_detached(lock.namespace_id, lock.key);  // wherever one of before may lie
+  const std::string path = place.value() + "/" + file_name(lock.namespace_id, lock.key);
+  const json object{{"server", lock.server},
+                    {"namespace", lock.namespace_id},
+                    {"key", lock.key},
+                    {"token", lock.token},
+                    {"owner_ipv4", lock.session.owner.ipv4},
+                    {"owner_ipv6", lock.session.owner.ipv6},
+                    {"owner_port", lock.session.owner.udp_port},
+                    {"session_id", lock.session.session_id},
+                    {"session_key", format_key(lock.session.key)},
+                    {"encrypted", lock.session.encrypted},
+                    {"epoch", lock.session.epoch},
+                    {"term_ns", lock.session.term_ns},
+                    {"lease_end_ns", lock.session.lease_end_ns},
+                    {"sequences", lock.session.sequences}};
+  const std::string text = object.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+  if (const Status written = write_state(path, text); !written.ok()) return written.error();
+  write_lasting_copy(file_name(lock.namespace_id, lock.key), text);
+  return path;
+}
+
+Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string& key,
+                                   const std::string& server) {
+  if (const std::string path = existing_path(namespace_id, key); !path.empty())
+    return read_state(path, namespace_id, key);
+  if (const std::string place = lasting_place(); check_place(place).ok()) {
+    Result<DetachedLock> copy =
+        read_state(place + "/" + file_name(namespace_id, key), namespace_id, key);
+    if (copy.ok() && copy->server == server) return copy;
+  }
+  return Error{"no lock on " + printable(key) + " was detached here by this user (namespace " +
+               std::to_string(namespace_id) + ")"};
+}
+
 void forget_detached(std::uint16_t namespace_id, const std::string& key) {
   const std::string path = existing_path(namespace_id, key);
   if (!path.empty()) unlink(path.c_str());
+  if (const std::string place = lasting_place(); check_place(place).ok())
+    unlink((place + "/" + file_name(namespace_id, key)).c_str());
 }
 
 }  // namespace driftlock::cli

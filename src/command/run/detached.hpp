@@ -1,7 +1,7 @@
 // Locks held beyond the life of the command that took them. The session's key is in a file that
 // only its user can read, $XDG_RUNTIME_DIR/driftlock/NAMESPACE-KEY.json, or in another private
-// directory if that one does not exist. Nobody renews the session, so the lock ends with the lease
-// or with `driftlock unlock`.
+// directory if that one does not exist. A copy in the user's state directory survives a reboot.
+// Nobody renews the session, so the lock ends with the lease or with `driftlock unlock`.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,9 @@ struct DetachedLock {
 [[nodiscard]] Status check_detachable(std::uint16_t namespace_id, const std::string& key);
 // Returns the file's path.
 [[nodiscard]] Result<std::string> save_detached(const DetachedLock& lock);
-[[nodiscard]] Result<DetachedLock> load_detached(std::uint16_t namespace_id,
-                                                 const std::string& key);
+// After a reboot, it finds only a lock that was taken at `server`.
+[[nodiscard]] Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string& key,
+                                                 const std::string& server);
 void forget_detached(std::uint16_t namespace_id, const std::string& key);
 
 }  // namespace driftlock::cli

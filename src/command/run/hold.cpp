@@ -123,7 +123,10 @@ Connection connect(const Settings& settings, Signals& signals,
   options.patience_ns = settings.timeout_ns;
   options.agent = std::move(agent);
   options.on_event = [&signals](const client::Event&) { signals.wake(); };
+  options.is_interrupted = [] { return Signals::ending_signal() != 0; };
   Result<std::unique_ptr<Client>> client = connect_udp(settings.server, std::move(options));
+  if (const int signal = Signals::ending_signal(); signal != 0 && !client.ok())
+    return {nullptr, kExitSignal + signal, "interrupted"};
   if (!client.ok()) return {nullptr, kExitUnreachable, client.error().message};
   return {std::move(client).value(), kExitOk, ""};
 }
@@ -252,6 +255,20 @@ int detach(Client& client, Lock& lock, const Settings& settings, const Report& r
   return kExitOk;
 }
 
+// After a planned restart or a move, the lock is kept for any session of this client's key.
+bool release_in_new_session(const DetachedLock& lock, Settings settings, Signals& signals) {
+  settings.server = lock.server;
+  const Connection connection = connect(settings, signals);
+  if (!connection.client) return false;
+  client::Operation release;
+  release.op = wire::Op::kRelease;
+  release.name_lock(lock.namespace_id, lock.key);
+  release.token = lock.token;
+  release.patience_ns = settings.timeout_ns;
+  const Result<client::Completion> answer = connection.client->call(release);
+  return answer.ok() && answer->reply.status == wire::Status::kOk && !answer->unheard;
+}
+
 int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   bool warned = false;
   for (;;) {
@@ -312,7 +329,8 @@ int lock_command(const Settings& settings, const Report& report) {
 }
 
 int unlock_command(const Settings& settings, const Report& report) {
-  Result<DetachedLock> detached = load_detached(settings.namespace_id, settings.key);
+  Result<DetachedLock> detached =
+      load_detached(settings.namespace_id, settings.key, settings.server);
   if (!detached.ok()) return report.fail(kExitUsage, "state_file", detached.error().message);
   Result<std::unique_ptr<UdpTransport>> transport = UdpTransport::open(detached->server);
   if (!transport.ok()) return report.fail(kExitUsage, "server", transport.error().message);
@@ -325,7 +343,15 @@ int unlock_command(const Settings& settings, const Report& report) {
       Client::resume(std::move(options), detached->session, std::move(transport).value(),
                      std::make_unique<SystemClock>());
   if (!client.ok()) return report.fail(kExitUnreachable, "no_session", client.error().message);
-  const Result<wire::Status> answer = (*client)->unlock(settings.key, detached->token);
+  Result<wire::Status> answer = (*client)->unlock(settings.key, detached->token);
+  const Nanoseconds left_ns = detached->session.lease_end_ns - SystemClock().read().tai_ns;
+  const bool was_refused =
+      answer.ok() ? answer.value() != wire::Status::kOk
+                  : (*client)->counters().received + (*client)->counters().sessions_lost > 0;
+  if (was_refused && left_ns > 0) {
+    Signals signals;
+    if (release_in_new_session(*detached, settings, signals)) answer = wire::Status::kOk;
+  }
   const bool session_gone = !answer.ok() && (*client)->counters().sessions_lost > 0;
   if (!answer.ok() && !session_gone) {
     detached->session = (*client)->detach();
@@ -333,12 +359,11 @@ int unlock_command(const Settings& settings, const Report& report) {
     return report.fail(kExitUnreachable, "no_answer", answer.error().message);
   }
   forget_detached(settings.namespace_id, settings.key);
-  const Nanoseconds left_ns = detached->session.lease_end_ns - SystemClock().read().tai_ns;
   if (session_gone && left_ns > 0) {
     return report.fail(kExitRefused, "no_session",
                        printable(settings.key) +
-                           " cannot be released: the node no longer has its session, as after a "
-                           "restart; its lease ends " +
+                           " cannot be released: the node no longer knows its holder, as after a "
+                           "crash; its lease ends " +
                            format_until(left_ns));
   }
   if (session_gone || answer.value() != wire::Status::kOk) {

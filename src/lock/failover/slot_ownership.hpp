@@ -65,6 +65,12 @@ class SlotOwnership {
             leases_.horizon() >= saturating_add(now.tai.latest, options_.term_min_ns));
   }
 
+  // Corrects a recorded lease end for clock steps since then; kNever while the step is unknown.
+  [[nodiscard]] Nanoseconds as_set(Nanoseconds end_ns) const {
+    const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);
+    return ahead_ns == kNever && end_ns != kLongAgo ? kNever
+                                                    : after_setting(end_ns, ahead_ns + set_ns_);
+  }
   // Leases of former owners, or of earlier incarnations, end here at the latest.
   [[nodiscard]] Nanoseconds leases_until(const SlotDuty& duty) const {
     return as_set(duty.leases_until_tai_ns);
@@ -124,6 +130,10 @@ class SlotOwnership {
     if (!options_.clustered) return !has_unknown_holders(now, lone_duty_of_slot(slot));
     return duty_of_slot(slot).state == DutyState::kServed && is_settled(now, slot);
   }
+  // The table now has every holder that an earlier incarnation had in this slot with long leases.
+  void know_lone_holders(std::uint16_t slot) {
+    for (LongLease& each : longer_) each.duty.handed_over |= each.slot == slot;
+  }
   // The checks that do not depend on a slot.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now) const {
     if (!options_.clustered) return may_grant(now, alone_);
@@ -167,12 +177,6 @@ class SlotOwnership {
   static constexpr SlotDuty kForeign{};  // used until duties are set
   static constexpr SlotDuty kReturned{DutyState::kMoving, false, 0, kLongAgo, 0};
 
-  // Corrects a recorded lease end for clock steps since then; kNever while the step is unknown.
-  [[nodiscard]] Nanoseconds as_set(Nanoseconds end_ns) const {
-    const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);
-    return ahead_ns == kNever && end_ns != kLongAgo ? kNever
-                                                    : after_setting(end_ns, ahead_ns + set_ns_);
-  }
   [[nodiscard]] bool has_unknown_holders(const ClockReading& now, const SlotDuty& duty) const {
     return !duty.handed_over && leases_.earliest_for_others(now) <= leases_until(duty);
   }

@@ -87,7 +87,8 @@ void Transfers::follow_duties() {
       served = served && duty.state == DutyState::kServed;
       last_ns = std::max(last_ns, duty.leases_until_tai_ns);
     }
-    if (served) sessions_.set_end(each.session, std::min(last_ns, each.end_ns));
+    if (served)
+      sessions_.set_end(each.session, authority_.ownership.as_set(std::min(last_ns, each.end_ns)));
     return served;
   });
 }

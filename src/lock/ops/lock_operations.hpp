@@ -52,6 +52,8 @@ class LockOperations {
   void give_back_unused(std::uint32_t session, const wire::GiveBackRequest& request,
                         std::uint64_t key_hash, RequestSlot& slot, const ClockReading& now);
   void query(const wire::Request& request, std::uint64_t key_hash, wire::Reply& reply) const;
+  [[nodiscard]] bool is_held(std::uint64_t key_hash, const LockKey& name,
+                             std::uint64_t token) const;
 
  private:
   // A fresh acquire, once its lock has been found.
@@ -91,8 +93,6 @@ class LockOperations {
                                              std::uint64_t key_hash) const;
   [[nodiscard]] bool proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
                             std::uint64_t key_hash, std::uint16_t permits) const;
-  [[nodiscard]] bool is_held(std::uint64_t key_hash, const LockKey& name,
-                             std::uint64_t token) const;
   // held_as: the token that the hold has by now, if it was handed over.
   [[nodiscard]] wire::Status may_reclaim(const wire::ReclaimRequest& request,
                                          std::uint64_t key_hash, std::uint64_t held_as,

@@ -61,9 +61,9 @@ class Site:
 
     @property
     def environment(self):
-        """For any client. A detached lock is remembered in the runtime directory."""
+        """For any client. A detached lock is remembered in the runtime directory and the state directory."""
         return {"DRIFTLOCK_SERVER": self.server, "DRIFTLOCK_KEY_FILE": str(self.keys),
-                "XDG_RUNTIME_DIR": str(self.folder)}
+                "XDG_RUNTIME_DIR": str(self.folder), "XDG_STATE_HOME": str(self.folder)}
 
     def configure(self, more=""):
         """Writes `settings`, and `more` in TOML, whose sections must be others."""

@@ -36,7 +36,7 @@ class Network(contextlib.ExitStack):
         self.site = Site(self.enter_context(tempfile.TemporaryDirectory()), self.node, driftlockd, driftlock)
         self.site.configure('[clock]\nsource = "simulated"\n[port]\nidle_sleep_us = 100\n')
         self.environment = {"PYTHONPATH": PACKAGE, "DRIFTLOCK_KEY_FILE": str(self.site.folder / "keys.toml"),
-                            "XDG_RUNTIME_DIR": str(self.site.folder)}
+                            "XDG_RUNTIME_DIR": str(self.site.folder), "XDG_STATE_HOME": str(self.site.folder)}
 
     def namespace(self, role):
         made = self.enter_context(Namespace(role))
