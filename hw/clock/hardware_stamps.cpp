@@ -30,6 +30,8 @@ StampRules stamp_rules(std::string_view driver) {
   // With the offload, igc also expects 16 bytes before each frame, which the NIC writes only after
   // rte_eth_timesync_enable.
   if (driver == "net_igc") return {.has_stamps = false};
+  // Its stamps are the kernel's software ones, in CLOCK_REALTIME.
+  if (driver == "net_af_packet") return {.has_stamps = false};
   if (driver == "net_ice") {
     return {true, true,
             ": set port.stamps_phc if the kernel keeps this card's PHC; if not, port.stamps = "

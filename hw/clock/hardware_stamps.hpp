@@ -36,7 +36,7 @@ struct StampRules {
   bool by_timesync = false;
   bool may_be_phc = false;  // `auto` tries the PHC if the driver's clock cannot be read
   const char* advice = "";  // if neither can be read
-  bool has_stamps = true;   // false: the driver offers stamps, but does not put them in its buffers
+  bool has_stamps = true;   // false: the driver offers stamps, but its buffers have none of a NIC
 };
 [[nodiscard]] StampRules stamp_rules(std::string_view driver);
 

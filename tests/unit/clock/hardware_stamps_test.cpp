@@ -242,7 +242,8 @@ TEST(HardwareStamps, ReadsASlowDeviceSeldom) {
   EXPECT_LE(reads, 11);  // a thousandth of 10 s
 }
 
-TEST(StampRules, IgcIsNeverAskedForStamps) {
+TEST(StampRules, IgcAndAfPacketAreNeverAskedForStamps) {
+  EXPECT_FALSE(stamp_rules("net_af_packet").has_stamps);
   EXPECT_FALSE(stamp_rules("net_igc").has_stamps);
   EXPECT_TRUE(stamp_rules("net_ice").has_stamps && stamp_rules("mlx5_pci").has_stamps);
 }
