@@ -145,6 +145,8 @@ std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
 }
 
 std::string install_script(const ClusterWish& wish, const PlannedNode& node) {
+  // By default only root may read a PHC.
+  constexpr const char* kPhcAccess = "driftlock setup --apply --only phc\n";
   const std::string units =
       (wish.ptp.empty() ? "" : "driftlock-ptp4l@" + node.interface + " ") + "driftlockd";
   return R"sh(#!/bin/sh
@@ -158,7 +160,8 @@ put -m 640 -g driftlock-lock client.key
 put -m 644 driftlockd.toml client.toml)sh" +
          std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
 driftlockd --check-config /etc/driftlock/driftlockd.toml
-[ "${1:-}" != --no-start ] || exit 0
+)sh" + (wish.ptp == "hardware" ? kPhcAccess : "") +
+         R"sh([ "${1:-}" != --no-start ] || exit 0
 systemctl enable )sh" +
          units + "\nsystemctl restart " + units + "\n";
 }
