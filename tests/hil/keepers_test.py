@@ -17,33 +17,24 @@ import time
 import debian_guest
 import image
 from guest_clocks import PHC, SEGMENT, clock, latch, start, wait_for, wait_for_state
+from host_time import CHRONYD, HOST, INSTALL, PUSH_S, TIMESYNCD, HostTruth, make_lan, ntp_server, time_server
 from lab import Lab, need_qemu
 from netns import Namespace, Process, need_namespaces, run
 from harness import until
-from truth import Truth
 
-HOST = "10.0.0.100"
 TAI_NS = 37_000_000_000
-PUSH_S = 0.15  # more than is assumed of a keeper that states nothing, less than any of them steps at once
 CUT_OFF_S = 40
 NODE = f"""clock.segment = "{SEGMENT}"
 auth.keys_file = "/etc/driftlock/keys.toml"
 predict.mode = "off"
 """
 PTP = "ptp4l -2 -m --tx_timestamp_timeout=2000 --announceReceiptTimeout=5 --logAnnounceInterval=0"
-# The link comes up early: if ARP must be repeated, timesyncd sets the clock half a second wrong.
-INSTALL = """cd /usr/local/bin; tar xf /dev/vdb; udevadm settle; ip link set eth0 up; ln -s $PWD/ptp4l /usr/sbin
-dpkg -i driftlock_*.deb driftlockd_*.deb libdriftlock1_*.deb; ln -s /run/driftlock/admin.sock /tmp/admin
-ln -s $(dirname $(grep -l 0x1110 /sys/bus/pci/devices/*/device))/resource2 /dev/shared
-useradd -r systemd-timesync; echo 'ntp 123/udp' >>/etc/services; mkdir -p /run/systemd/timesync
-echo 1 >/sys/class/ptp/ptp0/n_vclocks"""
 PTP_UNIT = """printf '%s\\n' [global] 'network_transport L2' 'tx_timestamp_timeout 2000' 'announceReceiptTimeout 5' \\
 'logAnnounceInterval 0' {} >/etc/driftlock/ptp4l.conf; systemctl start driftlock-ptp4l@eth0"""
 # What prepares each keeper, and its programs.
 KEEPERS = {
-    "timesyncd": (f"printf '[Time]\\nNTP={HOST}\\nFallbackNTP=\\nPollIntervalMinSec=16\\nPollIntervalMaxSec=16\\n"
-                  "ConnectionRetrySec=1\\n' >/etc/systemd/timesyncd.conf", ["systemd-timesyncd"]),
-    "chronyd": ("true", [f"chronyd -d -u root 'server {HOST} iburst minpoll 1 maxpoll 1' 'makestep 0.01 3' rtcsync"]),
+    "timesyncd": ("true", [TIMESYNCD]),
+    "chronyd": ("true", [CHRONYD]),
     "ntpd": (f"printf 'server {HOST} iburst minpoll 2 maxpoll 2\\ntinker stepout 10\\nrestrict 127.0.0.1\\n"
              "restrict source\\ndriftfile /tmp/drift\\n' >/etc/ntp.conf; echo 0.0 >/tmp/drift",
              ["ntpd -n -G -g -c /etc/ntp.conf"]),
@@ -56,47 +47,22 @@ KEEPERS = {
 }
 
 
-class HostTruth(Truth):
-    _shared_memory = threading.Lock()
-
-    def __init__(self, witness, memory, recording, node):
-        self._leader, self._recording = [witness, "lead", memory], recording
-        super().__init__(None, node)
-
-    def _record(self):
-        self._recording.wait_for(r"\d")
-
-    def _recorded(self):
-        rows = [map(int, line.split()) for line in self._recording.output.splitlines()]
-        return [(before, after, utc_ns + TAI_NS) for before, after, utc_ns in rows]
-
-    def _exchange(self):
-        with self._shared_memory, Process(self._leader):
-            least, most, ns_per_tick = self._node.run("witness follow /dev/shared 2000").split()
-        self._ns_per_tick = float(ns_per_tick)
-        return int(least), int(most)
-
-
 def serve_time(stack, wire, folder, chronyd, names):
-    """NTP, and PTP from a grandmaster through a boundary clock. None of them may set the host's clock."""
-    run(["sh", "-ec", f"""ip link add lan up type bridge; ip address add {HOST}/24 dev lan
-        ip link add top0 up type veth peer name top1; ip link set top1 up
-        ip link add low0 up type veth peer name low1; ip link set low1 up master lan
-        for tap in {' '.join(names)}; do
-          ip tuntap add $tap mode tap; ip link set $tap up master lan; bridge link set dev $tap isolated on
-        done"""], wire)
+    """NTP, and PTP from a grandmaster through a boundary clock."""
+    make_lan(wire, names)
+    run(["sh", "-ec", "ip link add top0 up type veth peer name top1; ip link set top1 up"], wire)
     ptp4l = [*PTP.split(), "-S", "--free_running=1"]
-    for command in ([chronyd, "-d", "-x", "-u", "root", "local stratum 1", "allow", "cmdport 0", "bindcmdaddress /",
-                     f"pidfile {folder}/chronyd.pid"],
+    for command in (ntp_server(chronyd, f"{folder}/chronyd.pid", "local stratum 1"),
                     [*ptp4l, "-i", "top0", f"--uds_address={folder}/top", "--priority1=10", "--clockClass=6",
                      "--clockAccuracy=0x21"],
                     [*ptp4l, "-i", "top1", "-i", "low0", f"--uds_address={folder}/low", "--priority1=20"]):
-        stack.enter_context(Process(["setpriv", "--bounding-set=-sys_time", *command], wire))
+        stack.enter_context(time_server(command, wire))
 
 
 def start_keeper(guest, address):
     preparation, programs = KEEPERS[guest.name]
-    debian_guest.must(guest, f"{INSTALL}; ip address add {address} dev eth0; {preparation}")
+    debian_guest.must(guest, f"{INSTALL}; echo 1 >/sys/class/ptp/ptp0/n_vclocks; ip address add {address} dev eth0; "
+                      + preparation)
     until("a link", lambda: "state UP" in guest.run("ip link show eth0"), 300)
     if guest.name == "phc2sys":
         latch(guest, "sync")
@@ -175,7 +141,7 @@ def main():
                 guest = lab.start(name, address, wire=wire, more=drives, boot=debian_guest.BOOT)
             guest.wait_until_up()
             start_keeper(guest, address)
-            held = judge(guest, HostTruth(witness, f"{folder}/kept/shared", recording, guest), wire)
+            held = judge(guest, HostTruth(witness, f"{folder}/kept/shared", recording, guest, TAI_NS), wire)
             guest.keep_logs()
             guest.stop()
             return held
