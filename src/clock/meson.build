@@ -1,5 +1,6 @@
 # No fused operations: a recording is replayed on other processors. -O3 unrolls the filters' loops.
-clock_args = ['-ffp-contract=off'] + (get_option('optimization') == '2' ? ['-O3'] : [])
+# A build without optimization gets it too, because the filters run ten times a second on an idle node.
+clock_args = ['-ffp-contract=off'] + (get_option('optimization') in ['plain', '0', '2'] ? ['-O3'] : [])
 clock_lib = static_library('driftlock_clock',
   'clock_model.cpp',
   'estimator.cpp',
