@@ -181,7 +181,8 @@ Result<ClockSample> Ptp4lSource::sample() {
   compare_times(*sample, std::exchange(last_question_, question));
   if (const Status same = check_clock_identity(state_, judged_); !same.ok()) return same.error();
   const Nanoseconds silence_ns = now_ns - fed_at_ns_;
-  const double worst = offsets_.worst_ns(silence_ns, sync_interval_ns(state_));
+  const double worst = offsets_.worst_ns(silence_ns, sync_interval_ns(state_)) +
+                       (options_.free_running ? offsets_.accumulated_ns() : 0.0);
   const Result<Nanoseconds> error = judge_ptp4l(state_, worst, options_);
   if (!error.ok()) return error.error();
   if (follows(state_, options_) && is_starved(state_, silence_ns))

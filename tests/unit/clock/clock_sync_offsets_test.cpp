@@ -33,6 +33,14 @@ TEST(SyncOffsets, TheyCountOnceMoreForEachIntervalWithoutASync) {
   EXPECT_EQ(offsets.worst_ns(kSecond, 1e9 / 8), 800);
 }
 
+TEST(SyncOffsets, ChangesInOneDirectionCountTogether) {
+  SyncOffsets changes;
+  for (const double each : {400, -400, 400, -400}) changes.add(each);
+  EXPECT_EQ(changes.accumulated_ns(), 0);
+  for (const double each : {300, 300, 300}) changes.add(each);
+  EXPECT_EQ(changes.worst_ns(0, 1e9) + changes.accumulated_ns(), 900);
+}
+
 TEST(SyncOffsets, OnlyNewSyncsDisplaceOldOnes) {
   SyncOffsets offsets;
   offsets.add(1'000);
