@@ -119,6 +119,9 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   const bool first = state_.port_state == PtpPortState::kUnknown;
   if (!first && (!follows(state_, options_) || is_starved(state_, now_ns - fed_at_ns_)))
     offsets_.interrupt();
+  // A ptp4l that only measures tells a path delay before it has an offset, and its port's state
+  // does not show that. At the first answer `state_` has no delay either.
+  if (options_.free_running && measured_delay_ns(state_) <= 0.0) offsets_.interrupt();
   if (told.ingress_ns == 0 || told.ingress_ns != state_.ingress_ns) {
     fed_at_ns_ = now_ns;
     if (!options_.free_running) {

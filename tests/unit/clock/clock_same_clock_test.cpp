@@ -131,6 +131,12 @@ TEST_F(SameClock, TheKindOfTimeStampsMustFitTheClock) {
   EXPECT_NE(refusal_of_phc(kSyncNs).find("software time stamps"), std::string::npos);
 }
 
+// Its offset of 0 may mean that it has not measured one yet.
+TEST_F(SameClock, TheFirstAnswerOfAPtp4lThatOnlyMeasuresGivesNoBound) {
+  options_.ptp4l.free_running = true;
+  EXPECT_NE(refusal_of_phc(kSyncNs).find("needs 8 Syncs"), std::string::npos);
+}
+
 TEST(SyncTimes, OneSyncThatFitsDoesNotClearAClock) {
   SyncTimes times;
   EXPECT_FALSE(times.check().ok());
