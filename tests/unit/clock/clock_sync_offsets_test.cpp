@@ -1,9 +1,22 @@
 #include <gtest/gtest.h>
 
+#include "hw/clock/ptp/rival_steering.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
 
 namespace driftlock {
 namespace clock_sync_offsets_test {
+
+TEST(RivalSteering, CountsOnlyWhilePtp4lRemembersASlewOfAnotherDaemon) {
+  RivalSteering steering;
+  steering.add_sync(0, false);
+  EXPECT_EQ(steering.error_ns(900), 0);
+  steering.add_sync(5000, true);
+  EXPECT_EQ(steering.error_ns(1000), 4000);
+  for (std::size_t i = 1; i < RivalSteering::kSyncsKept; ++i) steering.add_sync(1000, false);
+  EXPECT_EQ(steering.error_ns(1000), 4000);
+  steering.add_sync(1000, false);
+  EXPECT_EQ(steering.error_ns(2000), 0);
+}
 
 TEST(SyncOffsets, NoneFromBeforeAnOutageCounts) {
   SyncOffsets offsets;
