@@ -92,7 +92,9 @@ def case_limits_of_the_kernel(service):
     named = {}
 
     def all_have_failed():
-        named.update({each["cause"]: each["locks"] for each in findings(service) if "forecast" in each})
+        # A finding outlasts the lock of a failed program by a moment.
+        named.update({each["cause"]: each["locks"] for each in findings(service)
+                      if "forecast" in each and each["locks"]})
         return not any(each.running() for each in leaders)
     until("all have failed", all_have_failed, timeout_s=120)
     assert named == {kind: [kind] for kind in limits}, (named, [each.output for each in leaders])
