@@ -1,5 +1,5 @@
 """Planned changes of a cluster under load: a rolling restart, another key for all nodes, a node that comes and one that goes, slots
-moved by hand, a node whose clock goes wrong, and all of etcd gone for longer than promises carry. Sessions
+moved by hand, a node whose clock goes wrong, and an outage of all of etcd. Sessions
 hold locks all the while, and workers take and release others.
 
 usage: cluster_moves.py DRIFTLOCKD DRIFTLOCK CLUSTER_STORM [--sessions N] [--locks N] [--term-ms N]
@@ -86,11 +86,16 @@ def locked(cluster, timeout):
 
 
 def etcd_gone(cluster, storm):
-    """All of etcd stops for longer than promises carry: the nodes say so, and come back by themselves.
-    Whoever holds a lease keeps it to its end, and loses it then."""
+    """All of etcd stops, and the nodes serve on. If a node then stalls for longer than the grace period, all
+    nodes stop and say so. They serve again when etcd is back."""
     for process in cluster.etcd.values():
         process.send_signal(signal.SIGSTOP)
-    time.sleep(GRACE_S)  # until then, promises can end a lapse
+    time.sleep(GRACE_S + 1)
+    served = locked(cluster, "20s")
+    assert served.returncode == 0, served
+    cluster.nodes[NODES].send_signal(signal.SIGSTOP)
+    time.sleep(2 * GRACE_S)
+    cluster.nodes[NODES].send_signal(signal.SIGCONT)
     for number, node in cluster.nodes.items():
         until("it has stopped serving", lambda at=number: not json.loads(cluster.ask(at, "cluster"))["serving"])
         node.wait_for("nothing is served until")
