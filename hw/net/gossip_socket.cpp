@@ -59,9 +59,10 @@ GossipSocket::Received GossipSocket::receive(std::span<std::uint8_t> buffer) {
   Received received;
   received.length = static_cast<std::size_t>(bytes);
   received.from = sender.endpoint();
+  // The ticks are read last, so that an interruption here makes the stamp late, and never early.
   timespec now{};
-  received.ticks = read_ticks();
   clock_gettime(CLOCK_REALTIME, &now);
+  received.ticks = read_ticks();
   timespec stamp{};
   if (!kernel_stamp(message, stamp)) {
     received.stamp = StampSource::kTsc;

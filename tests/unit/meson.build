@@ -43,7 +43,7 @@ unit_modules = {
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching'],
       [cluster_dep]],
     'hw': [
-      ['flow_rules', 'key_file', 'network', 'polling', 'port'],
+      ['flow_rules', 'gossip_socket', 'key_file', 'network', 'polling', 'port'],
       [hw_dep, hw_client_dep]],
     'node': [
       ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options', 'state_file'],
