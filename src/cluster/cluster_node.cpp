@@ -79,7 +79,7 @@ bool ClusterNode::step() {
 }
 
 Nanoseconds ClusterNode::wait_ns() const {
-  if (engines_.has_work()) return 0;
+  if (engines_.has_work() || listed_move_) return 0;
   const ClockReading now = host_.now();
   if (now.state == ClockState::kLost) return kLongestWaitNs;
   const Nanoseconds wake_ns = std::min({member_.wake_at(), roster_.wake_at(), sender_.wake_at()});
@@ -178,7 +178,10 @@ void ClusterNode::tell_duties() {
   if (!sender_.is_settling(member_, now_) && member_.next_move(order))
     sender_.begin(order, member_, now_);
   const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
-  gives_holders_ = ready && member_.freeze(*ready);
+  if (ready && member_.freeze(*ready)) {
+    listed_move_ = ready;
+    listing_.reset();
+  }
   const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
                   member_.peers().size(), member_.phase() == MemberPhase::kOusted};
   if (std::exchange(told_, told) != told) engines_.set_duties(member_);
@@ -200,17 +203,29 @@ void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {
   engines_.set_serve_until(until_tai_ns);
 }
 
+// The slots stay frozen for as long as the move keeps its id.
+void ClusterNode::list_holders() {
+  const MoveOrder* const order = member_.moving();
+  if (order != nullptr && order->id == listed_move_) {
+    const std::uint16_t lcore = member_.self().lcore_of(order->from.shard);
+    if (!listing_) listing_ = engines_.list_holders(lcore);
+    lcore_of(lcore).run(*listing_);
+    if (!listing_->is_done()) return;
+    if (listing_->whole()) {
+      now_ = host_.now();  // the receiver's time to answer begins after the scan
+      sender_.give(listing_->take(), now_);
+    } else {
+      member_.transferred(order->id, HandOver::kByReclaim);
+    }
+  }
+  listed_move_.reset();
+  listing_.reset();
+}
+
 // Runs after the duties are set, so that moving slots are frozen, and imported holders of newly
 // served slots are kept.
 void ClusterNode::hand_over() {
-  if (gives_holders_) {
-    const MoveOrder& order = *member_.moving();
-    if (auto holders = engines_.holders_to_give(member_.self().lcore_of(order.from.shard))) {
-      sender_.give(*std::move(holders), now_);
-    } else {
-      member_.transferred(order.id, HandOver::kByReclaim);
-    }
-  }
+  if (listed_move_) list_holders();
   receiver_.look(member_, now_);
   if (receiver_.has_work()) {
     ForgetTask forget;

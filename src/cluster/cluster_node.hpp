@@ -100,6 +100,7 @@ class ClusterNode {
   void decide();
   void tell_duties();
   void tell_limits();
+  void list_holders();
   void hand_over();
   void speak();
 
@@ -135,8 +136,9 @@ class ClusterNode {
   Nanoseconds serve_until_ns_ = kLongAgo;
   bool was_answered_ = false;  // since the last turn
   bool owns_slots_ = false;
-  bool gives_holders_ = false;  // in this turn
-  std::uint64_t reports_ = 0;   // of clients that do not reach another node
+  std::optional<std::uint64_t> listed_move_;  // the move whose holders are being listed
+  std::unique_ptr<HolderTask> listing_;
+  std::uint64_t reports_ = 0;  // of clients that do not reach another node
   Nanoseconds reported_at_ns_ = 0;
   std::uint64_t windows_ = 0;
   bool stops_ = false;

@@ -18,6 +18,27 @@ struct Slicing {
   std::uint32_t slices = 64;
 };
 
+// Ends the work of one turn after Slicing::slices, or earlier on a busy host: a turn must be short
+// beside the ownership lease.
+class TurnBudget {
+ public:
+  explicit TurnBudget(const Slicing& slicing) : slices_(slicing.slices) {}
+  // Call after each slice. If true, the next call begins the next turn.
+  [[nodiscard]] bool is_spent(const ClockReading& now) {
+    constexpr Nanoseconds kTurnMaxNs = 4 * kMillisecond;
+    if (used_ == 0) ends_ns_ = saturating_add(now.tai.latest, kTurnMaxNs);
+    const bool is_late = now.state != ClockState::kLost && now.tai.latest >= ends_ns_;
+    if (++used_ < slices_ && !is_late) return false;
+    used_ = 0;
+    return true;
+  }
+
+ private:
+  std::uint32_t slices_;
+  std::uint32_t used_ = 0;
+  Nanoseconds ends_ns_ = kNever;
+};
+
 // Hands the lcore its duties.
 class DutyTask final : public EngineTask {
  public:
@@ -48,30 +69,34 @@ class WindowTask final : public EngineTask {
 // many clients takes longer than the ownership lease lasts.
 class AskTask final : public EngineTask {
  public:
-  AskTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
-  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
-    cursor_ = engine.ask_sessions(cursor_, left_.records);
-    return cursor_ >= engine.options().sessions.sessions_max || --left_.slices == 0;
+  AskTask(std::uint32_t& cursor, const Slicing& slicing)
+      : cursor_(cursor), records_(slicing.records), budget_(slicing) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    cursor_ = engine.ask_sessions(cursor_, records_);
+    return cursor_ >= engine.options().sessions.sessions_max || budget_.is_spent(now);
   }
 
  private:
   std::uint32_t& cursor_;
-  Slicing left_;
+  std::uint32_t records_;
+  TurnBudget budget_;
 };
 
 // Frees the locks in other owners' slots, from `cursor` on. Runs in slices, so that the cluster
 // thread can renew its lease.
 class SweepTask final : public EngineTask {
  public:
-  SweepTask(std::uint32_t& cursor, const Slicing& slicing) : cursor_(cursor), left_(slicing) {}
+  SweepTask(std::uint32_t& cursor, const Slicing& slicing)
+      : cursor_(cursor), records_(slicing.records), budget_(slicing) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    cursor_ = engine.drop_foreign(cursor_, left_.records, now);
-    return cursor_ >= engine.locks().locks_max() || --left_.slices == 0;
+    cursor_ = engine.drop_foreign(cursor_, records_, now);
+    return cursor_ >= engine.locks().locks_max() || budget_.is_spent(now);
   }
 
  private:
   std::uint32_t& cursor_;
-  Slicing left_;
+  std::uint32_t records_;
+  TurnBudget budget_;
 };
 
 // When this task is done, the lcore has seen every store made before it was posted.
@@ -80,11 +105,13 @@ class BarrierTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& /*engine*/, const ClockReading& /*now*/) override { return true; }
 };
 
-// Lists the holders in the moving slots. The list is preallocated, because an lcore never
+// Lists the holders in the moving slots. It is run once in each turn of the cluster thread until it
+// is done, so that the thread can renew its lease. The list is preallocated, because an lcore never
 // allocates.
 class HolderTask final : public EngineTask {
  public:
-  HolderTask(std::size_t holders_max, const Slicing& slicing) : records_(slicing.records) {
+  HolderTask(std::size_t holders_max, const Slicing& slicing)
+      : records_(slicing.records), budget_(slicing) {
     holders_.reserve(holders_max);
   }
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
@@ -92,15 +119,20 @@ class HolderTask final : public EngineTask {
       whole_ = whole_ && holders_.size() < holders_.capacity();
       if (whole_) holders_.push_back(holder);
     });
-    return cursor_ >= engine.locks().locks_max();
+    is_done_ = cursor_ >= engine.locks().locks_max();
+    return is_done_ || budget_.is_spent(now);
   }
+  [[nodiscard]] bool is_done() const { return is_done_; }
+  // False if there were more holders than expected.
   [[nodiscard]] bool whole() const { return whole_; }
   [[nodiscard]] std::vector<HandedClaim> take() { return std::move(holders_); }
 
  private:
   std::uint32_t records_;
+  TurnBudget budget_;
   std::vector<HandedClaim> holders_;
   std::uint32_t cursor_ = 0;  // index of the next lock
+  bool is_done_ = false;
   bool whole_ = true;
 };
 

@@ -12,7 +12,8 @@ Engines::Engines(std::vector<EngineAccess> lcores, const Slicing& slicing)
     : lcores_(std::move(lcores)),
       slicing_(slicing),
       swept_(lcores_.size(), kNil),
-      asked_(lcores_.size(), kNil) {}
+      asked_(lcores_.size(), kNil),
+      unswept_(lcores_.size()) {}
 
 std::vector<Roster*> Engines::rosters() const {
   std::vector<Roster*> rosters;
@@ -40,11 +41,29 @@ void Engines::run_on_all(EngineTask& task) const {
   for (const EngineAccess& lcore : lcores_) lcore.run(task);
 }
 
+// A slot that comes back must not find what was left in it. Only then is the sweep waited for.
+void Engines::prepare_for(const Duties& next, std::size_t lcore) {
+  const auto foreign_in = [](const Duties* duties) {
+    SlotSet slots;
+    for (std::size_t slot = 0; slot < kSlotCount; ++slot)
+      slots[slot] = duties == nullptr || duties->slots[slot].state == DutyState::kForeign;
+    return slots;
+  };
+  const SlotSet foreign = foreign_in(&next);
+  const std::uint32_t end = lcores_[lcore].engine->options().locks.locks_max;
+  while (swept_[lcore] < end && (unswept_[lcore] & ~foreign).any()) {
+    SweepTask task(swept_[lcore], slicing_);
+    lcores_[lcore].run(task);
+  }
+  if (swept_[lcore] >= end) unswept_[lcore].reset();
+  unswept_[lcore] |= foreign & ~foreign_in(lcores_[lcore].duties->get());
+}
+
 void Engines::set_duties(const Member& member) {
-  while (sweeps()) sweep();  // a slot that comes back must not find what was left in it
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     auto duties = std::make_unique<Duties>();
     fill_duties(member, *duties, static_cast<std::uint16_t>(i));
+    prepare_for(*duties, i);
     DutyTask task(duties.get());
     lcores_[i].run(task);
     *lcores_[i].duties = std::move(duties);
@@ -79,11 +98,10 @@ void Engines::work() {
   if (sweeps()) sweep();
 }
 
-std::optional<std::vector<HandedClaim>> Engines::holders_to_give(std::uint16_t lcore) const {
+std::unique_ptr<HolderTask> Engines::list_holders(std::uint16_t lcore) const {
   constexpr std::size_t kSpare = 1024;  // granted since the gauge was set
-  HolderTask task(lcores_[lcore].engine->gauges().holders.read() + kSpare, slicing_);
-  lcores_[lcore].run(task);
-  return task.whole() ? std::optional(task.take()) : std::nullopt;
+  return std::make_unique<HolderTask>(lcores_[lcore].engine->gauges().holders.read() + kSpare,
+                                      slicing_);
 }
 
 }  // namespace driftlock::cluster

@@ -40,18 +40,20 @@ class Engines {
   void ask_clients();
   [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
   void work();
-  // Every holder in the slots that move. Nothing if there are more than expected.
-  [[nodiscard]] std::optional<std::vector<HandedClaim>> holders_to_give(std::uint16_t lcore) const;
+  // A task that lists every holder in that lcore's moving slots.
+  [[nodiscard]] std::unique_ptr<HolderTask> list_holders(std::uint16_t lcore) const;
 
  private:
   [[nodiscard]] bool sweeps() const;
   [[nodiscard]] bool asks() const;
   void sweep();
+  void prepare_for(const Duties& next, std::size_t lcore);
 
   std::vector<EngineAccess> lcores_;
   Slicing slicing_;
   std::vector<std::uint32_t> swept_;  // by lcore: the next lock
   std::vector<std::uint32_t> asked_;  // by lcore: the next session
+  std::vector<SlotSet> unswept_;      // by lcore: slots that have left since the last whole sweep
 };
 
 }  // namespace driftlock::cluster

@@ -11,12 +11,13 @@ using wire::Status;
 // request in its request slot.
 std::uint64_t Transfers::former_token(const Claim& holder) const {
   constexpr std::uint64_t kHalf = std::uint64_t{1} << 32;
-  for (std::uint8_t i = 0; i < ledger_.sessions.at(holder.session).slot_count; ++i) {
-    const RequestSlot& slot = ledger_.sessions.slot(holder.session, i);
-    if (slot.op != wire::Op::kConvert || slot.state != SlotState::kAnswered) continue;
-    if (slot.granted.token != holder.token || slot.former_low == kNil) continue;
-    const std::uint64_t former = slot.granted.token / kHalf * kHalf + slot.former_low;
-    return former < slot.granted.token ? former : former - kHalf;  // tokens rise
+  for (const std::span<RequestSlot> part : ledger_.sessions.all_slots(holder.session)) {
+    for (const RequestSlot& slot : part) {
+      if (slot.op != wire::Op::kConvert || slot.state != SlotState::kAnswered) continue;
+      if (slot.granted.token != holder.token || slot.former_low == kNil) continue;
+      const std::uint64_t former = slot.granted.token / kHalf * kHalf + slot.former_low;
+      return former < slot.granted.token ? former : former - kHalf;  // tokens rise
+    }
   }
   return 0;
 }
@@ -117,8 +118,12 @@ void Transfers::forget() {
 // Withdraws the cached answer of a grant that has moved. A repeat or a pending push sends the
 // client to the new owner, to release the hold there.
 void Transfers::forget_answer(std::uint32_t session, std::uint64_t token) {
-  for (std::uint8_t i = 0; i < ledger_.sessions.at(session).slot_count; ++i) {
-    RequestSlot& slot = ledger_.sessions.slot(session, i);
+  for (const std::span<RequestSlot> part : ledger_.sessions.all_slots(session))
+    forget_answer(part, token);
+}
+
+void Transfers::forget_answer(std::span<RequestSlot> slots, std::uint64_t token) {
+  for (RequestSlot& slot : slots) {
     if (slot.state != SlotState::kAnswered) continue;
     // The rest of a group stays held until its client cancels it. That cancel must not free this
     // hold if its slot comes back.

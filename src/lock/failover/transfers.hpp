@@ -57,6 +57,7 @@ class Transfers {
   };
   [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id, Nanoseconds end_ns);
   void forget_answer(std::uint32_t session, std::uint64_t token);
+  void forget_answer(std::span<RequestSlot> slots, std::uint64_t token);
   [[nodiscard]] std::uint64_t former_token(const Claim& holder) const;
 
   Ledger& ledger_;

@@ -5,9 +5,11 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory_resource>
 #include <numeric>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -101,6 +103,15 @@ class RequestSlots {
   }
   [[nodiscard]] RequestSlot& at(std::uint32_t session, std::size_t slot) {
     return const_cast<RequestSlot&>(std::as_const(*this).at(session, slot));
+  }
+
+  // The first `count` slots: the session's own, and the borrowed ones. For a walk over all of them,
+  // since at() looks each borrowed slot up.
+  [[nodiscard]] std::array<std::span<RequestSlot>, 2> parts(std::uint32_t session,
+                                                            std::size_t count) {
+    const std::span own(&at(session, 0), std::min(count, per_session_));
+    if (count <= per_session_) return {own, {}};
+    return {own, std::span(&at(session, per_session_), count - per_session_)};
   }
 
   void clear_own(std::uint32_t session) {

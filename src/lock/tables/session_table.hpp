@@ -125,6 +125,9 @@ class SessionTable {
   [[nodiscard]] const RequestSlot& slot(std::uint32_t session, std::uint8_t slot) const {
     return slots_.at(session, slot);
   }
+  [[nodiscard]] std::array<std::span<RequestSlot>, 2> all_slots(std::uint32_t session) {
+    return slots_.parts(session, at(session).slot_count);
+  }
   // Data that few requests need. Kept out of the record, whose two cache lines every request reads.
   struct Origin {
     std::uint64_t client_life = 0;  // the same in all sessions of one running client
