@@ -42,6 +42,7 @@ struct HeldLock {
   EarlyUse early = EarlyUse::kNone;
   Nanoseconds keep_at_ns = kNever;
   std::uint32_t used_after_us = 0;
+  std::uint32_t reclaimed_under = 0;  // the map version in the answer to its last reclaim
 };
 
 // A lock on its way from one owner's session to another's.

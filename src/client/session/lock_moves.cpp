@@ -55,6 +55,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     held->adopting = false;
     held->depth_here = held->depth - 1;
     held->ticket = reply.ticket;
+    held->reclaimed_under = reply.map_version;
     held->view->attach(lease);
     return true;
   }

@@ -340,6 +340,7 @@ void SessionCore::settle_reclaim(Flight& flight, const wire::Reply& reply, const
   if (reply.status == wire::Status::kOk && held != nullptr) {
     held->depth_here = held->depth - 1;
     held->ticket = reply.ticket;
+    held->reclaimed_under = reply.map_version;
     early_.confirm(token, now);
   } else if (is_elsewhere(reply.status) && held != nullptr) {
     // The node has come back without the lock's slot, and the map here does not say so yet.

@@ -53,6 +53,12 @@ bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
     const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
     if (held_.takes_up_first(operation) || (named != nullptr && named->adopting)) return true;
   }
+  // A map that is not here yet may cause another reclaim at this node. That one would name the
+  // token that the conversion has replaced, and the lock would be lost.
+  if (op == wire::Op::kConvert) {
+    const HeldLock* named = held_.find(held_.newest(operation.token));
+    if (named != nullptr && !lease_.knows(named->reclaimed_under)) return true;
+  }
   const bool passes = operation.own_hold && operation.passes_release;
   return (held_.any_early() && held_.keeps_first(operation)) ||
          flights_.must_end_before(operation, passes) ||

@@ -55,6 +55,48 @@ TEST_F(ClientInCluster, AConversionAfterItsSlotWasAwayAndBackKeepsTheLock) {
   EXPECT_EQ(held_at_nodes(), 1U);
 }
 
+TEST_F(ClientInCluster, AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed) {
+  begin(0);
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(0);
+  operation.mode = wire::Mode::kShared;
+  operation.patience_ns = kSecond;
+  client_->submit(operation, now());
+  run(100 * kMillisecond);
+  ASSERT_EQ(done_.size(), 1U);
+  const auto withhold = [this](std::vector<wire::Op> ops) {
+    for (Node& node : nodes_)
+      node.unheard = [ops](wire::Op op) { return std::ranges::count(ops, op) != 0; };
+  };
+  // The client reclaims at node 2, which gets the slot anew before the reclaim succeeds.
+  give(slot(0), 2, 8);
+  tell_all();
+  nodes_[2].up = false;
+  run(500 * kMillisecond);
+  ASSERT_EQ(client_->locks_moving(), 1U);
+  withhold({wire::Op::kSlotMap, wire::Op::kConvert});
+  give(slot(0), 2, 9);
+  tell_all();
+  nodes_[2].up = true;
+  for (int i = 0; i < 400 && client_->locks_moving() != 0; ++i) run(kMillisecond);
+  ASSERT_EQ(client_->locks_moving(), 0U);
+  nodes_[2].duties.slots[slot(0)].handed_over = true;  // it may grant an upgrade
+  operation.op = wire::Op::kConvert;
+  operation.mode = wire::Mode::kExclusive;
+  operation.token = done_[0].reply.token;
+  client_->submit(operation, now());
+  run(10 * kMillisecond);
+  withhold({wire::Op::kConvert});
+  run(100 * kMillisecond);
+  withhold({});
+  run(3 * kSecond);
+  EXPECT_FALSE(done_[0].lock->lost());
+  EXPECT_EQ(done_.back().verdict, client::Verdict::kAnswered);
+  EXPECT_EQ(done_.back().reply.status, wire::Status::kOk);
+  EXPECT_EQ(held_at_nodes(), 1U);
+}
+
 TEST_F(ClientInCluster, ClosesWhateverIsUnderWay) {
   for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) give(slot, slot % 2, 1 + slot % 2);
   for (Nanoseconds& each : leases_until_) each = kLongAgo;
