@@ -1,7 +1,5 @@
 #include "hw/clock/ptp/ptp4l_source.hpp"
 
-#include <sys/timex.h>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -73,11 +71,6 @@ Nanoseconds read_steered_ns() {
         std::min(best, {read_kernel_clock(CLOCK_MONOTONIC_RAW) - before_ns, time_ns - before_ns});
   }
   return best.second;
-}
-
-bool has_pending_slew() {
-  timex kernel{};
-  return adjtimex(&kernel) >= 0 && kernel.offset != 0;
 }
 
 }  // namespace
@@ -169,16 +162,15 @@ void Ptp4lSource::compare_times(const ClockSample& sample, const Question& befor
   const Question& since = is_first ? last_question_ : before;
   sync_times_.add(lag_ns, monotonic_ns() - since.at_ns + unseen_ns);
   steered_at_sync_ns_ = {since.steered_ns, read_steered_ns()};
-  if (judged_.kind == JudgedClock::kKernel && !options_.free_running)
-    rival_.add_sync(since.steered_ns, has_pending_slew());
+  if (!options_.free_running && follows(state_, options_)) uneven_.add_sync(since.steered_ns);
 }
 
 // ptp4l's offset is as old as its Sync. Any daemon may have slewed or set the kernel's clock since.
 Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
   if (judged_.kind != JudgedClock::kKernel || !follows(state_, options_)) return 0;
   const Nanoseconds now_ns = read_steered_ns();
-  return std::max({std::abs(now_ns - steered_at_sync_ns_[0]),
-                   std::abs(now_ns - steered_at_sync_ns_[1]), rival_.error_ns(now_ns)});
+  return uneven_.error_ns() + std::max(std::abs(now_ns - steered_at_sync_ns_[0]),
+                                       std::abs(now_ns - steered_at_sync_ns_[1]));
 }
 
 Result<ClockSample> Ptp4lSource::sample() {

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "hw/clock/ptp/pmc_client.hpp"
-#include "hw/clock/ptp/rival_steering.hpp"
 #include "hw/clock/ptp/same_clock.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
+#include "hw/clock/ptp/uneven_steering.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
 
@@ -82,7 +82,7 @@ class Ptp4lSource final : public ClockSource {
   std::int64_t compared_ingress_ns_ = 0;
   Question last_question_;
   std::array<Nanoseconds, 2> steered_at_sync_ns_{};  // before and after the latest Sync
-  RivalSteering rival_;
+  UnevenSteering uneven_;
   bool answered_ = false;
   Nanoseconds assumed_ns_ = 0;  // part of the latest error that nobody states
   Nanoseconds fed_at_ns_ = 0;   // when the latest new Sync was seen, by CLOCK_MONOTONIC

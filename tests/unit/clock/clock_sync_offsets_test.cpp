@@ -1,21 +1,23 @@
 #include <gtest/gtest.h>
 
-#include "hw/clock/ptp/rival_steering.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
+#include "hw/clock/ptp/uneven_steering.hpp"
 
 namespace driftlock {
 namespace clock_sync_offsets_test {
 
-TEST(RivalSteering, CountsOnlyWhilePtp4lRemembersASlewOfAnotherDaemon) {
-  RivalSteering steering;
-  steering.add_sync(0, false);
-  EXPECT_EQ(steering.error_ns(900), 0);
-  steering.add_sync(5000, true);
-  EXPECT_EQ(steering.error_ns(1000), 4000);
-  for (std::size_t i = 1; i < RivalSteering::kSyncsKept; ++i) steering.add_sync(1000, false);
-  EXPECT_EQ(steering.error_ns(1000), 4000);
-  steering.add_sync(1000, false);
-  EXPECT_EQ(steering.error_ns(2000), 0);
+TEST(UnevenSteering, ASteadyRateCostsNothingAndASlewCountsWhilePtp4lRemembersIt) {
+  UnevenSteering steering;
+  Nanoseconds steered_ns = 0;
+  const auto sync_after = [&](Nanoseconds gain_ns) { steering.add_sync(steered_ns += gain_ns); };
+  for (int i = 0; i < 3; ++i) sync_after(20'000);
+  EXPECT_EQ(steering.error_ns(), 0);
+  sync_after(-300'000);
+  for (std::size_t i = 0; i < UnevenSteering::kSyncsKept; ++i) {
+    EXPECT_EQ(steering.error_ns(), 320'000);
+    sync_after(20'000);
+  }
+  EXPECT_EQ(steering.error_ns(), 0);
 }
 
 TEST(SyncOffsets, NoneFromBeforeAnOutageCounts) {
