@@ -7,6 +7,25 @@
 #include "src/cluster/engine_tasks.hpp"
 
 namespace driftlock::cluster {
+namespace {
+
+SlotSet slots_of(const Duties& duties) {
+  SlotSet slots;
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot)
+    slots[slot] = duties.slots[slot].state != DutyState::kForeign;
+  return slots;
+}
+
+// Whether a slot of this lcore has had another owner since, so that its locks must be freed.
+bool ends_a_tenure(const Duties& before, const Duties& after) {
+  return !std::ranges::equal(before.slots, after.slots,
+                             [](const SlotDuty& was, const SlotDuty& is) {
+                               return was.state == DutyState::kForeign ||
+                                      (is.state != DutyState::kForeign && is.epoch == was.epoch);
+                             });
+}
+
+}  // namespace
 
 Engines::Engines(std::vector<EngineAccess> lcores, const Slicing& slicing)
     : lcores_(std::move(lcores)),
@@ -42,32 +61,29 @@ void Engines::run_on_all(EngineTask& task) const {
 }
 
 // A slot that comes back must not find what was left in it. Only then is the sweep waited for.
-void Engines::prepare_for(const Duties& next, std::size_t lcore) {
-  const auto foreign_in = [](const Duties* duties) {
-    SlotSet slots;
-    for (std::size_t slot = 0; slot < kSlotCount; ++slot)
-      slots[slot] = duties == nullptr || duties->slots[slot].state == DutyState::kForeign;
-    return slots;
-  };
-  const SlotSet foreign = foreign_in(&next);
+void Engines::finish_sweep_for(const Duties& next, std::size_t lcore) {
   const std::uint32_t end = lcores_[lcore].engine->options().locks.locks_max;
-  while (swept_[lcore] < end && (unswept_[lcore] & ~foreign).any()) {
+  const bool comes_back = (unswept_[lcore] & slots_of(next)).any();
+  while (comes_back && swept_[lcore] < end) {
     SweepTask task(swept_[lcore], slicing_);
     lcores_[lcore].run(task);
   }
   if (swept_[lcore] >= end) unswept_[lcore].reset();
-  unswept_[lcore] |= foreign & ~foreign_in(lcores_[lcore].duties->get());
 }
 
 void Engines::set_duties(const Member& member) {
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     auto duties = std::make_unique<Duties>();
     fill_duties(member, *duties, static_cast<std::uint16_t>(i));
-    prepare_for(*duties, i);
+    finish_sweep_for(*duties, i);
     DutyTask task(duties.get());
     lcores_[i].run(task);
+    if (const Duties* before = lcores_[i].duties->get()) {
+      unswept_[i] |= slots_of(*before) & ~slots_of(*duties);
+      if (ends_a_tenure(*before, *duties)) swept_[i] = 0;
+    }
     *lcores_[i].duties = std::move(duties);
-    swept_[i] = asked_[i] = 0;
+    asked_[i] = 0;
   }
 }
 

@@ -47,7 +47,7 @@ class Engines {
   [[nodiscard]] bool sweeps() const;
   [[nodiscard]] bool asks() const;
   void sweep();
-  void prepare_for(const Duties& next, std::size_t lcore);
+  void finish_sweep_for(const Duties& next, std::size_t lcore);
 
   std::vector<EngineAccess> lcores_;
   Slicing slicing_;

@@ -376,7 +376,8 @@ std::optional<Engine::QueuePlace> Engine::queue_place(std::uint32_t session, con
 void Engine::set_duties(const Duties* duties) {
   authority_.roster.follow(authority_.ownership.duties(), *duties);
   authority_.ownership.set_duties(duties);
-  ledger_.vacancies.put_off();  // what could not be granted before may be granted under them
+  // What could not be granted before may be granted under them.
+  if (ledger_.waiters() != 0) ledger_.vacancies.put_off();
   transfers_.follow_duties();
   if (std::ranges::count(duties->slots, DutyState::kMoving, &SlotDuty::state) == 0) {
     authority_.leases.end_hand_over();

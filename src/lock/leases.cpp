@@ -53,9 +53,11 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
 
 void Leases::begin_hand_over(const ClockReading& now) {
   constexpr Nanoseconds kMoveNs = 3 * kSecond;  // an election at the coordinator included
+  constexpr Nanoseconds kPerHolderNs = 10 * kMicrosecond;  // to list, send and reclaim it
+  const Nanoseconds span_ns = kMoveNs + kPerHolderNs * static_cast<Nanoseconds>(ledger_.holders());
   ++hand_over_;
   hand_over_until_ns_ =
-      now.state == ClockState::kLost ? kNever : saturating_add(now.tai.latest, kMoveNs);
+      now.state == ClockState::kLost ? kNever : saturating_add(now.tai.latest, span_ns);
 }
 
 Nanoseconds Leases::end_to_hand_over(std::uint32_t index) {

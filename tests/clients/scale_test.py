@@ -4,13 +4,16 @@ usage: WORK=DIR [WAITS=N] [CLIENTS="c go python"] scale_test.py DRIFTLOCKD DRIFT
 
 The programs in scale/ take `hold COUNT` or `wait COUNT`. The first takes the locks, and answers each line of input with
 `held N`. The second waits COUNT times for one lock, takes a free one after a line of input, and ends with `in order N`.
+The C program takes a prefix for its locks' names after `hold COUNT`.
 """
+import contextlib
 import os
 import pathlib
 import sys
 import time
+import urllib.request
 
-from harness import until
+from harness import metric, until
 from netns import Talker
 from service import processor_seconds, run_cases
 from toolchains import TOP, go
@@ -88,6 +91,47 @@ def case_failover(service):
         hold_over(service, client, "a failover", lambda: service.kill(3))
         service.start(3)
         service.settled()
+
+
+def move_locks(service, count, what):
+    """The seconds until the other nodes have taken up all locks of node 3, and no node has been taken for dead."""
+    def reclaims():
+        pages = (urllib.request.urlopen(f"http://127.0.0.{number}:9478/metrics").read().decode() for number in (1, 2))
+        return sum(metric(page, "driftlock_reclaims_total") for page in pages)
+
+    def deaths():
+        return sum(node.output.count("its slots have new owners") for node in service.nodes.values())
+
+    with contextlib.ExitStack() as stack:
+        programs = [stack.enter_context(start(service, "c", "hold", count // 4, f"{count}{what}{i}")) for i in range(4)]
+        assert sum(map(ask, programs)) == count
+        time.sleep(1)
+        wanted, before = reclaims() + service.ask(3, "status")["locks"], deaths()
+        began = time.monotonic()
+        service.kill(3) if what == "kill" else service.ask(3, "cluster", "drain")
+        while reclaims() < wanted and time.monotonic() < began + 4 * TERM_S:
+            time.sleep(0.05)
+        took_s = time.monotonic() - began
+        time.sleep(TERM_S)
+        held, dead = sum(map(ask, programs)), deaths() - before - (what == "kill")
+        print(f"{what} with {count} locks: {took_s:.2f} s, {count - held} lost, {dead} running nodes taken for dead")
+        assert (held, dead) == (count, 0)
+    return took_s
+
+
+def case_growth(service):
+    service.start_etcd()
+    use_defaults(service, 1, 2, 3)
+    for number in (1, 2, 3):
+        service.site(number).settings["limits.locks_max"] = 1_000_000
+    service.three_nodes()
+    for what in ("drain", "kill"):
+        took_s = []
+        for count in (100_000, 1_000_000):
+            took_s.append(move_locks(service, count, what))
+            service.start(3) if what == "kill" else service.ask(3, "cluster", "undrain")
+            service.settled()
+        print(f"{what}: ten times the locks take {took_s[1] / took_s[0]:.1f} times as long")
 
 
 if __name__ == "__main__":

@@ -41,9 +41,10 @@ void ClusterCore::renew_now(const LocalTime& now) {
 
 // What is held goes where its owner is known to be: whatever names it next goes there, too.
 void ClusterCore::move_held(const LocalTime& now) {
-  std::vector<MovingLock> moving;
+  std::vector<std::vector<MovingLock>> moving;  // by link
+  moving.reserve(links_.size());
   for (const auto& link : links_) {
-    const std::vector<MovingLock> out = link->touch().take_out(
+    moving.push_back(link->touch().take_out(
         [&](const wire::AcquireRequest& record, std::uint64_t token) {
           const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
           // A grant of the map's owner or of a later one stays, whatever address it came from.
@@ -53,11 +54,12 @@ void ClusterCore::move_held(const LocalTime& now) {
           const Endpoint& owner = map_.owners()[slot];
           return map_.has_changed(slot) || (owner.udp_port != 0 && owner != link->endpoint);
         },
-        now);
-    moving.insert(moving.end(), out.begin(), out.end());
+        now));
   }
   map_.forget_changes();
-  for (const MovingLock& lock : moving) rehome(lock, now);
+  for (const std::vector<MovingLock>& of_link : moving) {
+    for (const MovingLock& lock : of_link) rehome(lock, now);
+  }
 }
 
 // A grant that arrives after its slot has moved, perhaps away and back. What the session was

@@ -178,7 +178,7 @@ class Ledger {
     for (; cursor < end; ++cursor) {
       if (locks.in_use(cursor)) visit(cursor);
     }
-    return cursor;
+    return cursor < locks.locks_end() ? cursor : locks.locks_max();
   }
 
  private:

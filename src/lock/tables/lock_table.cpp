@@ -73,6 +73,7 @@ std::uint32_t LockTable::prefetch_lock(std::uint64_t hash, const ClaimList& of_s
   lock.crowd = kNil;
   lock.permits_max = permits_max;
   ++locks_in_use_;
+  locks_end_ = std::max(locks_end_, index + 1);
   return index;
 }
 

@@ -237,6 +237,8 @@ class LockTable {
     return keys_.copy(locks_[lock].name, key);
   }
   [[nodiscard]] std::uint32_t locks_in_use() const { return locks_in_use_; }
+  // No record from this index on has ever been used.
+  [[nodiscard]] std::uint32_t locks_end() const { return locks_end_; }
   [[nodiscard]] std::uint32_t claims_in_use() const { return claims_in_use_; }
   [[nodiscard]] std::uint32_t locks_max() const { return locks_max_; }
   [[nodiscard]] std::uint32_t claims_max() const {
@@ -291,6 +293,7 @@ class LockTable {
   std::uint32_t free_claim_ = kNil;
   std::uint32_t free_crowd_ = kNil;
   std::uint32_t locks_in_use_ = 0;
+  std::uint32_t locks_end_ = 0;
   std::uint32_t claims_in_use_ = 0;  // of the pool
 };
 

@@ -15,13 +15,13 @@ static void must(int outcome) {
   exit(1);
 }
 
-static void hold(driftlock_client* client, int count) {
+static void hold(driftlock_client* client, int count, const char* prefix) {
   driftlock_lock** locks = calloc((size_t)count, sizeof(void*));
   if (locks == NULL) exit(1);
   for (int i = 0; i < count; ++i) {
     char key[32];
-    must(driftlock_acquire(client, key, (size_t)snprintf(key, sizeof key, "tenant/%d", i), &kWait,
-                           &locks[i]));
+    must(driftlock_acquire(client, key, (size_t)snprintf(key, sizeof key, "%s/%d", prefix, i),
+                           &kWait, &locks[i]));
   }
   while (getchar() != EOF) {
     int held = 0;
@@ -52,11 +52,15 @@ static void wait_in_line(driftlock_client* client, int count) {
 
 int main(int count, char** arguments) {
   driftlock_client* client = NULL;
-  if (count != 3) return 2;
+  if (count < 3) return 2;
   setvbuf(stdout, NULL, _IOLBF, 0);
   must(driftlock_connect(NULL, &client));
-  (strcmp(arguments[1], "hold") == 0 ? hold : wait_in_line)(client,
-                                                            (int)strtol(arguments[2], NULL, 10));
+  const int number = (int)strtol(arguments[2], NULL, 10);
+  if (strcmp(arguments[1], "hold") == 0) {
+    hold(client, number, count > 3 ? arguments[3] : "tenant");
+  } else {
+    wait_in_line(client, number);
+  }
   driftlock_disconnect(client);
   return 0;
 }
