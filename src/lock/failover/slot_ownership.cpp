@@ -54,7 +54,10 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
 bool SlotOwnership::serves_in_cluster(const LockKey& name, const ClockReading& now,
                                       RequestSlot& slot) const {
   const SlotDuty& duty = clustered_duty_of(name);
-  if (duty.state == DutyState::kServed && owns_anything(now)) return true;
+  // Without a clock the ownership lease ends soon. The client should wait for the next owner.
+  const bool is_replaced =
+      now.state == ClockState::kLost && serve_until_ns_.load(std::memory_order_relaxed) != kNever;
+  if (duty.state == DutyState::kServed && owns_anything(now) && !is_replaced) return true;
   slot.status = duty.state == DutyState::kMoving ? Status::kMoving : Status::kWrongOwner;
   const std::uint64_t owner = duty.state == DutyState::kForeign ? duty.owner : 0;
   slot.elsewhere = {owner, owner == 0 ? 0 : duty.epoch};
