@@ -21,6 +21,8 @@ struct Absence {
   Nanoseconds since_ns = kLongAgo;  // the coordinator's last answer to this node
   std::uint32_t epoch = 0;          // the highest that the node knew then
   bool misses_unrecorded = false;   // a silent node without a record may have joined meanwhile
+  // Every record that the node has sent since that answer says kLastOfTwo.
+  bool is_last_of_two = false;
 };
 
 // The epochs and leases that unreachable nodes may have issued.
@@ -55,6 +57,8 @@ class Resumption {
 
   void begin_absence(const Absence& absence);
   void absent_since(Nanoseconds since_ns) { absence_.since_ns = since_ns; }
+  // The node sends a record under which another node may take over from it.
+  void expect_rival() { absence_.is_last_of_two = false; }
   // The coordinator has confirmed a renewal. `confirmed_at_ns`: of the renewal before.
   void renewed(Nanoseconds confirmed_at_ns, const MemberOptions& options, Peers& peers,
                const ClockReading& now);

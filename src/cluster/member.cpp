@@ -73,7 +73,8 @@ void Member::act_as_member(const ClockReading& now) {
   lease_.want_horizon(lease_end_wanted_ns_, now);
   if (lease_.lapsed()) consider_resuming(now);
   if (may_serve()) lease_.raise_horizon();
-  const bool is_urgent = due_.renewal || !may_serve() || lease_.has_news(self_);
+  const bool is_urgent = due_.renewal || !may_serve() || lease_.has_news(self_) ||
+                         majority_to_record(now) != self_.majority;
   const Nanoseconds due_ns =
       is_urgent ? due_.request_ns : std::max(due_.request_ns, lease_.renewal_due(now));
   if (now.tai.middle() < due_ns) {
@@ -100,7 +101,9 @@ void Member::check_lease(const ClockReading& now) {
   if (lease_.check_lapse(now)) {
     ++counters_.absences;
     quorum_.begin_round();
-    resumption_.begin_absence({confirmed_at(), past_.highest_epoch});
+    resumption_.begin_absence({.since_ns = confirmed_at(),
+                               .epoch = past_.highest_epoch,
+                               .is_last_of_two = lease_.majority() == kLastOfTwo});
   }
   vouching_.turn(lease_.misses_coordinator(now), now);
   const OwnershipLease::Change change = lease_.check(now);
@@ -148,8 +151,21 @@ void Member::renew_soon() {
   if (!std::exchange(due_.renewal, true)) wake(due_.request_ns);
 }
 
+// A peer that was stopped in order has no record. It may come back to a node that has died.
+std::uint16_t Member::majority_to_record(const ClockReading& now) const {
+  const auto has_died = [&](const auto& each) {
+    const PeerState& peer = each.second;
+    return voters().contains(each.first) && peer.record.majority != 0 &&
+           now.tai.earliest > std::max(peer.record.stands_until(), peer.promised_end_ns);
+  };
+  const bool is_last = is_member() && voters().size() == 1 && peers_.size() == 1 &&
+                       has_died(*peers_.begin()) && map_.count_of(self_.id) == kSlotCount;
+  return is_last ? kLastOfTwo : std::max<std::uint16_t>(majority_of(voters()), 2);
+}
+
 CoordinatorRequest& Member::write_record(Purpose purpose, const ClockReading& now) {
-  self_.majority = majority_of(voters());
+  self_.majority = majority_to_record(now);
+  if (self_.majority != kLastOfTwo) resumption_.expect_rival();
   lease_.extend(self_, round_trip_ns_, now);
   CoordinatorRequest& request = ask(purpose, now);
   request.expected.push_back({keys_.node(self_.id), revisions_.self});

@@ -118,7 +118,10 @@ class Member {
   // While its disk is behind, the node hands its slots over and takes none.
   void judge_disk(bool is_behind) { set_unfit(kDiskIsBehind, is_behind); }
   void want_move(std::uint16_t slot, OwnerEndpoint to) { moves_.want(slot, to); }
-  // Gives all slots away at once, without their holders: clients cannot use this node. The engines
+  // Clients cannot use this node. must_yield() follows once the coordinator has recorded that.
+  void want_yield() { set_unfit(kIsUnreached, true); }
+  [[nodiscard]] bool must_yield() const;
+  // Gives all slots away at once, without their holders. The engines
   // must have stopped (serve_until() is in the past from now on) before yielded() is called.
   void yield();
   void yielded();
@@ -192,6 +195,7 @@ class Member {
   // member.cpp: requests and their answers
   CoordinatorRequest& ask(Purpose purpose, const ClockReading& now);
   void begin_read(const ClockReading& now);
+  [[nodiscard]] std::uint16_t majority_to_record(const ClockReading& now) const;
   CoordinatorRequest& write_record(Purpose purpose, const ClockReading& now);
   void act_as_member(const ClockReading& now);
   void settle(const PendingRequest& asked, const CoordinatorAnswer& answer,

@@ -109,7 +109,10 @@ void Member::consider_resuming(const ClockReading& now) {
   const bool is_renewed = now.tai.earliest <= saturating_add(confirmed_at(), options_.absence_ns());
   if (!is_renewed || past_.is_ahead_of(map_.version)) return;
   if (resumption_.listens(peers_, now)) return;
-  if (const auto unheard = find_unheard(now); unheard && !resumption_.must_renumber()) {
+  const Absence& absence = resumption_.absence();
+  const bool had_no_rival = absence.is_last_of_two && past_.highest_epoch == absence.epoch;
+  const std::optional<Unheard> unheard = had_no_rival ? std::nullopt : find_unheard(now);
+  if (unheard && !resumption_.must_renumber()) {
     if (!agree_on_gap(unheard, now)) return;
     resumption_.renumber();
   }

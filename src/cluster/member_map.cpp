@@ -46,6 +46,7 @@ DoubtVerdict Member::judge_owner(NodeId node, const ClockReading& now) const {
   const auto found = peers_.find(node);
   const NodeRecord unknown;
   const NodeRecord& record = found == peers_.end() ? unknown : found->second.record;
+  if (record.majority == kLastOfTwo && voters().contains(node)) return {.unclear = {node}};
   if (record.confirmed_revision >= lease_.standing_revision()) return {.have_lapsed = true};
   DoubtVerdict verdict =
       vouching_.judge({.since_ns = std::max(record.lease_end_tai_ns, lease_.standing_since()),
@@ -134,6 +135,14 @@ PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
   return open;
 }
 
+// Slots that a node has begun to give away stand still until the coordinator answers. So a
+// safeguard first waits for the record that says that the node drains.
+bool Member::must_yield() const {
+  return unfit_[kIsUnreached] && recorded_state_ == NodeState::kDraining &&
+         phase_ == MemberPhase::kMember && yielding_ == Yielding::kNo &&
+         map_.count_of(self_.id) != 0;
+}
+
 void Member::yield() {
   if (phase_ != MemberPhase::kMember || yielding_ != Yielding::kNo) return;
   if (map_.count_of(self_.id) == 0) return;
@@ -179,6 +188,8 @@ void Member::consider_move(const ClockReading& now) {
   const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
   const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
   if (!lease_.is_in_force(now) || is_coordinator_late(now)) return;
+  // See must_yield().
+  if (unfit_.any() && !unfit_[kIsDrained] && recorded_state_ != NodeState::kDraining) return;
   if (moves_.choose(last_id_ + 1, map_, self_, is_quick, now)) ++last_id_;
 }
 

@@ -1,4 +1,4 @@
-// Moves: which of this node's slots go to which living node next, and how far thavailable-over has
+// Moves: which of this node's slots go to which living node next, and how far the hand-over has
 // come (move_stage.hpp). One at a time. Owned by the Member, which swaps the map.
 #pragma once
 

@@ -82,6 +82,8 @@ class OwnershipLease {
 
   // Whether the coordinator's confirmation is overdue, so that the peers should vouch.
   [[nodiscard]] bool misses_coordinator(const ClockReading& now) const;
+  // The largest in any record of this node that the coordinator may have.
+  [[nodiscard]] std::uint16_t majority() const { return majority_; }
   // Whether this node and the peers that it asks are enough to go on without the coordinator.
   [[nodiscard]] bool is_among_majority() const;
   void vouched(PeerState& peer, std::uint64_t sequence, Nanoseconds horizon_ns);
@@ -107,8 +109,8 @@ class OwnershipLease {
   Renewal written_;
   Nanoseconds vouched_at_ns_ = kLongAgo;  // by all peers with standing
   Nanoseconds vouched_horizon_ns_ = kLongAgo;
-  std::uint16_t majority_ = 0;  // the largest in any record that the coordinator may have
-  NodeRecord last_asked_;       // the record of the latest renewal
+  std::uint16_t majority_ = 0;
+  NodeRecord last_asked_;  // the record of the latest renewal
   bool lapsed_ = true;
   Nanoseconds steady_from_ns_ = kNever;
   Nanoseconds gap_since_ns_ = kNever;

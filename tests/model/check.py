@@ -65,6 +65,8 @@ RUNS = [
     *(Run("agent", guard, False) for guard in ("NO_PIDFD", "NO_DRAINING", "NO_DELAY", "NO_LIFE")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
+    Run("survivor"),
+    *(Run("survivor", guard, False) for guard in ("NO_SPARING", "NO_UNANSWERED")),
 ]
 VARIANTS = [
     Run("leases", "GRACE_A=2 GRACE_B=4"),

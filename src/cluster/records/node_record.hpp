@@ -19,6 +19,10 @@ enum class NodeState : std::uint8_t {
   kDraining = 2,  // keeps serving what it owns, and hands it over
 };
 
+// The majority of a node that has outlived its only peer. After an absence from the coordinator
+// that node goes on by itself, so nobody takes over from it.
+inline constexpr std::uint16_t kLastOfTwo = 1;
+
 struct NodeRecord {
   NodeId id = 0;
   std::string name;
@@ -44,7 +48,7 @@ struct NodeRecord {
   std::uint64_t start = 0;  // random per incarnation; 0: its release does not number datagrams
   std::vector<std::uint32_t> keys{};  // fingerprints of its cluster keys; it signs with the first
   // Without the coordinator it serves only among this many nodes or more (vouching.hpp). 0: its
-  // release knows nothing of that.
+  // release knows nothing of that. kLastOfTwo: see there.
   std::uint16_t majority = 0;
 
   [[nodiscard]] Nanoseconds stands_until() const {

@@ -45,6 +45,12 @@ CLUSTER_MUTATIONS = [
          "vouched_at_ns_(MUTANT ? kLongAgo : self.record.horizon_tai_ns)")]),
     ("nobody-vouches", "the nodes stop `grace` after the coordinator", [
         (VOUCHING, "if (disk_horizon_ns_ < now", "if (MUTANT || disk_horizon_ns_ < now")]),
+    ("last-of-two-replaced", "a node takes over from a survivor that will go on by itself", [
+        ("src/cluster/member_map.cpp", "if (record.majority == kLastOfTwo &&",
+         "if (!MUTANT && record.majority == kLastOfTwo &&")]),
+    ("conversion-before-the-map", "a client converts a lock that a map on its way will make it reclaim again", [
+        ("src/client/session/session_sending.cpp", "if (named != nullptr && !lease_.knows(",
+         "if (!MUTANT && named != nullptr && !lease_.knows(")]),
     ("no-reclaim-window", "a new owner grants afresh at once", [
         (DUTIES, "duty.handed_over = entry.handed_over;",
          "duty.handed_over = entry.handed_over || MUTANT;")]),
@@ -188,6 +194,8 @@ SEARCHES = {
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
     "gap-without-majority": "TwoRestores.*",
+    "last-of-two-replaced": "Either/LastOfTwo.*",
+    "conversion-before-the-map": "ClientInCluster.AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed",
     "vouching-ignored": "Outsider.*",
     "minority-vouches": "WithoutCoordinator.AMinorityLapses",
     "vouched-horizon-forgotten": "Outsider.*",

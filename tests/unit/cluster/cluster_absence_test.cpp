@@ -140,6 +140,47 @@ TEST_F(MissedPeer, IsNoneWhereAllAreHeardAfterALongOutage) {
   EXPECT_EQ(world_.member(0).map(), before);
 }
 
+// One of two nodes has died, and the other has served all slots for longer than `grace`.
+class LastOfTwo : public MissedPeer, public ::testing::WithParamInterface<std::size_t> {
+ protected:
+  LastOfTwo() {
+    world_.node(dead_).running = false;
+    world_.run(3 * kSecond);
+  }
+  bool comes_to_serve_all(std::size_t node) {
+    return world_.run(20 * kSecond, [&] { return world_.served(node) == kSlotCount; });
+  }
+
+  const std::size_t survivor_ = GetParam();
+  const std::size_t dead_ = 1 - GetParam();
+};
+INSTANTIATE_TEST_SUITE_P(Either, LastOfTwo, ::testing::Values(0, 1));
+
+TEST_P(LastOfTwo, ServesAgainAfterEveryOutageOfTheCoordinator) {
+  const SlotMap before = world_.member(survivor_).map();
+  for (const Nanoseconds outage_ns : {3 * kSecond, 60 * kSecond}) {
+    keep_store_away(outage_ns);
+    ASSERT_EQ(world_.served(survivor_), 0U);
+    ASSERT_TRUE(comes_to_serve_all(survivor_));
+  }
+  EXPECT_EQ(world_.member(survivor_).map(), before);
+}
+
+TEST_P(LastOfTwo, IsNotReplacedByItsPeerUntilAnOperatorRemovesIt) {
+  connect(survivor_, false);
+  world_.start(dead_);
+  ASSERT_FALSE(comes_to_serve_all(dead_));
+  world_.member(dead_).remove(static_cast<NodeId>(survivor_ + 1));
+  EXPECT_TRUE(comes_to_serve_all(dead_));
+}
+
+TEST_P(LastOfTwo, IsReplacedOnceItHasSeenItsPeerReturn) {
+  world_.start(dead_);
+  world_.run(250 * kMillisecond);
+  world_.node(survivor_).running = false;
+  EXPECT_TRUE(comes_to_serve_all(dead_));
+}
+
 // Nodes 1 and 2 go on after a restore while node 0 is cut off. Then they stop, the coordinator is
 // restored again, and node 0 comes back alone.
 class TwoRestores : public ::testing::Test {
