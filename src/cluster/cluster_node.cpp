@@ -13,6 +13,7 @@ namespace driftlock::cluster {
 ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& self,
                          std::vector<EngineAccess> lcores, ClusterHost& host)
     : drain_ns_(options.drain_ns),
+      has_safeguards_(options.has_safeguards),
       host_(host),
       engines_(std::move(lcores), options.slicing),
       member_(options.member, self, [&host] { return host.now(); }),
@@ -89,10 +90,14 @@ Nanoseconds ClusterNode::wait_ns() const {
 void ClusterNode::decide() {
   now_ = host_.now();
   if (std::exchange(was_answered_, false)) follow_coordinator();
-  watch_clients();
-  watch_disk();
-  const ClusterHost::ClockVerdict verdict = host_.judge_clock(owns_slots_);
-  member_.judge_clock(verdict.may_take_over, verdict.hands_over);
+  member_.know_disk_horizon(host_.disk_horizon());
+  const std::vector<std::uint64_t> reporters = member_.take_reporters();
+  if (has_safeguards_) {
+    watch_clients(reporters);
+    watch_disk();
+    const ClusterHost::ClockVerdict verdict = host_.judge_clock(owns_slots_);
+    member_.judge_clock(verdict.may_take_over, verdict.hands_over);
+  }
   if (stops_) follow_stop();
   member_.step(engines_.lease_end_wanted());
 }
@@ -101,14 +106,13 @@ void ClusterNode::decide() {
 void ClusterNode::follow_coordinator() {
   owns_slots_ = member_.map().count_of(member_.self().id) != 0;
   PeerList gossips = gossiping_peers(member_);
-  if (gossips == told_gossip_) return;
+  if (!has_safeguards_ || gossips == told_gossip_) return;
   host_.gossip_with(gossips);
   told_gossip_ = std::move(gossips);
 }
 
-void ClusterNode::watch_clients() {
+void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   pass_reports_on();
-  const std::vector<std::uint64_t> reporters = member_.take_reporters();
   const bool could_yield = owns_slots_ && !member_.is_coordinator_late(now_);
   ClientReach::Facts facts{.now_ns = now_.tai.middle(),
                            .reported = !reporters.empty() && could_yield};
@@ -118,21 +122,16 @@ void ClusterNode::watch_clients() {
     facts.pushed += lcore.counters->pushes_sent.read();
     facts.answers_arrived += lcore.engine->gauges().answers_arrived.read();
   }
-  switch (reach_.turn(facts)) {
-    case ClientReach::Step::kNone:
-      return;
-    case ClientReach::Step::kAskClients:
-      return engines_.ask_clients();
-    case ClientReach::Step::kYield: {
-      member_.yield();
-      set_serve_until(kLongAgo);
-      BarrierTask barrier;
-      engines_.run_on_all(barrier);
-      return member_.yielded();
-    }
-    case ClientReach::Step::kReturn:
-      return member_.end_yield();
-  }
+  const ClientReach::Step step = reach_.turn(facts);
+  if (step == ClientReach::Step::kAskClients) engines_.ask_clients();
+  if (step == ClientReach::Step::kYield) member_.want_yield();
+  if (step == ClientReach::Step::kReturn) member_.end_yield();
+  if (!member_.must_yield()) return;
+  member_.yield();
+  set_serve_until(kLongAgo);
+  BarrierTask barrier;
+  engines_.run_on_all(barrier);
+  member_.yielded();
 }
 
 void ClusterNode::pass_reports_on() {
@@ -156,7 +155,6 @@ void ClusterNode::pass_reports_on() {
 void ClusterNode::watch_disk() {
   const bool was_behind = disk_.is_behind();
   disk_.turn(host_.disk_horizon(), now_);
-  member_.know_disk_horizon(host_.disk_horizon());
   if (disk_.is_behind() == was_behind) return;
   member_.judge_disk(!was_behind);
   host_.log({was_behind ? "the disk of the state directory keeps up again: this node takes slots"

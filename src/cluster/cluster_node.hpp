@@ -53,6 +53,8 @@ struct ClusterNodeOptions {
   Nanoseconds silence_ns = 100 * kMillisecond;
   Nanoseconds drain_ns = 5 * kSecond;  // time limit for an orderly shutdown
   Slicing slicing{};
+  // False: the node compares no clocks, and keeps its slots whatever its clients and its disk do.
+  bool has_safeguards = true;
 };
 
 class ClusterNode {
@@ -106,7 +108,7 @@ class ClusterNode {
 
   void route(std::span<const std::uint8_t> datagram, const ClockReading& now);
   void follow_coordinator();
-  void watch_clients();
+  void watch_clients(std::span<const std::uint64_t> reporters);
   void pass_reports_on();
   void watch_disk();
   void follow_stop();
@@ -117,6 +119,7 @@ class ClusterNode {
   }
 
   const Nanoseconds drain_ns_;
+  const bool has_safeguards_;
   ClusterHost& host_;
   Engines engines_;
   Member member_;

@@ -82,7 +82,8 @@ test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftl
 
 # One minute with a fixed seed in every run; ten minutes with a fresh one on demand.
 slow_disk = shared_module('slow_disk', 'chaos/slow_disk.c')
-foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']]}
+foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']],
+                      'chaos_safeguards': ['chaos', ['--compare']]}
   test(name, python, args: [files('chaos/chaos_test.py'), driftlockd, driftlock_exe, slow_disk, plan[1]],
     env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
     suite: plan[0], kwargs: alone, timeout: 900)

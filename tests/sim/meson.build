@@ -13,6 +13,8 @@ test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', 
   suite: 'sim', timeout: 900)
 test('sim_availability', driftlock_sim, args: ['--nodes', '3', '--seeds', '154', '--survive', '-j', '2'],
   suite: 'sim', timeout: 900)
+test('sim_safeguards', driftlock_sim, args: ['--nodes', '3', '--seeds', '72', '--compare', '-j', '2'],
+  suite: 'sim', timeout: 900)
 test('sim_many_moves', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],
   suite: 'sim', timeout: 900)

@@ -224,6 +224,10 @@ std::vector<OptionRow> ownership_rows() {
       {"cluster.silence_ms", DRIFTLOCK_NUMBER(cluster.silence_ms, 100, 10, 60'000),
        "A node that clients say they cannot reach asks its own. If it hears none for so long, it "
        "gives its slots away."},
+      {"cluster.safeguards", Flag{DRIFTLOCK_FIELD(bool, cluster.safeguards), true},
+       "Whether the node compares its clock with its peers', and gives its slots away if its "
+       "clock, its disk or the path to its clients fails. Use `false` only for a comparison: a "
+       "wrong clock then goes unnoticed."},
   };
 }
 

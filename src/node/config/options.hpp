@@ -134,6 +134,7 @@ struct Options {
     std::int64_t rebalance_after_ms = 0;
     std::int64_t drain_ms = 0;
     std::int64_t silence_ms = 0;
+    bool safeguards = false;
     bool etcd_compact = false;
     bool encrypt = false;
   } cluster;

@@ -61,7 +61,8 @@ cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
           .keys = std::move(keys),
           .encrypts = options.encrypt,
           .silence_ns = options.silence_ms * kMillisecond,
-          .drain_ns = options.drain_ms * kMillisecond};
+          .drain_ns = options.drain_ms * kMillisecond,
+          .has_safeguards = options.safeguards};
 }
 
 std::vector<cluster::EngineAccess> engines_of(const Lcores& lcores) {

@@ -1,38 +1,29 @@
 """Real nodes, etcd and programs on the C library, under incidents drawn by a seed. No two programs may hold a lock at
 once, tokens must rise, and no lock may be lost. etcd's own lock, with the same TTL, is measured beside them.
 
-usage: chaos_test.py DRIFTLOCKD DRIFTLOCK SLOW_DISK_LIBRARY [--seconds S] [--seed N] [--incidents NAME,...]
+With --compare, each incident comes once with the safeguards and prediction, and once without. It fails if a healthy
+program loses a lock, or waits long for a free one, only with them.
+
+usage: chaos_test.py DRIFTLOCKD DRIFTLOCK SLOW_DISK_LIBRARY [--seconds S | --compare] [--seed N] [--incidents NAME,...]
 """
 import argparse
 import collections
 import contextlib
-import json
 import os
-import pathlib
 import random
 import signal
 import sys
 import tempfile
 import threading
 import time
+from typing import NamedTuple
 
 from cluster_world import need_etcd
-from incidents import INCIDENTS, ChaosCluster
-from netns import Process, Talker, run
+from incidents import INCIDENTS, MISLEADING, ChaosCluster, Program
+from netns import Process, run
 
-HERE = pathlib.Path(__file__).resolve().parent
 TTL_S = 5
-
-
-class Program(Talker):
-    def __init__(self, cluster, *words):
-        super().__init__([sys.executable, HERE / "program.py", cluster.servers(), f"{cluster.folder}/keys.toml",
-                          *words], cluster.hub, {"PYTHONPATH": str(HERE.parents[2] / "tools/python")})
-
-    def holds(self):
-        self._process.stdin.close()
-        assert self.wait() == 0, self.output[-2000:]
-        return [json.loads(line) for line in self.output.splitlines() if line.startswith("{")]
+WAIT_MAX_S = 3  # for a free lock
 
 
 class EtcdLocks:
@@ -96,11 +87,11 @@ def inject(cluster, arguments):
     """Each kind of incident comes once before any comes again."""
     chance, episodes, names = random.Random(arguments.seed), [], []
     end = time.monotonic() + arguments.seconds
-    while time.monotonic() < end:
+    while len(episodes) < len(arguments.incidents) if arguments.compare else time.monotonic() < end:
         names = names or chance.sample(arguments.incidents, len(arguments.incidents))
         name, node, began = names.pop(), chance.randint(1, 3), time.monotonic()
         print(f"{name} at node {node}", flush=True)
-        INCIDENTS[name](cluster, node, chance)
+        (INCIDENTS | MISLEADING)[name](cluster, node, chance)
         healed = time.monotonic()
         wait_settled(cluster)
         # A node that has come back takes nothing over for cluster.grace_ms, so the next failure waits for that.
@@ -109,15 +100,76 @@ def inject(cluster, arguments):
     return episodes
 
 
-def print_table(episodes, holds, etcd):
-    print(f"{'incident':<22}{'locks lost':>11}{'longest wait':>14}{'etcd: lost':>12}{'longest wait':>14}")
-    free = [(hold["granted"], hold["granted"] - hold["asked"]) for hold in holds if hold["kind"] == "free"]
-    lost = [hold["held_until"] for hold in holds if hold["is_lost"]]
-    for name, began, ended in episodes:
-        ours, theirs = (1000 * max((wait for at, wait in each if began <= at < ended), default=0)
-                        for each in (free, etcd.waits))
-        our_losses, their_losses = (sum(began <= at < ended for at in each) for each in (lost, etcd.losses))
-        print(f"{name:<22}{our_losses:>11}{ours:>11.0f} ms{their_losses:>12}{theirs:>11.0f} ms")
+class Harm(NamedTuple):
+    lost: int
+    wait_s: float  # the longest for a free lock
+
+    def __str__(self):
+        return f"{self.lost:>12}{1000 * self.wait_s:>11.0f} ms"
+
+
+def harms(episodes, losses, waits):
+    return [Harm(sum(began <= at < ended for at in losses),
+                 max((wait for at, wait in waits if began <= at < ended), default=0)) for _, began, ended in episodes]
+
+
+def our_harms(episodes, holds):
+    return harms(episodes, [hold["held_until"] for hold in holds if hold["is_lost"]],
+                 [(hold["granted"], hold["granted"] - hold["asked"]) for hold in holds if hold["kind"] == "free"])
+
+
+def print_table(episodes, ours, other, theirs):
+    print(f"{'incident':<24}{'locks lost':>12}{'longest wait':>14}{other + ': lost':>12}{'longest wait':>14}")
+    for (name, *_), our, their in zip(episodes, ours, theirs, strict=True):
+        print(f"{name:<24}{our}{their}")
+
+
+def run_cluster(arguments, settings, beside=contextlib.nullcontext):
+    """Returns the episodes, the holds, what ran beside them, and the nodes' logs."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder, contextlib.ExitStack() as stack:
+        cluster = stack.enter_context(ChaosCluster(arguments, folder, settings))
+        wait_settled(cluster)
+        # The check must find this one: a program that is stopped for longer than its lease, and ignores that.
+        cheat = stack.enter_context(Program(cluster, "cheat", "cheat"))
+        cheat.wait_for("started")
+        cheat.send_signal(signal.SIGSTOP)
+        stack.callback(cheat.send_signal, signal.SIGCONT)
+        cluster.programs = [stack.enter_context(Program(cluster, name)) for name in "abc"]
+        cluster.programs[0].wait_for('"cheated"')
+        time.sleep(3)
+        with beside(cluster) as peer:
+            episodes = inject(cluster, arguments)
+        cheat.send_signal(signal.SIGCONT)
+        return episodes, [hold for each in (cheat, *cluster.programs) for hold in each.holds()], peer, cluster.story()
+
+
+def check_exclusion(holds):
+    found = violations(holds)
+    assert found.pop("cheated", None), "the check has missed the program that cheats"
+    assert not found, found
+
+
+def survive(arguments):
+    episodes, holds, etcd, story = run_cluster(arguments, {}, EtcdLocks)
+    print_table(episodes, our_harms(episodes, holds), "etcd", harms(episodes, etcd.losses, etcd.waits))
+    check_exclusion(holds)
+    kept = [hold for hold in holds if hold["kind"] == "kept"]
+    lost = [hold for hold in holds if hold["is_lost"]]
+    print(f"{len(holds)} holds, {len(kept)} of them kept throughout, {len(lost)} lost")
+    assert kept and not lost, f"{lost[:3]}\n{story}"
+
+
+def compare(arguments):
+    """Without the safeguards a wrong clock may give a lock two holders, so exclusion is checked only with them."""
+    clock = {"clock.source": "simulated"}
+    episodes, holds, _, story = run_cluster(arguments, clock | {"predict.mode": "act"})
+    check_exclusion(holds)
+    guarded = our_harms(episodes, holds)
+    bare = our_harms(*run_cluster(arguments, clock | {"predict.mode": "off", "cluster.safeguards": "false"})[:2])
+    print_table(episodes, guarded, "off", bare)
+    harmed = [name for (name, *_), on, off in zip(episodes, guarded, bare)
+              if on.lost > 0 == off.lost or on.wait_s > WAIT_MAX_S >= off.wait_s]
+    assert not harmed, f"{harmed}\n{story}"
 
 
 def main():
@@ -125,35 +177,15 @@ def main():
     for name in ("driftlockd", "driftlock", "slow_disk"):
         parser.add_argument(name, type=os.path.abspath)
     parser.add_argument("--seconds", type=float, default=60)
+    parser.add_argument("--compare", action="store_true")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31))
-    parser.add_argument("--incidents", type=lambda text: text.split(","), default=list(INCIDENTS))
+    parser.add_argument("--incidents", type=lambda text: text.split(","))
     parser.set_defaults(sessions=20, locks=20, term_ms=1000 * TTL_S, ownership_ms=200, lcores=1)
     arguments = parser.parse_args()
+    arguments.incidents = arguments.incidents or list(MISLEADING if arguments.compare else INCIDENTS)
     need_etcd()
     print(f"seed {arguments.seed}", flush=True)
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder, contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(ChaosCluster(arguments, folder))
-        wait_settled(cluster)
-        # The check must find this one: a program that is stopped for longer than its lease, and ignores that.
-        cheat = stack.enter_context(Program(cluster, "cheat", "cheat"))
-        cheat.wait_for("started")
-        cheat.send_signal(signal.SIGSTOP)
-        stack.callback(cheat.send_signal, signal.SIGCONT)
-        programs = [stack.enter_context(Program(cluster, name)) for name in "abc"]
-        programs[0].wait_for('"cheated"')
-        time.sleep(3)
-        with EtcdLocks(cluster) as etcd:
-            episodes = inject(cluster, arguments)
-        cheat.send_signal(signal.SIGCONT)
-        holds = [hold for program in (cheat, *programs) for hold in program.holds()]
-        print_table(episodes, holds, etcd)
-        found = violations(holds)
-        assert found.pop("cheated", None), "the check has missed the program that cheats"
-        assert not found, found
-        kept = [hold for hold in holds if hold["kind"] == "kept"]
-        lost = [hold for hold in holds if hold["is_lost"]]
-        print(f"{len(holds)} holds, {len(kept)} of them kept throughout, {len(lost)} lost")
-        assert kept and not lost, f"{lost[:3]}\n{cluster.story()}"
+    (compare if arguments.compare else survive)(arguments)
 
 
 if __name__ == "__main__":

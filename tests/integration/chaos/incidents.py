@@ -1,24 +1,38 @@
 """The cluster of the chaos test, at default settings, and the incidents that it must survive without losing a lock."""
 import contextlib
+import json
 import pathlib
 import signal
 import sys
 import time
 
 from cluster_world import CLIENT_NET, ETCD_NET, PEER_NET, Cluster, address
-from netns import Process, run
+from netns import Process, Talker, run
 
 SLOW_PATHS = pathlib.Path(__file__).with_name("slow_paths.py")
 LONG_S = 7  # longer than a lease
 MEMBERS = [address(ETCD_NET, 100 + member) for member in (1, 2, 3)]
+PROGRAM = pathlib.Path(__file__).with_name("program.py")
+
+
+class Program(Talker):
+    def __init__(self, cluster, *words, before=()):
+        super().__init__([*before, sys.executable, PROGRAM, cluster.servers(), f"{cluster.folder}/keys.toml", *words],
+                         cluster.hub, {"PYTHONPATH": str(PROGRAM.resolve().parents[3] / "tools/python")})
+
+    def holds(self):
+        self._process.stdin.close()
+        assert self.wait() == 0, self.output[-2000:]
+        return [json.loads(line) for line in self.output.splitlines() if line.startswith("{")]
 
 
 class ChaosCluster(Cluster):
     """Nodes reach etcd through a relay, and sync their disks through `slow_disk`."""
 
-    def __init__(self, arguments, folder):
+    def __init__(self, arguments, folder, settings):
         super().__init__(arguments, folder, settings={
-            "cluster.grace_ms": 5000, "cluster.rebalance_after_ms": 2000, "cluster.drain_ms": 5000})
+            "cluster.grace_ms": 5000, "cluster.rebalance_after_ms": 2000, "cluster.drain_ms": 5000, **settings})
+        self.programs = []  # the healthy ones
         self.delay_file = pathlib.Path(folder, "store_delay")
         self.delay_file.write_text("0")
         self.relay = Process([sys.executable, SLOW_PATHS, "store", self.delay_file, *MEMBERS], self.hub)
@@ -42,6 +56,14 @@ class ChaosCluster(Cluster):
         self.delay_file.write_text(str(seconds))
         yield
         self.delay_file.write_text("0")
+
+    @contextlib.contextmanager
+    def slow_link(self, node, net, seconds):
+        link = self.links[node, net]
+        link.full_checksums()
+        with Process([sys.executable, SLOW_PATHS, "link", f"br{net}", link.right, seconds], self.hub) as relay:
+            relay.wait_for("relaying")
+            yield
 
     @contextlib.contextmanager
     def dead(self, node):
@@ -112,11 +134,7 @@ def cut_off(cluster, node, chance):
 
 
 def delay_and_reorder(cluster, node, chance):
-    net = chance.choice([CLIENT_NET, PEER_NET])
-    link = cluster.links[node, net]
-    link.full_checksums()
-    with Process([sys.executable, SLOW_PATHS, "link", f"br{net}", link.right, 0.03], cluster.hub) as relay:
-        relay.wait_for("relaying")
+    with cluster.slow_link(node, chance.choice([CLIENT_NET, PEER_NET]), 0.03):
         time.sleep(4)
 
 
@@ -136,6 +154,51 @@ def crossing_moves(cluster, node, chance):
         time.sleep(0.3)
 
 
+def store_down(cluster, *_):
+    for member in cluster.etcd.values():
+        member.send_signal(signal.SIGSTOP)
+    time.sleep(2 * LONG_S)
+    for member in cluster.etcd.values():
+        member.send_signal(signal.SIGCONT)
+
+
+def firewall_and_pause(cluster, node, chance):
+    """A further program reaches one node only, and the healthy programs pause."""
+    group, others = 4242, ", ".join(address(CLIENT_NET, each) for each in (1, 2, 3) if each != node)
+    with Program(cluster, "walled", before=["setpriv", f"--regid={group}", "--clear-groups"]) as walled:
+        walled.wait_for("started")
+        time.sleep(1)
+        rule = f"meta skgid {group} ip daddr {{ {others} }} drop"
+        run(["nft", f"table ip chaos {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}"], cluster.hub)
+        time.sleep(3)
+        for order, seconds in ((signal.SIGSTOP, chance.choice([0.3, 1, 2])), (signal.SIGCONT, 3)):
+            for program in cluster.programs:
+                program.send_signal(order)
+            time.sleep(seconds)
+        run(["nft", "delete table ip chaos"], cluster.hub)
+        walled.holds()
+
+
+def wrong_clock_and_restart(cluster, node, chance):
+    cluster.rehearse(node, offset_ns=chance.choice([-1, 1]) * chance.choice([20, 300, 5000]) * 1_000_000)
+    time.sleep(3)
+    cluster.stop_node(node % 3 + 1)
+    time.sleep(LONG_S)
+    cluster.start_node(node % 3 + 1)
+    cluster.rehearse(node, offset_ns=0)
+
+
+def distance_and_kill(cluster, node, _):
+    with contextlib.ExitStack() as relays:
+        for each in (1, 2, 3):
+            relays.enter_context(cluster.slow_link(each, CLIENT_NET, 0.08))
+        kill(cluster, node, _)
+        time.sleep(3)
+
+
 INCIDENTS = {each.__name__: each for each in (
     kill, restart, pause, slow_store_and_pause, slow_store_and_kill, slow_disk, mute, loss, cut_off, delay_and_reorder,
     kill_leader, crossing_moves)}
+# Incidents that may mislead a safeguard. The wrong clock needs clock.source = "simulated".
+MISLEADING = {each.__name__: each for each in (
+    store_down, firewall_and_pause, wrong_clock_and_restart, distance_and_kill, pause, loss)}

@@ -59,7 +59,8 @@ async def relay_store(delay_file, *addresses):
 async def delay_link(bridge, port, seconds):
     loop = asyncio.get_running_loop()
     tap = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH", b"slow", IFF_TAP_NO_PI))
+    name = f"slow{os.getpid()}"
+    fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TAP_NO_PI))
     wire = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ALL))
     wire.bind((port, 0))
     for receive, send, descriptor in ((lambda: os.read(tap, 2048), wire.send, tap),
@@ -68,7 +69,7 @@ async def delay_link(bridge, port, seconds):
             random.uniform(0, float(seconds)), send, receive()))
     ended = asyncio.Event()
     loop.add_signal_handler(signal.SIGTERM, ended.set)
-    subprocess.run(["ip", "-batch", "-"], input=f"link set slow master {bridge} up\nlink set {port} nomaster\n",
+    subprocess.run(["ip", "-batch", "-"], input=f"link set {name} master {bridge} up\nlink set {port} nomaster\n",
                    text=True, check=True)
     print("relaying", flush=True)
     await ended.wait()

@@ -35,6 +35,7 @@ struct ClientPlan {
   // The check of availability, if not 0. Each task has a lock to itself: every second task keeps
   // it, and the others take it again and again, and must get it within this time.
   Nanoseconds wait_max_ns = 0;
+  bool is_healthy = true;  // false: its own path to a node fails, so it may lose locks or wait
 };
 
 class SimClient {

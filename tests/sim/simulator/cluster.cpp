@@ -56,6 +56,7 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
                  }) {
   MemberPlan plan = member_plan(std::move(slots), options.survive);
   plan.options.encrypts = options.seed % 16 == 0;
+  plan.options.has_safeguards = options.has_safeguards;
   for (std::uint32_t i = 0; i < places_.size(); ++i) {
     plan.index = i;
     clocks_.push_back(
@@ -94,7 +95,7 @@ MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots, bool has_defau
   MemberPlan plan;
   plan.slots = std::move(slots);
   plan.options.keys = {SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}}};
-  plan.options.slicing = {.records = 24, .slices = 1};
+  plan.options.slicing = {.records = 3, .slices = 1};
   if (has_defaults) return plan;
   cluster::MemberOptions& options = plan.options.member;
   options.ownership_ns = random_.spread(100 * kMillisecond, kSecond);

@@ -263,6 +263,7 @@ void SimMember::end_turn() {
     trace(is_ousted ? "ends: " + member()->trouble() : "ends in order");
     node_.crash();
     crashed();
+    clocks_.crashed();
     if (is_ousted) ended_();
     return;
   }

@@ -156,6 +156,7 @@ const char* to_string(FaultKind kind) {
 }
 
 std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients) {
+  if (options.compare) return plan_compared_faults(options);
   if (options.survive) return plan_survived_faults(options);
   std::vector<Fault> plan;
   Random random(options.seed, 2);

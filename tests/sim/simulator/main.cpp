@@ -84,7 +84,8 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.nodes != 1) line += " --nodes " + std::to_string(options.nodes);
   if (options.keys != 0) line += " --keys " + std::to_string(options.keys);
   if (!options.core.empty()) line += " --core '" + options.core + "'";
-  if (options.survive) line += " --survive";
+  if (options.survive) line += options.compare ? " --compare" : " --survive";
+  if (!options.has_safeguards) line += " --no-safeguards";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
   if (options.predict == PredictionMode::kAct) line += " --predict act";
@@ -114,6 +115,10 @@ void print_totals(const SimTotals& totals, double wall_s) {
                 static_cast<unsigned long long>(totals.advances),
                 static_cast<unsigned long long>(totals.advances_used),
                 static_cast<unsigned long long>(totals.orders));
+  }
+  if (totals.harmed_anyway > 0) {
+    std::printf("runs that lose availability without the safeguards too: %llu\n",
+                static_cast<unsigned long long>(totals.harmed_anyway));
   }
   std::printf("faults injected:");
   for (std::size_t i = 0; i < kFaultKinds; ++i) {
@@ -172,9 +177,9 @@ int run_many(const Arguments& arguments) {
               static_cast<unsigned long long>(result.run));
   print_totals(result.totals, stopwatch.seconds());
   // What was asked for has to have happened, or nothing was shown.
-  const bool idle =
-      (arguments.options.advances && result.totals.advances_used == 0) ||
-      (arguments.options.predict == PredictionMode::kAct && result.totals.orders == 0);
+  const bool idle = (arguments.options.advances && result.totals.advances_used == 0) ||
+                    (arguments.options.predict == PredictionMode::kAct &&
+                     !arguments.options.compare && result.totals.orders == 0);
   if (idle) std::fprintf(stderr, "nothing was granted in advance, or no order was obeyed\n");
   const bool is_decided =
       result.totals.undecided <= kUndecidedFree + result.run / kSeedsPerUndecided;
@@ -264,6 +269,10 @@ int main(int argc, char** argv) {
   app.add_flag("--minimize", arguments.minimize, "reduce a failing seed's faults");
   app.add_flag("--survive", options.survive,
                "default settings and one incident that a cluster survives: no lock may be lost");
+  app.add_flag("--compare", options.compare,
+               "default settings and harder incidents: no lock may be lost because of a safeguard");
+  app.add_flag("!--no-safeguards", options.has_safeguards,
+               "without gossip, client reach and the disk watch");
   app.add_option("--core", options.core, "a command that runs the core of every second client");
   app.add_flag("--trace", options.trace, "print what happens");
   app.add_flag("--advances", options.advances,
@@ -276,8 +285,11 @@ int main(int argc, char** argv) {
   CLI11_PARSE(app, argc, argv);
   arguments.one = seed->count() > 0;
   options.duration_ns = static_cast<Nanoseconds>(arguments.duration_s * 1e9);
+  options.survive = options.survive || options.compare;
+  if (options.compare && options.has_safeguards) options.predict = PredictionMode::kAct;
   if (options.survive && (options.nodes < 2 || options.duration_ns < 20 * kSecond)) {
-    std::fprintf(stderr, "--survive needs --nodes 2 or more, and --duration 20 or more\n");
+    std::fprintf(stderr,
+                 "--survive and --compare need --nodes 2 or more, and --duration 20 or more\n");
     return 2;
   }
   if (!parse_faults(arguments.faults, options)) {

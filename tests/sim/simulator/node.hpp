@@ -81,6 +81,7 @@ class SimNode {
   void publish_clock();
   void freeze(Nanoseconds until_ns);
   // No more wanton acts: what is promised is kept, and settles.
+  void give_no_wanton_orders() { predictor_.calm_down(); }
   void calm_down() {
     advances_ = false;
     predictor_.calm_down();

@@ -96,6 +96,10 @@ struct SimOptions {
   bool trace = false;
   // Default settings, one incident that a cluster survives, and the check of availability.
   bool survive = false;
+  // With `survive`: the incident is one that a cluster need not survive. A loss of availability
+  // counts only if the same seed has none without the safeguards.
+  bool compare = false;
+  bool has_safeguards = true;
   bool advances = false;  // locks are granted in advance, to anyone who takes that
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
@@ -118,6 +122,7 @@ struct SimTotals {
   std::uint64_t advances = 0;       // grants in advance
   std::uint64_t advances_used = 0;  // of these, without a question
   std::uint64_t orders = 0;         // of the predictor's
+  std::uint64_t harmed_anyway = 0;  // compared runs that lose availability without safeguards too
   Nanoseconds simulated_ns = 0;
   std::array<std::uint64_t, kFaultKinds> injected{};
 
@@ -131,6 +136,7 @@ struct SimTotals {
     advances += other.advances;
     advances_used += other.advances_used;
     orders += other.orders;
+    harmed_anyway += other.harmed_anyway;
     simulated_ns += other.simulated_ns;
     for (std::size_t i = 0; i < kFaultKinds; ++i) injected[i] += other.injected[i];
   }
@@ -150,6 +156,7 @@ struct Verdict {
 [[nodiscard]] std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients);
 
 [[nodiscard]] std::vector<Fault> plan_survived_faults(const SimOptions& options);
+[[nodiscard]] std::vector<Fault> plan_compared_faults(const SimOptions& options);
 
 [[nodiscard]] Verdict run_seed(const SimOptions& options);
 

@@ -1,5 +1,6 @@
-// The incidents that docs/cluster.md says a cluster survives without losing a lock. A run with
-// --survive has one of them, at the daemon's default settings.
+// The incidents of a run at the daemon's default settings. --survive has one of those that
+// docs/cluster.md says a cluster survives without losing a lock. --compare has one that may mislead
+// a safeguard.
 #include <array>
 
 #include "src/base/random.hpp"
@@ -25,7 +26,17 @@ class Script {
   }
   void wait(Nanoseconds span_ns) { at_ns_ += span_ns; }
   void choose_node(std::uint32_t nodes) { node_ = static_cast<int>(random_.below(nodes)); }
-  void at_one(FaultKind kind, Nanoseconds span_ns) { add(kind, span_ns, node_, 0); }
+  void choose_next_node(std::uint32_t nodes) { node_ = (node_ + 1) % static_cast<int>(nodes); }
+  template <std::size_t Count>
+  [[nodiscard]] FaultKind any_of(const std::array<FaultKind, Count>& kinds) {
+    return kinds[random_.below(Count)];
+  }
+  // The error of a wrong clock, in either direction.
+  [[nodiscard]] Nanoseconds clock_error() { return (random_.chance(0.5) ? 1 : -1) * ms(1, 10'000); }
+  void at_one(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
+    add(kind, span_ns, node_, size);
+  }
+  void limit_last_to_client(int client) { faults_.back().target = client; }
   void at_all(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
     add(kind, span_ns, kAll, size);
   }
@@ -52,6 +63,37 @@ constexpr std::array kOfOneNode{
     FaultKind::kNodeMute,  FaultKind::kPartition,  FaultKind::kDiskStall,   FaultKind::kStoreCut,
     FaultKind::kPeerCut,   FaultKind::kDrain,      FaultKind::kCrossing};
 constexpr std::array kMovingSlots{FaultKind::kDrain, FaultKind::kDiskStall, FaultKind::kCrossing};
+constexpr std::array kEndsOfANode{FaultKind::kNodeCrash, FaultKind::kNodeRestart,
+                                  FaultKind::kNodeFreeze};
+
+// Client 0 reaches one node only, and the other clients pause.
+void plan_firewall(Script& script, std::uint32_t nodes) {
+  for (std::uint32_t i = 1; i < nodes; ++i) {
+    script.choose_next_node(nodes);
+    script.at_one(FaultKind::kPartition, kLongNs);
+    script.limit_last_to_client(0);
+  }
+  script.wait(script.ms(500, 7000));
+  const Nanoseconds pause_ns = script.ms(100, 2000);
+  for (const int client : {1, 2}) {
+    script.at_all(FaultKind::kClientPause, pause_ns);
+    script.limit_last_to_client(client);
+  }
+}
+
+// One clock is wrong, and before or after that a node with a right clock may end.
+void plan_wrong_clock(Script& script, std::uint32_t nodes, std::uint64_t variant) {
+  if (variant == 1) {
+    script.at_one(script.any_of(kEndsOfANode), kLongNs);
+    script.wait(script.ms(100, 4000));
+    script.choose_next_node(nodes);
+  }
+  script.at_one(FaultKind::kNodeLies, 6 * kSecond, script.clock_error());
+  if (variant != 2) return;
+  script.wait(script.ms(100, 4000));
+  script.choose_next_node(nodes);
+  script.at_one(script.any_of(kEndsOfANode), 6 * kSecond);
+}
 
 }  // namespace
 
@@ -90,6 +132,41 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
       [[fallthrough]];
     default:
       script.at_one(kOfOneNode[options.seed / 7 % kOfOneNode.size()], kLongNs);
+  }
+  return script.faults();
+}
+
+std::vector<Fault> plan_compared_faults(const SimOptions& options) {
+  Script script(options);
+  switch (options.seed % 6) {
+    case 0:  // two nodes cannot tell which of their clocks is wrong
+      if (options.nodes > 2) {
+        plan_wrong_clock(script, options.nodes, options.seed / 6 % 3);
+        break;
+      }
+      [[fallthrough]];
+    case 1:
+      plan_firewall(script, options.nodes);
+      break;
+    case 2:  // distant sites, and one node dies
+      script.at_all(FaultKind::kDelay, kLongNs, script.ms(5, 40));
+      script.wait(script.ms(100, 4000));
+      script.at_one(FaultKind::kNodeCrash, 6 * kSecond);
+      break;
+    case 3:  // a disk is slow for a moment, and another node ends
+      script.at_one(FaultKind::kDiskStall, script.ms(100, 3000));
+      script.wait(script.ms(100, 4000));
+      script.choose_next_node(options.nodes);
+      script.at_one(script.any_of(kEndsOfANode), 6 * kSecond);
+      break;
+    case 4:  // the coordinator is down, and one node has a short fault
+      script.at_all(FaultKind::kStoreDown, kLongNs);
+      script.wait(script.ms(100, 6000));
+      script.at_one(script.any_of(kOfOneNode), script.ms(100, 2000));
+      break;
+    default:  // all clients pause while one node has a short fault
+      script.at_all(FaultKind::kClientPause, script.ms(100, 2000));
+      script.at_one(script.any_of(kOfOneNode), script.ms(100, 2000));
   }
   return script.faults();
 }

@@ -32,6 +32,13 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
     if (is_cut && faults.size() > 1) wait_ns += kDefaultTermNs;
   }
+  // A client notices a lost path with its next renewal, and the node refutes its reports a second
+  // later. If all other clients pause before that, the node takes its own link for cut. It yields,
+  // and its successors wait for that one client's lease.
+  const auto pause = std::ranges::find(faults, FaultKind::kClientPause, &Fault::kind);
+  const bool loses_path = !faults.empty() && faults.front().kind == FaultKind::kPartition;
+  if (loses_path && pause != faults.end() && pause->from_ns < faults.front().from_ns + 3 * kSecond)
+    wait_ns += kDefaultTermNs;
   return wait_ns;
 }
 
@@ -205,6 +212,9 @@ void World::make_clients() {
       plan.tasks = kSteadyTasks;
       plan.think_ns = 300 * kMillisecond;
       plan.wait_max_ns = longest_wait(faults_);
+      plan.is_healthy = std::ranges::none_of(faults_, [i](const Fault& fault) {
+        return fault.kind == FaultKind::kPartition && fault.target == static_cast<int>(i);
+      });
     }
     clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history_, plan,
                                                    Random(options_.seed, 100 + i)));
@@ -315,7 +325,10 @@ void World::check_history() {
 }
 
 Verdict World::run() {
-  for (Place& place : nodes_) start(place);
+  for (Place& place : nodes_) {
+    if (options_.compare) place.node->give_no_wanton_orders();
+    start(place);
+  }
   if (cluster_ != nullptr) cluster_->watch_clocks();
   publish_clock();
   plan_injections();
@@ -347,7 +360,21 @@ Verdict World::run() {
 }
 
 Verdict run_seed(const SimOptions& options) {
-  return World(options).run();
+  Verdict verdict = World(options).run();
+  if (!options.compare || !options.has_safeguards || verdict.check != "availability")
+    return verdict;
+  SimOptions without = options;
+  without.has_safeguards = false;
+  without.predict = PredictionMode::kOff;
+  Verdict baseline = World(without).run();
+  if (baseline.ok) {
+    verdict.check = "harm";
+    verdict.message += ", and not without the safeguards";
+    return verdict;
+  }
+  baseline.ok = baseline.check == "availability";
+  baseline.totals.harmed_anyway = 1;
+  return baseline;
 }
 
 }  // namespace driftlock::sim
