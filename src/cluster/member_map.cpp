@@ -135,8 +135,8 @@ PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
   return open;
 }
 
-// Slots that a node has begun to give away stand still until the coordinator answers. So a
-// safeguard first waits for the record that says that the node drains.
+// A node that yields serves nothing until the coordinator answers. So it first waits for the record
+// that says that it drains.
 bool Member::must_yield() const {
   return unfit_[kIsUnreached] && recorded_state_ == NodeState::kDraining &&
          phase_ == MemberPhase::kMember && yielding_ == Yielding::kNo &&
@@ -188,9 +188,13 @@ void Member::consider_move(const ClockReading& now) {
   const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
   const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
   if (!lease_.is_in_force(now) || is_coordinator_late(now)) return;
-  // See must_yield().
-  if (unfit_.any() && !unfit_[kIsDrained] && recorded_state_ != NodeState::kDraining) return;
-  if (moves_.choose(last_id_ + 1, map_, self_, is_quick, now)) ++last_id_;
+  if (unfit_[kIsUnreached] && recorded_state_ != NodeState::kDraining) return;  // it will yield
+  std::optional<MoveOrder> order = moves_.find_due(map_, self_, is_quick, now);
+  if (!order) return;
+  // Moving slots stand still until the coordinator answers, so it must have answered a moment ago.
+  if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) return renew_soon();
+  order->id = ++last_id_;
+  moves_.begin(*std::move(order));
 }
 
 bool Member::next_owner_lives(const ClockReading& now) const {

@@ -28,8 +28,8 @@ void Moves::see_members(std::vector<OwnerEndpoint> members, const ClockReading& 
   members_since_ns_ = now.tai.middle();
 }
 
-bool Moves::choose(std::uint64_t id, const SlotMap& map, const NodeRecord& self, bool may_balance,
-                   const ClockReading& now) {
+std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& self,
+                                         bool may_balance, const ClockReading& now) {
   // Nothing goes from one lcore of a node to another.
   const auto is_not_mine = [&](const SlotMove& move) {
     return map.slots[move.slot].owner.node != self.id || move.to.node == self.id;
@@ -44,12 +44,15 @@ bool Moves::choose(std::uint64_t id, const SlotMap& map, const NodeRecord& self,
   std::erase_if(moves, [&](const SlotMove& move) {
     return is_not_mine(move) || now.tai.earliest <= map.slots[move.slot].fresh_after_tai_ns();
   });
-  if (moves.empty()) return false;
-  order_ = first_order(map, moves, options_.move_slots_max);
-  order_.id = id;
+  if (moves.empty()) return std::nullopt;
+  return first_order(map, moves, options_.move_slots_max);
+}
+
+void Moves::begin(MoveOrder order) {
+  DRIFTLOCK_ASSERT(stage_ == MoveStage::kNone);
+  order_ = std::move(order);
   stage_ = MoveStage::kChosen;
   with_locks_ = false;
-  return true;
 }
 
 void Moves::advance(MoveEvent event, const ClockReading& now) {

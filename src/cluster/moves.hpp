@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "src/cluster/member_options.hpp"
@@ -38,10 +39,11 @@ class Moves {
   void want(std::uint16_t slot, OwnerEndpoint to) { wanted_.push_back({slot, {}, to}); }
   // The endpoints that can take slots.
   void see_members(std::vector<OwnerEndpoint> members, const ClockReading& now);
-  // Begins the next hand-over under the number `id`, if one is due. A drain and a move by hand do
-  // not depend on `may_balance`.
-  [[nodiscard]] bool choose(std::uint64_t id, const SlotMap& map, const NodeRecord& self,
-                            bool may_balance, const ClockReading& now);
+  // The next hand-over, without an id, if one is due. A drain and a move by hand do not depend on
+  // `may_balance`.
+  [[nodiscard]] std::optional<MoveOrder> find_due(const SlotMap& map, const NodeRecord& self,
+                                                  bool may_balance, const ClockReading& now);
+  void begin(MoveOrder order);
   void advance(MoveEvent event, const ClockReading& now);
   void give(HandOver how, const ClockReading& now);
   // Assigns the order's slots to their next owner in `map`.

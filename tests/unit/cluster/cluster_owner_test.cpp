@@ -79,8 +79,7 @@ class LateSwap : public ::testing::Test {
   CoordinatorRequest begin_move() {
     run(3 * kSecond);
     member(1).want_move(kSlot, {2, 0});
-    step(1);
-    answer_all(1);
+    run(2 * kMillisecond, false);  // a renewal comes first
     MoveOrder order;
     EXPECT_TRUE(member(1).next_move(order));
     EXPECT_TRUE(member(1).freeze(order.id));

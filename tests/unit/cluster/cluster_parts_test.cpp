@@ -125,10 +125,10 @@ TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {
   for (SlotEntry& slot : map.slots) slot.owner = {1, 0};
   NodeRecord self{.id = 1, .name = "n1"};
   moves.see_members({{1, 0}, {2, 0}}, at(0));
-  EXPECT_FALSE(moves.choose(1, map, self, true, at(1000))) << "the members have just changed";
-  EXPECT_FALSE(moves.choose(1, map, self, false, at(3000)));
+  EXPECT_FALSE(moves.find_due(map, self, true, at(1000))) << "the members have just changed";
+  EXPECT_FALSE(moves.find_due(map, self, false, at(3000)));
   self.state = NodeState::kDraining;
-  ASSERT_TRUE(moves.choose(1, map, self, false, at(3000)));
+  moves.begin(moves.find_due(map, self, false, at(3000)).value());
   EXPECT_EQ(moves.order().to.node, 2);
   EXPECT_EQ(moves.order().slots.size(), options.move_slots_max);
 }

@@ -63,6 +63,22 @@ TEST(WithoutCoordinator, ADrainWaitsForIt) {
   EXPECT_TRUE(world.run(kSecond, [&] { return world.member(1).map().count_of(1) == 0; }));
 }
 
+TEST(WithoutCoordinator, NoSlotStopsInTheFirstMomentsOfTheOutage) {
+  for (const bool yields : {false, true}) {
+    ClusterWorld world(3);
+    world.run(3 * kSecond);
+    world.store_up = false;
+    world.run(2 * world.options.renew_ns);
+    yields ? world.member(0).want_yield() : world.member(0).drain(true);
+    ASSERT_TRUE(keeps_serving_all(world, 3 * kSecond));
+    EXPECT_FALSE(world.member(0).must_yield());
+    world.store_up = true;
+    EXPECT_TRUE(world.run(kSecond, [&] {
+      return yields ? world.member(0).must_yield() : world.member(1).map().count_of(1) == 0;
+    }));
+  }
+}
+
 TEST(WithoutCoordinator, AMoveThatWasUnderWayStopsOnlyItsSlots) {
   ClusterWorld world(3);
   world.run(3 * kSecond);
