@@ -316,9 +316,10 @@ void Member::remove(NodeId node) {
 // Not while that node has standing: it would no longer be asked for promises.
 void Member::consider_removal(const ClockReading& now) {
   const auto peer = peers_.find(removed_);
-  if (peer == peers_.end() || seems_alive(peer->second, now) || map_.count_of(removed_) != 0) {
+  if (peer == peers_.end() || seems_alive(peer->second, now)) {
     removed_ = 0;
-  } else if (now.tai.earliest > peer->second.record.stands_until()) {
+  } else if (map_.count_of(removed_) == 0 &&
+             now.tai.earliest > peer->second.record.stands_until()) {
     CoordinatorRequest& request = ask(Purpose::kRemove, now);
     request.expected.push_back({keys_.node(removed_), peer->second.mod_revision});
     request.deletes = {keys_.node(std::exchange(removed_, 0))};

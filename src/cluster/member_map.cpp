@@ -95,7 +95,11 @@ void Member::consider_take_over(const ClockReading& now) {
   awaited_.clear();
   for (const NodeId id : moves_.owners(map_)) {
     if (id == self_.id) continue;
-    if (now.tai.earliest > saturating_add(lease_.standing_since(), 2 * options_.grace_ns)) {
+    const auto peer = peers_.find(id);
+    const bool was_last = peer != peers_.end() && peer->second.record.majority == kLastOfTwo &&
+                          !seems_alive(peer->second, now);
+    if (was_last ||
+        now.tai.earliest > saturating_add(lease_.standing_since(), 2 * options_.grace_ns)) {
       if (DoubtVerdict verdict = judge_owner(id, now); !verdict.have_lapsed)
         awaited_ = std::move(verdict.unclear);
     }

@@ -9,9 +9,9 @@ std::string describe_awaited(const std::vector<NodeId>& unclear, NodeId self) {
   for (const NodeId id : unclear) {
     if (id != self) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
   }
-  return "other nodes may still serve without etcd (" + ids +
+  return "silent nodes may still serve without this one (node " + ids +
          "). Start them, or let them reach etcd. If one is gone for good, run `driftlock cluster "
-         "remove ID` here";
+         "remove ID` here. If it still serves, two clients can then hold one lock";
 }
 
 Vouching::Vouching(const MemberOptions& options, const Incarnation& self)

@@ -172,6 +172,7 @@ TEST_P(LastOfTwo, IsNotReplacedByItsPeerUntilAnOperatorRemovesIt) {
   ASSERT_FALSE(comes_to_serve_all(dead_));
   world_.member(dead_).remove(static_cast<NodeId>(survivor_ + 1));
   EXPECT_TRUE(comes_to_serve_all(dead_));
+  EXPECT_TRUE(world_.run(kSecond, [&] { return world_.member(dead_).peers().empty(); }));
 }
 
 TEST_P(LastOfTwo, IsReplacedOnceItHasSeenItsPeerReturn) {

@@ -79,7 +79,7 @@ class LateSwap : public ::testing::Test {
   CoordinatorRequest begin_move() {
     run(3 * kSecond);
     member(1).want_move(kSlot, {2, 0});
-    run(2 * kMillisecond, false);  // a renewal comes first
+    run(3 * kMillisecond, false);  // a renewal comes first
     MoveOrder order;
     EXPECT_TRUE(member(1).next_move(order));
     EXPECT_TRUE(member(1).freeze(order.id));

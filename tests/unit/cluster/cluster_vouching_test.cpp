@@ -150,7 +150,7 @@ TEST_F(Outsider, DoesNotBeginAnewAtAnEmptiedCoordinatorWhileTheyServe) {
   world_.put_back_store({});
   world_.start(2);
   ASSERT_TRUE(keeps_serving_all(world_, 8 * kSecond));
-  EXPECT_NE(world_.member(2).trouble().find("may still serve without etcd (1, 2)"),
+  EXPECT_NE(world_.member(2).trouble().find("may still serve without this one (node 1, 2)"),
             std::string::npos);
   world_.node(1).reaches_store = true;
   EXPECT_TRUE(world_.run(10 * kSecond, [&] { return world_.served(2) != 0; }));
