@@ -140,7 +140,9 @@ Error Client::unanswered(const Completion& completion) const {
   const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;
   return Error{reason + " from " + options_.node_name + " for " + seconds(completion.took_ns) +
                "; whether it has acted on the " + wire::to_string(completion.op) + " is not known" +
-               (core_.map_version() != 0 ? ". Does every node have this client's key?" : "")};
+               (core_.map_version() != 0
+                    ? ". The lock's node may be down, or may lack this client's key"
+                    : "")};
 }
 
 Result<Completion> Client::resolve(Completion&& completion) const {

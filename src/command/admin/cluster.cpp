@@ -214,7 +214,9 @@ int cluster_command(const Settings& settings, const Report& report) {
   if (action == "slots") lines = describe_slots(answer.value());
   if (action == "remove") lines = "node " + text(answer.value(), "removing") + " is being removed";
   if (action == "drain")
-    lines = "this node hands its slots over, and takes none until `driftlock cluster undrain`";
+    lines =
+        "this node hands its slots over, and takes none until `driftlock cluster undrain`.\n"
+        "That needs etcd: stop the node only after `driftlock cluster settled --wait 60s`";
   if (action == "undrain") lines = "this node takes slots again";
   if (action == "move")
     lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +

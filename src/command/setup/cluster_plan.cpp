@@ -60,9 +60,12 @@ Result<PlannedNode> parse_node(const ClusterWish& wish, std::size_t index) {
   if (!is_plain_word(node.name)) return Error{"a name has letters, digits, '.', '-' and '_'"};
   if (node.device.empty() && wish.dpdk) node.device = "net_af_xdp0";
   const bool by_interface = node.device.starts_with("net_af_");
-  if ((by_interface || !wish.ptp.empty()) &&
-      (!is_plain_word(node.interface) || node.interface.size() > 15))
-    return Error{"DPDK and PTP need its interface: interface=NAME, or --interface"};
+  if (by_interface || !wish.ptp.empty()) {
+    if (node.interface.empty())
+      return Error{"DPDK and PTP need its interface: interface=NAME, or --interface"};
+    if (!is_plain_word(node.interface) || node.interface.size() > 15)
+      return Error{"an interface's name has at most 15 letters, digits, '.', '-' and '_'"};
+  }
   if (!node.device.empty() && !node.device.starts_with("net_af_xdp") && node.serve == node.address)
     return Error{"this device needs an address of its own: serve=ADDRESS"};
   if (by_interface) node.device += ",iface=" + node.interface;
