@@ -68,11 +68,15 @@ void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Co
   const wire::Request& record = flight.record;
   // If the program was already told that no answer came, the library must release the grant.
   const bool unwanted = flight.asker == Asker::kNobody;
+  const auto give_back = [&](const LockName& name, std::uint64_t token) {
+    held_.begin_release(token);  // so that it is not reclaimed if the node restarts first
+    outbox_.release(name, token, 0, now);
+  };
   std::shared_ptr<LockView> lock;
   if (record.op == wire::Op::kAcquire) {
     lock = held_.grant(wire::as<wire::AcquireRequest>(record), {reply.token, reply.ticket},
                        lease_.view(), now);
-    if (unwanted) outbox_.release(name_in(record), reply.token, 0, now);
+    if (unwanted) give_back(name_in(record), reply.token);
   } else if (record.op == wire::Op::kConvert) {
     lock = held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
     early_.confirm(reply.token, now);
@@ -88,7 +92,7 @@ void SessionCore::note_grants(const Flight& flight, const wire::Reply& reply, Co
       member.key = name.bytes;
       auto view = held_.grant(member, flight.grants[i], lease_.view(), now);
       if (told != nullptr) told->group.push_back({flight.grants[i].token, std::move(view)});
-      if (unwanted) outbox_.release(name, flight.grants[i].token, 0, now);
+      if (unwanted) give_back(name, flight.grants[i].token);
     }
   }
   if (told != nullptr) told->lock = std::move(lock);
