@@ -208,8 +208,10 @@ void ClusterNode::list_holders() {
     const std::uint16_t lcore = member_.self().lcore_of(order->from.shard);
     if (!listing_) listing_ = engines_.list_holders(lcore);
     lcore_of(lcore).run(*listing_);
-    if (!listing_->is_done()) return;
-    if (listing_->whole()) {
+    // After a lapse the slots may get new epochs, which frees holders that are not listed yet.
+    const bool has_lapsed = member_.lapsed();
+    if (!listing_->is_done() && !has_lapsed) return;
+    if (listing_->whole() && !has_lapsed) {
       now_ = host_.now();  // the receiver's time to answer begins after the scan
       sender_.give(listing_->take(), now_);
     } else {
