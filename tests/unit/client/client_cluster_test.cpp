@@ -278,5 +278,39 @@ TEST_F(ClientInCluster, WhatIsReleasedOnItsWayIsFree) {
   EXPECT_EQ(nodes_[2].engine->gauges().holders.read(), 3U);
 }
 
+TEST_F(ClientInCluster, AGrantThatCameTooLateIsNotReclaimedAfterARestart) {
+  begin(0);
+  const std::size_t owner = slot(0) % 2;
+  Node& node = nodes_[owner];
+  Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name = name(0);
+  operation.patience_ns = 20 * kMillisecond;
+  node.unheard = [](wire::Op op) { return op == wire::Op::kAcquire; };
+  client_->submit(operation, now());
+  run(5 * kMillisecond);
+  const std::vector<std::uint8_t> grant = node.last_unheard;
+  node.up = false;
+  run(30 * kMillisecond);
+  ASSERT_EQ(done_.at(0).verdict, client::Verdict::kUnreachable);
+  // The slot leaves, so the cancel fails and the client must release the grant.
+  give(slot(0), 2, 8);
+  tell_all();
+  client_->receive(endpoint(owner), grant, now());
+  for (Node& each : nodes_)
+    each.unheard = [](wire::Op op) { return op == wire::Op::kRelease || op == wire::Op::kSlotMap; };
+  node.up = true;
+  run(100 * kMillisecond);
+  ASSERT_EQ(client_->locks_held(), 1U);
+  start(owner, 9);
+  give(slot(0), owner, 9);
+  tell_all();
+  run(200 * kMillisecond);
+  for (Node& each : nodes_) each.unheard = [](wire::Op) { return false; };
+  run(3 * kSecond);
+  EXPECT_EQ(client_->locks_held(), 0U);
+  EXPECT_EQ(held_at_nodes(), 0U);
+}
+
 }  // namespace client_cluster_test
 }  // namespace driftlock::test
