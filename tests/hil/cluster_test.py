@@ -17,7 +17,8 @@ from lab import Lab, need_qemu
 SESSIONS, LOCKS = 6, 10
 TURNS = 15
 SERVERS = "10.0.0.1:4780,10.0.0.2:4780,10.0.0.3:4780"
-# Emulated machines are slow, and off their processors for long: terms to match.
+# Emulated machines stall for seconds, so all terms are long. Nodes serve without etcd only if grace_ms is above
+# ownership_ms.
 CLUSTER = """[port]
 address = "10.0.0.{number}"
 [lease]
@@ -33,6 +34,7 @@ key_file = "/tmp/cluster.key"
 etcd_endpoints = "http://10.0.0.1:2379"
 etcd_timeout_ms = 5000
 ownership_ms = 10000
+grace_ms = 30000
 silence_ms = 5000
 """
 
