@@ -14,6 +14,24 @@ bool Joining::found_record(const NodeRecord& record) {
   return true;
 }
 
+void Joining::found_announcement(const Announcement& announcement, std::int64_t revision) {
+  Announced& known = found_.announcements[announcement.id];
+  if (revision > known.revision) known = {announcement.address, revision};
+}
+
+std::optional<Endpoint> Joining::announced(NodeId node, std::int64_t record_revision) const {
+  const auto found = found_.announcements.find(node);
+  if (found == found_.announcements.end() || found->second.revision < record_revision)
+    return std::nullopt;
+  return found->second.address;
+}
+
+bool Joining::must_announce(std::int64_t record_revision) const {
+  std::optional<Endpoint> told = announced(self_.record.id, record_revision);
+  if (!told && found_.record) told = found_.record->peer_endpoint();
+  return told != self_.record.peer_endpoint();
+}
+
 void Joining::found_all(const ClockReading& now) {
   if (found_.read_at_ns == kNever) found_.read_at_ns = now.tai.latest;
 }

@@ -4,11 +4,13 @@
 // Invariant: a node joins only when no other machine can serve under its id any more.
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "src/cluster/absence.hpp"
 #include "src/cluster/known_past.hpp"
 #include "src/cluster/member_options.hpp"
+#include "src/cluster/records/announcement.hpp"
 #include "src/cluster/records/slot_map.hpp"
 
 namespace driftlock::cluster {
@@ -20,6 +22,7 @@ class Joining {
   // The coordinator's answers. found_record() is false if another machine renews that record.
   [[nodiscard]] bool found_record(const NodeRecord& record);
   void found_identity(const Identity& identity) { found_.identity = identity; }
+  void found_announcement(const Announcement& announcement, std::int64_t revision);
   void found_all(const ClockReading& now);
   // `knows_nothing`: neither the coordinator nor the disk has told of a map or an epoch.
   void unanswered(bool knows_nothing);
@@ -32,13 +35,22 @@ class Joining {
   [[nodiscard]] Nanoseconds joins_after(const SlotMap* map, const KnownPast& past) const;
   // Whether the predecessor may still run elsewhere, and serve without the coordinator.
   [[nodiscard]] bool replaces_another_machine() const;
+  // The address that a waiting node has announced, if that is newer than its record.
+  [[nodiscard]] std::optional<Endpoint> announced(NodeId node, std::int64_t record_revision) const;
+  // Whether other nodes would look for this node at another address, or at none.
+  [[nodiscard]] bool must_announce(std::int64_t record_revision) const;
   // An incarnation number above the one on record for this id.
   [[nodiscard]] std::uint32_t incarnation() const;
   // The epochs and leases that earlier incarnations may have given.
   [[nodiscard]] Unheard inherited(bool has_map, const ClockReading& now) const;
 
  private:
+  struct Announced {
+    Endpoint address;
+    std::int64_t revision = 0;
+  };
   struct Found {
+    std::map<NodeId, Announced> announcements;
     std::optional<NodeRecord> record;
     Identity identity;
     std::uint32_t renewals = 0;  // of that record

@@ -142,9 +142,9 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   return request;
 }
 
-void Member::begin_read(const ClockReading& now) {
-  ask(Purpose::kRead, now);
+CoordinatorRequest& Member::begin_read(const ClockReading& now) {
   due_.request_ns = now.tai.middle() + options_.renew_ns;
+  return ask(Purpose::kRead, now);
 }
 
 void Member::renew_soon() {

@@ -194,7 +194,7 @@ class Member {
 
   // member.cpp: requests and their answers
   CoordinatorRequest& ask(Purpose purpose, const ClockReading& now);
-  void begin_read(const ClockReading& now);
+  CoordinatorRequest& begin_read(const ClockReading& now);
   [[nodiscard]] std::uint16_t majority_to_record(const ClockReading& now) const;
   CoordinatorRequest& write_record(Purpose purpose, const ClockReading& now);
   void act_as_member(const ClockReading& now);
@@ -214,6 +214,7 @@ class Member {
   // member_join.cpp: to join, and to go on after a lapse or a restore
   void consider_join(const ClockReading& now);
   void begin_join(const ClockReading& now);
+  void look_for_peers(const ClockReading& now);
   void consider_resuming(const ClockReading& now);
   [[nodiscard]] std::optional<Unheard> find_unheard(const ClockReading& now) const;
   [[nodiscard]] bool agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now);

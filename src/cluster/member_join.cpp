@@ -61,7 +61,7 @@ void Member::begin_join(const ClockReading& now) {
   const bool is_agreed = !(unheard || past_.skips_epochs) || agree_on_gap(unheard, now);
   const std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
   if (!vouched_ns) {
-    if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) begin_read(now);
+    if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) look_for_peers(now);
     return;
   }
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
@@ -74,9 +74,19 @@ void Member::begin_join(const ClockReading& now) {
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = write_record(Purpose::kJoin, now);
   request.puts.push_back({keys_.identity(self_.id), encode(identity_), 0});
+  if (joining_.announced(self_.id, 0)) request.deletes.push_back(keys_.announcement(self_.id));
   if (!map) return;
   request.puts.push_back({keys_.map(), encode(*map), 0});
   open_.begin(request.id).map = *map;
+}
+
+// The peers that this node waits for may be waiting too, and may all have new addresses.
+void Member::look_for_peers(const ClockReading& now) {
+  CoordinatorRequest& request = begin_read(now);
+  request.then.push_back(keys_.announcements());
+  if (!joining_.must_announce(revisions_.self)) return;
+  request.puts.push_back(
+      {keys_.announcement(self_.id), encode(Announcement{self_.id, self_.peer_endpoint()}), 0});
 }
 
 // Nodes may still serve without the coordinator: by a state that it has lost, or together with a

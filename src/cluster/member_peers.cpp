@@ -89,6 +89,9 @@ void Member::ask_voters(const ClockReading& now) {
 
 std::optional<Endpoint> Member::address_of(NodeId node) const {
   const auto peer = peers_.find(node);
+  const auto announced =
+      joining_.announced(node, peer == peers_.end() ? 0 : peer->second.mod_revision);
+  if (announced && phase_ == MemberPhase::kJoining) return announced;
   if (peer != peers_.end() && peer->second.record.id != 0)
     return peer->second.record.peer_endpoint();
   const auto voter = voters().find(node);

@@ -46,6 +46,11 @@ void Member::absorb(const CoordinatorAnswer& answer) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
   absorb_nodes(answer);
+  for (const KeyValue& pair : answer.read) {
+    if (!pair.key.starts_with(keys_.announcements())) continue;
+    const Result<Announcement> announcement = decode_announcement(pair.value);
+    if (announcement.ok()) joining_.found_announcement(announcement.value(), pair.mod_revision);
+  }
   quorum_.follow(peers_, is_member() && may_serve(), clock_());
   open_.settle([this](const std::string& key) {
     if (key == keys_.map()) return revisions_.map;

@@ -1,5 +1,6 @@
 # An idle node goes through the slot map many times a second, also in a build without optimization.
 cluster_records_lib = static_library('driftlock_cluster_records',
+  'announcement.cpp',
   'identity.cpp',
   'node_record.cpp',
   'peer_message.cpp',

@@ -17,6 +17,10 @@ struct StoreKeys {
   [[nodiscard]] std::string identity(NodeId id) const {
     return prefix + "identities/" + std::to_string(id);
   }
+  [[nodiscard]] std::string announcements() const { return prefix + "joining/"; }
+  [[nodiscard]] std::string announcement(NodeId id) const {
+    return announcements() + std::to_string(id);
+  }
 };
 
 }  // namespace driftlock::cluster

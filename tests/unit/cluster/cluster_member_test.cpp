@@ -253,15 +253,6 @@ TEST_P(ClusterStorm, NoTwoOwners) {
     world.node(i).running = world.node(i).reaches_store = world.node(i).reaches_peers = true;
     world.member(i).drain(false);
   }
-  // If every node has another address than its record, none hears another. Then the operator does
-  // what the nodes ask for.
-  world.run(200 * kMillisecond);
-  bool have_all_moved = true;
-  for (std::size_t i = 0; i < nodes; ++i) {
-    const auto recorded = world.member((i + 1) % nodes).address_of(static_cast<NodeId>(i + 1));
-    have_all_moved = have_all_moved && recorded != world.member(i).self().peer_endpoint();
-  }
-  for (NodeId id = 2; have_all_moved && id <= nodes; ++id) world.member(0).remove(id);
   ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served_by_all() == kSlotCount; }))
       << world.describe();
 }

@@ -168,6 +168,19 @@ ClockReading at(Nanoseconds seconds) {
   return {.tai = {now_ns, now_ns}, .state = ClockState::kSync, .estimate_ns = now_ns};
 }
 
+// Each machine starts with the id of the next one, so every record leads to the wrong node.
+TEST(NewAddresses, NodesThatAllMovedFindEachOther) {
+  for (const std::size_t nodes : {2U, 3U, 5U}) {
+    ClusterWorld world(nodes);
+    world.run(3 * kSecond);
+    ASSERT_EQ(world.served_by_all(), kSlotCount);
+    for (std::size_t i = 0; i < nodes; ++i)
+      world.start_as_copy(i, static_cast<cluster::NodeId>((i + 1) % nodes + 1));
+    EXPECT_TRUE(world.run(20 * kSecond, [&] { return world.served_by_all() == kSlotCount; }))
+        << world.describe();
+  }
+}
+
 TEST(Statements, ARestartedNodeMayHaveVouchedUntilItsStart) {
   const MemberOptions options;
   const Voters voters{{2, {}}};
