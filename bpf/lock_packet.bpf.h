@@ -10,6 +10,7 @@
 #include <bpf/bpf_helpers.h>
 
 #include "bpf/lock_probe.h"
+#include "bpf/wire_layout.h"
 
 // Set before loading, constants to the verifier.
 const volatile uint16_t udp_port = 4780;  // the first of the node's ports
@@ -35,8 +36,8 @@ enum {
   DATAGRAM_BYTES_MIN = 160,
   // The most bytes that are parsed: two VLAN tags, the longest IPv4 header, and the first record's
   // head.
-  PARSED_BYTES_MAX = ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + PROBE_WIRE_HEADER_BYTES +
-                     RECORD_HEAD_BYTES,
+  PARSED_BYTES_MAX =
+      ETHERNET_BYTES + 2 * VLAN_BYTES + 60 + UDP_BYTES + WIRE_HEADER_BYTES + RECORD_HEAD_BYTES,
 };
 
 struct ipv4_header {
@@ -80,15 +81,15 @@ struct udp_and_lock_header {
 };
 #define HELD_AT(field, offset)                                                                  \
   _Static_assert(__builtin_offsetof(struct udp_and_lock_header, field) == UDP_BYTES + (offset), \
-                 "as in wire.hpp")
-HELD_AT(version, PROBE_WIRE_VERSION_AT);
-HELD_AT(kind, PROBE_WIRE_KIND_AT);
-HELD_AT(length, PROBE_WIRE_LENGTH_AT);
-HELD_AT(session_id, PROBE_WIRE_SESSION_AT);
-HELD_AT(nonce, PROBE_WIRE_NONCE_AT);
-HELD_AT(op_count, PROBE_WIRE_OP_COUNT_AT);
-_Static_assert(sizeof(struct udp_and_lock_header) == UDP_BYTES + PROBE_WIRE_HEADER_BYTES,
-               "as in wire.hpp");
+                 "as in protocol.def")
+HELD_AT(version, WIRE_HEADER_VERSION_AT);
+HELD_AT(kind, WIRE_HEADER_KIND_AT);
+HELD_AT(length, WIRE_HEADER_LENGTH_AT);
+HELD_AT(session_id, WIRE_HEADER_SESSION_ID_AT);
+HELD_AT(nonce, WIRE_HEADER_NONCE_AT);
+HELD_AT(op_count, WIRE_HEADER_OP_COUNT_AT);
+_Static_assert(sizeof(struct udp_and_lock_header) == UDP_BYTES + WIRE_HEADER_BYTES,
+               "as in protocol.def");
 
 enum lock_verdict {
   LOCK_OTHER,      // not ours
@@ -144,9 +145,9 @@ static __always_inline void describe_header(const struct udp_and_lock_header* he
 static __always_inline void describe_record(const uint8_t* record, struct lock_packet* packet) {
   packet->sequence = 0;
   packet->op = *record;
-  packet->slot = record[PROBE_WIRE_SLOT_AT];
-  if (packet->op != PROBE_WIRE_OP_OPEN && packet->slot != PROBE_WIRE_NO_SLOT) {
-    packet->sequence = *(const uint32_t*)(record + PROBE_WIRE_SEQUENCE_AT);
+  packet->slot = record[WIRE_RECORD_SLOT_AT];
+  if (packet->op != WIRE_OP_OPEN && packet->slot != WIRE_NO_SLOT) {
+    packet->sequence = *(const uint32_t*)(record + WIRE_RECORD_SEQUENCE_AT);
   }
 }
 
@@ -164,12 +165,12 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
     return bpf_ntohs(header->udp_length) < sizeof(*header) ? LOCK_MALFORMED : LOCK_SHORT;
   }
   const int following = bpf_ntohs(header->udp_length) - UDP_BYTES - header->length;
-  if (header->magic != PROBE_WIRE_MAGIC || header->version != PROBE_WIRE_VERSION ||
+  if (header->magic != WIRE_MAGIC || header->version != WIRE_VERSION ||
       (following != 0 && (following < DATAGRAM_BYTES_MIN || header->length < DATAGRAM_BYTES_MIN))) {
     return LOCK_MALFORMED;
   }
   // If both ends use the node's port, the kind alone decides.
-  const int is_request = header->kind == PROBE_WIRE_KIND_REQUEST;
+  const int is_request = header->kind == WIRE_KIND_REQUEST;
   const int from_node = is_node_port(header->source_port);
   if (from_node != is_node_port(header->destination_port) && is_request == from_node) {
     return LOCK_MALFORMED;
@@ -184,7 +185,7 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
   const uint8_t* record = (const uint8_t*)(header + 1);
   if (!header->op_count) return LOCK_FOUND;
   if (record + RECORD_HEAD_BYTES > end) return LOCK_SHORT;
-  if (*record == PROBE_WIRE_OP_WITNESS) return LOCK_OTHER;  // an agent's, of no session
+  if (*record == WIRE_OP_WITNESS) return LOCK_OTHER;  // an agent's, of no session
   describe_record(record, packet);
   return LOCK_FOUND;
 }
@@ -199,7 +200,7 @@ static __always_inline enum lock_verdict find_in_ipv4(const struct ipv4_header* 
   const enum lock_verdict verdict = describe_lock(
       (const uint8_t*)ip + words * 4, ip->fragment & bpf_htons(IPV4_FRAGMENT_MASK), end, packet);
   if (verdict != LOCK_FOUND) return verdict;
-  const int is_request = packet->kind == PROBE_WIRE_KIND_REQUEST;
+  const int is_request = packet->kind == WIRE_KIND_REQUEST;
   packet->client.ipv4 = bpf_ntohl(is_request ? ip->source : ip->destination);
   packet->node_ipv4 = bpf_ntohl(is_request ? ip->destination : ip->source);
   return LOCK_FOUND;
@@ -212,7 +213,7 @@ static __always_inline enum lock_verdict find_in_ipv6(const struct ipv6_header* 
   if (ip->protocol != IP_PROTOCOL_UDP) return LOCK_OTHER;
   const enum lock_verdict verdict = describe_lock(ip + 1, 0, end, packet);
   if (verdict != LOCK_FOUND) return verdict;
-  const int is_request = packet->kind == PROBE_WIRE_KIND_REQUEST;
+  const int is_request = packet->kind == WIRE_KIND_REQUEST;
 #pragma unroll
   for (int i = 0; i < 4; ++i) {
     packet->client.ipv6[i] = is_request ? ip->source[i] : ip->destination[i];

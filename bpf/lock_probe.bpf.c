@@ -33,7 +33,7 @@ static __always_inline int find_next_segment(struct __sk_buff* skb, struct lock_
   if (packet->following_bytes == 0 ||
       bpf_skb_load_bytes(skb, skb->len - packet->following_bytes - UDP_BYTES, &next,
                          sizeof(next)) ||
-      next.header.magic != PROBE_WIRE_MAGIC || next.header.length > packet->following_bytes) {
+      next.header.magic != WIRE_MAGIC || next.header.length > packet->following_bytes) {
     return 0;
   }
   packet->following_bytes -= next.header.length;
@@ -81,7 +81,7 @@ int lock_steer(struct xdp_md* frame) {
   const enum lock_verdict verdict =
       find_lock((const uint8_t*)(long)frame->data, (const uint8_t*)(long)frame->data_end, &packet);
   if (verdict == LOCK_FOUND) {
-    if (packet.kind == PROBE_WIRE_KIND_REQUEST) record_arrival(&packet);
+    if (packet.kind == WIRE_KIND_REQUEST) record_arrival(&packet);
   } else if (verdict != LOCK_OTHER) {
     count_verdict(verdict);
   }

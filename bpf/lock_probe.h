@@ -1,31 +1,9 @@
 // What the kernel side of the probe (lock_probe.bpf.c) and its reader (probe_maps.cpp) agree on:
-// layouts of maps and events, and the parts of the wire protocol that the probe reads. The offsets
-// are checked against src/wire/wire.hpp by tests/unit/wire/probe_layout_test.cpp.
+// the layouts of maps and events.
 #ifndef DRIFTLOCK_BPF_LOCK_PROBE_H
 #define DRIFTLOCK_BPF_LOCK_PROBE_H
 
 #include <stdint.h>
-
-enum {
-  PROBE_WIRE_MAGIC = 0x314B4C44,
-  PROBE_WIRE_VERSION = 1,
-  PROBE_WIRE_HEADER_BYTES = 48,
-  PROBE_WIRE_VERSION_AT = 4,
-  PROBE_WIRE_KIND_AT = 5,
-  PROBE_WIRE_LENGTH_AT = 6,
-  PROBE_WIRE_SESSION_AT = 8,
-  PROBE_WIRE_NONCE_AT = 16,
-  PROBE_WIRE_OP_COUNT_AT = 42,
-  PROBE_WIRE_KIND_REQUEST = 0,
-  PROBE_WIRE_KIND_REPLY = 1,
-  PROBE_WIRE_KIND_PUSH = 2,
-  PROBE_WIRE_KIND_ERROR = 3,
-  PROBE_WIRE_OP_OPEN = 1,
-  PROBE_WIRE_OP_WITNESS = 22,
-  PROBE_WIRE_SLOT_AT = 2,  // of a record
-  PROBE_WIRE_SEQUENCE_AT = 4,
-  PROBE_WIRE_NO_SLOT = 0xFF,
-};
 
 // Latency histogram: 16 buckets to each power of two of nanoseconds from 2^8 (256 ns) to 2^35 (34
 // s). A bucket is at most 6.25% wide, so that its middle is within 3.2% of what fell into it.

@@ -75,7 +75,7 @@ static __always_inline struct probe_client* client_of(const struct lock_packet* 
                                                       struct probe_counters* counts, uint64_t now) {
   struct probe_client* client = bpf_map_lookup_elem(&clients, &packet->client);
   if (!client) client = add_client(packet, counts, now);
-  if (!client || packet->op == PROBE_WIRE_OP_OPEN) return client;
+  if (!client || packet->op == WIRE_OP_OPEN) return client;
   if (client->session_id != packet->session_id) {
     client->session_id = packet->session_id;
     client->node_ipv4 = packet->node_ipv4;
@@ -180,7 +180,7 @@ static __always_inline uint64_t take_flight(uint64_t tag, struct probe_flight_se
 static __always_inline void on_reply(const struct lock_packet* packet, uint64_t tag,
                                      struct probe_flight_set* set, struct probe_client* client,
                                      struct probe_counters* counts, uint64_t now) {
-  if (packet->kind == PROBE_WIRE_KIND_ERROR) {
+  if (packet->kind == WIRE_KIND_ERROR) {
     ++counts->errors;
     __sync_fetch_and_add(&client->errors, 1);
   }
@@ -206,7 +206,7 @@ static __always_inline void record_lock(const struct lock_packet* packet) {
   const uint64_t now = bpf_ktime_get_ns();
   struct probe_client* client = client_of(packet, counts, now);
   if (!client) return;
-  if (packet->kind == PROBE_WIRE_KIND_PUSH) {
+  if (packet->kind == WIRE_KIND_PUSH) {
     ++counts->pushes;
     __sync_fetch_and_add(&client->pushes, 1);
     return;
@@ -214,7 +214,7 @@ static __always_inline void record_lock(const struct lock_packet* packet) {
   const uint64_t tag = flight_tag(packet);
   struct probe_flight_set* set = flight_set(tag);
   if (!set) return;
-  if (packet->kind == PROBE_WIRE_KIND_REQUEST) {
+  if (packet->kind == WIRE_KIND_REQUEST) {
     on_request(tag, set, client, counts, now);
   } else {
     on_reply(packet, tag, set, client, counts, now);

@@ -14,7 +14,7 @@ foreach name : ['cut_off', 'lock_probe', 'lock_stub', 'probe_cost', 'run_queue']
     input: name + '.bpf.c',
     output: name + '.raw.o',
     depend_files: ['kernel_types.h', 'lock_packet.bpf.h', 'lock_probe.h', 'lock_record.bpf.h',
-                   'port_steer.bpf.h'],
+                   'port_steer.bpf.h', 'wire_layout.h'],
     command: [clang, '-g', '-O2', '-Wall', get_option('werror') ? '-Werror' : [],
       '-ffreestanding', '-target', 'bpf',
       '-mcpu=v3', '-I', meson.project_source_root(), '-c', '@INPUT@', '-o', '@OUTPUT@'])

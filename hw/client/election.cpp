@@ -28,14 +28,15 @@ class ChangeFilter {
   bool take_failure() { return !std::exchange(is_unknown_, true); }
   // Whether `claims` is news. Notes a gap in it.
   bool take(const wire::Reply& reply, LockClaims& claims) {
+    const auto& state = wire::as<wire::QueryReply>(reply);
     const bool is_same = last_ == std::pair(claims.token, claims.holders);
     const bool was_unknown = std::exchange(is_unknown_, false);
-    const bool is_polled = reply.ticket == 0;
+    const bool is_polled = state.change == 0;
     const bool skips =
-        is_polled ? !is_same || was_unknown : reply.sigma_ns != number_ || number_ == 0;
+        is_polled ? !is_same || was_unknown : state.previous_change != number_ || number_ == 0;
     const bool was_kept = is_same && claims.holders != 0 && claims.mode == wire::Mode::kExclusive;
     claims.follows_gap = last_.has_value() && skips && !was_kept;
-    number_ = reply.ticket;
+    number_ = state.change;
     last_.emplace(claims.token, claims.holders);
     return !is_same || was_unknown || claims.follows_gap;
   }

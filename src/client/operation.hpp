@@ -157,7 +157,7 @@ enum class EventKind : std::uint8_t {
   kClosed,        // the session was closed, acknowledged by the node or not
   kNodeHint,      // an unauthenticated error: worth a message if nothing else arrives
   // One of this client's waits is in a cycle of clients that wait for each other. It goes on; if it
-  // ends as kTimeout, the reply's `holders` is 1.
+  // ends as kTimeout, its WaitReply has `is_deadlocked`.
   kDeadlock,
   kStepDown,  // this program seems about to fail, and should release the lock with this `token`
 };

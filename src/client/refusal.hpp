@@ -21,9 +21,11 @@ inline std::string explain_refusal(const wire::Reply& reply) {
     case kBusy:
       return "it is held";
     case kTimeout:
-      return reply.holders == 0 ? "it was not free in time" : "the wait was part of a deadlock";
+      return wire::as<wire::WaitReply>(reply).is_deadlocked == 0
+                 ? "it was not free in time"
+                 : "the wait was part of a deadlock";
     case kModeConflict:
-      return explain_mode_conflict(reply.waiters);
+      return explain_mode_conflict(wire::as<wire::ConflictReply>(reply).lock_size);
     case kFull:
       return "a table of the node is full";
     case kClockLost:

@@ -195,10 +195,8 @@ bool EarlyGrants::write(const PushRef& ref, Push& push) const {
   const std::size_t length = locks.copy_key(lock, key);
   wire::More& name = push.more[0];
   name = wire::More{};
-  name.body[0] = static_cast<std::uint8_t>(namespace_id & 0xFF);
-  name.body[1] = static_cast<std::uint8_t>(namespace_id >> 8);
-  name.body[2] = static_cast<std::uint8_t>(wire::Mode::kExclusive);
-  name.body[3] = static_cast<std::uint8_t>(length);
+  wire::store(name.body.data(), wire::GroupName{.namespace_id = namespace_id,
+                                                .key_length = static_cast<std::uint8_t>(length)});
   std::copy_n(key.begin(), length, name.body.begin() + wire::kGroupKeyHeadBytes);
   push.more_count = 1;
   return true;

@@ -363,7 +363,8 @@ std::optional<Engine::QueuePlace> Engine::queue_place(std::uint32_t session, con
   const std::uint32_t holder = lock == kNil ? kNil : locks.first_holder(lock);
   if (holder == kNil) return std::nullopt;
   QueuePlace place{
-      reply.waiters,
+      request.op == Op::kQuery ? wire::as<wire::QueryReply>(reply).waiters
+                               : wire::as<wire::WaitReply>(reply).waiters_ahead,
       Nanoseconds{wrapped_us(now.tai.middle()) - locks.claim(holder).since_us} * kMicrosecond};
   std::uint32_t waiter = request.op == Op::kQuery ? locks.first_waiter(lock) : kNil;
   for (std::uint32_t ahead = 0; waiter != kNil && ahead < Ledger::kHoldersCounted; ++ahead) {

@@ -128,16 +128,18 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const bool granted =
       free && covered && authority_.ownership.may_grant(now, member.name) == Status::kOk;
   const std::uint32_t claim =
-      granted
-          ? holds_.grant(lock, group.session, member.permits, predicted, now)
-          : waits_.add(lock, group.session,
-                       {.permits = member.permits,
-                        .kind = WaitKind::kGroup,
-                        .request_slot = group.slot,
-                        .wait_ns = request.wait_ns == 0 ? kCoverNs : duration_of(request.wait_ns),
-                        .predicted_release_us = predicted,
-                        .since_ns = waited ? Nanoseconds{request.predicted_release_ns} : kNever},
-                       now);
+      granted ? holds_.grant(lock, group.session, member.permits, predicted, now)
+              : waits_.add(
+                    lock, group.session,
+                    {.permits = member.permits,
+                     .kind = WaitKind::kGroup,
+                     .request_slot = group.slot,
+                     .wait_ns = request.wait_ns == 0 ? kCoverNs : duration_of(request.wait_ns),
+                     .predicted_release_us = predicted,
+                     .since_ns = waited ? Nanoseconds{wire::as<wire::RepeatedWaitRequest>(request)
+                                                          .waiting_since_ns}
+                                        : kNever},
+                    now);
   if (claim == kNil) {
     slot.status = Status::kFull;
     ledger_.forget_if_idle(lock);

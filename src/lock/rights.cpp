@@ -9,7 +9,6 @@ namespace driftlock {
 bool Rights::allows(std::uint32_t session, const wire::Request& request) const {
   const bool shared = request.mode == wire::Mode::kShared;
   switch (wire::right_of(request.op)) {
-    case wire::Right::kUnstated:
     case wire::Right::kByMember:  // this record does not name them
       return false;
     case wire::Right::kNone:

@@ -9,9 +9,6 @@
 
 namespace driftlock::wire {
 
-// Slot map: the answer may be in runs.
-inline constexpr std::uint8_t kInRuns = 2;
-
 // Returns how many bytes of `out` it has taken; 0 if they do not suffice.
 [[nodiscard]] std::size_t pack_map(std::span<const std::uint8_t> map, std::span<std::uint8_t> out);
 // Expands a map that is in runs, and leaves any other unchanged. False if it is malformed.

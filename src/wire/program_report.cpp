@@ -37,7 +37,7 @@ std::optional<ProgramReport> ProgramReport::decode(std::span<const std::uint8_t>
   const auto report = wire::load<ProgramReport>(bytes.data());
   const bool is_known = report.kind == Kind::kProgress ||
                         (report.kind == Kind::kUsage && !report.name.view().empty());
-  if (report.magic != ProgramReport{}.magic || !is_known) return std::nullopt;
+  if (report.magic != wire::kReportMagic || !is_known) return std::nullopt;
   return report;
 }
 

@@ -1,7 +1,6 @@
 // ProgramReport: what a program tells its host's agent about itself. docs/protocol.md, "Agents".
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -9,6 +8,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
+#include "src/wire/generated/numbers.hpp"
 #include "src/wire/usage.hpp"
 
 namespace driftlock {
@@ -19,7 +19,7 @@ struct ProgramReport {
   // The agent answers with one byte.
   enum class Answer : std::uint8_t { kTaken, kNotWatched, kTooManyResources };
 
-  std::array<char, 4> magic{'D', 'L', 'R', '1'};
+  std::uint32_t magic = wire::kReportMagic;
   Kind kind = Kind::kProgress;
   ResourceName name;            // kUsage
   Amount amount;                // kUsage
@@ -30,6 +30,5 @@ struct ProgramReport {
   [[nodiscard]] static Result<ProgramReport> of_progress(Nanoseconds within_ns);
   [[nodiscard]] static std::optional<ProgramReport> decode(std::span<const std::uint8_t> bytes);
 };
-static_assert(sizeof(ProgramReport) == 32);
 
 }  // namespace driftlock

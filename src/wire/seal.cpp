@@ -88,23 +88,23 @@ std::optional<SecretKey> KeyShare::agree(const SecretKey& session_key,
 
 void set_public_key(wire::OpenRequest& request, const PublicKey& key) {
   request.flags |= wire::kEncrypted;
-  wire::store(request.reserved.data(), key);
+  wire::store(request.public_key.data(), key);
 }
 
 void set_public_key(wire::OpenReply& reply, const PublicKey& key) {
   reply.features |= wire::kEncrypts;
   std::copy_n(key.begin(), kHalfKey, reply.cookie.begin());
-  std::copy_n(key.begin() + kHalfKey, kHalfKey, reply.reserved.begin());
+  std::copy_n(key.begin() + kHalfKey, kHalfKey, reply.public_key_end.begin());
 }
 
 PublicKey public_key_of(const wire::OpenRequest& request) {
-  return wire::load<PublicKey>(request.reserved.data());
+  return wire::load<PublicKey>(request.public_key.data());
 }
 
 PublicKey public_key_of(const wire::OpenReply& reply) {
   PublicKey key{};
   std::copy_n(reply.cookie.begin(), kHalfKey, key.begin());
-  std::copy_n(reply.reserved.begin(), kHalfKey, key.begin() + kHalfKey);
+  std::copy_n(reply.public_key_end.begin(), kHalfKey, key.begin() + kHalfKey);
   return key;
 }
 

@@ -10,73 +10,13 @@ const char* to_string(Op op) {
 }
 
 const char* to_string(Status status) {
-  switch (status) {
-    case Status::kOk:
-      return "ok";
-    case Status::kQueued:
-      return "queued";
-    case Status::kBusy:
-      return "busy";
-    case Status::kTimeout:
-      return "timeout";
-    case Status::kNotHeld:
-      return "not_held";
-    case Status::kStaleToken:
-      return "stale_token";
-    case Status::kNoSession:
-      return "no_session";
-    case Status::kFull:
-      return "full";
-    case Status::kBadRequest:
-      return "bad_request";
-    case Status::kBadVersion:
-      return "bad_version";
-    case Status::kCookie:
-      return "cookie";
-    case Status::kClockLost:
-      return "clock_lost";
-    case Status::kStaleSequence:
-      return "stale_sequence";
-    case Status::kMisordered:
-      return "misordered";
-    case Status::kFalseRepeat:
-      return "false_repeat";
-    case Status::kCancelled:
-      return "cancelled";
-    case Status::kSessionEnded:
-      return "session_ended";
-    case Status::kDenied:
-      return "denied";
-    case Status::kModeConflict:
-      return "mode_conflict";
-    case Status::kNotReady:
-      return "not_ready";
-    case Status::kRevoked:
-      return "revoked";
-    case Status::kDeadlock:
-      return "deadlock";
-    case Status::kQuota:
-      return "quota";
-    case Status::kWrongOwner:
-      return "wrong_owner";
-    case Status::kMoving:
-      return "moving";
-    case Status::kParked:
-      return "parked";
-  }
-  return "unknown";
+  const auto number = static_cast<std::size_t>(status);
+  return number < kStatusCount ? kStatusNames[number] : "unknown";
 }
 
 const char* to_string(Mode mode) {
-  switch (mode) {
-    case Mode::kExclusive:
-      return "exclusive";
-    case Mode::kShared:
-      return "shared";
-    case Mode::kSemaphore:
-      return "semaphore";
-  }
-  return "unknown";
+  const auto number = static_cast<std::size_t>(mode);
+  return number < kModeCount ? kModeNames[number] : "unknown";
 }
 
 const char* to_string(Reject reject) {

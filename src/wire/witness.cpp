@@ -2,22 +2,13 @@
 
 #include <algorithm>
 
+#include "src/wire/generated/layout_checks.hpp"
+
 namespace driftlock {
 namespace {
 
-struct [[gnu::packed]] WillHead {
-  std::array<char, 4> magic{'D', 'L', 'W', '1'};
-  std::uint32_t lock_delay_ms = 0;
-  std::uint64_t client_id = 0;
-  std::uint64_t client_life = 0;
-  std::array<std::uint8_t, sizeof(SecretKey)> key{};
-};
-
-struct WillNode {
-  Ipv6Address address{};
-  std::uint16_t udp_port = 0;
-};
-static_assert(Will::kBytesMax == sizeof(WillHead) + sizeof(WillNode) * Will::kNodesMax);
+using wire::WillHead;
+using wire::WillNode;
 
 constexpr std::size_t kMappedAt = 12;
 
@@ -91,7 +82,7 @@ std::optional<Will> Will::decode(std::span<const std::uint8_t> bytes) {
   if (bytes.size() < sizeof(WillHead) || bytes.size() > kBytesMax) return std::nullopt;
   const auto head = wire::load<WillHead>(bytes.data());
   bytes = bytes.subspan(sizeof(head));
-  if (head.magic != WillHead{}.magic || bytes.size() % sizeof(WillNode) != 0) return std::nullopt;
+  if (head.magic != wire::kWillMagic || bytes.size() % sizeof(WillNode) != 0) return std::nullopt;
   Will will{wire::load<SecretKey>(head.key.data()),
             head.client_id,
             head.client_life,

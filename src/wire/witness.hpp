@@ -37,34 +37,6 @@ struct PathSigns {
 
 namespace wire {
 
-enum class Fate : std::uint8_t {
-  kAlive = 0,
-  kDied = 1,  // its waits end; its locks stay taken
-  kGone = 2,  // it has died, and its lock delay is over: its locks are free
-};
-
-// The first record of its datagram, in both directions. The header has the client's id.
-struct [[gnu::packed]] WitnessRecord {
-  Op op = Op::kWitness;
-  Fate fate = Fate::kAlive;
-  std::uint8_t slot = kNoSlot;
-  std::uint8_t has_failed = 0;  // 1: the command of `run` or `lead` has ended with an error
-  std::uint32_t time_ms = 0;    // of the agent's host, wrapping; older signs are ignored
-  std::uint64_t client_life = 0;
-  std::uint64_t session_id = 0;  // reply: the client's newest session here; 0: it has none
-  std::array<std::uint8_t, sizeof(HostSigns)> host{};
-  std::array<std::uint8_t, sizeof(PathSigns)> path{};
-  std::array<std::uint8_t, 44> reserved_end{};
-};
-static_assert(sizeof(WitnessRecord) == kRecordBytes);
-
-// The second record has a ProcessUsage, and the third an OwnUsage. Earlier nodes ignore both.
-struct UsageRecord {
-  std::array<std::uint8_t, 4> head{static_cast<std::uint8_t>(Op::kWitness), 0, kNoSlot, 0};
-  std::array<std::uint8_t, sizeof(ProcessUsage)> bytes{};
-};
-static_assert(sizeof(UsageRecord) == kRecordBytes && sizeof(OwnUsage) == sizeof(ProcessUsage));
-
 // The usage in a report that check_request() has passed; all 0 if it has none.
 [[nodiscard]] Usage usage_in_report(const std::uint8_t* datagram);
 
@@ -75,8 +47,9 @@ static_assert(sizeof(UsageRecord) == kRecordBytes && sizeof(OwnUsage) == sizeof(
 
 // The means to end one running client's sessions.
 struct Will {
-  static constexpr std::size_t kNodesMax = 1024;
-  static constexpr std::size_t kBytesMax = 56 + 18 * kNodesMax;
+  static constexpr std::size_t kNodesMax = wire::kWillNodesMax;
+  static constexpr std::size_t kBytesMax =
+      sizeof(wire::WillHead) + sizeof(wire::WillNode) * kNodesMax;
 
   SecretKey key;  // derive_witness_key()
   std::uint64_t client_id = 0;

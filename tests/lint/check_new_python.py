@@ -12,7 +12,7 @@ from new_files import list_new
 
 SKIPPED = 77
 LINE_LENGTH = 120
-CLIENT = pathlib.PurePath("tools/python")  # the package that the client's sources import each other from
+IMPORTED_FROM = "tools/python", "tests/lint", "tools/bench", "tools/eval/scenarios", "tools/protocol"
 
 
 def run(command: list[str], top: pathlib.Path) -> bool:
@@ -31,7 +31,7 @@ def main() -> int:
     sources = [name for name in new if not name.startswith("tests/") or name.startswith("tests/lint/")]
     print(f"{len(new)} files, {len(sources)} of them sources", flush=True)
     fine = run(["flake8", "--isolated", f"--max-line-length={LINE_LENGTH}", *new], top)
-    bases = ":".join(str(top / each) for each in (str(CLIENT), "tests/lint", "tools/bench", "tools/eval/scenarios"))
+    bases = ":".join(str(top / each) for each in IMPORTED_FROM)
     fine &= run(["env", f"MYPYPATH={bases}", "mypy", "--disallow-untyped-defs",
                  "--follow-imports=silent", "--explicit-package-bases", "--cache-dir=/dev/null", *sources], top)
     return 0 if fine and new else 1

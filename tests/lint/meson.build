@@ -10,6 +10,7 @@ test('structure', python3, args: [files('check_structure.py'), meson.project_sou
 test('format', bash, args: [files('check_format.sh'), meson.project_source_root()], suite: 'lint', timeout: 300)
 test('new_python', python3, args: [files('check_new_python.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
 test('new_shell', bash, args: [files('check_shell.sh'), meson.project_source_root()], suite: 'lint', timeout: 300)
+test('protocol', python3, args: ['-B', files('../../tools/protocol/generate.py'), '--check'], suite: 'lint', timeout: 300)
 test('version', find_program('../../tools/release'), args: '--check', suite: 'lint', timeout: 300)
 test('new_cpp', python3,
   args: [files('check_tidy.py'), meson.project_source_root(), meson.project_build_root(), '--new'],

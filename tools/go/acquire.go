@@ -7,12 +7,6 @@ import (
 	"time"
 )
 
-const (
-	modeExclusive = 0
-	modeShared    = 1
-	modeSemaphore = 2
-)
-
 // An Option asks for something other than an exclusive lock.
 type Option func(*wish) error
 
@@ -91,7 +85,7 @@ func (c *Client) ExpectedWait(ctx context.Context, name string) (time.Duration, 
 	if err != nil {
 		return 0, fmt.Errorf("driftlock: expected wait for %q: %w", name, err)
 	}
-	return time.Duration(o.reply.waitForecastUs) * time.Microsecond, nil
+	return time.Duration(decodeQueryReply(o.reply.record[:]).waitForecastUs) * time.Microsecond, nil
 }
 
 func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []Option) (*Lock, error) {
@@ -107,8 +101,8 @@ func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []
 }
 
 func (c *Client) acquire(ctx context.Context, o *operation, names []string, options []Option) ([]*Lock, error) {
-	if len(names) < 1 || len(names) > groupMax {
-		return nil, fmt.Errorf("a group has 1 to %d locks, not %d", groupMax, len(names))
+	if len(names) < 1 || len(names) > groupKeysMax {
+		return nil, fmt.Errorf("a group has 1 to %d locks, not %d", groupKeysMax, len(names))
 	}
 	var holdMaxNs int64
 	for _, name := range names {

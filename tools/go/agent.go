@@ -10,9 +10,7 @@ import (
 )
 
 const (
-	agentCheckNs  = 500 * ms
-	willHeadBytes = 56
-	willNodesMax  = 1024
+	agentCheckNs = 500 * ms
 )
 
 // An agentLink is guarded by Client.mu.
@@ -37,12 +35,12 @@ func willOf(c *core) (will []byte) {
 			nodes = append(nodes, l.address)
 		}
 		own := l.session.clientKey
-		will = join(le.AppendUint64(le.AppendUint32([]byte("DLW1"), c.env.lockDelayMs), own.id), c.env.identity,
-			digest(32, own.secret, []byte("driftlock v1 witness"), c.env.identity))
+		key := digest(32, own.secret, []byte("driftlock v1 witness"), c.env.identity)
+		will = appendLayout(nil, willHeadBytes, willHead{magic: willMagic, lockDelayMs: c.env.lockDelayMs,
+			clientID: own.id, clientLife: le.Uint64(c.env.identity), key: *(*[32]byte)(key)})
 	}
 	for i := 0; will != nil && i < len(nodes) && i < willNodesMax; i++ {
-		address := nodes[i].Addr().As16()
-		will = le.AppendUint16(append(will, address[:]...), nodes[i].Port())
+		will = appendLayout(will, willNodeBytes, willNode{address: nodes[i].Addr().As16(), udpPort: nodes[i].Port()})
 	}
 	return will
 }

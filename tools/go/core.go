@@ -176,12 +176,13 @@ func (c *core) sessionEnded(s *session) {
 }
 
 func (c *core) renewed(s *session, r reply) {
-	if r.token != 0 {
-		c.lockRevoked(r.token)
+	lostToken := decodeRenewReply(r.record[:]).lostToken
+	if lostToken != 0 {
+		c.lockRevoked(lostToken)
 	}
 	if s.features&featureTellsHolds != 0 && !c.isClosing {
 		s.audit.session, s.audit.locking = s, c.locking
-		s.audit.compare(r, r.token == 0 && r.mapVersion == c.router.slots.version)
+		s.audit.compare(r, lostToken == 0 && r.mapVersion == c.router.slots.version)
 	}
 }
 
@@ -195,7 +196,10 @@ func (c *core) askedToStepDown(token uint64) {
 }
 
 func (c *core) grantRecalled(l *link, r reply) {
-	if len(r.body) >= 4 && len(r.body) >= 4+int(r.body[3]) {
-		c.locking.early.recalled(l, r.token, lockName{le.Uint16(r.body), string(r.body[4:][:r.body[3]])})
+	if len(r.body) < groupNameBytes {
+		return
+	}
+	if name, key := decodeGroupName(r.body), r.body[groupNameBytes:]; len(key) >= int(name.keyLength) {
+		c.locking.early.recalled(l, r.token, lockName{name.namespaceID, string(key[:name.keyLength])})
 	}
 }

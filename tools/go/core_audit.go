@@ -30,7 +30,7 @@ type listing struct {
 
 func (a *audit) compare(renewal reply, shouldAgree bool) {
 	before, attached := a.difference, a.locking.holds.attachmentOf(a.session)
-	a.difference = renewal.ticket - attached.digest
+	a.difference = decodeRenewReply(renewal.record[:]).holdDigest - attached.digest
 	for token := range a.releasing() {
 		a.difference -= digestOfHold(token)
 	}
@@ -42,7 +42,7 @@ func (a *audit) compare(renewal reply, shouldAgree bool) {
 	if !shouldAgree || a.locking.holds.loose.size() > 0 {
 		a.difference = 0
 	}
-	if a.difference != 0 && a.difference == before && !a.isListing && !a.hasOldRequest(renewal.waitingSlots) {
+	if a.difference != 0 && a.difference == before && !a.isListing && !a.hasOldRequest(decodeRenewReply(renewal.record[:]).waitingSlots) {
 		l := &listing{difference: before, mapVersion: renewal.mapVersion}
 		for _, h := range attached.holds.all() {
 			if a.locking.early.grants[h.claim.name()] == nil {
@@ -86,20 +86,24 @@ func (a *audit) ask(l *listing, start uint64) {
 		}
 	}
 	a.isListing = true
-	page := &request{flags: flagOfThisSession, argument: start, body: make([]byte, (recordsMax-1)*bodyBytes)}
-	a.session.start(&call{op: opHeld, onAnswer: answered}, page, noRequestSlot)
+	page := &request{flags: flagOfThisSession, fields: []layout{heldRequest{page: start}}, body: make([]byte, pageBytes)}
+	a.session.start(&call{op: opHeld, onAnswer: answered}, page, noSlot)
 }
 
 // takePage: docs/protocol.md, "Held".
 func (a *audit) takePage(l *listing, r reply) {
-	for held := r.body; len(held) > 0 && held[30] != 0 && held[30] <= keyBytesMax; held = held[bodyBytes:] {
-		token, name := le.Uint64(held), lockName{le.Uint16(held[28:]), string(held[31:][:held[30]])}
+	for rest := r.body; len(rest) > 0; rest = rest[heldRecordBytes:] {
+		held := decodeHeldRecord(rest)
+		if held.keyLength == 0 || held.keyLength > keyBytesMax {
+			break
+		}
+		token, name := held.token, lockName{held.namespaceID, string(held.key[:held.keyLength])}
 		if l.unlisted.remove(token); a.locking.holds.byToken[token] == nil && !a.releasing()[token] {
 			l.strays = append(l.strays, &operation{op: opRelease, claims: []claim{name.claim()}, argument: token})
 		}
 	}
-	if r.token != 0 {
-		a.ask(l, r.token)
+	if next := decodeHeldReply(r.record[:]).nextPage; next != 0 {
+		a.ask(l, next)
 	} else {
 		a.repair(l)
 	}

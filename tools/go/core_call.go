@@ -54,8 +54,8 @@ func (c *call) noteGrants(r reply) {
 		}
 	case r.status == statusOK:
 		c.granted[0] = r.token
-	case r.status == statusWrongOwner && r.token == 0 && r.ticket != 0:
-		c.granted[0] = r.ticket
+	case r.status == statusWrongOwner && decodeRedirectReply(r.record[:]).owner == 0:
+		c.granted[0] = firstOf(decodeMovedGrantReply(r.record[:]).movedToken, c.granted[0])
 	}
 }
 

@@ -50,10 +50,11 @@ func (e *earlyGrants) released(h *hold, l *link, r reply) {
 	name := h.claim.name()
 	isExpected := e.expected[name] == h.token
 	delete(e.expected, name)
-	if e.forget(h); !isExpected || r.status != statusOK || r.token == 0 {
+	offer := decodeReleaseReply(r.record[:])
+	if e.forget(h); !isExpected || r.status != statusOK || offer.nextToken == 0 {
 		return
 	}
-	if next := e.holds.granted(h.claim, r.grant, l, r); next != nil {
+	if next := e.holds.granted(h.claim, grant{offer.nextToken, offer.nextTicket}, l, r); next != nil {
 		e.grants[name] = &earlyGrant{hold: next}
 		if e.holds.add(next); next.attachment == nil {
 			e.settle(e.grants[name])
@@ -96,7 +97,7 @@ func (e *earlyGrants) recalled(l *link, token uint64, name lockName) {
 	if g := e.grants[name]; g != nil && g.token == token {
 		e.settle(g)
 	} else if e.holds.byToken[token] == nil {
-		unused := request{claim: name.claim(), argument: token}
+		unused := request{claim: name.claim(), fields: []layout{holdRequest{token: token}}}
 		l.outbox.add(&call{op: opRecall, prepare: fixed(unused)})
 	}
 }

@@ -17,15 +17,15 @@ type lease struct {
 }
 
 func newLease(drift float64, h header, sentNs, nowNs int64) lease {
-	return lease{drift: drift, upper: reading{h.timeNs + int64(h.errNs) + 1, sentNs},
-		lower: reading{h.timeNs - int64(h.errNs), nowNs - int64(h.residenceNs)}}
+	return lease{drift: drift, upper: reading{h.timeNs + int64(h.errorNs) + 1, sentNs},
+		lower: reading{h.timeNs - int64(h.errorNs), nowNs - int64(h.residenceNs)}}
 }
 
 func (l *lease) latest(localNs int64) int64   { return l.upper.at(localNs, 1+l.drift) }
 func (l *lease) earliest(localNs int64) int64 { return l.lower.at(localNs, 1-l.drift) }
 
 func (l *lease) learnClock(h header, sentNs, nowNs int64) {
-	if h.errNs == unknownError {
+	if h.errorNs == unknownError {
 		return
 	}
 	seen := newLease(l.drift, h, sentNs, nowNs)
@@ -55,5 +55,5 @@ func (l *lease) localTimeOf(nodeNs int64) int64 {
 }
 
 func (l *lease) wasSetAhead(h header, nowNs int64) bool {
-	return h.errNs != unknownError && h.timeNs-int64(h.errNs) > l.latest(nowNs)
+	return h.errorNs != unknownError && h.timeNs-int64(h.errorNs) > l.latest(nowNs)
 }

@@ -56,14 +56,15 @@ func (l *link) mapVersion() uint32 {
 // describe gives the node a text for people: who this client is, or a lock's full name.
 func (l *link) describe(about lockName, text string) {
 	if text != "" {
-		r := &request{claim: about.claim(), argument: uint64(len(text)), body: []byte(text)}
-		l.session.start(&call{op: opDescribe}, r, noRequestSlot)
+		r := &request{claim: about.claim(), body: []byte(text)}
+		r.add(describeRequest{textBytes: uint64(len(text))})
+		l.session.start(&call{op: opDescribe}, r, noSlot)
 	}
 }
 
 // withdraw: a call that has a request slot still gets its final answer.
 func (l *link) withdraw(c *call) {
-	if l.outbox.remove(c); c.isInFlight && c.slot == noRequestSlot {
+	if l.outbox.remove(c); c.isInFlight && c.slot == noSlot {
 		l.session.finish(c)
 	} else if c.isInFlight && mayWait(c.op) && !c.isCancelled {
 		l.session.cancel(c, 0)
@@ -178,9 +179,9 @@ func (l *link) take(c *call, r reply) {
 	case c == nil && r.op == opStepDown:
 		l.listener.askedToStepDown(r.token)
 	case c == nil && r.op == opPlace:
-		l.outbox.call(r.token)
+		l.outbox.call(decodePlaceNotice(r.record[:]).place)
 	case r.op == opRenew && r.status == statusOK:
-		l.outbox.noteEvictions(r.waiters)
+		l.outbox.noteEvictions(decodeRenewReply(r.record[:]).evictions)
 		l.listener.renewed(l.session, r)
 	case c == nil, c.isPoll && r.status == statusQueued:
 	case c.isPoll && !c.isCancelled && (r.status == ErrBusy || r.status == ErrNotReady):
@@ -194,7 +195,8 @@ func (l *link) take(c *call, r reply) {
 
 func (l *link) takeFinal(c *call, r reply) {
 	if l.outbox.remove(c); r.status == statusParked {
-		if c.place, c.evictions = r.token, r.waiters; !c.isCancelled {
+		parked := decodeParkedReply(r.record[:])
+		if c.place, c.evictions = parked.place, parked.evictions; !c.isCancelled {
 			l.outbox.park(c)
 			return
 		}

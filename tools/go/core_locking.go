@@ -92,18 +92,24 @@ func (k *locking) maySend(o *operation) bool {
 // request is called when the operation is sent.
 func (k *locking) request(o *operation, waitNs int64) *request {
 	if acquires(o.op) {
-		return acquireRequest(o, waitNs)
+		return newAcquire(o, waitNs)
 	}
-	r := &request{argument: o.argument}
+	r := &request{}
 	if o.claims != nil {
 		r.claim = o.claims[0].name().claim()
 	}
-	if o.hold != nil {
-		r.argument = o.hold.token
+	switch {
+	case o.op == opReclaimComplete:
+		r.add(reclaimCompleteRequest{mapVersion: uint32(o.argument)})
+	case o.hold != nil:
+		r.add(holdRequest{token: o.hold.token})
+	case o.op != opQuery:
+		r.add(holdRequest{token: o.argument})
 	}
 	switch o.op {
 	case opConvert:
-		if r.mode, r.detail = o.claims[0].mode, uint64(waitNs); o.hold.claim.mode == modeExclusive {
+		r.add(convertRequest{waitNs: waitNs})
+		if r.mode = o.claims[0].mode; o.hold.claim.mode == modeExclusive {
 			o.hold.claim.mode = r.mode // the node admits readers before its answer is here
 		}
 	case opRelease:
@@ -114,15 +120,20 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 	return r
 }
 
-func acquireRequest(o *operation, waitNs int64) *request {
+func newAcquire(o *operation, waitNs int64) *request {
 	r := &request{claim: o.claims[0]}
 	if o.op == opAcquireGroup {
-		r = groupRequest(o.claims, o.attempt.link.session.features&featurePacksGroups != 0)
-	} else if o.standsBy {
-		r.otherSlot = 1
+		r = newGroup(o.claims, o.attempt.link.session.features&featurePacksGroups != 0, waitNs)
+	} else {
+		fields := acquireRequest{permits: r.permits, permitsMax: r.permitsMax, waitNs: uint64(waitNs)}
+		if o.standsBy {
+			fields.standsBy = 1
+		}
+		r.add(fields)
 	}
-	if r.flags, r.argument = r.flags|flagOwnHold, uint64(waitNs); waitNs != 0 && o.queuedNs != 0 {
-		r.flags, r.detail = r.flags|flagWaitedBefore, uint64(o.queuedNs)
+	if r.flags |= flagOwnHold; waitNs != 0 && o.queuedNs != 0 {
+		r.flags |= flagWaitedBefore
+		r.add(repeatedWaitRequest{waitingSinceNs: o.queuedNs})
 	}
 	return r
 }

@@ -178,7 +178,8 @@ func (s *operations) prepare(o *operation) *request {
 	}
 	r := s.rules.request(o, greater(leftNs, 1))
 	if r.flags |= flagMayPark; c.place != 0 {
-		r.flags, r.detail = r.flags&^flagWaitedBefore|flagFromPlace, c.place
+		r.flags = r.flags&^flagWaitedBefore | flagFromPlace
+		r.add(parkedAcquireRequest{place: c.place})
 	}
 	return r
 }

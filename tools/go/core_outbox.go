@@ -83,7 +83,7 @@ func (o *outbox) noteEvictions(evictions uint32) {
 
 func (o *outbox) leavePlace(c *call) {
 	if c.place != 0 {
-		o.add(&call{op: opPlace, names: c.names, prepare: fixed(request{argument: c.place})})
+		o.add(&call{op: opPlace, names: c.names, prepare: fixed(with(leaveRequest{place: c.place}))})
 	}
 }
 
@@ -117,7 +117,7 @@ func (o *outbox) waitHasEnded(c *call) {
 // fill starts calls; those that keep or end a hold go first. It returns when to call again.
 func (o *outbox) fill(s *session, nowNs int64) int64 {
 	for o.unnumbered.size() > 0 {
-		o.start(o.unnumbered.first(), s, noRequestSlot)
+		o.start(o.unnumbered.first(), s, noSlot)
 	}
 	if o.resting.size() > 0 && nowNs >= o.pollNs {
 		o.pollNs = nowNs + pollEveryNs

@@ -3,8 +3,7 @@ package driftlock
 // Reclaims show the tickets of loose holds to their owners, a datagram full in each request.
 
 const (
-	batchBytes        = (recordsMax - 1) * bodyBytes
-	reclaimEntryBytes = 24
+	batchBytes = pageBytes
 )
 
 // A batch is one such request. A hold belongs to it for as long as hold.reclaim points to it.
@@ -75,15 +74,17 @@ func (s *holds) prepare(b *batch) *request {
 	case 0:
 		return nil
 	case 1:
-		return &request{claim: b.holds[0].claim, argument: b.holds[0].token, detail: b.holds[0].ticket}
+		h := b.holds[0]
+		return &request{claim: h.claim, fields: []layout{holdRequest{token: h.token},
+			reclaimRequest{permits: h.claim.permits, permitsMax: h.claim.permitsMax, ticket: h.ticket}}}
 	}
 	return r
 }
 
 func appendReclaimEntry(out []byte, h *hold) []byte {
-	out = le.AppendUint64(le.AppendUint64(out, h.token), h.ticket)
-	out = le.AppendUint16(le.AppendUint16(le.AppendUint16(out, h.claim.namespace), h.claim.permits), h.claim.permitsMax)
-	return append(append(out, h.claim.mode, uint8(len(h.claim.key))), h.claim.key...)
+	entry := reclaimEntry{token: h.token, ticket: h.ticket, namespaceID: h.claim.namespace, permits: h.claim.permits,
+		permitsMax: h.claim.permitsMax, mode: h.claim.mode, keyLength: uint8(len(h.claim.key))}
+	return append(appendLayout(out, reclaimEntryBytes, entry), h.claim.key...)
 }
 
 func maySucceedLater(status Status) bool {
@@ -95,7 +96,7 @@ func (s *holds) answered(b *batch, answer reply) {
 	for i, h := range b.holds {
 		r, p := answer, place{b.link, b.link.session, answer.mapVersion, 0}
 		if isList && r.status == statusOK {
-			if r.ticket = h.ticket; uint64(i) >= answer.token { // the node has stopped before this one
+			if r.ticket = h.ticket; uint64(i) >= decodeReclaimListReply(answer.record[:]).reclaimed { // the node has stopped before this one
 				r.status = statusMoving
 			}
 		}

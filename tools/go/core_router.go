@@ -122,11 +122,11 @@ func (r *router) tryNextAddress(l *link) int64 {
 
 // askMap names a silent owner: that is how a cluster learns that clients cannot reach a node.
 func (r *router) askMap(l *link, version uint32, text []byte) {
-	asked := request{flags: flagWithIPv6 | flagInRuns, argument: uint64(len(text)),
-		body: make([]byte, (recordsMax-1)*bodyBytes)}
+	part := slotMapRequest{offset: uint64(len(text))}
 	if silent, _, _ := r.survey(); silent != nil {
-		asked.detail = r.slots.words[silent.address]
+		part.unreachable = r.slots.words[silent.address]
 	}
+	asked := request{flags: flagWithIPv6 | flagInRuns, fields: []layout{part}, body: make([]byte, pageBytes)}
 	r.fetch.begin(l, &call{op: opSlotMap, prepare: fixed(asked), onAnswer: func(page reply) {
 		r.fetch, r.fetchedNs = attempt{}, r.env.nowNs
 		if page.status == statusOK && (text == nil || page.mapVersion == version) {
@@ -136,17 +136,18 @@ func (r *router) askMap(l *link, version uint32, text []byte) {
 }
 
 func (r *router) takePage(l *link, page reply, text []byte) {
+	part := decodeSlotMapReply(page.record[:])
 	switch r.wantsMap = false; {
 	case page.mapVersion == 0:
-		if page.holders == 1 && (r.slots.version != 0 || len(r.slots.serving) == 0) { // the node is alone
+		if part.isAlone == 1 && (r.slots.version != 0 || len(r.slots.serving) == 0) {
 			r.takeMap(mapOfOne(l.address))
 			r.links = []*link{l}
 		}
 	case !r.accepts(page.mapVersion):
-	case uint64(len(text)) < page.token:
+	case uint64(len(text)) < part.mapBytes:
 		r.askMap(l, page.mapVersion, text)
 	default:
-		if m := parseMap(page.mapVersion, text[:page.token], l.address.Addr()); m != nil {
+		if m := parseMap(page.mapVersion, text[:part.mapBytes], l.address.Addr()); m != nil {
 			r.takeMap(m)
 		}
 	}

@@ -46,7 +46,7 @@ func (s *session) freeSlot() uint8 { return uint8(indexOf(s.slots[1:], nil) + 1)
 
 func (s *session) start(c *call, r *request, slot uint8) {
 	c.isInFlight, c.slot, c.retryNs, s.calls = true, slot, firstRetryNs, append(s.calls, c)
-	if slot != noRequestSlot {
+	if slot != noSlot {
 		s.sequences[slot]++
 		c.sequence, s.slots[slot] = s.sequences[slot], c
 	}
@@ -57,7 +57,7 @@ func (s *session) start(c *call, r *request, slot uint8) {
 func (s *session) finish(c *call) {
 	at := indexOf(s.calls, c)
 	c.isInFlight, c.dueNs, s.calls = false, 0, append(s.calls[:at], s.calls[at+1:]...)
-	if c.slot != noRequestSlot {
+	if c.slot != noSlot {
 		s.slots[c.slot] = nil
 	}
 }
@@ -72,7 +72,7 @@ func (s *session) cancel(c *call, dueNs int64) {
 	}
 	c.isCancelled, c.awaitsCancel, c.dueNs = true, true, never
 	s.ownCalls = append(s.ownCalls, &call{op: opCancel, onAnswer: answered, dueNs: dueNs,
-		prepare: fixed(request{otherSlot: c.slot, argument: uint64(c.sequence)})})
+		prepare: fixed(with(cancelRequest{otherSlot: c.slot, otherSequence: uint64(c.sequence)}))})
 }
 
 func (s *session) close() { s.ownCalls = []*call{{op: opClose, prepare: fixed(request{})}} }
@@ -83,7 +83,7 @@ func (s *session) send(to netip.AddrPort) int64 {
 	var batch []*call
 	var records []byte
 	for _, c := range s.due() {
-		if batch != nil && len(records)+len(c.records) > recordsMax*recordBytes {
+		if batch != nil && len(records)+len(c.records) > opsSentMax*recordBytes {
 			s.transmit(to, batch, records)
 			batch, records = nil, nil
 		}
@@ -118,7 +118,8 @@ func (s *session) fillOwnSlot() int64 {
 	case s.slots[ownSlot] != nil:
 	case s.renewNs <= s.env.nowNs:
 		s.renewNs = never
-		s.start(&call{op: opRenew}, &request{detail: s.heardLoss, otherSlot: s.audit.takeRepairs()}, ownSlot)
+		renewal := with(renewRequest{heardLoss: s.heardLoss, repairs: s.audit.takeRepairs()})
+		s.start(&call{op: opRenew}, &renewal, ownSlot)
 	case len(s.ownCalls) > 0:
 		s.start(s.ownCalls[0], s.ownCalls[0].prepare(), ownSlot)
 		s.ownCalls = s.ownCalls[1:]
@@ -162,7 +163,7 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 	for i := 0; i < len(replies) && s.lease.untilNs > s.env.nowNs; i++ {
 		if r := replies[i]; r.op == opAskRenewal {
 			s.renewNow()
-		} else if h.kind == kindPush && r.slot == noRequestSlot {
+		} else if h.kind == kindPush && r.slot == noSlot {
 			pass(nil, r)
 		} else if c := s.callOf(r, sent.calls, i); c != nil && s.take(c, r, h.timeNs) {
 			pass(c, r)
@@ -199,7 +200,8 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 		return false
 	case r.status == statusOK && (c.op == opRenew || c.op == opReclaim || mayWait(c.op)):
 		s.lease.extend(r.leaseEndNs)
-	case c.op == opAcquireGroup && r.status == statusWrongOwner && r.holders != 0 && !c.isCancelled:
+	case c.op == opAcquireGroup && r.status == statusWrongOwner && !c.isCancelled &&
+		decodeRedirectReply(r.record[:]).isDivided != 0:
 		s.cancel(c, 0) // the group was granted, and a part has moved: a cancel frees the rest
 	}
 	if c.noteGrants(r); c.op == opRenew {
@@ -212,12 +214,13 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 }
 
 func (s *session) takeRenewal(r reply) {
-	s.termNs = firstOf(r.termNs, s.termNs)
+	renewal := decodeRenewReply(r.record[:])
+	s.termNs = firstOf(renewal.termNs, s.termNs)
 	switch {
 	case r.status != statusOK:
 		s.renewNs = least(s.renewNs, s.nextRenewal(10))
-	case r.token != 0 && r.token != s.heardLoss: // the node tells one lost hold at a time
-		s.heardLoss, s.renewNs = r.token, 0
+	case renewal.lostToken != 0 && renewal.lostToken != s.heardLoss: // the node tells one lost hold at a time
+		s.heardLoss, s.renewNs = renewal.lostToken, 0
 	default:
 		s.renewNs = least(s.renewNs, s.nextRenewal(3))
 	}

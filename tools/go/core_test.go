@@ -109,7 +109,9 @@ func TestTheLateGrantOfADividedGroupIsNotBelieved(t *testing.T) {
 	s := newScript()
 	o := s.ask(opAcquireGroup, 0)
 	asked := s.sent(t, 0, opAcquireGroup)[0]
-	s.answer(0, asked, reply{status: statusWrongOwner, holders: 1})
+	divided := reply{status: statusWrongOwner}
+	redirectReply{isDivided: 1}.put(divided.record[:])
+	s.answer(0, asked, divided)
 	s.answer(0, s.sent(t, 0, opCancel)[0], reply{})
 	s.answer(0, asked, reply{body: le.AppendUint64(le.AppendUint64(nil, scriptToken), 0)})
 	equal(t, o.holds, nil)

@@ -11,31 +11,14 @@ type Status uint8
 
 // Why a node refuses a lock.
 const (
-	ErrBusy         Status = 2
-	ErrFull         Status = 7
-	ErrClockLost    Status = 11
-	ErrDenied       Status = 17
-	ErrModeConflict Status = 18
-	ErrNotReady     Status = 19
-	ErrDeadlock     Status = 21
-	ErrQuota        Status = 22
-)
-
-const (
-	statusOK            Status = 0
-	statusQueued        Status = 1
-	statusTimeout       Status = 3
-	statusNotHeld       Status = 4
-	statusStaleToken    Status = 5
-	statusNoSession     Status = 6
-	statusCookie        Status = 10
-	statusStaleSequence Status = 12
-	statusFalseRepeat   Status = 14
-	statusSessionEnded  Status = 16
-	statusRevoked       Status = 20
-	statusWrongOwner    Status = 23
-	statusMoving        Status = 24
-	statusParked        Status = 25
+	ErrBusy         Status = statusBusy
+	ErrFull         Status = statusFull
+	ErrClockLost    Status = statusClockLost
+	ErrDenied       Status = statusDenied
+	ErrModeConflict Status = statusModeConflict
+	ErrNotReady     Status = statusNotReady
+	ErrDeadlock     Status = statusDeadlock
+	ErrQuota        Status = statusQuota
 )
 
 var (
@@ -84,13 +67,17 @@ func (s Status) asError() error {
 
 // detailOf says after a mode conflict how the others use the name.
 func detailOf(r *reply) string {
-	switch {
-	case r == nil || r.status != ErrModeConflict || r.waiters == 0:
+	if r == nil || r.status != ErrModeConflict {
 		return ""
-	case r.waiters == math.MaxUint16:
-		return ": others use this name as a lock, not as a semaphore"
 	}
-	return fmt.Sprintf(": others use this name as a semaphore of size %d", r.waiters)
+	switch size := decodeConflictReply(r.record[:]).lockSize; size {
+	case 0:
+		return ""
+	case math.MaxUint16:
+		return ": others use this name as a lock, not as a semaphore"
+	default:
+		return fmt.Sprintf(": others use this name as a semaphore of size %d", size)
+	}
 }
 
 // askAgain tells whether the request belongs in another session.

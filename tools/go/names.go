@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	keyBytesMax  = 64
 	nameBytesMax = 1024
 	slotCount    = 1024
 )

@@ -190,7 +190,7 @@ func TestAnOlderMapIsIgnoredWhileLocksAreHeld(t *testing.T) {
 
 func TestGroups(t *testing.T) {
 	c, names := connect(t), []string{"group"}
-	for len(names) < groupMax {
+	for len(names) < groupKeysMax {
 		names = append(names, must(c.NameBeside(strings.Repeat("g", 60+len(names)), "group")))
 	}
 	locks := must(c.LockAll(background, names))

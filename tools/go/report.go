@@ -4,7 +4,6 @@ package driftlock
 
 import (
 	"errors"
-	"math"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -55,11 +54,10 @@ func ReportProgress(within time.Duration) error {
 }
 
 func sendReport(kind byte, name string, used, limit float64, within time.Duration) {
-	message := append(append([]byte("DLR1"), kind), name...)
-	message = append(message, make([]byte, resourceNameBytes-len(name))...)
-	message = le.AppendUint32(message, math.Float32bits(float32(used)))
-	message = le.AppendUint32(message, math.Float32bits(float32(limit)))
-	message = le.AppendUint32(message, uint32(within.Milliseconds()))
+	report := programReport{magic: reportMagic, kind: kind, amountUsed: float32(used), amountLimit: float32(limit),
+		withinMs: uint32(within.Milliseconds())}
+	copy(report.name[:], name)
+	message := appendLayout(nil, programReportBytes, report)
 	if socket, ok := dialAgent(); ok {
 		unix.Sendmsg(socket, message, nil, nil, unix.MSG_NOSIGNAL)
 		unix.Close(socket)

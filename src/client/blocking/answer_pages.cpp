@@ -26,12 +26,13 @@ void read_held(const std::vector<std::uint8_t>& page, std::vector<OwnLock>& lock
 }
 
 LockClaims claims_in(const client::Completion& query) {
+  const auto& state = wire::as<wire::QueryReply>(query.reply);
   LockClaims found;
-  found.mode = query.reply.mode;
-  found.holders = query.reply.holders;
-  found.waiters = query.reply.waiters;
-  found.expected_wait_ns = query.reply.wait_forecast_us * kMicrosecond;
-  found.token = query.reply.token;
+  found.mode = state.mode;
+  found.holders = state.holders;
+  found.waiters = state.waiters;
+  found.expected_wait_ns = state.wait_forecast_us * kMicrosecond;
+  found.token = state.newest_token;
   const std::vector<std::uint8_t>& page = query.page;
   for (std::size_t at = 0; at + sizeof(wire::ClaimantRecord) <= page.size();) {
     const auto entry = wire::load<wire::ClaimantRecord>(page.data() + at);

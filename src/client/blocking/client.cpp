@@ -371,7 +371,7 @@ Result<std::vector<OwnLock>> Client::held() {
                      (older ? "its version cannot" : wire::to_string(answer->reply.status))};
       }
       read_held(answer->page, locks);
-      operation.page_from = answer->reply.token;
+      operation.page_from = wire::as<wire::HeldReply>(answer->reply).next_page;
     } while (operation.page_from != 0);
   }
   return locks;

@@ -271,7 +271,7 @@ void ClusterCore::finish(Route routed, Completion&& completion) {
 bool ClusterCore::settle(Link& link, Completion& completion, const LocalTime& now) {
   if (fetch_.awaits(link, completion.id)) {
     if (!fetch_.take(completion, now)) return false;
-    use_own_address(link, completion.reply.ticket, now);
+    use_own_address(link, wire::as<wire::SlotMapReply>(completion.reply).own_address, now);
     apply_map(now);
     return false;
   }
@@ -335,7 +335,8 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
     return true;
   }
   // Granted, and some of it has moved: that stays taken until its new owner hears the release.
-  const bool divided = operation.op == wire::Op::kAcquireGroup && completion.reply.holders != 0;
+  const auto& redirect = wire::as<wire::RedirectReply>(completion.reply);
+  const bool divided = operation.op == wire::Op::kAcquireGroup && redirect.is_divided != 0;
   if (divided && status == wire::Status::kCancelled) ++routed->asked_anew;
   if (!elsewhere && !anew) return false;
   DRIFTLOCK_MARK("divided-group", divided);
@@ -355,14 +356,14 @@ bool ClusterCore::try_again(Route routed, const Completion& completion, const Lo
   if (operation.op == wire::Op::kConvert) hold_back_acquires(*routed->link, operation.name, now);
   routed->link = nullptr;
   ++routed->tries;
-  const std::uint64_t word = completion.reply.token;
+  const std::uint64_t word = redirect.owner;
   // Who was away knows less than the map that is here; of a group it is not told which lock was
   // meant.
   const bool group = operation.op == wire::Op::kAcquireGroup;
   const bool knows = status == wire::Status::kWrongOwner && map_.addresses().knows(word) &&
                      !group && !map_.is_newer_than(completion.reply.map_version);
   if (knows && routed->redirects++ < kRedirectsAtOnce) {
-    map_.take_redirect(operation.name, completion.reply);
+    map_.take_redirect(operation.name, redirect);
     fetch_.want_by(now.local_ns);
     move_held(now);
     dispatch(routed, now);

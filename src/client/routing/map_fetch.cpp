@@ -66,10 +66,10 @@ void MapFetch::ask(Link& link, std::uint64_t unreachable, const LocalTime& now) 
 
 bool MapFetch::take(const Completion& completion, const LocalTime& now) {
   Link& link = *std::exchange(from_, nullptr);
-  const wire::Reply& reply = completion.reply;
+  const auto& reply = wire::as<wire::SlotMapReply>(completion.reply);
   const bool told = completion.verdict == Verdict::kAnswered && reply.status == wire::Status::kOk;
-  // A lone node says so in `holders`; a missing map does not prove it.
-  if (told && reply.map_version == 0 && reply.holders == 1) {
+  // A missing map does not prove that the node is alone.
+  if (told && reply.map_version == 0 && reply.is_alone == 1) {
     map_.take_lone_node(link.endpoint, link.core().epoch());
     return true;
   }
@@ -82,11 +82,11 @@ bool MapFetch::take(const Completion& completion, const LocalTime& now) {
   if (bytes_.empty()) version_ = reply.map_version;
   bytes_.insert(bytes_.end(), completion.page.begin(), completion.page.end());
   if (reply.map_version != version_) bytes_.clear();  // the map has changed between two pages
-  if (bytes_.size() < reply.token) {
+  if (bytes_.size() < reply.map_bytes) {
     ask(link, 0, now);
     return false;
   }
-  bytes_.resize(reply.token);
+  bytes_.resize(reply.map_bytes);
   if (version_ < map_.version_told()) {  // this node lags behind another
     want_by(now.local_ns + kMapAgainNs);
     return false;

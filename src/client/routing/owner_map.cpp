@@ -49,9 +49,9 @@ bool OwnerMap::take(std::uint32_t version, std::vector<std::uint8_t> bytes) {
   return true;
 }
 
-void OwnerMap::take_redirect(const LockName& name, const wire::Reply& redirect) {
+void OwnerMap::take_redirect(const LockName& name, const wire::RedirectReply& redirect) {
   learn_owner(slot_of({name.namespace_id, {name.bytes.data(), name.length}}),
-              addresses_.endpoint(redirect.token), static_cast<std::uint32_t>(redirect.ticket));
+              addresses_.endpoint(redirect.owner), static_cast<std::uint32_t>(redirect.epoch));
   version_ = std::max(version_, 1U);
   version_told_ = redirect.map_version;
 }

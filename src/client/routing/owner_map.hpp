@@ -40,7 +40,7 @@ class OwnerMap {
 
   // False if the map is malformed or older.
   [[nodiscard]] bool take(std::uint32_t version, std::vector<std::uint8_t> bytes);
-  void take_redirect(const LockName& name, const wire::Reply& redirect);
+  void take_redirect(const LockName& name, const wire::RedirectReply& redirect);
   // For a node that had peers or several lcores, and now serves all slots itself.
   void take_lone_node(const Endpoint& node, std::uint32_t epoch);
 

@@ -32,16 +32,16 @@ bool EarlyLocks::expects_early_grant(const wire::Request& release) const {
   return found != unused_.end() && found->second.after == wire::token_of(release);
 }
 
-bool EarlyLocks::receive_on_release(const wire::Request& release, const wire::Reply& reply,
+bool EarlyLocks::receive_on_release(const wire::Request& release, const wire::ReleaseReply& reply,
                                     bool current, const LocalTime& now) {
   const auto found = unused_.find(name_in(release));
   if (found == unused_.end() || found->second.after != wire::token_of(release)) return false;
-  if (reply.status != wire::Status::kOk || reply.token == 0 || !current) {
+  if (reply.status != wire::Status::kOk || reply.next_token == 0 || !current) {
     unused_.erase(found);
     return false;
   }
   EarlyLock& early = found->second;
-  early.grant = {reply.token, reply.ticket};
+  early.grant = {reply.next_token, reply.next_ticket};
   early.arrived_ns = now.local_ns;
   early.until_ns = kNever;
   return true;

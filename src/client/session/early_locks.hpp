@@ -50,8 +50,8 @@ class EarlyLocks {
   [[nodiscard]] bool expects_early_grant(const wire::Request& release) const;
   // Takes the release's answer; true if it has a grant. `current`: it is under the newest known
   // map.
-  bool receive_on_release(const wire::Request& release, const wire::Reply& reply, bool current,
-                          const LocalTime& now);
+  bool receive_on_release(const wire::Request& release, const wire::ReleaseReply& reply,
+                          bool current, const LocalTime& now);
   void forget(std::uint64_t token) {
     std::erase_if(unused_, [token](const auto& each) { return each.second.grant.token == token; });
   }

@@ -4,12 +4,12 @@
 
 namespace driftlock::client {
 
-void HoldAudit::compare(const wire::Reply& renewal, bool should_agree, const LocalTime& now) {
+void HoldAudit::compare(const wire::RenewReply& renewal, bool should_agree, const LocalTime& now) {
   should_agree = should_agree && is_offered_ && moves_.adopting() == 0;
   const HoldDigest before =
-      std::exchange(difference_, should_agree ? renewal.ticket - held_.digest() : 0);
+      std::exchange(difference_, should_agree ? renewal.hold_digest - held_.digest() : 0);
   if (difference_ != 0 && difference_ == before && !listing_ &&
-      !has_old_request(renewal.sigma_ns)) {
+      !has_old_request(renewal.waiting_slots)) {
     listing_ = Listing{difference_, renewal.map_version, flights_.locks_taken_again()};
     for (const auto& [token, held] : held_) {
       if (held.early == EarlyUse::kNone) listing_->unlisted.insert(token);
@@ -31,15 +31,14 @@ bool HoldAudit::has_old_request(std::uint64_t waiting_slots) const {
 }
 
 void HoldAudit::ask_page(std::uint64_t from, const LocalTime& now) {
-  wire::PageRequest record;
-  record.op = wire::Op::kHeld;
+  wire::HeldRequest record;
   record.flags = wire::kOfThisSession;
-  record.from = from;
+  record.page = from;
   record.more_count = wire::kOpsSentMax - 1;
   outbox_.add_own_last(record.op, now).ready = wire::as<wire::Request>(record);
 }
 
-void HoldAudit::take_page(const wire::Reply& reply, std::span<const std::uint8_t> page,
+void HoldAudit::take_page(const wire::HeldReply& reply, std::span<const std::uint8_t> page,
                           const LocalTime& now) {
   if (!listing_) return;
   if (reply.status != wire::Status::kOk || reply.map_version != listing_->map_version)
@@ -51,7 +50,7 @@ void HoldAudit::take_page(const wire::Reply& reply, std::span<const std::uint8_t
     if (listing_->unlisted.erase(token) == 0 && !held_.contains(token))
       listing_->strays.push_back(record);
   }
-  if (reply.token != 0) return ask_page(reply.token, now);
+  if (reply.next_page != 0) return ask_page(reply.next_page, now);
   repair(*std::move(listing_), now);
   listing_.reset();
 }

@@ -28,8 +28,8 @@ class HoldAudit {
     listing_.reset();
   }
   // `should_agree`: no new map, reclaim or revocation accounts for a difference.
-  void compare(const wire::Reply& renewal, bool should_agree, const LocalTime& now);
-  void take_page(const wire::Reply& reply, std::span<const std::uint8_t> page,
+  void compare(const wire::RenewReply& renewal, bool should_agree, const LocalTime& now);
+  void take_page(const wire::HeldReply& reply, std::span<const std::uint8_t> page,
                  const LocalTime& now);
   // For the next renewal, which reports them to the node's metrics.
   [[nodiscard]] std::uint8_t take_repairs();

@@ -20,6 +20,23 @@ void fill_release(std::uint64_t token, const HeldLocks& held, wire::ReleaseReque
   }
 }
 
+void fill_page(const Operation& operation, wire::Request& record) {
+  if (operation.op == wire::Op::kSlotMap) {
+    auto& part = wire::as<wire::SlotMapRequest>(record);
+    part.flags = wire::kWithIpv6 | wire::kInRuns;
+    part.offset = operation.page_from;
+    part.unreachable = operation.unreachable;
+  } else if (operation.op == wire::Op::kHeld) {
+    wire::as<wire::HeldRequest>(record).page = operation.page_from;
+  } else if (operation.op == wire::Op::kQuery && operation.asks_who) {
+    if (operation.wait_ns > 0) record.flags = wire::kNextChange;
+    wire::as<wire::QueryRequest>(record).after_change = operation.page_from;
+  } else {
+    return;
+  }
+  wire::as<wire::ContinuedRequest>(record).more_count = wire::kOpsSentMax - 1;
+}
+
 bool fill_cancel(OperationId given_up, Flights& flights, wire::CancelRequest& record) {
   const Flight* flight = flights.find(given_up);
   if (flight == nullptr) return false;
@@ -51,7 +68,7 @@ bool is_about_a_moved_hold(const Flight& flight, const wire::Reply& reply, const
 wire::Reply unless_moved(const Flight& flight, const wire::Reply& reply, const HeldLocks& held) {
   if (!is_about_a_moved_hold(flight, reply, held)) return reply;
   wire::Reply moved = answer_to(flight.record, wire::Status::kWrongOwner);
-  moved.holders = static_cast<std::uint32_t>(flight.group.size());
+  wire::as<wire::RedirectReply>(moved).is_divided = flight.group.empty() ? 0 : 1;
   return moved;
 }
 
@@ -93,21 +110,12 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
       wire::as<wire::ReclaimCompleteRequest>(record).map_version = operation.map_version;
       break;
     case wire::Op::kPlace:
-      wire::as<wire::LeaveRequest>(record).token = operation.token;
+      wire::as<wire::LeaveRequest>(record).place = operation.token;
       break;
     case wire::Op::kCancel:
       return fill_cancel(cancels, flights, wire::as<wire::CancelRequest>(record));
     default:
-      if (!wire::uses_slot(operation.op) && wire::takes_more(operation.op)) {
-        if (operation.op == wire::Op::kQuery && !operation.asks_who) break;
-        auto& page = wire::as<wire::PageRequest>(record);
-        if (operation.op == wire::Op::kSlotMap) page.flags = wire::kWithIpv6 | wire::kInRuns;
-        if (operation.op == wire::Op::kQuery && operation.wait_ns > 0)
-          page.flags = wire::kNextChange;
-        page.from = operation.page_from;
-        page.unreachable = operation.unreachable;
-        page.more_count = static_cast<std::uint8_t>(wire::kOpsSentMax - 1);
-      }
+      fill_page(operation, record);
       break;
   }
   return true;
@@ -120,8 +128,8 @@ void fill_text(const std::string& text, Flight& flight) {
   for (std::size_t i = 0; i < bytes; ++i) {
     flight.more[i / kBody].body[i % kBody] = static_cast<std::uint8_t>(text[i]);
   }
-  auto& record = wire::as<wire::PageRequest>(flight.record);
-  record.from = bytes;
+  auto& record = wire::as<wire::DescribeRequest>(flight.record);
+  record.text_bytes = bytes;
   record.more_count = static_cast<std::uint8_t>(flight.more.size());
 }
 
@@ -129,10 +137,9 @@ bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& fl
   if (group.empty() || group.size() > wire::kGroupKeysMax) return false;
   std::vector<std::uint8_t> names;
   for (const GroupMember& member : group) {
-    names.push_back(static_cast<std::uint8_t>(member.name.namespace_id & 0xFF));
-    names.push_back(static_cast<std::uint8_t>(member.name.namespace_id >> 8));
-    names.push_back(static_cast<std::uint8_t>(member.mode));
-    names.push_back(member.name.length);
+    const auto head = std::bit_cast<std::array<std::uint8_t, sizeof(wire::GroupName)>>(
+        wire::GroupName{member.name.namespace_id, member.mode, member.name.length});
+    names.insert(names.end(), head.begin(), head.end());
     names.insert(names.end(), member.name.bytes.begin(),
                  member.name.bytes.begin() + member.name.length);
   }

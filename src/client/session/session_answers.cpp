@@ -50,7 +50,7 @@ void read_page(const std::uint8_t* record, std::size_t records, Flight& flight) 
 
 wire::Reply as_cancelled(const Flight& flight) {
   wire::Reply reply = answer_to(flight.record, wire::Status::kCancelled);
-  reply.holders = flight.is_divided ? 1 : 0;
+  wire::as<wire::RedirectReply>(reply).is_divided = flight.is_divided ? 1 : 0;
   return reply;
 }
 
@@ -58,7 +58,7 @@ FlightNews news_of(const Flight& flight, const wire::Reply& reply) {
   const wire::Op op = flight.record.op;
   if (reply.status == wire::Status::kQueued) return FlightNews::kQueued;
   if (op == wire::Op::kAcquireGroup && reply.status == wire::Status::kWrongOwner &&
-      reply.holders != 0) {
+      wire::as<wire::RedirectReply>(reply).is_divided != 0) {
     return FlightNews::kDivided;
   }
   // A conversion that crossed its cancel stands; a grant is given back.
@@ -200,7 +200,8 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
   DRIFTLOCK_MARK("answered-in-an-added-slot", reply.slot >= flights_.wait_slots());
   settle(*flight, unless_moved(*flight, reply, held_), now);
   if (reply.op == wire::Op::kRenew && reply.status == wire::Status::kOk)
-    flights_.widen(std::min<std::size_t>(reply.holders, renewals_.slots_wanted()));
+    flights_.widen(
+        std::min<std::size_t>(wire::as<wire::RenewReply>(reply).slots, renewals_.slots_wanted()));
 }
 
 void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* record,
@@ -219,13 +220,14 @@ void SessionCore::receive_notice(const wire::Reply& reply, const std::uint8_t* r
       outcomes_.tell({.kind = EventKind::kStepDown, .token = reply.token});
     return;
   }
-  if (reply.op == wire::Op::kPlace) return outbox_.call(reply.token);
+  if (reply.op == wire::Op::kPlace) return outbox_.call(wire::as<wire::PlaceNotice>(reply).place);
   const bool granted = reply.op == wire::Op::kAdvance;
   if ((!granted && reply.op != wire::Op::kRecall) || records < 2) return;
   const auto more = wire::load<wire::More>(record + wire::kRecordBytes);
   wire::AcquireRequest named;
-  named.namespace_id = static_cast<std::uint16_t>(more.body[0] | more.body[1] << 8);
-  named.key_length = more.body[3];
+  const auto name = wire::load<wire::GroupName>(more.body.data());
+  named.namespace_id = name.namespace_id;
+  named.key_length = name.key_length;
   if (named.key_length < 1 || named.key_length > wire::kKeyBytesMax) return;
   std::copy_n(more.body.begin() + wire::kGroupKeyHeadBytes, named.key_length, named.key.begin());
   if (granted) {
@@ -247,7 +249,8 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   switch (reply.status) {
     case wire::Status::kQueued:
       flight.state = after(before, news);
-      if (reply.holders != 0 && !std::exchange(flight.deadlocked, true)) {
+      if (wire::as<wire::WaitReply>(reply).is_deadlocked != 0 &&
+          !std::exchange(flight.deadlocked, true)) {
         outcomes_.tell({.kind = EventKind::kDeadlock});
       }
       return repeat_while_queued(flight, now);
@@ -271,7 +274,7 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   if (reply.status == wire::Status::kOk && extends) {
     lease_.learn(reply);
     extend_lease(now);
-    if (op == wire::Op::kRenew) take_renewal(reply, now);
+    if (op == wire::Op::kRenew) take_renewal(wire::as<wire::RenewReply>(reply), now);
   }
   if (op == wire::Op::kClose) return lose(now);
   flight.state = after(before, news);
@@ -290,9 +293,10 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   if (reply.status == wire::Status::kCancelled && flight.is_divided)
     return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
   // The lock was granted, and moved to another owner before the grant arrived.
-  if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && reply.token == 0 &&
-      reply.ticket != 0) {
-    moves_.forsake(wire::as<wire::AcquireRequest>(flight.record), reply.ticket, false);
+  const auto& moved = wire::as<wire::MovedGrantReply>(reply);
+  if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && moved.owner == 0 &&
+      moved.moved_token != 0) {
+    moves_.forsake(wire::as<wire::AcquireRequest>(flight.record), moved.moved_token, false);
   }
   finish(flight, Verdict::kAnswered, reply, now);
 }
@@ -301,25 +305,26 @@ void SessionCore::park(Flight& flight, const wire::Reply& reply, const LocalTime
   const bool acquires = flight.record.op == wire::Op::kAcquire;
   const bool may_park = acquires ? (flight.record.flags & wire::kMayPark) != 0
                                  : flight.record.op == wire::Op::kQuery && flight.wait_ns > 0;
-  if (!may_park || reply.token == 0) return;
-  if (acquires) flight.place = reply.token;
+  const auto& parked = wire::as<wire::ParkedReply>(reply);
+  if (!may_park || parked.place == 0) return;
+  if (acquires) flight.place = parked.place;
   if (flight.state != FlightState::kAsked || flight.asker != Asker::kProgram ||
       phase_ != Phase::kOpen) {
     return finish(flight, Verdict::kAnswered, as_cancelled(flight), now);
   }
   DRIFTLOCK_MARK("parked-again", (flight.record.flags & wire::kFromPlace) != 0);
-  const bool is_deadlocked = acquires && reply.holders != 0;
+  const bool is_deadlocked = acquires && parked.is_deadlocked != 0;
   if (is_deadlocked && !flight.deadlocked) outcomes_.tell({.kind = EventKind::kDeadlock});
   outbox_.park({.id = flights_.end(flight),
                 .submitted_ns = flight.submitted_ns,
                 .is_deadlocked = is_deadlocked,
-                .place = reply.token},
-               flight.parkable, reply.waiters);
+                .place = parked.place},
+               flight.parkable, parked.evictions);
 }
 
-void SessionCore::take_renewal(const wire::Reply& reply, const LocalTime& now) {
-  outbox_.note_evictions(reply.waiters);
-  const std::uint64_t token = reply.token;
+void SessionCore::take_renewal(const wire::RenewReply& reply, const LocalTime& now) {
+  outbox_.note_evictions(reply.evictions);
+  const std::uint64_t token = reply.lost_token;
   const bool has_same_map = lease_.knows(reply.map_version) && lease_.is_current(reply.map_version);
   audit_.compare(reply, has_same_map && reclaiming_ == 0 && token == 0, now);
   if (!renewals_.hear_loss(token)) return;

@@ -49,7 +49,8 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const FlightState before = given_up->state;
   given_up->state = after(before, done ? FlightNews::kCancelled : FlightNews::kCancelFailed);
   // The group's final answer names the locks that have moved.
-  given_up->is_divided = given_up->is_divided || (done && reply.holders != 0);
+  given_up->is_divided =
+      given_up->is_divided || (done && wire::as<wire::CancelReply>(reply).is_divided != 0);
   if (given_up->is_divided && done && before == FlightState::kCrossed)
     given_up->state = FlightState::kCancelled;
   if (given_up->state != FlightState::kOver) {  // ask for its final answer

@@ -275,7 +275,7 @@ class SessionCore {
   }
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void park(Flight& flight, const wire::Reply& reply, const LocalTime& now);
-  void take_renewal(const wire::Reply& reply, const LocalTime& now);
+  void take_renewal(const wire::RenewReply& reply, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);

@@ -15,7 +15,7 @@ void complete(Completion& completion, const Flight& done, const wire::Reply& rep
     completion.reply.status = done.ends_as;
   }
   if (done.deadlocked && completion.reply.status == wire::Status::kTimeout)
-    completion.reply.holders = 1;
+    wire::as<wire::WaitReply>(completion.reply).is_deadlocked = 1;
   if (!done.page.empty()) completion.page = done.page;
   completion.passed_release = done.passed_release;
   completion.repeated = done.times_sent > 1;
@@ -40,13 +40,14 @@ void SessionCore::finish(Flight& flight, Verdict verdict, const wire::Reply& rep
     outbox_.leave(done.place);
   }
   if (answered && op == wire::Op::kHeld && done.asker == Asker::kLibrary)
-    audit_.take_page(reply, done.page, now);
+    audit_.take_page(wire::as<wire::HeldReply>(reply), done.page, now);
   Completion* const told = done.asker == Asker::kProgram
                                ? &outcomes_.add(id, op, verdict, now.local_ns - done.submitted_ns)
                                : nullptr;
   if (answered && op == wire::Op::kRelease) {
     if (!early_.empty() &&
-        early_.receive_on_release(done.record, reply, lease_.is_current(reply.map_version), now)) {
+        early_.receive_on_release(done.record, wire::as<wire::ReleaseReply>(reply),
+                                  lease_.is_current(reply.map_version), now)) {
       ++counters_.advances;
     }
     note_release(done, reply.status, now);

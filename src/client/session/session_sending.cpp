@@ -94,9 +94,8 @@ void allow_parking(const Submission& asked, const Operation& operation, Flight& 
   flight.record.flags |= wire::kMayPark;
   if (asked.place == 0) return;
   flight.place = asked.place;
-  auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
-  acquire.flags |= wire::kFromPlace;
-  acquire.predicted_release_ns = static_cast<std::int64_t>(asked.place);
+  flight.record.flags |= wire::kFromPlace;
+  wire::as<wire::ParkedAcquireRequest>(flight.record).place = asked.place;
 }
 
 void set_group_wait(const Operation& operation, bool is_poll, Flight& flight,
@@ -117,7 +116,7 @@ bool place_beside(const Operation& operation, std::uint32_t features, Flight& fl
     if (!names_clients) return true;
     fill_text(operation.text, flight);
   } else if (operation.op == wire::Op::kQuery && !names_clients) {
-    wire::as<wire::PageRequest>(flight.record).more_count = 0;
+    wire::as<wire::QueryRequest>(flight.record).more_count = 0;
   }
   if (operation.wait_ns > 0) flight.parkable = operation;
   flight.more.resize(wire::more_count(flight.record));
@@ -198,7 +197,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
       if (hold > 0) acquire.predicted_release_ns = now.tai_ns + hold;
       if (flight.waited_ns > 0 && (features_ & wire::kSeparateHolds) != 0) {
         acquire.flags |= wire::kWaitedBefore;
-        acquire.predicted_release_ns =
+        wire::as<wire::RepeatedWaitRequest>(acquire).waiting_since_ns =
             lease_.node_clock().at(now.local_ns).middle() - flight.waited_ns;
       }
     } else if (flight.record.op == wire::Op::kRenew) {

@@ -99,26 +99,26 @@ void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& nee
   }
 }
 
-void SlotOwnership::write_map(const wire::PageRequest& request, std::span<wire::More> more,
-                              wire::Reply& reply) {
+void SlotOwnership::write_map(const wire::SlotMapRequest& request, std::span<wire::More> more,
+                              wire::SlotMapReply& reply) {
   if (duties_ == nullptr) {
     // A cluster node has no duties yet.
     if (options_.clustered) reply.status = Status::kNotReady;
-    if (!options_.clustered) reply.holders = 1;  // a single node serves all slots
+    if (!options_.clustered) reply.is_alone = 1;
     return;
   }
   std::span<const std::uint8_t> bytes = duties_->map_bytes;
   if ((request.flags & wire::kWithIpv6) == 0)
     bytes = bytes.first(bytes.size() - duties_->ipv6_bytes);
   std::array<std::uint8_t, wire::kOpsMax * sizeof(wire::More::body)> runs;
-  if ((request.flags & wire::kInRuns) != 0 && request.from == 0) {
+  if ((request.flags & wire::kInRuns) != 0 && request.offset == 0) {
     const std::span room = std::span(runs).first(more.size() * sizeof(wire::More::body));
     if (const std::size_t size = wire::pack_map(bytes, room)) bytes = room.first(size);
   }
   reply.map_version = duties_->version;
-  reply.token = bytes.size();
-  reply.ticket = duties_->own_word;
-  std::size_t at = std::min<std::uint64_t>(request.from, bytes.size());
+  reply.map_bytes = bytes.size();
+  reply.own_address = duties_->own_word;
+  std::size_t at = std::min<std::uint64_t>(request.offset, bytes.size());
   for (wire::More& record : more) {
     const std::size_t count = std::min(record.body.size(), bytes.size() - at);
     std::copy_n(bytes.begin() + static_cast<std::ptrdiff_t>(at), count, record.body.begin());

@@ -163,7 +163,8 @@ class SlotOwnership {
   [[nodiscard]] Nanoseconds last_handed_over_end() const;
 
   // Any client may fetch the map, in parts. `more` is empty.
-  void write_map(const wire::PageRequest& request, std::span<wire::More> more, wire::Reply& reply);
+  void write_map(const wire::SlotMapRequest& request, std::span<wire::More> more,
+                 wire::SlotMapReply& reply);
   void note_unreachable(std::uint64_t owner, const Endpoint& client) {
     std::uint64_t reporter = client.ipv4;
     for (const std::uint8_t byte : client.ipv6) reporter = reporter * 1'099'511'628'211 + byte;

@@ -15,7 +15,7 @@ void note_size(const LockTable& locks, std::uint64_t key_hash, const LockKey& na
     slot.lock_size = locks.lock(locks.find(key_hash, name)).permits_max;
 }
 
-// 0 if the field has another meaning in this request.
+// 0 for a RepeatedWaitRequest and a ParkedAcquireRequest, which have no prediction.
 std::uint32_t predicted_release_of(const wire::AcquireRequest& request) {
   const bool states_it = (request.flags & (wire::kWaitedBefore | wire::kFromPlace)) == 0;
   return states_it ? predicted_us(request.predicted_release_ns) : 0;
@@ -203,7 +203,9 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
        .request_slot = asked.request.slot,
        .wait_ns = wait_ns,
        .predicted_release_us = predicted_release_of(asked.request),
-       .since_ns = waited ? Nanoseconds{asked.request.predicted_release_ns} : kNever},
+       .since_ns =
+           waited ? Nanoseconds{wire::as<wire::RepeatedWaitRequest>(asked.request).waiting_since_ns}
+                  : kNever},
       now);
   if (claim == kNil) {
     slot.status = Status::kFull;
@@ -221,7 +223,7 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
 [[gnu::noinline]] bool LockOperations::return_to_place(const Asked& asked, RequestSlot& slot,
                                                        const ClockReading& now) {
   const std::uint32_t claim = claims_.waits.parked_at(
-      asked.session, static_cast<std::uint64_t>(asked.request.predicted_release_ns));
+      asked.session, wire::as<wire::ParkedAcquireRequest>(asked.request).place);
   if (claim == kNil) return false;
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
   if (ledger_.locks.find(asked.key_hash, lock_named_by(asked.request)) != lock ||
@@ -239,7 +241,7 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
 }
 
 void LockOperations::leave(std::uint32_t session, const wire::LeaveRequest& request) {
-  const std::uint32_t claim = claims_.waits.parked_at(session, request.token);
+  const std::uint32_t claim = claims_.waits.parked_at(session, request.place);
   if (claim != kNil) queues_.end(claim, Status::kCancelled, false);
 }
 

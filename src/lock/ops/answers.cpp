@@ -11,26 +11,34 @@ namespace {
 
 void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
   if (slot.status == Status::kNotReady) {
-    reply.ticket = slot.granted.ticket;  // when the earlier leases are over
+    wire::as<wire::WaitReply>(reply).blocked_until_ns = slot.granted.ticket;
   } else if (slot.status == Status::kModeConflict && slot.lock_size != kNil) {
-    reply.waiters = slot.lock_size;
+    wire::as<wire::ConflictReply>(reply).lock_size = slot.lock_size;
   } else if (slot.status == Status::kParked) {
-    reply.token = slot.parked.place;
-    reply.waiters = slot.parked.evictions;
-    reply.holders = slot.parked.is_deadlocked;
+    auto& parked = wire::as<wire::ParkedReply>(reply);
+    parked.place = slot.parked.place;
+    parked.evictions = slot.parked.evictions;
+    parked.is_deadlocked = slot.parked.is_deadlocked;
   }
+}
+
+void write_waiting(const Ledger& ledger, const RequestSlot& slot, wire::WaitReply& reply) {
+  reply.status = Status::kQueued;
+  reply.is_deadlocked = slot.status == Status::kDeadlock ? 1 : 0;
+  if (slot.op != Op::kAcquireGroup) reply.waiters_ahead = ledger.locks.waiters_before(slot.waiter);
+  if (slot.op == Op::kAcquire) reply.blocked_until_ns = slot.granted.ticket;
 }
 
 // What the client compares with its own state. Holds and waits are read at each repeat.
 [[gnu::noinline]] void write_session_state(const Ledger& ledger, std::uint32_t session,
-                                           const RequestSlot& renewal, wire::Reply& reply) {
-  reply.waiters = renewal.evictions;
-  reply.holders = ledger.sessions.at(session).slot_count;
-  reply.ticket = ledger.sessions.at(session).holds;
+                                           const RequestSlot& renewal, wire::RenewReply& reply) {
+  reply.evictions = renewal.evictions;
+  reply.slots = ledger.sessions.at(session).slot_count;
+  reply.hold_digest = ledger.sessions.at(session).holds;
   for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count && i < wire::kWaitSlotsMax;
        ++i) {
     if (ledger.sessions.slot(session, i).state == SlotState::kWaiting)
-      reply.sigma_ns |= std::uint64_t{1} << i;
+      reply.waiting_slots |= std::uint64_t{1} << i;
   }
 }
 
@@ -46,10 +54,11 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
   if (authority_.ownership.duties() != nullptr) {
     reply.map_version = authority_.ownership.duties()->version;
     if (slot.status == Status::kWrongOwner) {
-      reply.token = slot.elsewhere.endpoint;
-      reply.ticket = slot.elsewhere.epoch_or_token;
+      auto& redirect = wire::as<wire::RedirectReply>(reply);
+      redirect.owner = slot.elsewhere.endpoint;
+      redirect.epoch = slot.elsewhere.epoch_or_token;
       // If part of a group has moved, the rest stays held until its client cancels the group.
-      if (slot.op == Op::kAcquireGroup && slot.group != kNil) reply.holders = 1;
+      if (slot.op == Op::kAcquireGroup && slot.group != kNil) redirect.is_divided = 1;
       return;
     }
   }
@@ -62,12 +71,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
     case Op::kAdvance:
       reply.term_ns = ledger_.sessions.at(session).term_ns();
       if (slot.state == SlotState::kWaiting) {
-        reply.status = Status::kQueued;
-        reply.holders = slot.status == Status::kDeadlock ? 1 : 0;
-        if (slot.op != Op::kAcquireGroup) {
-          reply.waiters = ledger_.locks.waiters_before(slot.waiter);
-        }
-        if (slot.op == Op::kAcquire) reply.ticket = slot.granted.ticket;
+        write_waiting(ledger_, slot, wire::as<wire::WaitReply>(reply));
       } else if (slot.status != Status::kOk && slot.op == Op::kAcquire) {
         write_not_granted(slot, reply);
       } else if (slot.status == Status::kOk) {
@@ -78,16 +82,19 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
         // The horizon on disk may have fallen below the lease of a session that holds nothing.
         if (told.claims.empty())
           reply.lease_end_ns = std::min(told.lease_end_ns, authority_.leases.horizon());
-        if (slot.op == Op::kRenew) write_session_state(ledger_, session, slot, reply);
+        if (slot.op == Op::kRenew)
+          write_session_state(ledger_, session, slot, wire::as<wire::RenewReply>(reply));
       }
       break;
     case Op::kCancel:
-      reply.holders = static_cast<std::uint32_t>(slot.granted.ticket);  // 1: of a divided group
-      reply.token = slot.granted.token;
+      wire::as<wire::CancelReply>(reply).is_divided =
+          static_cast<std::uint32_t>(slot.granted.ticket);
+      wire::as<wire::CancelReply>(reply).released_token = slot.granted.token;
       break;
     case Op::kRelease:
-      reply.clock_residual_ns = slot.released.clock_residual_ns;
-      reply.behaviour_residual_ns = slot.released.behaviour_residual_ns;
+      wire::as<wire::ReleaseReply>(reply).clock_residual_ns = slot.released.clock_residual_ns;
+      wire::as<wire::ReleaseReply>(reply).behaviour_residual_ns =
+          slot.released.behaviour_residual_ns;
       break;
     default:
       break;

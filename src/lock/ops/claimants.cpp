@@ -65,28 +65,28 @@ void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_n
   }
 }
 
-void write_next_change(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
-                       std::uint32_t epoch, std::span<wire::More> more, wire::Reply& reply) {
+void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryRequest& request,
+                       std::uint32_t epoch, std::span<wire::More> more, wire::QueryReply& reply) {
   const LockKey name{request.namespace_id, request.key_bytes()};
   const std::uint64_t key_hash = ledger.locks.hash(name);
   ChangeLog::Watched* watched = ledger.changes.watch(key_hash, epoch);
   if (watched == nullptr) return;
-  reply.ticket = watched->last_change;
-  if (request.from == watched->last_change) {
+  reply.change = watched->last_change;
+  if (request.after_change == watched->last_change) {
     reply.status = wire::Status::kParked;
-    reply.token = ledger.changes.park(*watched, session);
+    wire::as<wire::ParkedReply>(reply).place = ledger.changes.park(*watched, session);
     return;
   }
   HolderChange state{.number = watched->last_change, .newest = {}};
-  if (const HolderChange* next = ledger.changes.change_after(*watched, request.from)) {
+  if (const HolderChange* next = ledger.changes.change_after(*watched, request.after_change)) {
     state = *next;
   } else if (const std::uint32_t lock = ledger.locks.find(key_hash, name); lock != kNil) {
     ledger.read_holders(lock, state);
   }
-  reply.ticket = state.number;
-  reply.sigma_ns = state.previous;
+  reply.change = state.number;
+  reply.previous_change = state.previous;
   reply.holders = state.holders;
-  reply.token = state.newest.token;
+  reply.newest_token = state.newest.token;
   if (state.number == watched->last_change) return;  // the rest of `reply` is still true
   reply.waiters = state.waiters;
   reply.mode = state.mode;
@@ -98,10 +98,10 @@ void write_next_change(Ledger& ledger, std::uint32_t session, const wire::PageRe
   bodies.append(state.description.data(), state.newest.text_length);
 }
 
-void take_description(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
+void take_description(Ledger& ledger, std::uint32_t session, const wire::DescribeRequest& request,
                       std::span<const wire::More> more, wire::Reply& reply) {
   std::array<char, wire::kOpsMax * kBody> text;
-  const std::uint64_t length = request.from;
+  const std::uint64_t length = request.text_bytes;
   if (length > more.size() * kBody) {
     reply.status = wire::Status::kBadRequest;
     return;

@@ -16,11 +16,11 @@ void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_n
                      std::span<wire::More> more);
 
 // Answers a query with kNextChange. `reply` has the lock's present state; `epoch` is its slot's.
-void write_next_change(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
-                       std::uint32_t epoch, std::span<wire::More> more, wire::Reply& reply);
+void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryRequest& request,
+                       std::uint32_t epoch, std::span<wire::More> more, wire::QueryReply& reply);
 
 // Stores a client's description, or a lock's full name.
-void take_description(Ledger& ledger, std::uint32_t session, const wire::PageRequest& request,
+void take_description(Ledger& ledger, std::uint32_t session, const wire::DescribeRequest& request,
                       std::span<const wire::More> more, wire::Reply& reply);
 
 }  // namespace driftlock

@@ -39,8 +39,9 @@ void Engine::grant_again(std::uint32_t session, const wire::Request& request,
       ledger_.locks.idle(lock) ? claims_.early.make_on_release(lock, session, now) : kNil;
   if (claim == kNil) return ledger_.forget_if_idle(lock, key_hash);
   const auto granted = claims_.holds.answer_for(claim, key_hash);
-  reply.token = granted.token;
-  reply.ticket = granted.ticket;
+  auto& released = wire::as<wire::ReleaseReply>(reply);
+  released.next_token = granted.token;
+  released.next_ticket = granted.ticket;
 }
 
 }  // namespace driftlock

@@ -51,7 +51,7 @@ class LockOperations {
   // The session returns an early grant unused.
   void give_back_unused(std::uint32_t session, const wire::GiveBackRequest& request,
                         std::uint64_t key_hash, RequestSlot& slot, const ClockReading& now);
-  void query(const wire::Request& request, std::uint64_t key_hash, wire::Reply& reply) const;
+  void query(const wire::Request& request, std::uint64_t key_hash, wire::QueryReply& reply) const;
   [[nodiscard]] bool is_held(std::uint64_t key_hash, const LockKey& name,
                              std::uint64_t token) const;
 

@@ -13,12 +13,14 @@ using wire::Status;
 void Questions::tell(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                      const RequestContext& context, wire::Reply& reply) {
   switch (request.op) {
-    case Op::kTime:
-      reply.earliest_ns = context.received.tai.earliest;
-      reply.latest_ns = context.received.tai.latest;
-      reply.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
-      reply.holders = static_cast<std::uint32_t>(ledger_.options.time_source);
+    case Op::kTime: {
+      auto& time = wire::as<wire::TimeReply>(reply);
+      time.earliest_ns = context.received.tai.earliest;
+      time.latest_ns = context.received.tai.latest;
+      time.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
+      time.source = static_cast<std::uint32_t>(ledger_.options.time_source);
       break;
+    }
     case Op::kQuery:
       query(session, request, key_hash, context.now, reply);
       break;
@@ -30,7 +32,7 @@ void Questions::tell(std::uint32_t session, const wire::Request& request, std::u
       break;
     }
     default:
-      write_page(session, wire::as<wire::PageRequest>(request), {}, reply);
+      write_page(session, request, {}, reply);
       break;
   }
 }
@@ -39,7 +41,7 @@ void Questions::tell_more(std::uint32_t session, const wire::Request& request,
                           std::span<wire::More> more, const RequestContext& context,
                           wire::Reply& reply) {
   if (request.op == Op::kDescribe) {
-    take_description(ledger_, session, wire::as<wire::PageRequest>(request), more, reply);
+    take_description(ledger_, session, wire::as<wire::DescribeRequest>(request), more, reply);
     std::ranges::fill(more, wire::More{});
   } else if (request.op == Op::kQuery) {
     std::ranges::fill(more, wire::More{});
@@ -50,34 +52,38 @@ void Questions::tell_more(std::uint32_t session, const wire::Request& request,
     if (lock != kNil) write_claimants(ledger_, lock, context.now.tai.middle(), more);
     if ((request.flags & wire::kNextChange) == 0) return;
     const LockKey name = lock_named_by(request);
-    if (reply.holders == 0 &&
+    if (wire::as<wire::QueryReply>(reply).holders == 0 &&
         authority_.ownership.may_grant(context.now, name) == Status::kNotReady) {
       reply.status = Status::kNotReady;  // its holder may not have reclaimed it yet
       return;
     }
-    write_next_change(ledger_, session, wire::as<wire::PageRequest>(request),
-                      authority_.ownership.duty_of(name).epoch, more, reply);
+    write_next_change(ledger_, session, wire::as<wire::QueryRequest>(request),
+                      authority_.ownership.duty_of(name).epoch, more,
+                      wire::as<wire::QueryReply>(reply));
   } else {
-    write_page(session, wire::as<wire::PageRequest>(request), more, reply);
+    write_page(session, request, more, reply);
   }
 }
 
-void Questions::write_page(std::uint32_t session, const wire::PageRequest& request,
+void Questions::write_page(std::uint32_t session, const wire::Request& request,
                            std::span<wire::More> more, wire::Reply& reply) {
   std::ranges::fill(more, wire::More{});
   switch (request.op) {
-    case Op::kSlotMap:
-      if (request.unreachable != 0 &&
+    case Op::kSlotMap: {
+      const auto& part = wire::as<wire::SlotMapRequest>(request);
+      if (part.unreachable != 0 &&
           ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
-        authority_.ownership.note_unreachable(request.unreachable,
-                                              ledger_.sessions.at(session).peer);
+        authority_.ownership.note_unreachable(part.unreachable, ledger_.sessions.at(session).peer);
       }
-      return authority_.ownership.write_map(request, more, reply);
+      return authority_.ownership.write_map(part, more, wire::as<wire::SlotMapReply>(reply));
+    }
     case Op::kHeld:
       if (authority_.ownership.duties() != nullptr)
         reply.map_version = authority_.ownership.duties()->version;
       if (more.empty()) break;
-      return write_held_page(ledger_, authority_.ownership, session, request, more, reply);
+      return write_held_page(ledger_, authority_.ownership, session,
+                             wire::as<wire::HeldRequest>(request), more,
+                             wire::as<wire::HeldReply>(reply));
     default:
       break;
   }
@@ -90,11 +96,11 @@ void Questions::query(std::uint32_t session, const wire::Request& request, std::
   if (!rights_.may(session, request)) {
     reply.status = Status::kDenied;
   } else if (key_hash == 0 || authority_.ownership.serves(lock_named_by(request), now, asked)) {
-    locking_.query(request, key_hash, reply);
+    locking_.query(request, key_hash, wire::as<wire::QueryReply>(reply));
   } else {
     reply.status = asked.status;
-    reply.token = asked.elsewhere.endpoint;
-    reply.ticket = asked.elsewhere.epoch_or_token;
+    wire::as<wire::RedirectReply>(reply).owner = asked.elsewhere.endpoint;
+    wire::as<wire::RedirectReply>(reply).epoch = asked.elsewhere.epoch_or_token;
   }
 }
 

@@ -23,8 +23,8 @@ class Questions {
  private:
   void query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
              const ClockReading& now, wire::Reply& reply) const;
-  void write_page(std::uint32_t session, const wire::PageRequest& request,
-                  std::span<wire::More> more, wire::Reply& reply);
+  void write_page(std::uint32_t session, const wire::Request& request, std::span<wire::More> more,
+                  wire::Reply& reply);
 
   Ledger& ledger_;
   Authority& authority_;

@@ -84,7 +84,7 @@ void LockOperations::give_back_unused(std::uint32_t session, const wire::GiveBac
 }
 
 void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
-                           wire::Reply& reply) const {
+                           wire::QueryReply& reply) const {
   if (key_hash == 0) {
     reply.status = Status::kBadRequest;
     return;
@@ -100,7 +100,7 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
     // Fields of packed records are copied: no reference may be bound to them.
     reply.lease_end_ns = std::max(std::int64_t{reply.lease_end_ns},
                                   ledger_.sessions.at(holder.session).lease_end_ns);
-    reply.token = std::max(std::uint64_t{reply.token}, std::uint64_t{holder.token});
+    reply.newest_token = std::max(std::uint64_t{reply.newest_token}, std::uint64_t{holder.token});
     reply.mode = ledger_.mode_of(i);
   }
   reply.waiters = locks.waiters(lock);

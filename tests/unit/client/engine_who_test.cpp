@@ -15,7 +15,7 @@ class Who : public EngineFixture {
     request.op = Op::kDescribe;
     request.key_length = static_cast<std::uint8_t>(key.size());
     std::copy(key.begin(), key.end(), request.key.begin());
-    wire::as<wire::PageRequest>(request).from = text.size();
+    wire::as<wire::DescribeRequest>(request).text_bytes = text.size();
     std::vector<wire::More> more(text.size() / 95 + 1);
     for (std::size_t i = 0; i < text.size(); ++i) {
       more[i / 95].body[i % 95] = static_cast<std::uint8_t>(text[i]);

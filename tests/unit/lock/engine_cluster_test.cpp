@@ -332,7 +332,7 @@ TEST_F(ClusterEngine, TheMapIsFetchedInParts) {
   Client client = open();
   Request request;
   request.op = Op::kSlotMap;
-  wire::as<wire::PageRequest>(request).from = 2400;
+  wire::as<wire::SlotMapRequest>(request).offset = 2400;
   std::vector<wire::More> more(2);
   Reply reply;
   node_->handle_group(client.session, request, more, context(), reply);

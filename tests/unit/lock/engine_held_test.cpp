@@ -15,7 +15,7 @@ class HeldPages : public EngineFixture {
   Page page(const Client& client, std::uint64_t from, std::size_t records) {
     Request request;
     request.op = Op::kHeld;
-    wire::as<wire::PageRequest>(request).from = from;
+    wire::as<wire::HeldRequest>(request).page = from;
     std::vector<wire::More> more(records);
     Page found;
     node_->handle_group(client.session, request, more, context(), found.reply);

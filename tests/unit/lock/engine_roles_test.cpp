@@ -77,7 +77,7 @@ TEST_F(EngineRoles, EveryOperationTakesItsRight) {
 TEST_F(EngineRoles, OnlyWhoLocksReportsANode) {
   Client client = open();
   Request report = numbered(client, Op::kSlotMap, "", wire::kNoSlot);
-  wire::as<wire::PageRequest>(report).unreachable = 7;
+  wire::as<wire::SlotMapRequest>(report).unreachable = 7;
   for (const Access access : {Access::kWatch, Access::kRead}) {
     EXPECT_EQ(node_->unreachable().reports.read(), 0U);
     allow(access);

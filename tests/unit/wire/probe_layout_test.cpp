@@ -1,34 +1,12 @@
-// The probe reads the protocol's header in C: its offsets are those of src/wire/wire.hpp.
+// The buckets of the probe's histogram.
 #include <gtest/gtest.h>
 
-#include <cstddef>
+#include <cstdint>
 
 #include "bpf/lock_probe.h"
-#include "src/wire/requests.hpp"
 
 namespace driftlock {
 namespace probe_layout_test {
-
-static_assert(PROBE_WIRE_MAGIC == wire::kMagic);
-static_assert(PROBE_WIRE_VERSION == wire::kVersion);
-static_assert(PROBE_WIRE_HEADER_BYTES == sizeof(wire::Header));
-static_assert(PROBE_WIRE_VERSION_AT == offsetof(wire::Header, version));
-static_assert(PROBE_WIRE_KIND_AT == offsetof(wire::Header, kind));
-static_assert(PROBE_WIRE_LENGTH_AT == offsetof(wire::Header, length));
-static_assert(PROBE_WIRE_SESSION_AT == offsetof(wire::Header, session_id));
-static_assert(PROBE_WIRE_NONCE_AT == offsetof(wire::Header, nonce));
-static_assert(PROBE_WIRE_OP_COUNT_AT == offsetof(wire::Header, op_count));
-static_assert(offsetof(wire::RequestHead, op) == 0);
-static_assert(PROBE_WIRE_SLOT_AT == offsetof(wire::RequestHead, slot));
-static_assert(PROBE_WIRE_SLOT_AT == offsetof(wire::Reply, slot));
-static_assert(PROBE_WIRE_SEQUENCE_AT == offsetof(wire::RequestHead, sequence));
-static_assert(PROBE_WIRE_SEQUENCE_AT == offsetof(wire::Reply, sequence));
-static_assert(PROBE_WIRE_NO_SLOT == wire::kNoSlot);
-static_assert(static_cast<int>(wire::Kind::kRequest) == PROBE_WIRE_KIND_REQUEST);
-static_assert(static_cast<int>(wire::Kind::kReply) == PROBE_WIRE_KIND_REPLY);
-static_assert(static_cast<int>(wire::Kind::kPush) == PROBE_WIRE_KIND_PUSH);
-static_assert(static_cast<int>(wire::Kind::kError) == PROBE_WIRE_KIND_ERROR);
-static_assert(static_cast<int>(wire::Op::kOpen) == PROBE_WIRE_OP_OPEN);
 
 TEST(ProbeLayout, BucketsAreInOrderAndNarrow) {
   EXPECT_EQ(probe_bucket_of(0), 0U);

@@ -94,7 +94,7 @@ ordered_json fields(const wire::Request& record) {
 ordered_json fields(const wire::ProbeReport& record) {
   return {{"record", "probe_report"},
           {"op", static_cast<int>(record.op)},
-          {"flags", record.flags},
+          {"flags", record.reserved_1[0]},
           {"slot", record.slot},
           {"clock", record.clock},
           {"sequence", std::uint32_t{record.sequence}},

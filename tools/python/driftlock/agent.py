@@ -6,16 +6,13 @@ import fcntl
 import hashlib
 import os
 import socket
-import struct
 
-from . import wire
+from . import protocol
 from .addresses import Endpoint, is_ipv6
 from .core.context import MS
 from .core.core import Core
 
 _CHECK_NS = 500 * MS
-_HEAD = struct.Struct("<4sIQ8s32s")
-_NODES_MAX = 1024
 _PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
 _SIOCOUTQ = 0x5411
 
@@ -27,20 +24,21 @@ def agent_path() -> str:
 
 def _packed(node: Endpoint) -> bytes:
     address = node[0].partition("%")[0] if is_ipv6(node) else f"::ffff:{node[0]}"
-    return socket.inet_pton(socket.AF_INET6, address) + node[1].to_bytes(2, "little")
+    return protocol.WillNode(socket.inet_pton(socket.AF_INET6, address), node[1]).pack()
 
 
 def _will_of(core: Core) -> bytes:
     """Empty if no session is open at a node that hears agents."""
     context = core.context
     sessions = {link.address: link.session for link in core.router.links.values() if link.session}
-    own = next((each.client_key for each in sessions.values() if each.features & wire.HEARS_AGENTS), None)
+    own = next((each.client_key for each in sessions.values() if each.features & protocol.HEARS_AGENTS), None)
     if own is None:
         return b""
     key = hashlib.blake2b(b"driftlock v1 witness" + context.identity, digest_size=32, key=own.key).digest()
-    nodes = list(dict.fromkeys([*sessions, *core.router.map.serving]))[:_NODES_MAX]
-    return (_HEAD.pack(b"DLW1", context.settings.lock_delay_ms, own.client_id, context.identity, key) +
-            b"".join(map(_packed, nodes)))
+    nodes = list(dict.fromkeys([*sessions, *core.router.map.serving]))[:protocol.WILL_NODES_MAX]
+    head = protocol.WillHead(lock_delay_ms=context.settings.lock_delay_ms, client_id=own.client_id,
+                             client_life=int.from_bytes(context.identity, "little"), key=key)
+    return head.pack() + b"".join(map(_packed, nodes))
 
 
 def _socket_for_agent() -> socket.socket:
@@ -81,7 +79,7 @@ class AgentLink:
     def withdraw(self) -> None:
         with contextlib.suppress(OSError):
             if own := self._own_socket():
-                own.send(self._will[:_HEAD.size], socket.MSG_NOSIGNAL)
+                own.send(self._will[:protocol.WILL_HEAD_LAYOUT.size], socket.MSG_NOSIGNAL)
 
     def close(self) -> None:
         if own := self._own_socket():

@@ -72,4 +72,4 @@ def _ask(next_change: Callable[[str, int, int], LockState], key: str, after: int
     try:
         return next_change(key, after, _WATCH_NS)
     except (NodeSilent, Refused):
-        return lock_state(Reply(Op.QUERY, Status.UNKNOWN, *([0] * 16)), b"")
+        return lock_state(Reply(Op.QUERY, Status.UNKNOWN, slot=0), b"")

@@ -4,7 +4,7 @@ import os
 import struct
 from typing import Any
 
-from . import wire
+from . import protocol, wire
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
@@ -23,8 +23,8 @@ def _error(call: Call, outcome: int, what: str) -> DriftlockError:
         return NodeSilent(call.text().decode(errors="replace"))
     if outcome not in (Status.TIMEOUT, Status.MODE_CONFLICT):
         return refusal(what, Status(outcome))
-    reply = wire.parse_reply(call.text())
-    return refusal(what, reply.status, reply.holders != 0, reply.waiters)
+    wait, conflict = protocol.WaitReply.unpack(call.text()), protocol.ConflictReply.unpack(call.text())
+    return refusal(what, wait.status, wait.is_deadlocked != 0, conflict.lock_size)
 
 
 class _Hold:
@@ -77,7 +77,7 @@ def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
         raise _error(call, outcome, repr(key))
     if outcome:
         raise LockLost(f"{key!r}: {Status(outcome).name.lower().replace('_', ' ')}")
-    reply = wire.parse_reply(call.text())
+    reply = protocol.ReleaseReply.unpack(call.text())
     return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
 
 

@@ -4,7 +4,7 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from . import clocks, wire
+from . import clocks, protocol, wire
 from .answered import Answered
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
@@ -123,7 +123,7 @@ class PureBackend:
             while start != 0:
                 operation = Operation(Op.HELD, argument=start or 0, node=node)
                 self._start(operation).wait()
-                start = self._check(operation, "held").token
+                start = protocol.HeldReply.unpack(self._check(operation, "held").pack()).next_page
                 locks += wire.parse_held(operation.more)
         return locks
 
@@ -177,7 +177,8 @@ class PureBackend:
     def _check(self, operation: Operation, what: str) -> Reply:
         reply = self._reply(operation)
         if reply.status != Status.OK:
-            raise refusal(what, reply.status, operation.is_deadlocked, reply.waiters)
+            raise refusal(what, reply.status, operation.is_deadlocked,
+                          protocol.ConflictReply.unpack(reply.pack()).lock_size)
         return reply
 
     def _residuals(self, operation: Operation, key: str | bytes) -> Residuals:

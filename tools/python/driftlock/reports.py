@@ -6,13 +6,12 @@ A report counts for the clients of this process, else for its nearest parent tha
 import contextlib
 import numbers
 import socket
-import struct
 import time
 
 from .agent import agent_path
 from .errors import WrongArgument
+from .protocol import ProgramReport
 
-_REPORT = struct.Struct("<4sB15sffI")
 _USAGE, _PROGRESS = 1, 2
 _NAME_BYTES_MAX = 15
 _WITHIN_MAX_S = 7 * 86_400
@@ -41,7 +40,7 @@ def report_usage(name: str, used: float, limit: float) -> None:
         raise WrongArgument(f"the name of a resource is a str of 1 to {_NAME_BYTES_MAX} bytes, none of them zero")
     if not _is_between(used, 0, 1e30) or not _is_between(limit, 1e-30, 1e30):
         raise WrongArgument("a resource's use is from 0 to 1e30, and its limit is above 0")
-    _send(_REPORT.pack(b"DLR1", _USAGE, encoded, used, limit, 0))
+    _send(ProgramReport(kind=_USAGE, name=encoded, amount_used=used, amount_limit=limit).pack())
 
 
 def report_progress(within: float | None = None) -> None:
@@ -53,4 +52,4 @@ def report_progress(within: float | None = None) -> None:
     if now_s < _last_progress[0] + _PROGRESS_EVERY_S and within_s == _last_progress[1]:
         return
     _last_progress[:] = now_s, within_s
-    _send(_REPORT.pack(b"DLR1", _PROGRESS, b"", 0, 0, round(1000 * within_s)))
+    _send(ProgramReport(kind=_PROGRESS, within_ms=round(1000 * within_s)).pack())

@@ -1,13 +1,12 @@
 """LockState: who has a lock and who waits for it, as a node reports it."""
 
-import struct
 from typing import NamedTuple
 
 from . import wire
 from .addresses import ipv6_endpoint, text_of
+from .protocol import CLAIMANT_RECORD_LAYOUT, ClaimantKind, ClaimantRecord
 from .wire import Status
 
-_CLAIMANT = struct.Struct("<BBHQQQqIIH16s")
 _KINDS = {1: "holds", 2: "waits", 3: "kept for a group", 4: "granted early"}
 
 
@@ -72,15 +71,17 @@ def lock_state(reply: wire.Reply, page: bytes) -> LockState:
 def parse_claimants(text: bytes) -> tuple[Claimant, ...]:
     """Holders first, then waiters, in order of arrival."""
     found, at = [], 0
-    while at + _CLAIMANT.size <= len(text):
-        kind, length, _, client, session, token, _, since_ms, ipv4, port, ipv6 = _CLAIMANT.unpack_from(text, at)
-        if kind == 0:
+    while at + CLAIMANT_RECORD_LAYOUT.size <= len(text):
+        entry = ClaimantRecord.unpack(text, at)
+        if entry.kind == ClaimantKind.NONE:
             break
-        at += _CLAIMANT.size
-        lines = text[at:at + length].decode(errors="replace").split("\n")
-        at += length
+        at += CLAIMANT_RECORD_LAYOUT.size
+        lines = text[at:at + entry.text_length].decode(errors="replace").split("\n")
+        at += entry.text_length
         said = dict(line.split("=", 1) for line in lines if "=" in line)
-        address = ipv6_endpoint(ipv6, port) if any(ipv6) else wire.endpoint_of(ipv4 << 16 | port)
-        found.append(Claimant(_KINDS.get(kind, "holds"), client, session, token, since_ms / 1e3, text_of(address),
+        address = (ipv6_endpoint(entry.ipv6, entry.udp_port) if any(entry.ipv6)
+                   else wire.endpoint_of(entry.ipv4 << 16 | entry.udp_port))
+        found.append(Claimant(_KINDS.get(entry.kind, "holds"), entry.client_id, entry.session_id, entry.token,
+                              entry.since_ms / 1e3, text_of(address),
                               *(said.get(name, "") for name in ("host", "process", "program", "text"))))
     return tuple(found)

@@ -5,10 +5,10 @@ Invariant: nothing is repaired unless the repairs add up to exactly that differe
 
 from typing import NamedTuple
 
-from .. import wire
+from .. import protocol, wire
 from ..slots import slot_of
 from ..wire import NO_SLOT, Op, Reply, Status, digest_of_hold
-from .call import Call, Name
+from .call import PAGE_RECORDS, Call, Name
 from .hold import Claim
 from .locking import Locking
 from .operation import Operation
@@ -31,13 +31,14 @@ class Audit:
         self._compared_ns = 0
         self._is_listing = False
 
-    def compare(self, renewal: Reply, should_agree: bool, now_ns: int) -> None:
+    def compare(self, renewal: protocol.RenewReply, should_agree: bool, now_ns: int) -> None:
         attached = self._holds.attachment_of(self._session)
         untold = {hold.token for hold in self._locking.early.untold() if hold in attached.holds}
         ours = attached.digest - sum(map(digest_of_hold, untold)) + sum(map(digest_of_hold, self._releasing()))
         before = self._difference
-        self._difference = (renewal.ticket - ours) % _WORD if should_agree and not self._holds.loose else 0
-        if self._difference == before != 0 and not self._is_listing and not self._has_old_request(renewal.sigma_ns):
+        self._difference = (renewal.hold_digest - ours) % _WORD if should_agree and not self._holds.loose else 0
+        is_lasting = self._difference == before != 0
+        if is_lasting and not self._is_listing and not self._has_old_request(renewal.waiting_slots):
             self._ask(_Listing(before, renewal.map_version, {hold.token for hold in attached.holds} - untold, {}), 0)
         self._compared_ns = now_ns
 
@@ -57,10 +58,11 @@ class Audit:
         def answered(call: Call, reply: Reply) -> None:
             self._is_listing = False
             if reply.status == Status.OK and reply.map_version == listing.map_version:
-                self._take_page(listing, wire.parse_held(call.more), reply.token)
+                self._take_page(listing, wire.parse_held(call.more), protocol.HeldReply.unpack(reply.pack()).next_page)
 
         self._is_listing = True
-        self._session.start(Call(Op.HELD, dict, answered), {"start": start, "flags": wire.OF_THIS_SESSION}, NO_SLOT)
+        fields = {"page": start, "more_count": PAGE_RECORDS, "flags": protocol.OF_THIS_SESSION}
+        self._session.start(Call(Op.HELD, dict, answered), fields, NO_SLOT)
 
     def _take_page(self, listing: _Listing, page: list[wire.HeldLock], following: int) -> None:
         for held in page:

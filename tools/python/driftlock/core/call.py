@@ -4,17 +4,33 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from .. import wire
+from .. import protocol, wire
 from ..wire import Op, Reply, Status
 
 Name = tuple[int, bytes]  # namespace and key
-Fields = dict[str, Any]  # arguments of wire.request()
+Fields = dict[str, Any]  # of the operation's record in protocol.py, or `text` or `members` for its More records
 
 ACQUIRES = Op.ACQUIRE, Op.ACQUIRE_GROUP
 MAY_WAIT = *ACQUIRES, Op.CONVERT
 UNNUMBERED = Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED  # these need no request slot
 NEW_WORK = *ACQUIRES, Op.QUERY, Op.TIME, Op.DESCRIBE, *wire.PAGED  # an overloaded node drops these first
 ASK_AGAIN = Status.WRONG_OWNER, Status.MOVING, Status.SESSION_ENDED
+PAGE_RECORDS = protocol.OPS_SENT_MAX - 1  # the More records of a request for a page
+
+_RECORDS: dict[Op, Any] = {
+    Op.ACQUIRE: protocol.AcquireRequest, Op.ADVANCE: protocol.KeepRequest, Op.CANCEL: protocol.CancelRequest,
+    Op.CLOSE: protocol.AnyRequest, Op.CONVERT: protocol.ConvertRequest, Op.DESCRIBE: protocol.DescribeRequest,
+    Op.HELD: protocol.HeldRequest, Op.PLACE: protocol.LeaveRequest, Op.QUERY: protocol.QueryRequest,
+    Op.RECALL: protocol.GiveBackRequest, Op.RECLAIM: protocol.ReclaimRequest,
+    Op.RECLAIM_COMPLETE: protocol.ReclaimCompleteRequest, Op.RELEASE: protocol.ReleaseRequest,
+    Op.RENEW: protocol.RenewRequest, Op.SLOT_MAP: protocol.SlotMapRequest,
+}
+
+
+def _record_type(op: Op, fields: Fields) -> Any:
+    if op == Op.ACQUIRE and "place" in fields:
+        return protocol.ParkedAcquireRequest
+    return protocol.RepeatedWaitRequest if "waiting_since_ns" in fields else _RECORDS[op]
 
 
 def named(name: Name) -> Fields:
@@ -23,7 +39,7 @@ def named(name: Name) -> Fields:
 
 def local_reply(status: Status) -> Reply:
     """An answer that the client gives in place of a node."""
-    return Reply._make([0, status, *[0] * 16])
+    return Reply(status=status, slot=0)
 
 
 @dataclass(slots=True, eq=False)
@@ -59,17 +75,13 @@ class Call:
         return self.waits and not self.place and self.op != Op.QUERY
 
     def encode(self, fields: Fields, may_pack: bool) -> bytes:
-        if self.op in wire.PAGED:
-            return wire.page_request(self.op, **fields)
-        if self.op == Op.DESCRIBE:
-            return wire.text_request(self.op, **fields)
-        if self.op == Op.RECLAIM and "text" in fields:
-            return wire.text_request(self.op, slot=self.slot, sequence=self.sequence, **fields)
-        if self.op == Op.QUERY:
-            return wire.query_request(**fields)
+        fields = dict(fields, op=self.op, slot=self.slot, sequence=self.sequence)
         if self.op == Op.ACQUIRE_GROUP:
-            return wire.group_request(may_pack=may_pack, slot=self.slot, sequence=self.sequence, **fields)
-        return wire.request(self.op, slot=self.slot, sequence=self.sequence, **fields)
+            return bytes(wire.group_request(may_pack=may_pack, **fields))
+        more = wire.continued(fields.pop("text", b""), fields.get("more_count", 0))
+        if more:
+            fields.update(more_count=len(more) // protocol.RECORD_BYTES)
+        return bytes(_record_type(self.op, fields)(key_length=len(fields.get("key", b"")), **fields).pack() + more)
 
     def note_grants(self, reply: Reply) -> None:
         """A refusal reveals a token too, if the lock was granted and moved before the client heard of it."""
@@ -78,8 +90,10 @@ class Call:
             self.granted.update((name, token) for name, (token, _) in grants if token)
         elif self.op == Op.ACQUIRE and reply.status == Status.OK:
             self.granted[self.names[0]] = reply.token
-        elif self.op == Op.ACQUIRE and reply.status == Status.WRONG_OWNER and not reply.token and reply.ticket:
-            self.granted[self.names[0]] = reply.ticket
+        elif self.op == Op.ACQUIRE and reply.status == Status.WRONG_OWNER:
+            redirect = protocol.MovedGrantReply.unpack(reply.pack())
+            if not redirect.owner and redirect.moved_token:
+                self.granted[self.names[0]] = redirect.moved_token
 
     def excludes(self, later: "Call") -> bool:
         """Whether `later` must wait for this call's answer. Datagrams overtake each other: a late reclaim would bring

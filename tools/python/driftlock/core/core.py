@@ -1,9 +1,9 @@
 """Core: the interface of the state machine. One thread at a time; each turn starts with set_time() and ends with
 step(), after which the caller sends `context.datagrams`."""
 
-from .. import wire
+from .. import protocol, wire
 from ..addresses import Endpoint
-from ..wire import Op, Reply, Status
+from ..wire import Op, Status
 from .audit import Audit
 from .call import local_reply
 from .context import MS, NEVER, Context
@@ -65,9 +65,9 @@ class Core:
 
     def receive(self, data: bytes) -> None:
         if len(data) >= wire.HEADER.size:
-            session_id, nonce = wire.HEADER.unpack_from(data)[4:6]
+            header = protocol.Header.unpack(data)
             for link in list(self.router.links.values()):
-                link.receive(session_id, nonce, data)
+                link.receive(header.session_id, header.nonce, data)
             self._holds.follow_leases()
 
     def step(self) -> int:
@@ -122,12 +122,13 @@ class Core:
         self._holds.session_ended(session)
         self._locking.follow_holds()
 
-    def renewed(self, link: Link, reply: Reply) -> None:
-        if reply.token:
-            self.lock_revoked(reply.token)
-        if (session := link.session) and session.features & wire.TELLS_HOLDS and not self._is_closing:
+    def renewed(self, link: Link, reply: protocol.RenewReply) -> None:
+        if reply.lost_token:
+            self.lock_revoked(reply.lost_token)
+        if (session := link.session) and session.features & protocol.TELLS_HOLDS and not self._is_closing:
             audit = self._audits.setdefault(session, Audit(session, self._locking))
-            audit.compare(reply, not reply.token and reply.map_version == self.router.map.version, self.context.now_ns)
+            should_agree = not reply.lost_token and reply.map_version == self.router.map.version
+            audit.compare(reply, should_agree, self.context.now_ns)
 
     def lock_revoked(self, token: int) -> None:
         self._holds.revoke(token)
@@ -137,5 +138,6 @@ class Core:
             hold.should_step_down = True
 
     def grant_recalled(self, link: Link, token: int, body: bytes) -> None:
-        if len(body) >= 4:
-            self._locking.early.recalled(link, token, (int.from_bytes(body[:2], "little"), body[4:4 + body[3]]))
+        if len(body) >= protocol.GROUP_NAME_LAYOUT.size:
+            name, key = protocol.GroupName.unpack(body), body[protocol.GROUP_NAME_LAYOUT.size:]
+            self._locking.early.recalled(link, token, (name.namespace_id, key[:name.key_length]))

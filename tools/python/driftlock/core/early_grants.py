@@ -5,6 +5,7 @@ Invariant: no acquire of a lock is sent while its early grant is listed here. Th
 from collections import Counter, deque
 from collections.abc import Callable
 
+from ..protocol import ReleaseReply
 from ..wire import Mode, Op, Reply, Status
 from .call import Call, Name, named
 from .context import MS, NEVER, Context
@@ -44,8 +45,10 @@ class EarlyGrants:
     def released(self, hold: Hold, link: Link, reply: Reply) -> None:
         """An ignored grant does no harm: the node recalls it, or answers an acquire with it."""
         self.forget(hold)
-        if self._expected.pop(hold.claim.name, None) == hold.token and reply.status == Status.OK and reply.token:
-            if grant := self._holds.granted(hold.claim, (reply.token, reply.ticket), link, reply):
+        if self._expected.pop(hold.claim.name, None) == hold.token and reply.status == Status.OK:
+            offer = ReleaseReply.unpack(reply.pack())
+            if offer.next_token and (
+                    grant := self._holds.granted(hold.claim, (offer.next_token, offer.next_ticket), link, reply)):
                 self._grants[hold.claim.name] = grant
                 self._holds.add(grant)
                 if grant in self._holds.loose:
@@ -80,7 +83,7 @@ class EarlyGrants:
         if name in self._grants and self._grants[name].token == token:
             self._settle(self._grants[name])
         elif token not in self._holds.by_token:
-            link.ask(Call(Op.RECALL, lambda: {**named(name), "argument": token}))
+            link.ask(Call(Op.RECALL, lambda: {**named(name), "token": token}))
 
     def drop_loose(self) -> None:
         """A new owner cannot recall a grant that has moved to it."""

@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from .. import wire
+from .. import protocol, wire
 from ..addresses import Endpoint, text_of
 from ..wire import NO_SLOT, Op, Reply, Status
 from .call import MAY_WAIT, Call, Fields, local_reply
@@ -26,7 +26,7 @@ class Listener(Protocol):
     def asked_to_step_down(self, token: int) -> None:
         """The node expects this program to fail soon."""
 
-    def renewed(self, link: "Link", reply: Reply) -> None:
+    def renewed(self, link: "Link", reply: protocol.RenewReply) -> None:
         """The reply says what the node holds for the session."""
 
     def grant_recalled(self, link: "Link", token: int, body: bytes) -> None:
@@ -59,8 +59,8 @@ class Link:
         self._outbox.add(call)
 
     def describe(self, fields: Fields) -> None:
-        if self.session and self.session.features & wire.NAMES_CLIENTS and fields["text"]:
-            self.session.start(Call(Op.DESCRIBE, dict), fields, NO_SLOT)
+        if self.session and self.session.features & protocol.NAMES_CLIENTS and fields["text"]:
+            self.session.start(Call(Op.DESCRIBE, dict), dict(fields, text_bytes=len(fields["text"])), NO_SLOT)
 
     def withdraw(self, call: Call) -> None:
         """A call that has a request slot still gets its final answer."""
@@ -129,7 +129,7 @@ class Link:
                 if call is not None:
                     self._take_answer(call, reply)
                 elif reply.op == Op.PLACE:
-                    self._outbox.call(reply.token)
+                    self._outbox.call(protocol.PlaceNotice.unpack(reply.pack()).place)
                 elif reply.op == Op.STEP_DOWN:
                     self._listener.asked_to_step_down(reply.token)
                 elif reply.op == Op.RECALL:
@@ -150,7 +150,7 @@ class Link:
                 self._end(self.session)
             self.session, self.refusal = Session(self._context, outcome), Status.OK
             self._may_open_ns = now_ns + _REFUSED_MIN_NS
-            self._context.separate_holds &= self.session.features & wire.SEPARATE_HOLDS != 0
+            self._context.separate_holds &= self.session.features & protocol.SEPARATE_HOLDS != 0
             self.describe({"text": self._context.settings.description})
 
     def _take_answer(self, call: Call, reply: Reply) -> None:
@@ -166,17 +166,19 @@ class Link:
         if call.stands_in_line() and not call.is_poll:
             self._outbox.wait_has_ended(call)
         if call.op == Op.RENEW and reply.status == Status.OK:
-            self._outbox.note_evictions(reply.waiters)
-            self._listener.renewed(self, reply)
+            renewal = protocol.RenewReply.unpack(reply.pack())
+            self._outbox.note_evictions(renewal.evictions)
+            self._listener.renewed(self, renewal)
         if call.on_answer:
             call.on_answer(call, reply)
 
     def _goes_on_waiting(self, call: Call, reply: Reply) -> bool:
-        if reply.holders and call.op != Op.QUERY and not call.is_deadlocked:
+        if protocol.WaitReply.unpack(reply.pack()).is_deadlocked and call.op != Op.QUERY and not call.is_deadlocked:
             call.is_deadlocked = True
             self._context.warnings.append(f"a wait at {text_of(self.address)} is part of a deadlock")
         if reply.status == Status.PARKED:
-            call.place, call.evictions = reply.token, reply.waiters
+            parked = protocol.ParkedReply.unpack(reply.pack())
+            call.place, call.evictions = parked.place, parked.evictions
             if call.is_cancelled or not call.waits:
                 return False
             self._outbox.parked[call.place] = call

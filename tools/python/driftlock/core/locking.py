@@ -2,9 +2,9 @@
 
 Invariant: every token that a node reveals belongs to a Hold, or is being released."""
 
-from .. import wire
+from .. import protocol, wire
 from ..wire import Mode, Op, Reply, Status
-from .call import ACQUIRES, Call, Fields, local_reply, named
+from .call import ACQUIRES, PAGE_RECORDS, Call, Fields, local_reply, named
 from .context import NEVER, Context
 from .early_grants import EarlyGrants
 from .hold import Hold
@@ -95,33 +95,34 @@ class Locking:
     def fields(self, operation: Operation, link: Link, wait_ns: int) -> Fields:
         op, hold = operation.op, operation.hold
         if op == Op.HELD:
-            return {"start": operation.argument}
+            return {"page": operation.argument, "more_count": PAGE_RECORDS}
         if op == Op.RECLAIM_COMPLETE:
-            return {"argument": operation.argument}
+            return {"map_version": operation.argument}
         if op in ACQUIRES:
             return self._acquire_fields(operation, wait_ns)
         claim = operation.claims[0]
         if op == Op.QUERY:
-            return {**named(claim.name), "who": link.session and link.session.features & wire.NAMES_CLIENTS,
-                    "flags": wire.NEXT_CHANGE if operation.wait_ns else 0, "argument": operation.argument}
-        fields = {**named(claim.name), "argument": hold.token if hold else operation.argument}
+            lists_clients = link.session and link.session.features & protocol.NAMES_CLIENTS
+            return {**named(claim.name), "more_count": PAGE_RECORDS if lists_clients else 0,
+                    "flags": protocol.NEXT_CHANGE if operation.wait_ns else 0, "after_change": operation.argument}
+        fields = {**named(claim.name), "token": hold.token if hold else operation.argument}
         if op == Op.CONVERT and hold:
             if claim.mode == Mode.SHARED and hold.claim.mode == Mode.EXCLUSIVE:
                 hold.claim = claim  # the node admits readers before its answer is here
-            fields.update(mode=claim.mode, predicted_release_ns=wait_ns)
+            fields.update(mode=claim.mode, wait_ns=wait_ns)
         elif op == Op.RELEASE:
-            again = wire.GRANT_AGAIN if hold and operation.on_done and self.early.expect(hold) else 0
-            fields.update(flags=wire.HELD_NO_MORE | again, predicted_release_ns=self._context.tai_ns)
+            again = protocol.GRANT_AGAIN if hold and operation.on_done and self.early.expect(hold) else 0
+            fields.update(flags=protocol.HELD_NO_MORE | again, client_time_ns=self._context.tai_ns)
         return fields
 
     def _acquire_fields(self, operation: Operation, wait_ns: int) -> Fields:
         members = [claim.fields() for claim in operation.claims]
         fields = members[0] if operation.op == Op.ACQUIRE else {"members": members}
-        fields.update(argument=wait_ns, flags=wire.OWN_HOLD)
-        if operation.stands_by:
-            fields.update(other_slot=1)
+        fields.update(wait_ns=wait_ns, flags=protocol.OWN_HOLD)
+        if operation.stands_by and operation.op == Op.ACQUIRE:
+            fields.update(stands_by=1)
         if wait_ns and operation.queued_ns:
-            fields.update(flags=wire.OWN_HOLD | wire.WAITED_ON, predicted_release_ns=operation.queued_ns)
+            fields.update(flags=protocol.OWN_HOLD | protocol.WAITED_BEFORE, waiting_since_ns=operation.queued_ns)
         elif operation.hold_ns:
             fields.update(predicted_release_ns=min(self._context.tai_ns + operation.hold_ns, NEVER))
         return fields

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from .. import wire
+from .. import protocol, wire
 from ..addresses import Endpoint
 from ..errors import DriftlockError
 from ..keys import ClientKey
@@ -40,7 +40,7 @@ class Opening:
         record = wire.open_request(settings.request_slots, self._nonce, self._cookie, settings.term_ns,
                                    settings.lock_delay_ms, settings.namespace)
         if self._share:
-            record = wire.with_public_key(record, self._share.public_key, wire.OFFERS_AES_GCM)
+            record = wire.with_public_key(record, self._share.public_key, protocol.OFFERS_AES_GCM)
         context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
                                                          nonce=nonce, time_ns=context.tai_ns)))
         self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + _RETRY_NS
@@ -62,7 +62,7 @@ class Opening:
         key = wire.session_key(self._key.key, self._nonce, reply.node_nonce, reply.session_id)
         lease = Lease(self._context.settings.drift, header, sent_ns, self._context.now_ns)
         lease.extend(reply.lease_end_ns)
-        aes_gcm = bool(reply.features & wire.USES_AES_GCM)
+        aes_gcm = bool(reply.features & protocol.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,
                       header.epoch, lease, self._key)
 
@@ -83,4 +83,4 @@ class Opening:
             return Status.CLOCK_LOST
         if reply.slots < 2:  # one is kept for renewals
             return Status.BAD_REQUEST
-        return Status.BAD_VERSION if self._share and not reply.features & wire.ENCRYPTS else Status.OK
+        return Status.BAD_VERSION if self._share and not reply.features & protocol.ENCRYPTS else Status.OK

@@ -7,7 +7,8 @@ import heapq
 import itertools
 from typing import Protocol
 
-from ..wire import FROM_PLACE, MAY_PARK, WAITED_ON, Op, Reply, Status
+from ..protocol import FROM_PLACE, MAY_PARK, WAITED_BEFORE
+from ..wire import Op, Reply, Status
 from .call import ASK_AGAIN, MAY_WAIT, UNNUMBERED, Call, Fields, local_reply
 from .context import MS, NEVER, Context
 from .link import Link
@@ -122,7 +123,9 @@ class Operations:
         fields = self._rules.fields(operation, link, max(left_ns, 1))
         fields["flags"] |= MAY_PARK
         if call.place:
-            fields.update(flags=fields["flags"] & ~WAITED_ON | FROM_PLACE, predicted_release_ns=call.place)
+            fields.pop("waiting_since_ns", None)
+            fields.pop("predicted_release_ns", None)
+            fields.update(flags=fields["flags"] & ~WAITED_BEFORE | FROM_PLACE, place=call.place)
         return fields
 
     def _answered(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:

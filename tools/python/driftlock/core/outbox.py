@@ -6,7 +6,7 @@ node. Groups, upgrades and waits at older nodes cannot be parked: their lines ta
 
 from collections import OrderedDict
 
-from ..wire import NO_SLOT, PARKS_WAITS, Op
+from ..protocol import NO_SLOT, PARKS_WAITS, Op
 from .call import ACQUIRES, UNNUMBERED, Call, Name
 from .context import MS, NEVER
 from .session import Session
@@ -69,7 +69,7 @@ class Outbox:
 
     def leave_place(self, call: Call) -> None:
         if call.place and call.op == Op.ACQUIRE:
-            self.add(Call(Op.PLACE, lambda: {"argument": call.place}, names=call.names))
+            self.add(Call(Op.PLACE, lambda: {"place": call.place}, names=call.names))
 
     def take_waits(self) -> list[Call]:
         """At the end of a session. Its places are void, and unsent waits must not overtake the others."""

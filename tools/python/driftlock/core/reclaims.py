@@ -2,8 +2,8 @@
 
 from typing import Protocol
 
-from .. import wire
-from ..wire import RECLAIM_ENTRY, Op, Reply, Status
+from .. import protocol, wire
+from ..wire import Op, Reply, Status
 from .call import ASK_AGAIN, Call, Fields
 from .context import Context
 from .hold import Hold, Place
@@ -51,7 +51,7 @@ class Reclaims:
                 return
             self.withdraw(hold)
         if link:
-            size, batch = RECLAIM_ENTRY.size + len(hold.claim.name[1]), self._filling.get(link)
+            size, batch = protocol.RECLAIM_ENTRY_LAYOUT.size + len(hold.claim.name[1]), self._filling.get(link)
             if batch is None or batch.room < size:
                 batch = self._filling[link] = self._new_batch(link)
             batch.room -= size
@@ -81,7 +81,7 @@ class Reclaims:
     def _prepare(self, batch: _Batch) -> Fields | None:
         session, now_ns, slot_map, batch.room = batch.link.session, self._context.now_ns, self._router.map, 0
         assert session
-        if len(batch.holds) > 1 and not session.features & wire.RECLAIMS_MANY:
+        if len(batch.holds) > 1 and not session.features & protocol.RECLAIMS_MANY:
             self._split(batch)
             return None
         batch.sent = [hold for hold in batch.holds if hold.deadline.until_ns > now_ns]
@@ -95,7 +95,7 @@ class Reclaims:
         batch.call.on_answer = lambda _, reply: self._answered(batch, reply, slot_map)
         if len(batch.sent) == 1:
             hold = batch.sent[0]
-            return {**hold.claim.fields(), "argument": hold.token, "predicted_release_ns": wire.signed(hold.ticket)}
+            return {**hold.claim.fields(), "token": hold.token, "ticket": hold.ticket}
         return {"text": b"".join(map(_entry, batch.sent))} if batch.sent else None
 
     def _answered(self, batch: _Batch, reply: Reply, asked_under: SlotMap) -> None:
@@ -104,7 +104,7 @@ class Reclaims:
             del self._batches[hold]
         if reply.status == Status.OK and session:
             deadline = Deadline(session.lease.local_time_of(reply.lease_end_ns))
-            for hold in batch.sent[:1 if is_single else reply.token]:
+            for hold in batch.sent[:1 if is_single else protocol.ReclaimListReply.unpack(reply.pack()).reclaimed]:
                 if hold in batch.holds or hold.has_ended:
                     batch.holds.pop(hold, None)
                     hold.ticket = reply.ticket if is_single else hold.ticket
@@ -121,4 +121,4 @@ class Reclaims:
 
 def _entry(hold: Hold) -> bytes:
     (namespace, key), _, mode, permits, permits_max = hold.claim
-    return RECLAIM_ENTRY.pack(hold.token, hold.ticket, namespace, permits, permits_max, mode, len(key)) + key
+    return protocol.ReclaimEntry(hold.token, hold.ticket, namespace, permits, permits_max, mode, len(key)).pack() + key

@@ -2,10 +2,10 @@
 
 from typing import Protocol
 
-from .. import wire
+from .. import protocol, wire
 from ..addresses import Endpoint, OwnerAddresses
 from ..wire import Op, Reply, Status
-from .call import Call
+from .call import PAGE_RECORDS, Call
 from .context import MS, NEVER, Context
 from .link import SILENCE_NS, Link, Listener
 from .slot_map import SlotMap, map_of_one, parse_map
@@ -103,25 +103,27 @@ class Router:
             self._fetch, self._fetched_ns = None, self._context.now_ns
             if text and reply.map_version != version:
                 return
-            self._take_page(link, reply, (text + wire.bodies(call.more))[:reply.token])
+            page = protocol.SlotMapReply.unpack(reply.pack())
+            self._take_page(link, page, (text + wire.bodies(call.more))[:page.map_bytes])
 
         silent = self.silent_owner()
-        fields = {"start": len(text), "silent_owner": self._addresses.word(silent.address) if silent else 0}
+        fields = {"flags": protocol.WITH_IPV6 | protocol.IN_RUNS, "more_count": PAGE_RECORDS, "offset": len(text),
+                  "unreachable": self._addresses.word(silent.address) if silent else 0}
         self._fetch = link, Call(Op.SLOT_MAP, lambda: fields, answered)
         link.ask(self._fetch[1])
 
-    def _take_page(self, link: Link, reply: Reply, text: bytes) -> None:
+    def _take_page(self, link: Link, reply: protocol.SlotMapReply, text: bytes) -> None:
         version = reply.map_version
         if reply.status == Status.SESSION_ENDED:
             return
         self.wants_map = False
         if version == 0:
-            # A lone node says so by `holders`, except in the first release.
-            if not self.map.serving or (reply.holders == 1 and self.map.version != 0):
+            # A lone node says so, except in the first release.
+            if not self.map.serving or (reply.is_alone and self.map.version != 0):
                 self._take_map(map_of_one(link.address))
                 self.links = {link.address: link}
         elif reply.status == Status.OK and self._accepts(version):
-            if len(text) < reply.token:
+            if len(text) < reply.map_bytes:
                 return self._ask_map(link, version, text)
             if self.map.version == 0:
                 self._addresses.prefer_family_of(link.address)

@@ -5,7 +5,7 @@ Invariant: a request slot has at most one call, which is repeated as the same by
 from collections import deque
 from collections.abc import Iterator
 
-from .. import wire
+from .. import protocol, wire
 from ..addresses import Endpoint
 from ..wire import NO_SLOT, Kind, Op, Reply, Status
 from .call import MAY_WAIT, NEW_WORK, Call, Fields
@@ -49,7 +49,7 @@ class Session:
         if slot != NO_SLOT:
             call.sequence = self._sequences[slot] = (self._sequences[slot] + 1) % (1 << 32)
             self.slots[slot] = call
-        call.records = call.encode(fields, self.features & wire.PACKS_GROUPS != 0)
+        call.records = call.encode(fields, self.features & protocol.PACKS_GROUPS != 0)
 
     def finish(self, call: Call) -> None:
         del self.calls[call]
@@ -65,8 +65,8 @@ class Session:
                 call.awaits_cancel, call.due_ns = False, 0
 
         call.awaits_cancel, call.due_ns = True, NEVER
-        self._own_calls.append(Call(Op.CANCEL, lambda: {"other_slot": call.slot, "argument": call.sequence}, answered,
-                                    due_ns=due_ns))
+        self._own_calls.append(Call(Op.CANCEL, lambda: {"other_slot": call.slot, "other_sequence": call.sequence},
+                                    answered, due_ns=due_ns))
 
     def renew_by(self, at_ns: int) -> None:
         self._renew_ns = min(self._renew_ns, at_ns)
@@ -93,8 +93,8 @@ class Session:
 
     def _fill_own_slot(self) -> None:
         if self._renew_ns <= self._context.now_ns:
-            fields = {"predicted_release_ns": wire.signed(self._heard_loss), "other_slot": min(self.repairs, 255)}
-            self._renew_ns, self.repairs = NEVER, self.repairs - fields["other_slot"]
+            fields = {"heard_loss": self._heard_loss, "repairs": min(self.repairs, 255)}
+            self._renew_ns, self.repairs = NEVER, self.repairs - fields["repairs"]
             self.start(Call(Op.RENEW, dict), fields, _OWN_SLOT)
         elif self._own_calls:
             call = self._own_calls.popleft()
@@ -159,8 +159,9 @@ class Session:
         call.more = more
         call.note_grants(reply)
         if call.op == Op.RENEW:
-            self._take_renewal(reply)
-        elif call.op == Op.ACQUIRE_GROUP and status == Status.WRONG_OWNER and reply.holders and not call.is_cancelled:
+            self._take_renewal(protocol.RenewReply.unpack(reply.pack()))
+        elif (call.op == Op.ACQUIRE_GROUP and status == Status.WRONG_OWNER and not call.is_cancelled and
+              protocol.RedirectReply.unpack(reply.pack()).is_divided):
             call.is_cancelled = True  # the group was granted, and a part has moved: a cancel frees the rest
             self.cancel(call)
         if call.awaits_cancel:
@@ -168,12 +169,12 @@ class Session:
         self.finish(call)
         return True
 
-    def _take_renewal(self, reply: Reply) -> None:
+    def _take_renewal(self, reply: protocol.RenewReply) -> None:
         is_renewed = reply.status == Status.OK
         self.term_ns = reply.term_ns or self.term_ns
         self._renew_ns = min(self._renew_ns, self._next_renewal(3 if is_renewed else 10))
-        if is_renewed and reply.token not in (0, self._heard_loss):  # the node reports one lost hold at a time
-            self._heard_loss, self._renew_ns = reply.token, 0
+        if is_renewed and reply.lost_token not in (0, self._heard_loss):  # the node reports one loss at a time
+            self._heard_loss, self._renew_ns = reply.lost_token, 0
 
     def _next_renewal(self, part: int) -> int:
         now_ns = self._context.now_ns
