@@ -37,7 +37,10 @@ class EpochQuorum {
   void begin_round();
   void heard(NodeId node, std::uint32_t highest_epoch);
   [[nodiscard]] bool may_propose() const { return !has_proposed_ && is_known_to_majority(0); }
-  void proposed() { has_proposed_ = true; }
+  void proposed() {
+    DRIFTLOCK_ASSERT(may_propose());
+    has_proposed_ = true;
+  }
   [[nodiscard]] bool accepts(std::uint32_t epoch) const {
     return has_proposed_ && is_known_to_majority(epoch);
   }

@@ -137,6 +137,7 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   open.outdated = past_.is_ahead_of(map_.version);
   request.then = request.otherwise = {keys_.map(), keys_.nodes(), identity};
   if (purpose == Purpose::kRead) return request;
+  DRIFTLOCK_ASSERT(is_member() || phase_ == MemberPhase::kJoining);
   request.then.erase(request.then.begin());  // the map is the old one, or this request's
   request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};
   return request;

@@ -50,6 +50,7 @@ void Member::consider_join(const ClockReading& now) {
 }
 
 void Member::begin_join(const ClockReading& now) {
+  DRIFTLOCK_ASSERT(phase_ == MemberPhase::kJoining && serve_until() == kLongAgo);
   const bool has_map = revisions_.map != 0;
   self_.incarnation = std::max(self_.incarnation, joining_.incarnation());
   lease_.want_horizon(lease_end_wanted_ns_, now);
@@ -76,6 +77,7 @@ void Member::begin_join(const ClockReading& now) {
   request.puts.push_back({keys_.identity(self_.id), encode(identity_), 0});
   if (joining_.announced(self_.id, 0)) request.deletes.push_back(keys_.announcement(self_.id));
   if (!map) return;
+  DRIFTLOCK_ASSERT_IN_TESTS(may_follow(*map, map_));
   request.puts.push_back({keys_.map(), encode(*map), 0});
   open_.begin(request.id).map = *map;
 }
@@ -211,6 +213,7 @@ void Member::wait_for_old_leases(const ClockReading& now) {
 }
 
 void Member::begin_anew() {
+  DRIFTLOCK_ASSERT(phase_ == MemberPhase::kPutBack);
   past_.skips_epochs = true;
   quorum_.begin_round();
   past_.map_version = newest_version();

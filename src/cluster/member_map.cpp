@@ -110,6 +110,8 @@ void Member::consider_take_over(const ClockReading& now) {
 }
 
 void Member::begin_take_over(NodeId gone, const ClockReading& now) {
+  DRIFTLOCK_ASSERT(gone != self_.id && phase_ == MemberPhase::kMember);
+  DRIFTLOCK_ASSERT_IN_TESTS(now.tai.earliest > stops_at(gone, now));
   std::vector<OwnerEndpoint> survivors = living(peers_, self_, may_serve(), now);
   if (survivors.empty()) survivors = endpoints_of(self_);
   const PeerState& peer = peers_[gone];
@@ -127,6 +129,8 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
 
 PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
                                          const ClockReading& now) {
+  DRIFTLOCK_ASSERT(is_member());
+  DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, map_));
   CoordinatorRequest& request = ask(purpose, now);
   request.puts = {{keys_.map(), encode(map), 0}};
   // Peers learn of the drain with the map, or they would give the slots back to balance it.
@@ -167,6 +171,7 @@ void Member::begin_yield(const ClockReading& now) {
   if (map_.count_of(self_.id) == 0) {
     yielding_ = Yielding::kNo;
   } else if (!others.empty()) {
+    DRIFTLOCK_ASSERT(serve_until() == kLongAgo);
     const Unheard given{past_.highest_epoch, horizon()};
     begin_map_change(Purpose::kYield, failed_over(map_, self_.id, others, given), now);
   } else if (open_.may_change_map()) {
@@ -218,6 +223,7 @@ void Member::carry_on_move(const ClockReading& now) {
     return;
   }
   moves_.advance(MoveEvent::kAsk, now);
+  DRIFTLOCK_ASSERT(moving() != nullptr);
   NewEpochs epochs(map_, past_.highest_epoch);
   moves_.write_to(map, epochs, lease_.cap_horizon());
   begin_map_change(Purpose::kMove, map, now);

@@ -87,6 +87,7 @@ void Member::absorb_map(const KeyValue& pair) {
 
 // Whatever was bound to the map before can no longer be applied.
 void Member::take_map(const SlotMap& map, std::int64_t revision) {
+  DRIFTLOCK_ASSERT(revision > revisions_.map);
   DRIFTLOCK_MARK("another-map-but-no-newer-version", map.version <= map_.version && map != map_);
   // A new epoch empties a slot, but this node's leases run on. The map may not know of them, even
   // if this node wrote it: its request may have been applied late.

@@ -50,6 +50,7 @@ std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& s
 
 void Moves::begin(MoveOrder order) {
   DRIFTLOCK_ASSERT(stage_ == MoveStage::kNone);
+  DRIFTLOCK_ASSERT(!order.slots.empty() && order.from.node != order.to.node);
   order_ = std::move(order);
   stage_ = MoveStage::kChosen;
   with_locks_ = false;
@@ -72,6 +73,7 @@ void Moves::give(HandOver how, const ClockReading& now) {
 }
 
 void Moves::write_to(SlotMap& map, NewEpochs& epochs, Nanoseconds leases_until_ns) const {
+  DRIFTLOCK_ASSERT(stage_ == MoveStage::kAsked);
   for (const std::uint16_t at : order_.slots) {
     SlotEntry& slot = map.slots[at];
     slot.owner = order_.to;

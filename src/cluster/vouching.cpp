@@ -34,6 +34,7 @@ bool Vouching::vouch(Nanoseconds horizon_ns, const ClockReading& now) {
   if (disk_horizon_ns_ < now.tai.latest) return false;
   vouched_at_ns_ = now.tai.latest;
   vouched_horizon_ns_ = std::max(vouched_horizon_ns_, std::min(horizon_ns, disk_horizon_ns_));
+  DRIFTLOCK_ASSERT(vouched_at_ns_ <= disk_horizon_ns_);
   return true;
 }
 
@@ -84,8 +85,10 @@ DoubtVerdict Vouching::judge(const Doubt& doubt, const Voters& voters,
   // Every majority has one of any `needed` nodes, so those with the earliest horizons are enough.
   const std::size_t needed = voters.size() + 2 - majority + (copies != 0 ? 1 : 0);
   std::ranges::sort(horizons);
-  if (verdict.have_lapsed && needed != 0)
+  if (verdict.have_lapsed && needed != 0) {
+    DRIFTLOCK_ASSERT(needed <= horizons.size());
     verdict.horizon_ns = saturating_add(horizons[needed - 1], doubt.grace_ns);
+  }
   return verdict;
 }
 

@@ -87,6 +87,7 @@ void Engine::advance(const ClockReading& now, bool saturated) {
     });
   }
   update_gauges(now);
+  DRIFTLOCK_ASSERT_IN_TESTS(ledger_.is_consistent());
 }
 
 wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_key,
@@ -304,6 +305,8 @@ RequestSlot& Engine::begin(std::uint32_t session_index, const Request& request,
                                context.client_time_ns);
   }
   RequestSlot& slot = ledger_.sessions.slot(session_index, request.slot);
+  DRIFTLOCK_ASSERT_IN_TESTS(request.sequence == slot.sequence + 1 &&
+                            slot.state != SlotState::kWaiting);
   ledger_.groups.release(slot);
   slot.sequence = request.sequence;
   slot.digest = digest;

@@ -29,6 +29,7 @@ class Holds {
   [[nodiscard]] std::uint32_t grant(std::uint32_t lock, std::uint32_t session,
                                     std::uint16_t permits, std::uint32_t predicted_release_us,
                                     const ClockReading& now, std::uint32_t waited_us = 0) {
+    DRIFTLOCK_ASSERT_IN_TESTS(now.state != ClockState::kLost);
     const std::uint32_t index =
         ledger_.add_holder(lock, session, permits, authority_.ownership.new_token(lock));
     if (index == kNil) return kNil;

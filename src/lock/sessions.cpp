@@ -201,7 +201,7 @@ void Sessions::lease_passed(std::uint32_t index, const ClockReading& now) {
 std::uint32_t Sessions::witness(std::uint64_t client_id, std::uint64_t client_life,
                                 wire::Fate fate) {
   std::uint32_t newest = kNil;
-  ledger_.sessions.visit_life(client_id, client_life, [&](std::uint32_t index) {
+  ledger_.sessions.visit_incarnation(client_id, client_life, [&](std::uint32_t index) {
     const Session& session = ledger_.sessions.at(index);
     if (authority_.leases.is_fixed(index)) return;  // it is meant to outlive its program
     const bool has_died = fate == wire::Fate::kDied || fate == wire::Fate::kGone;

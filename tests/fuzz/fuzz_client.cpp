@@ -302,6 +302,7 @@ void World::check_promises() {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  driftlock::checks_all_invariants = true;
   Script script(data, size);
   World().run(script);
   return 0;

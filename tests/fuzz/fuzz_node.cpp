@@ -371,6 +371,7 @@ void Node::check_table() const {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  driftlock::checks_all_invariants = true;
   Script script(data, size);
   Node().run(script);
   return 0;

@@ -27,7 +27,7 @@ def fails_its_test(simulator: str, name: str) -> bool:
     command = [pathlib.Path(simulator).with_name("test_mutants"), f"--gtest_filter={UNIT_TESTS[name]}"]
     sound, mutant = (subprocess.run(command, env=os.environ | {"MUTATION": each}, capture_output=True, check=False)
                      for each in ("", name))
-    caught = sound.returncode == 0 and b"[  FAILED  ]" in mutant.stdout
+    caught = sound.returncode == 0 and (b"[  FAILED  ]" in mutant.stdout or b"invariant broken" in mutant.stderr)
     print(f"{'caught' if caught else 'MISSED'} {name:<28} by {UNIT_TESTS[name]}", flush=True)
     return caught
 
@@ -38,8 +38,10 @@ def is_found(simulator: str, name: str) -> bool:
     search = (OF_ONE_NODE | SEARCHES).get(name, USUAL_SEARCH)
     command = [simulator, "--mutations", "--mutation", name, "--seeds", str(SEEDS_MAX), "-j", "2", *search.split()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
-    print(f"{(done.stdout + done.stderr).partition(chr(10))[0]} [{search}]", flush=True)
-    caught = re.match(r"caught \S+ +by seed (\d+)", done.stdout)
+    tripped = re.search(r"invariant broken.*\naborted by seed (\d+)", done.stderr)
+    said = f"caught {name} by seed {tripped[1]}: {done.stderr}" if tripped else done.stdout + done.stderr
+    print(f"{said.partition(chr(10))[0]} [{search}]", flush=True)
+    caught = re.match(r"caught \S+ +by seed (\d+)", said)
     if caught is None:
         return False
     sound = subprocess.run([simulator, "--seed", caught[1], *search.split()], capture_output=True, text=True,

@@ -67,6 +67,7 @@ class Routes {
   // Requires that ids rise.
   Route add(OperationId id, const Operation& operation, Nanoseconds now_ns,
             Keeping keeping = Keeping::kCopy) {
+    DRIFTLOCK_ASSERT_IN_TESTS(empty() || id > all_.back().id);
     const auto routed = all_.emplace(end(), id, operation, all_.get_allocator().cache());
     if (keeping == Keeping::kCopy) routed->own_operation();
     routed->submitted_ns = now_ns;

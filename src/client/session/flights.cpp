@@ -61,7 +61,9 @@ bool Flights::has_room(Need need, bool renewing) const {
 }
 
 void Flights::place(std::size_t slot) {
+  DRIFTLOCK_ASSERT(!is_busy(slot));
   Flight& flight = slots_[slot].flight;
+  DRIFTLOCK_ASSERT_IN_TESTS(slot != 0 || !wire::may_wait(flight.record.op));
   const wire::Op op = flight.record.op;
   const bool acquires = op == wire::Op::kAcquire || op == wire::Op::kAcquireGroup;
   busy_.insert(slot);

@@ -30,7 +30,19 @@ bool have_a_lock_in_common(const Operation& a, const Operation& b) {
                      [&](const GroupMember& each) { return is_named_by_b(each.name); });
 }
 
+bool HeldLocks::is_consistent() const {
+  HoldDigest digest = 0;
+  std::size_t early = 0;
+  for (const auto& [token, held] : held_) {
+    if (held.depth == 0 || held.view == nullptr) return false;
+    digest += digest_of_hold(token);
+    if (held.early != EarlyUse::kNone) ++early;
+  }
+  return digest == digest_ && early == early_;
+}
+
 HoldDigest HeldLocks::digest() const {
+  DRIFTLOCK_ASSERT_IN_TESTS(is_consistent());
   HoldDigest digest = digest_;
   if (!any_early()) return digest;
   for (const auto& [token, held] : held_) {
@@ -97,6 +109,7 @@ const HeldLock* HeldLocks::begin_release(std::uint64_t token) {
 
 void HeldLocks::end(std::uint64_t token) {
   const auto found = held_.find(token);
+  DRIFTLOCK_ASSERT(found != held_.end());
   held_.prefetch_after(found);
   found->second.view->lose();
   if (spare_views_.size() == kSpareViewsMax) spare_views_.pop_front();
@@ -112,6 +125,7 @@ void HeldLocks::expect_again(std::uint64_t token) {
 }
 
 HeldLock& HeldLocks::add(const MovingLock& lock) {
+  DRIFTLOCK_ASSERT(!contains(lock.token));
   HeldLock& held = held_.insert(lock.token, {});
   digest_ += digest_of_hold(lock.token);
   held.record = lock.record;

@@ -130,6 +130,7 @@ class HeldLocks {
   // Notes that a lock was taken from an early grant, without a request.
   void note_early_use(std::uint64_t token, Nanoseconds keep_at_ns, Nanoseconds used_after_ns);
   void forget_early_use(HeldLock& held) {
+    DRIFTLOCK_ASSERT(held.early != EarlyUse::kNone && early_ > 0);
     held.early = EarlyUse::kNone;
     held.keep_at_ns = kNever;
     --early_;
@@ -155,6 +156,7 @@ class HeldLocks {
   static constexpr std::size_t kReissuedMax = 64;
   static constexpr std::size_t kSpareViewsMax = 1024;
 
+  [[nodiscard]] bool is_consistent() const;
   static std::string_view key_text(const wire::Request& record) {
     const std::span<const std::uint8_t> key = record.key_bytes();
     return {reinterpret_cast<const char*>(key.data()), key.size()};

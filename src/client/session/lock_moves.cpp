@@ -47,6 +47,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     if (taken_up) forsake(named, token, false);
     return false;
   }
+  DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
   --adopting_;
   HeldLock* held = held_.find(token);
   const bool wanted =
@@ -123,6 +124,7 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
 
 // The lock's slot has moved again, so this node's answer to the reclaim is ignored.
 void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
+  DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
   --adopting_;
   outbox_.erase(reclaim);
   flights_.for_each([&](Flight& flight) {

@@ -52,6 +52,7 @@ std::size_t SessionCore::show_pass(wire::OpenRequest& request, std::span<std::ui
   }
   Flight* acquire = flights_.in_slot(kFirstSlot);
   if (acquire == nullptr) return 1;
+  DRIFTLOCK_ASSERT_IN_TESTS(!flights_.any([&](const Flight& each) { return &each != acquire; }));
   mark_sent(*acquire, now);
   wire::store(wire::record(out.data(), 1), acquire->record);
   return 2;

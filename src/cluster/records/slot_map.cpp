@@ -1,6 +1,7 @@
 #include "src/cluster/records/slot_map.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include "src/cluster/records/bytes.hpp"
 
@@ -32,6 +33,20 @@ std::uint32_t NewEpochs::of(const OwnerEndpoint& owner) {
   }
   given_.emplace_back(owner, ++last_);
   return last_;
+}
+
+bool may_follow(const SlotMap& next, const SlotMap& before) {
+  const std::uint32_t highest_epoch = before.highest_epoch();
+  std::map<std::uint32_t, OwnerEndpoint> owners;  // by new epoch
+  for (std::size_t i = 0; i < kSlotCount; ++i) {
+    const SlotEntry& slot = next.slots[i];
+    const SlotEntry& former = before.slots[i];
+    if (slot.leases_until_tai_ns < former.leases_until_tai_ns) return false;
+    if (slot.epoch == former.epoch && slot.owner == former.owner) continue;
+    const OwnerEndpoint& first_owner = owners.try_emplace(slot.epoch, slot.owner).first->second;
+    if (slot.epoch <= highest_epoch || first_owner != slot.owner) return false;
+  }
+  return next.version > before.version;
 }
 
 std::string encode(const SlotMap& map) {

@@ -73,6 +73,9 @@ class NewEpochs {
   std::vector<std::pair<OwnerEndpoint, std::uint32_t>> given_;
 };
 
+// Whether `next` keeps the invariants above, as a successor of `before`.
+[[nodiscard]] bool may_follow(const SlotMap& next, const SlotMap& before);
+
 [[nodiscard]] std::string encode(const SlotMap& map);
 [[nodiscard]] Result<SlotMap> decode_slot_map(std::string_view bytes);
 

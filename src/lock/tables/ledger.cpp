@@ -42,6 +42,25 @@ void Ledger::read_holders(std::uint32_t lock, HolderChange& state) const {
   std::ranges::copy(description_of(locks.claim(newest)), state.description.begin());
 }
 
+bool Ledger::is_consistent() const {
+  std::uint32_t holder_count = 0;
+  std::uint32_t waiter_count = 0;
+  for (std::uint32_t lock = 0; lock < locks.locks_end(); ++lock) {
+    if (!locks.in_use(lock)) continue;
+    std::uint32_t permits = 0;
+    for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
+      if (sessions.at(locks.claim(i).session).state == SessionState::kFree) return false;
+      permits += locks.claim(i).permits;
+      ++holder_count;
+    }
+    if (permits != locks.lock(lock).permits_used || permits > locks.lock(lock).permits_max)
+      return false;
+    for (std::uint32_t i = locks.first_waiter(lock); i != kNil; i = locks.next_waiter(i))
+      ++waiter_count;
+  }
+  return holder_count == holders_ && waiter_count == waiters_;
+}
+
 [[gnu::noinline]] void Ledger::log_change(std::uint32_t lock, bool begins) {
   if (ChangeLog::Watched* watched = changes.find(locks.hash_of(lock)))
     read_holders(lock, changes.add(*watched, begins));

@@ -112,6 +112,7 @@ class Ledger {
     if (changes.any()) log_change(locks.lock_of(claim), true);
   }
   void change_token(std::uint32_t claim, std::uint64_t token, std::uint32_t waited_us) {
+    DRIFTLOCK_ASSERT_IN_TESTS(token > locks.claim(claim).token);
     note_step(claim, HoldStep::kUpgraded);
     sessions.at(locks.claim(claim).session).holds -= digest_of_hold(locks.claim(claim).token);
     locks.claim(claim).token = token;
@@ -122,8 +123,9 @@ class Ledger {
   }
   // The lock stays in the table even if it becomes idle; see forget_if_idle().
   void remove_holder(std::uint32_t claim, HoldStep how = HoldStep::kReleased) {
-    --holders_;
     Claim& holder = locks.claim(claim);
+    DRIFTLOCK_ASSERT(holder.holds());
+    --holders_;
     if (holder.is_in_use()) {
       note_step(claim, how);
       holder.depth = 0;
@@ -133,6 +135,7 @@ class Ledger {
     remove(claim);
   }
   void remove_waiter(std::uint32_t claim) {
+    DRIFTLOCK_ASSERT(!locks.claim(claim).holds());
     --waiters_;
     remove(claim);
   }
@@ -167,6 +170,8 @@ class Ledger {
   // Fills in an empty `state`, apart from its numbers.
   void read_holders(std::uint32_t lock, HolderChange& state) const;
 
+  // Whether no lock has given out more permits than it has, and all counts add up. It is slow.
+  [[nodiscard]] bool is_consistent() const;
   [[nodiscard]] std::uint32_t holders() const { return holders_; }
   [[nodiscard]] std::uint32_t waiters() const { return waiters_; }
 

@@ -2,6 +2,7 @@
 #include "tests/sim/simulator/world.hpp"
 
 #include "tests/sim/history/linearizability.hpp"
+#include "tests/sim/simulator/invariants.hpp"
 
 namespace driftlock::sim {
 namespace {
@@ -365,6 +366,7 @@ Verdict World::run() {
 }
 
 Verdict run_seed(const SimOptions& options) {
+  check_invariants_of(options.seed);
   Verdict verdict = World(options).run();
   if (!options.compare || !options.has_safeguards || verdict.check != "availability")
     return verdict;
