@@ -78,7 +78,7 @@ CLUSTER_MUTATIONS = [
         ("src/client/session/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
          "if (MUTANT || !flight.answer || news != FlightNews::kGranted)")]),
     ("late-grant-extended", "a grant that arrives after its slot has moved is extended by the former owner", [
-        ("src/client/routing/cluster_moves.cpp", "if (!elsewhere && !reowned) return;",
+        ("src/client/routing/reclaims.cpp", "if (!elsewhere && !reowned) return;",
          "if (MUTANT || (!elsewhere && !reowned)) return;")]),
     ("moved-hold-granted-again", "a late answer grants a hold once more that its next owner has counted once", [
         ("src/client/session/request_records.cpp", "if (flight.moved_tokens.empty() ||",
@@ -86,7 +86,7 @@ CLUSTER_MUTATIONS = [
     ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
         ("src/client/session/session_sending.cpp", "|| flights_.may_change(name)", "|| (!MUTANT && flights_.may_change(name))")]),
     ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
-        ("src/client/routing/cluster_core.cpp", "if (anew || divided || (acquires && completion.repeated))",
+        ("src/client/routing/operations.cpp", "if (anew || divided || (acquires && completion.repeated))",
          "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),
     ("clock-read-once-a-turn", "whatever a thread hears in a turn is judged by the clock at its beginning", [
         ("tests/sim/simulator/cluster_member.cpp", "  return node_.read();", "  return MUTANT ? turn_began_ : node_.read();")]),
@@ -104,7 +104,7 @@ CLUSTER_MUTATIONS = [
     ("gap-without-majority", "a node skips epochs without having heard a majority", [
         ("src/cluster/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
-        ("src/client/routing/cluster_core.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
+        ("src/client/routing/operations.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
         ("src/gossip/clock_ensemble.cpp", "    margin_.guard_ns = margin.guard_ns;",
          "    if (MUTANT) return;\n    margin_.guard_ns = margin.guard_ns;"),
@@ -152,7 +152,8 @@ CLUSTER_MUTATIONS = [
         (STANDBY, "if (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch) continue;",
          "if (!MUTANT && (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch)) continue;")]),
     ("complete-too-early", "a client says that it has reclaimed all while some locks are on their way", [
-        ("src/client/routing/cluster_reclaims.cpp", "if (locks_moving() != 0 ||", "if ((!MUTANT && locks_moving() != 0) ||")]),
+        ("src/client/routing/reclaims.cpp", "if (!are_over()) return;",
+         "if (!are_over() && !(MUTANT && locks_moving() != 0)) return;")]),
     ("open-twice", "a recorded open begins another session", [
         ("src/lock/open_gate.cpp", "if (back <= *since)", "if (!MUTANT && back <= *since)")]),
     ("pass-twice", "a recorded open with a pass begins another session", [

@@ -1,0 +1,194 @@
+#include "src/client/routing/reclaims.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace driftlock::client {
+namespace {
+
+bool is_among(std::span<const Endpoint> endpoints, const Endpoint& endpoint) {
+  return std::ranges::find(endpoints, endpoint) != endpoints.end();
+}
+
+}  // namespace
+
+void Reclaims::turn(const LocalTime& now) {
+  if (now.local_ns >= homeless_.due_ns()) {
+    for (const MovingLock& lock : homeless_.take_all()) rehome(lock, now);
+  }
+  if (!undecided_.empty() && locks_moving() == 0) {
+    for (const MovingLock& lock : std::exchange(undecided_, {})) forsake(lock, now);
+  }
+  if (!successors_.empty()) tell_successors(now);
+  if (moved_ && are_over()) {
+    moved_ = false;
+    events_.push_back({.kind = EventKind::kReclaimed,
+                       .safe_until_ns = router_.primary().lease()->safe_until_ns()});
+  }
+}
+
+void Reclaims::close() {
+  for (const MovingLock& lock : homeless_.take_all()) lock.view->lose();
+  undecided_.clear();
+  successors_.clear();
+  moved_ = false;
+}
+
+bool Reclaims::are_over() const {
+  const auto reclaims = [](const auto& link) { return link->core().is_reclaiming(); };
+  return locks_moving() == 0 && std::ranges::none_of(router_.links(), reclaims);
+}
+
+bool Reclaims::postpones_reclaimed() {
+  moved_ = moved_ || locks_moving() != 0;
+  return moved_;
+}
+
+void Reclaims::tell_lost(std::uint64_t token) {
+  has_lost_locks_ = true;
+  events_.push_back(
+      {.kind = EventKind::kRevoked, .status = wire::Status::kRevoked, .token = token});
+}
+
+std::size_t Reclaims::locks_moving() const {
+  std::size_t count = homeless_.size();
+  for (const auto& link : router_.links()) count += link->core().adopting();
+  return count;
+}
+
+// What is held goes where its owner is known to be: whatever names it next goes there, too.
+void Reclaims::move_held(const LocalTime& now) {
+  std::vector<std::vector<MovingLock>> moving;  // by link
+  moving.reserve(router_.links().size());
+  for (const auto& link : router_.links()) {
+    moving.push_back(link->touch().take_out(
+        [&](const wire::AcquireRequest& record, std::uint64_t token) {
+          const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
+          // A grant of the map's owner or of a later one stays, whatever address it came from.
+          if (router_.map().version() == 0 || token >> 40U >= router_.map().epoch(slot))
+            return false;
+          // A new epoch ends the hold in this session, even if the slot is back here or its owner
+          // has no address. Renewals here must not extend it any more.
+          const Endpoint& owner = router_.map().owners()[slot];
+          return router_.map().has_changed(slot) ||
+                 (owner.udp_port != 0 && owner != link->endpoint);
+        },
+        now));
+  }
+  router_.map().forget_changes();
+  for (const std::vector<MovingLock>& of_link : moving) {
+    for (const MovingLock& lock : of_link) rehome(lock, now);
+  }
+}
+
+// A grant that arrives after its slot has moved, perhaps away and back. What the session was
+// promised since is not for this lock: it has the lease end of its own answer until it is
+// reclaimed.
+void Reclaims::move_late_grant(Link& link, const LockName& name, std::uint64_t token,
+                               const wire::Reply& reply, const LocalTime& now) {
+  if (router_.map().version() == 0) return;
+  const std::uint32_t slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
+  if (token >> 40U >= router_.map().epoch(slot))
+    return;  // granted by the map's owner, or a later one
+  const bool elsewhere =
+      router_.map().owners()[slot].udp_port != 0 && router_.map().owners()[slot] != link.endpoint;
+  const bool reowned =
+      router_.map().is_newer_than(reply.map_version) && link.core().holds_once(token);
+  if (!elsewhere && !reowned) return;
+  const Nanoseconds end_ns = link.core().node_clock().local_when_latest_reaches(reply.lease_end_ns);
+  const auto is_it = [token](const wire::AcquireRequest&, std::uint64_t each) {
+    return each == token;
+  };
+  for (const MovingLock& lock : link.touch().take_out(is_it, now)) {
+    lock.view->detach(end_ns);
+    rehome(lock, now);
+  }
+}
+
+void Reclaims::collect_locks(Link& link, const LocalTime& now) {
+  MovingLock back;
+  while (link.drain().next_returned(back)) {
+    if (router_.is_closing()) {
+      back.view->lose();
+      continue;
+    }
+    homeless_.add(std::move(back), now.local_ns + kMovingNs);
+    router_.fetch().want_by(now.local_ns);
+  }
+  MovingLock released;
+  while (link.drain().next_forsaken(released)) forsake(released, now);
+}
+
+void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
+  if (router_.is_closing()) return lock.view->lose();
+  moved_ = true;
+  if (lock.view->state(now.local_ns) == HolderState::kLost) {
+    return tell_lost(lock.token);
+  }
+  // Without a map: one node alone, which could not take it up yet.
+  const Endpoint owner = router_.map().version() == 0
+                             ? router_.open_link().endpoint
+                             : router_.map().owner_of(name_in(lock.record));
+  if (owner.udp_port == 0) {
+    homeless_.add(lock, now.local_ns + kMapAgainNs);
+    router_.fetch().want_by(now.local_ns + kMapAgainNs);
+    return;
+  }
+  Link& link = router_.reach(owner, now);
+  link.was_asked_for_locks = true;
+  link.touch().hurry(now);
+  link.touch().adopt(lock, now);
+}
+
+// Where no owner is known nobody can be told: its lease's end is then the lock's.
+void Reclaims::forsake(const MovingLock& lock, const LocalTime& now) {
+  const Endpoint owner = router_.map().owner_of(name_in(lock.record));
+  if (router_.is_closing() || owner.udp_port == 0) return;
+  // Taken once more, unheard, while it was held: the new owner counts it once.
+  const bool held =
+      homeless_.contains(lock.token) ||
+      std::any_of(router_.links().begin(), router_.links().end(),
+                  [&lock](const auto& link) { return link->core().holds(lock.token); });
+  if (held && locks_moving() != 0) undecided_.push_back(lock);  // it may be lost on its way
+  if (held) return;
+  Link& link = router_.reach(owner, now);
+  link.touch().release_unwanted(name_in(lock.record), lock.token, lock.asked_before ? kNobodyNs : 0,
+                                now);
+}
+
+// Call before the locks move to their owners in the new map.
+void Reclaims::find_successors(const LocalTime& now) {
+  bool has_failed = false;
+  for (const auto& link : router_.links()) {
+    const bool owns = is_among(router_.map().owners(), link->endpoint);
+    const bool was_owner = std::exchange(link->was_owner, owns) || link->is_mute(now);
+    if (!owns && was_owner && std::exchange(link->was_asked_for_locks, false)) has_failed = true;
+  }
+  for (std::size_t slot = 0; has_failed && slot < kSlotCount; ++slot) {
+    const Endpoint& owner = router_.map().owners()[slot];
+    if (!router_.map().has_changed(slot) || owner.udp_port == 0) continue;
+    if (is_among(successors_, owner)) continue;
+    successors_.push_back(owner);
+    router_.reach(owner, now);
+  }
+}
+
+void Reclaims::tell_successors(const LocalTime& now) {
+  if (!are_over()) return;
+  // A lock cannot be reclaimed while its slot has no known owner.
+  if (std::ranges::find(router_.map().owners(), 0, &Endpoint::udp_port) !=
+      router_.map().owners().end())
+    return;
+  // A lost lock must stay taken for its lock delay, which "reclaim complete" would cut short.
+  if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
+  for (const Endpoint& successor : std::exchange(successors_, {})) {
+    if (!is_among(router_.map().owners(), successor)) continue;
+    Link& link = router_.reach(successor, now);
+    Operation word;
+    word.op = wire::Op::kReclaimComplete;
+    word.map_version = router_.map().version();
+    link.touch().submit(word, now);  // repeated until it is answered; nobody waits for that
+  }
+}
+
+}  // namespace driftlock::client

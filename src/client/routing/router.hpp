@@ -1,0 +1,68 @@
+// Router: the map of slots, and one link for each node that the client talks to. It decides which
+// addresses are tried, at first and when no node answers any more. Owned by the ClusterCore.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "src/client/routing/link.hpp"
+#include "src/client/routing/map_fetch.hpp"
+
+namespace driftlock::client {
+
+class Router {
+ public:
+  Router(const SessionOptions& options, const SecretKey& seed, std::vector<Endpoint> servers,
+         BlockCache& memory);
+
+  void open(const LocalTime& now);
+  void resume(const SavedSession& saved, const LocalTime& now);
+  // Saves a session, preferring one that holds locks.
+  [[nodiscard]] SavedSession save() const;
+  void close(const LocalTime& now);
+  [[nodiscard]] bool is_open() const;
+  [[nodiscard]] bool is_closing() const { return closing_; }
+  [[nodiscard]] bool is_closed() const;
+
+  [[nodiscard]] const Links& links() const { return links_; }
+  [[nodiscard]] OwnerMap& map() { return map_; }
+  [[nodiscard]] const OwnerMap& map() const { return map_; }
+  [[nodiscard]] MapFetch& fetch() { return fetch_; }
+  [[nodiscard]] const MapFetch& fetch() const { return fetch_; }
+
+  Link& link_to(const Endpoint& endpoint, const LocalTime& now);
+  // Like link_to(), and opens the link's session if it is closed.
+  Link& reach(const Endpoint& endpoint, const LocalTime& now);
+  // The first link whose session is open, or the first link if none is.
+  [[nodiscard]] Link& open_link();
+  [[nodiscard]] const SessionCore& primary() const;
+  // The link that a datagram from `node` belongs to; null if there is none.
+  [[nodiscard]] Link* heard_from(const Endpoint& node);
+
+  void open_servers(const LocalTime& now);
+  [[nodiscard]] Nanoseconds next_server_at() const { return next_server_at_ns_; }
+  void forget_unopened();
+  void use_own_address(Link& link, std::uint64_t word, const LocalTime& now);
+  void keep_a_spare(const LocalTime& now);
+  void note_sent(const Link& link, const LocalTime& now);
+  [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
+  void search(const std::vector<Endpoint>& servers, const LocalTime& now);
+
+  [[nodiscard]] std::optional<Will> will() const;
+  [[nodiscard]] std::uint64_t will_version() const;
+
+ private:
+  const SessionOptions& options_;
+  NonceSource seeds_;
+  const std::vector<Endpoint> servers_;
+  BlockCache& memory_;
+  Links links_;
+  OwnerMap map_;
+  MapFetch fetch_{links_, map_};
+  Nanoseconds search_at_ns_ = kNever;
+  std::size_t servers_tried_ = 0;
+  Nanoseconds next_server_at_ns_ = kNever;
+  bool closing_ = false;
+};
+
+}  // namespace driftlock::client
