@@ -15,10 +15,6 @@ bool takes_next(const CLI::App& app, const std::string& option) {
   return known != nullptr && known->get_items_expected_min() > 0;
 }
 
-bool takes_command(const std::string& subcommand) {
-  return subcommand == "run" || subcommand == "lead";
-}
-
 bool is_clock_tool(const std::string& subcommand, const std::string& word) {
   return subcommand == "clock" &&
          std::ranges::any_of(kClockTools, [&](const ClockTool& tool) { return word == tool.name; });
@@ -92,7 +88,7 @@ Arguments arrange(const CLI::App& app, const std::vector<std::string>& given) {
       split_for_tool(app, std::span(given).subspan(i), found);
       return found;
     }
-    if (!takes_command(found.subcommand)) continue;
+    if (sub->get_option_no_throw("command") == nullptr) continue;
     // `each` is the lock's name. Options of driftlock may stand between it and "--".
     std::size_t next = i + 1;
     while (!words_only && next < given.size() && given[next].size() > 1 &&

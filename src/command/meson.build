@@ -19,6 +19,7 @@ subdir('admin')
 command_lib = static_library('driftlock_command',
   'arguments.cpp',
   'clock_tools.cpp',
+  'command_syntax.cpp',
   'main.cpp',
   'probe.cpp',
   'settings.cpp',

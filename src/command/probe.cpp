@@ -13,11 +13,18 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/monotonic_time.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/probe.hpp"
-#include "src/command/run/hold.hpp"
+#include "src/command/signals.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct ProbeSettings : InterfaceSettings {
+  Nanoseconds interval_ns = kSecond;
+  std::uint32_t rounds = 0;  // 0: without end
+  bool watch_only = false;
+};
 
 using nlohmann::json;
 
@@ -163,7 +170,7 @@ void print(const Report& report, const std::vector<ProbeClient>& clients, const 
   report.result(object, head + lines);
 }
 
-void watch(const Settings& settings, const Report& report, Probe& probe, Reporters* reporters,
+void watch(const ProbeSettings& settings, const Report& report, Probe& probe, Reporters* reporters,
            Signals& signals) {
   Nanoseconds since_ns = monotonic_ns();
   for (std::uint32_t round = 0; settings.rounds == 0 || round < settings.rounds; ++round) {
@@ -193,7 +200,7 @@ void watch(const Settings& settings, const Report& report, Probe& probe, Reporte
 
 }  // namespace
 
-Result<ProbeOptions> probe_options(const Settings& settings) {
+Result<ProbeOptions> probe_options(const InterfaceSettings& settings) {
   const std::size_t dash = settings.ports.find('-');
   const int first = std::atoi(settings.ports.c_str());
   const int last = dash == std::string::npos ? first : std::atoi(settings.ports.c_str() + dash + 1);
@@ -208,7 +215,7 @@ Result<ProbeOptions> probe_options(const Settings& settings) {
   return options;
 }
 
-int probe_command(const Settings& settings, const Report& report) {
+int probe_command(const ProbeSettings& settings, const Report& report) {
   Signals signals;  // before there are threads
   const Result<ProbeOptions> options = probe_options(settings);
   if (!options.ok()) return report.fail(kExitUsage, "usage", options.error().message);
@@ -226,6 +233,18 @@ int probe_command(const Settings& settings, const Report& report) {
   report.note("watching " + settings.interface + " by " + to_string((*probe)->hook()));
   watch(settings, report, **probe, reporters.get(), signals);
   return kExitOk;
+}
+
+void add_probe_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "probe", "watch the answers to this host's clients, and report to their nodes");
+  auto& own = line.runs_with(probe_command);
+  line.option("--interface,-i", own.interface, "where to watch").required();
+  line.option("--hook", own.hook, "tc, or xdp for what comes in [tc]").one_of({"tc", "xdp"});
+  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
+  line.duration("--interval", own.interval_ns, "from one report to the next [1s]");
+  line.option("--rounds", own.rounds, "how many intervals [without end]");
+  line.flag("--watch-only", own.watch_only, "print, and report to nobody");
 }
 
 }  // namespace driftlock::cli

@@ -6,6 +6,12 @@
 
 namespace driftlock::cli {
 
-[[nodiscard]] Result<ProbeOptions> probe_options(const Settings& settings);
+struct InterfaceSettings : Settings {
+  std::string interface;
+  std::string hook = "tc";
+  std::string ports = "4780";
+};
+
+[[nodiscard]] Result<ProbeOptions> probe_options(const InterfaceSettings& settings);
 
 }  // namespace driftlock::cli

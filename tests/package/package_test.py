@@ -69,8 +69,9 @@ def check_contents(root):
     assert sorted(libraries) == ["libdriftlock.so.1", "libdriftlock_clock.so.1"], libraries
     file = next(root.path.glob("usr/lib/*/pkgconfig/driftlock.pc")).read_text()
     assert file.startswith("prefix=/usr\n"), file
-    listed = set(re.search(r"local commands='(.*)'",
-                           root.read("/usr/share/bash-completion/completions/driftlock"))[1].split())
+    completed = root.call("bash", "-c", """. /usr/share/bash-completion/completions/driftlock
+                          COMP_WORDS=(driftlock '') COMP_CWORD=1; _driftlock; echo "${COMPREPLY[@]}" """)
+    listed = {word for word in completed.split() if not word.startswith("-")}
     helped = root.call("driftlock", "--help").split("Subcommands:")[1].split("Settings come")[0]
     known = {line.split()[0] for line in helped.splitlines() if re.match(r"  [a-z]", line)}
     assert listed == known, f"completion knows {listed ^ known} alone or not"

@@ -8,12 +8,26 @@
 #include "src/command/admin/clock_evidence.hpp"
 #include "src/command/admin/live_clock.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/clock_tools.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
 #include "src/lock/time_source.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct PredictSettings : Settings {
+  std::string mode;  // to set; empty: to ask
+};
+struct ClockSettings : Settings {
+  bool by_protocol = false;
+  bool watch = false;
+  Nanoseconds interval_ns = kSecond;
+};
+struct PingSettings : Settings {
+  std::uint32_t count = 5;
+};
 
 using nlohmann::json;
 
@@ -80,7 +94,7 @@ std::string describe_forecasts(const json& answer) {
 
 }  // namespace
 
-int predict_command(const Settings& settings, const Report& report) {
+int predict_command(const PredictSettings& settings, const Report& report) {
   json question{{"command", "predict"}};
   if (!settings.mode.empty()) question["mode"] = settings.mode;
   const AdminAnswer answer = ask_admin(settings, question);
@@ -117,7 +131,7 @@ std::string describe_lcores(const json& status) {
 
 }  // namespace
 
-int status_command(const Settings& settings, const Report& report) {
+int status_command(const SearchSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, question_for("status", settings));
   if (!answer.ok()) return answer.fail(report);
   const json& status = answer.value();
@@ -141,7 +155,7 @@ int status_command(const Settings& settings, const Report& report) {
 
 namespace {
 
-int clock_by_admin(const Settings& settings, const Report& report) {
+int clock_by_admin(const ClockSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "clock"}});
   if (!answer.ok()) return answer.fail(report);
   const json& clock = answer.value();
@@ -164,9 +178,9 @@ int clock_by_protocol(const Settings& settings, const Report& report, Signals& s
   if (!answer.ok()) return report.fail(kExitUnreachable, "no_answer", answer.error().message);
   const Result<PingAnswer> ping = connection.client->ping();
   if (!ping.ok()) return report.fail(kExitUnreachable, "no_answer", ping.error().message);
-  const wire::Reply& time = answer.value();
+  const auto& time = wire::as<wire::TimeReply>(answer.value());
   const Nanoseconds width = time.latest_ns - time.earliest_ns;
-  const auto source = static_cast<TimeSource>(time.holders);
+  const auto source = static_cast<TimeSource>(time.source);
   const PingAnswer& way = ping.value();
   const json object{{"state", to_string(way.clock_state)},
                     {"earliest_ns", std::int64_t{time.earliest_ns}},
@@ -190,7 +204,7 @@ int clock_by_protocol(const Settings& settings, const Report& report, Signals& s
 }  // namespace
 
 // With --watch a line at each interval until a signal, also while the node does not answer.
-int clock_command(const Settings& settings, const Report& report) {
+int clock_command(const ClockSettings& settings, const Report& report) {
   Signals signals;
   while (true) {
     const int code = settings.by_protocol ? clock_by_protocol(settings, report, signals)
@@ -201,7 +215,7 @@ int clock_command(const Settings& settings, const Report& report) {
   }
 }
 
-int ping_command(const Settings& settings, const Report& report) {
+int ping_command(const PingSettings& settings, const Report& report) {
   Signals signals;
   Connection connection = connect(settings, signals);
   if (!connection.client) {
@@ -230,6 +244,38 @@ int ping_command(const Settings& settings, const Report& report) {
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
   return kExitOk;
+}
+
+void add_status_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("status", "the health of the node and of its cluster");
+  line.flag("--local", line.runs_with(status_command).local, "this node alone");
+}
+
+void add_predict_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("predict", "what prediction does, from the admin socket; or its kill switch");
+  const std::vector<std::string> modes{"off", "shadow", "act"};
+  line.option("mode", line.runs_with(predict_command).mode, "off, shadow or act, from now on")
+      .one_of(modes);
+  line.suggest(modes);
+}
+
+void add_clock_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("clock", "the node's clock; with a subcommand, any clock");
+  auto& own = line.runs_with(clock_command);
+  line.flag(
+      "--remote", own.by_protocol,
+      "ask by the protocol, and compare this machine's clock, instead of at the admin socket");
+  line.flag("--watch", own.watch, "a sample at each interval, until interrupted");
+  line.duration("--interval", own.interval_ns, "from one sample to the next [1s]");
+  for (const ClockTool& tool : kClockTools)
+    line.command(tool.name, tool.help).runs(clock_tool_command);
+  add_wait_command(line);
+}
+
+void add_ping_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("ping", "round trip to the node and back");
+  line.option("--count,-c", line.runs_with(ping_command).count, "how many [5]");
 }
 
 }  // namespace driftlock::cli

@@ -10,11 +10,19 @@
 
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
+#include "src/command/setup/cluster_plan.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct ClusterSettings : Settings {
+  std::vector<std::string> words;  // the action and its arguments
+  Nanoseconds wait_ns = kNever;
+  bool clocks = false;
+};
 
 using nlohmann::json;
 
@@ -87,10 +95,10 @@ std::string describe_busiest(const json& answer) {
 // A silent node may be starting. The cluster must stay settled across a renewal, which proves that
 // etcd has answered since the wait began. Every peer must have been heard since then too, because a
 // dead node counts as alive until its lease ends.
-int wait_until_settled(const Settings& settings, const Report& report) {
+int wait_until_settled(const ClusterSettings& settings, const Report& report) {
   constexpr Nanoseconds kPauseNs = 100 * kMillisecond;
   Signals signals;
-  Settings brief = settings;
+  ClusterSettings brief = settings;
   brief.timeout_ns = std::min(settings.timeout_ns, kSecond);
   const auto began = std::chrono::steady_clock::now();
   std::optional<std::int64_t> since;
@@ -124,7 +132,7 @@ std::optional<std::uint16_t> whole_number(std::string_view word) {
 }
 
 // Nothing unless every word is understood.
-std::optional<json> cluster_question(const Settings& settings) {
+std::optional<json> cluster_question(const ClusterSettings& settings) {
   const std::vector<std::string>& words = settings.words;
   const std::string action = words.empty() ? "nodes" : words[0];
   json question{{"command", "cluster"}};
@@ -152,7 +160,8 @@ std::optional<json> cluster_question(const Settings& settings) {
 }
 
 // A node drains only itself. One of an earlier release would ignore the question's `node`.
-int check_drained_node(const Settings& settings, const json& question, const Report& report) {
+int check_drained_node(const ClusterSettings& settings, const json& question,
+                       const Report& report) {
   const std::string action = question.value("action", "");
   if ((action != "drain" && action != "undrain") || !question.contains("node")) return kExitOk;
   const AdminAnswer here = ask_admin(settings, {{"command", "cluster"}});
@@ -164,7 +173,7 @@ int check_drained_node(const Settings& settings, const json& question, const Rep
                          text(question, "node"));
 }
 
-int clocks_by_admin(const Settings& settings, const Report& report) {
+int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "clocks"}});
   if (!answer.ok()) return answer.fail(report);
   const json& found = answer.value();
@@ -191,7 +200,7 @@ int clocks_by_admin(const Settings& settings, const Report& report) {
 
 }  // namespace
 
-int cluster_command(const Settings& settings, const Report& report) {
+int cluster_command(const ClusterSettings& settings, const Report& report) {
   if (settings.clocks && !settings.words.empty())
     return report.fail(kExitUsage, "usage", "cluster --clocks takes no further word");
   if (settings.clocks) return clocks_by_admin(settings, report);
@@ -229,6 +238,20 @@ int cluster_command(const Settings& settings, const Report& report) {
     lines += "\nrepeat the command at " + text(answer.value(), "incomplete");
   report.result(answer.value(), lines);
   return kExitOk;
+}
+
+void add_cluster_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("cluster", "the cluster's nodes and slots; init, drain, undrain, move");
+  auto& own = line.runs_with(cluster_command);
+  line.option("action", own.words,
+              "nodes; slots; epochs; where LOCK; busiest; settled; drain; undrain; move "
+              "FIRST[-LAST] NODE; remove NODE [nodes]");
+  line.suggest({"nodes", "slots", "epochs", "where", "busiest", "settled", "drain", "undrain",
+                "move", "remove"});
+  line.duration("--wait", own.wait_ns, "settled: the longest wait [forever]");
+  line.flag("--clocks", own.clocks, "everyone's clocks instead");
+  add_init_command(line);
 }
 
 }  // namespace driftlock::cli

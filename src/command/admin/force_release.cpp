@@ -6,11 +6,15 @@
 #include "src/base/printable.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
-#include "src/command/run/hold.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct ForceReleaseSettings : SearchSettings {
+  std::uint64_t token = 0;  // of the holder meant; 0: all
+};
 
 struct NamedLock {
   std::uint16_t namespace_id = 0;
@@ -24,11 +28,12 @@ struct NamedLock {
 };
 
 // Adds the held locks that `named` fits.
-void add_held(const Settings& named, const nlohmann::json& answer, std::vector<NamedLock>& found) {
+void add_held(const SearchSettings& named, std::uint64_t token, const nlohmann::json& answer,
+              std::vector<NamedLock>& found) {
   for (const nlohmann::json& lock : member(answer, "locks")) {
     std::vector<std::string> holders;
     for (const nlohmann::json& holder : member(lock, "holders")) {
-      if (named.token == 0 || member(holder, "token") == named.token)
+      if (token == 0 || member(holder, "token") == token)
         holders.push_back(name_claimant(holder) + " with token " + text(holder, "token"));
     }
     const auto space = static_cast<std::uint16_t>(number(lock, "namespace"));
@@ -37,7 +42,7 @@ void add_held(const Settings& named, const nlohmann::json& answer, std::vector<N
   }
 }
 
-int refuse_ambiguous(const Settings& settings, const std::vector<NamedLock>& found,
+int refuse_ambiguous(const SearchSettings& settings, const std::vector<NamedLock>& found,
                      const Report& report) {
   std::string message = "nothing was released: " + printable(settings.key) +
                         " does not say which lock is meant; give its namespace with -n";
@@ -50,15 +55,15 @@ int refuse_ambiguous(const Settings& settings, const std::vector<NamedLock>& fou
 
 }  // namespace
 
-int force_release_command(const Settings& settings, const Report& report) {
-  std::vector<Settings> readings{settings};
-  if (const std::optional<Settings> printed = read_as_printed(settings))
+int force_release_command(const ForceReleaseSettings& settings, const Report& report) {
+  std::vector<SearchSettings> readings{settings};
+  if (const std::optional<SearchSettings> printed = read_as_printed(settings))
     readings.push_back(*printed);
   std::vector<NamedLock> found;
-  for (const Settings& each : readings) {
+  for (const SearchSettings& each : readings) {
     const AdminAnswer answer = ask_admin(settings, question_for("holders", each));
     if (!answer.ok()) return answer.fail(report);
-    add_held(each, answer.value(), found);
+    add_held(each, settings.token, answer.value(), found);
   }
   if (found.size() > 1 || (found.size() == 1 && !found[0].is_meant))
     return refuse_ambiguous(settings, found, report);
@@ -75,6 +80,15 @@ int force_release_command(const Settings& settings, const Report& report) {
   report.result(result, "released " + lock.name() +
                             (lock.holders.empty() ? "" : ", which was held by " + lock.holders));
   return kExitOk;
+}
+
+void add_force_release_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("force-release",
+                                       "take a lock from its holders at once: safe only where what "
+                                       "it guards refuses old tokens, or they are gone");
+  auto& own = line.runs_with(force_release_command);
+  line.lock_name(own.key, "the lock's name, or NAMESPACE:NAME as lists print it");
+  line.option("--token", own.token, "only from the holder with this token");
 }
 
 }  // namespace driftlock::cli

@@ -6,11 +6,15 @@
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
-#include "src/command/run/hold.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct HistorySettings : SearchSettings {
+  std::string at;
+};
 
 using nlohmann::json;
 
@@ -134,7 +138,7 @@ class HistoryText {
 
 }  // namespace
 
-int history_command(const Settings& settings, const Report& report) {
+int history_command(const HistorySettings& settings, const Report& report) {
   json question = question_for("history", settings);
   if (!settings.at.empty()) {
     const std::optional<Interval> at = parse_moment(settings.at);
@@ -172,6 +176,15 @@ int history_command(const Settings& settings, const Report& report) {
                                                         "there was no such hold at that time"
                                                   : ""));
   return kExitOk;
+}
+
+void add_history_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("history", "who held a lock when, and how that ended");
+  auto& own = line.runs_with(history_command);
+  line.option("name", own.key, "the lock [all]");
+  line.option("--at", own.at, R"(holds at that time: 03:12, "2026-03-02 03:12:45", "10m ago")");
+  line.option("--limit", own.limit, "the newest holds shown [100]").between(1, 10'000);
+  add_search_options(line, own);
 }
 
 }  // namespace driftlock::cli

@@ -10,11 +10,23 @@
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct HoldersSettings : SearchSettings {
+  std::string prefix;
+  std::uint32_t skip = 0;
+  bool waiting = false;
+  bool by_protocol = false;
+};
+struct WatchSettings : Settings {
+  std::string key;
+  bool once = false;
+};
 
 using nlohmann::json;
 
@@ -44,7 +56,7 @@ std::string describe_deadlock(const json& cycle) {
   return lines;
 }
 
-int own_locks(const Settings& settings, const Report& report) {
+int own_locks(const HoldersSettings& settings, const Report& report) {
   Signals signals;
   Connection connection = connect(settings, signals);
   if (!connection.client) {
@@ -73,7 +85,7 @@ int own_locks(const Settings& settings, const Report& report) {
   return kExitOk;
 }
 
-json holders_question(const Settings& settings) {
+json holders_question(const HoldersSettings& settings) {
   json question = question_for("holders", settings);
   if (settings.waiting) question["waiting"] = true;
   if (!settings.prefix.empty()) question["prefix"] = settings.prefix;
@@ -83,7 +95,7 @@ json holders_question(const Settings& settings) {
 
 // A node answers one question at a time, and its peers must answer within seconds. So a long list
 // is asked for in pages. A lock that comes or goes meanwhile can shift another one out of them.
-AdminAnswer ask_holders(const Settings& settings) {
+AdminAnswer ask_holders(const HoldersSettings& settings) {
   constexpr std::uint32_t kPageLocks = 1000;
   json question = holders_question(settings);
   const std::size_t wanted = std::size_t{settings.skip} + settings.limit;
@@ -113,7 +125,7 @@ AdminAnswer ask_holders(const Settings& settings) {
   return {std::move(whole), kExitOk, ""};
 }
 
-std::string nothing_found(const Settings& settings) {
+std::string nothing_found(const HoldersSettings& settings) {
   std::string which;
   if (!settings.key.empty()) which = " for " + printable(settings.key);
   const bool anyone =
@@ -168,7 +180,7 @@ std::string describe_claimant(const Claimant& claimant) {
              : claimant.description.for_people() + " (" + key + address + ")";
 }
 
-int holders_command(const Settings& settings, const Report& report) {
+int holders_command(const HoldersSettings& settings, const Report& report) {
   if (settings.by_protocol) return own_locks(settings, report);
   const AdminAnswer answer = ask_holders(settings);
   if (!answer.ok()) return answer.fail(report);
@@ -195,7 +207,7 @@ int holders_command(const Settings& settings, const Report& report) {
   return kExitOk;
 }
 
-int watch_command(const Settings& settings, const Report& report) {
+int watch_command(const WatchSettings& settings, const Report& report) {
   Signals signals;
   Connection connection = connect(settings, signals);
   if (!connection.client) {
@@ -226,6 +238,26 @@ int watch_command(const Settings& settings, const Report& report) {
   connection.client.reset();
   errno = write_error;  // for after_output()
   return kExitOutput;
+}
+
+void add_holders_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("holders", "who holds what, from the admin socket");
+  auto& own = line.runs_with(holders_command);
+  line.option("name", own.key, "one lock alone");
+  line.option("--prefix", own.prefix, "only locks whose names begin with this text");
+  line.option("--limit", own.limit, "locks shown at most [100]").between(1, 100'000);
+  line.option("--skip", own.skip, "number of matches to skip [0]");
+  line.flag("--waiting", own.waiting, "who waits for whom");
+  line.flag("--mine", own.by_protocol,
+            "what this client's key holds, asked by the protocol, in a cluster of all nodes");
+  add_search_options(line, own);
+}
+
+void add_watch_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("watch", "who has a lock, and from then on every change");
+  auto& own = line.runs_with(watch_command);
+  line.lock_name(own.key, "the lock's name");
+  line.flag("--once", own.once, "print the present state and exit");
 }
 
 }  // namespace driftlock::cli

@@ -10,6 +10,11 @@
 namespace driftlock::cli {
 namespace {
 
+struct ClockWaitSettings : Settings {
+  Nanoseconds half_width_ns = kNever;
+  Nanoseconds wait_ns = kNever;
+};
+
 using nlohmann::json;
 
 std::string span(const json& object, const char* name) {
@@ -93,7 +98,7 @@ std::string describe_sources(const json& clock) {
 }
 
 // A node that does not answer is waited for as well: at boot it may start later.
-int clock_wait_command(const Settings& settings, const Report& report) {
+int clock_wait_command(const ClockWaitSettings& settings, const Report& report) {
   constexpr Nanoseconds kPauseNs = 100 * kMillisecond;
   Signals signals;
   const auto begun = std::chrono::steady_clock::now();
@@ -119,6 +124,13 @@ int clock_wait_command(const Settings& settings, const Report& report) {
     const auto signal = signals.wait(std::min(kPauseNs, left_ns));
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
+}
+
+void add_wait_command(CommandSyntax& clock) {
+  CommandSyntax& line = clock.command("wait", "until the node's clock is SYNC and narrow enough");
+  auto& own = line.runs_with(clock_wait_command);
+  line.duration("--half-width", own.half_width_ns, "of the bound, at most [any]");
+  line.duration("--wait,-w", own.wait_ns, "how long; then the exit code is 1 [forever]");
 }
 
 }  // namespace driftlock::cli

@@ -4,8 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "src/command/report.hpp"
-#include "src/command/settings.hpp"
+#include "src/command/command_syntax.hpp"
 
 namespace driftlock::cli {
 
@@ -14,7 +13,7 @@ namespace driftlock::cli {
 [[nodiscard]] std::string describe_synchronization(const nlohmann::json& clock);
 [[nodiscard]] std::string describe_sources(const nlohmann::json& clock);
 
-// driftlock clock wait
-[[nodiscard]] int clock_wait_command(const Settings& settings, const Report& report);
+// `driftlock clock wait`.
+void add_wait_command(CommandSyntax& clock);
 
 }  // namespace driftlock::cli

@@ -5,12 +5,12 @@
 
 namespace driftlock::cli {
 
-std::optional<Settings> read_as_printed(const Settings& settings) {
+std::optional<SearchSettings> read_as_printed(const SearchSettings& settings) {
   const std::string& key = settings.key;
   const std::size_t colon = key.find(':');
   if (settings.has_namespace || colon == std::string::npos || colon + 1 == key.size())
     return std::nullopt;
-  Settings read = settings;
+  SearchSettings read = settings;
   const auto [end, trouble] = std::from_chars(key.data(), &key[colon], read.namespace_id);
   if (trouble != std::errc() || end != &key[colon]) return std::nullopt;
   read.has_namespace = true;
@@ -18,9 +18,10 @@ std::optional<Settings> read_as_printed(const Settings& settings) {
   return read;
 }
 
-AdminAnswer ask_about_lock(const Settings& settings, nlohmann::json question, const char* list) {
+AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
+                           const char* list) {
   AdminAnswer answer = ask_admin(settings, question);
-  const std::optional<Settings> printed = read_as_printed(settings);
+  const std::optional<SearchSettings> printed = read_as_printed(settings);
   if (!printed || !answer.ok() || !member(answer.value(), list).empty()) return answer;
   question.update({{"namespace", printed->namespace_id}, {"key", printed->key}});
   return ask_admin(settings, question);

@@ -6,15 +6,15 @@
 #include <optional>
 
 #include "src/command/admin/admin_socket.hpp"
-#include "src/command/settings.hpp"
+#include "src/command/admin/phrases.hpp"
 
 namespace driftlock::cli {
 
 // `settings` with its key read as NAMESPACE:NAME; nothing if it cannot be read so.
-[[nodiscard]] std::optional<Settings> read_as_printed(const Settings& settings);
+[[nodiscard]] std::optional<SearchSettings> read_as_printed(const SearchSettings& settings);
 
 // Asks `question`. If the answer's `list` is empty, asks again for the lock as it is printed.
-[[nodiscard]] AdminAnswer ask_about_lock(const Settings& settings, nlohmann::json question,
+[[nodiscard]] AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
                                          const char* list);
 
 }  // namespace driftlock::cli

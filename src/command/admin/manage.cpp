@@ -5,11 +5,16 @@
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct LogLevelSettings : Settings {
+  std::string level;
+};
 
 using nlohmann::json;
 
@@ -46,7 +51,7 @@ std::string describe_client(const json& client) {
   return line + (member(client, "suspect") == true ? "  SUSPECT" : "");
 }
 
-int clients_command(const Settings& settings, const Report& report) {
+int clients_command(const SearchSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, question_for("clients", settings));
   if (!answer.ok()) return answer.fail(report);
   std::string lines;
@@ -66,9 +71,9 @@ int clients_command(const Settings& settings, const Report& report) {
   return kExitOk;
 }
 
-int log_level_command(const Settings& settings, const Report& report) {
-  return tell(settings, report, {{"command", "log_level"}, {"level", settings.mode}},
-              "log level " + settings.mode);
+int log_level_command(const LogLevelSettings& settings, const Report& report) {
+  return tell(settings, report, {{"command", "log_level"}, {"level", settings.level}},
+              "log level " + settings.level);
 }
 
 int reload_keys_command(const Settings& settings, const Report& report) {
@@ -86,6 +91,28 @@ int reload_keys_command(const Settings& settings, const Report& report) {
   }
   report.result(answer.value(), lines);
   return kExitOk;
+}
+
+void add_clients_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("clients", "who asks how much, is silent, or is suspect");
+  auto& own = line.runs_with(clients_command);
+  line.option("--limit", own.limit, "clients shown at most [100]");
+  add_search_options(line, own);
+}
+
+void add_log_level_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("log-level", "what the node says from now on");
+  const std::vector<std::string> levels{"debug", "info", "warning", "error", "off"};
+  line.option("level", line.runs_with(log_level_command).level,
+              "debug, info, warning, error or off")
+      .required()
+      .one_of(levels);
+  line.suggest(levels);
+}
+
+void add_reload_keys_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("reload-keys", "have the node read its clients' keys again");
+  line.runs(reload_keys_command);
 }
 
 }  // namespace driftlock::cli

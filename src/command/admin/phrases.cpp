@@ -22,7 +22,14 @@ std::string describe_member(const json& node) {
 
 }  // namespace
 
-json question_for(const char* command, const Settings& settings) {
+void add_search_options(CommandSyntax& line, SearchSettings& own) {
+  line.option("--client", own.of_client, "only this client: its key's name or id");
+  line.option("--host", own.of_host, "only clients on this host: its name or address");
+  line.option("--search", own.search, "a part of the name of a lock, client, program or host");
+  line.flag("--local", own.local, "this node alone, not the whole cluster");
+}
+
+json question_for(const char* command, const SearchSettings& settings) {
   json question{{"command", command}, {"limit", settings.limit}};
   if (!settings.local) question["scope"] = "cluster";
   if (!settings.key.empty()) question["key"] = settings.key;

@@ -3,12 +3,23 @@
 
 #include <nlohmann/json.hpp>
 #include <string>
-#include "src/command/settings.hpp"
+#include "src/command/command_syntax.hpp"
 
 namespace driftlock::cli {
 
+// What a question about locks or clients is limited to.
+struct SearchSettings : Settings {
+  std::string key;
+  std::string of_client;
+  std::string of_host;
+  std::string search;
+  bool local = false;  // ask this node alone
+  std::uint32_t limit = 100;
+};
+void add_search_options(CommandSyntax& line, SearchSettings& own);
+
 // A question for the whole cluster, unless --local is given, with the filters of the command line.
-[[nodiscard]] nlohmann::json question_for(const char* command, const Settings& settings);
+[[nodiscard]] nlohmann::json question_for(const char* command, const SearchSettings& settings);
 // The name of the client's key, else "client 7".
 [[nodiscard]] std::string client_name(const nlohmann::json& client);
 // "backup (nightly.sh, process 4711 on web1; 192.0.2.7:40123)"

@@ -13,11 +13,17 @@
 #include <sstream>
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct TopSettings : SearchSettings {
+  bool once = false;
+  Nanoseconds interval_ns = kSecond;
+};
 
 using nlohmann::json;
 using SteadyTime = std::chrono::steady_clock::time_point;
@@ -69,7 +75,7 @@ std::int64_t held_ms(const json& lock) {
 }
 
 // Those that somebody waits for, by how many do; then what is held, longest first.
-Result<json> hottest(const Settings& settings) {
+Result<json> hottest(const TopSettings& settings) {
   json held;
   json& locks = held["locks"] = json::array();
   for (const bool waiting : {true, false}) {
@@ -91,7 +97,7 @@ Result<json> hottest(const Settings& settings) {
   return held;
 }
 
-Result<Look> look(const Settings& settings) {
+Result<Look> look(const TopSettings& settings) {
   const AdminAnswer status = ask_admin(settings, question_for("status", settings));
   if (!status.ok()) return status.error();
   const SteadyTime at = std::chrono::steady_clock::now();
@@ -309,7 +315,7 @@ void show(const Screen& screen, const Report& report, const Look& before, const 
 }  // namespace
 
 // What happens in a second is told by two looks, so the first is not shown.
-int top_command(const Settings& settings, const Report& report) {
+int top_command(const TopSettings& settings, const Report& report) {
   Signals signals;
   Result<Look> before = look(settings);
   if (!before.ok()) return report.fail(kExitUnreachable, "no_answer", before.error().message);
@@ -328,6 +334,15 @@ int top_command(const Settings& settings, const Report& report) {
     }
     if (settings.once) return kExitOk;
   }
+}
+
+void add_top_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("top", "the node at work: its hottest locks, clients, clock, traffic");
+  auto& own = line.runs_with(top_command);
+  line.flag("--once", own.once, "one sample, as plain text");
+  line.duration("--interval", own.interval_ns, "from one sample to the next [1s]");
+  add_search_options(line, own);
 }
 
 }  // namespace driftlock::cli

@@ -9,11 +9,17 @@
 #include "hw/client/agent_link.hpp"
 #include "hw/os/monotonic_time.hpp"
 #include "src/command/agent/wards.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/probe.hpp"
 #include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct AgentSettings : InterfaceSettings {
+  std::string socket;
+  bool run_queue = true;
+};
 
 // Raises the limit of descriptors, and returns for how many clients they suffice.
 std::size_t make_room_for_clients() {
@@ -27,7 +33,7 @@ std::size_t make_room_for_clients() {
   return std::min((std::max(limit.rlim_max, kOwn) - kOwn) / kPerClient, kClientsMax);
 }
 
-Result<std::unique_ptr<Probe>> attach_probe(const Settings& settings) {
+Result<std::unique_ptr<Probe>> attach_probe(const AgentSettings& settings) {
   const Result<ProbeOptions> options = probe_options(settings);
   if (!options.ok()) return options.error();
   if (settings.interface.empty()) return std::unique_ptr<Probe>();
@@ -35,7 +41,7 @@ Result<std::unique_ptr<Probe>> attach_probe(const Settings& settings) {
 }
 
 // Clients of earlier releases know only the former default path. One of the two is enough.
-Result<std::vector<std::unique_ptr<AgentSocket>>> listen_at_all(const Settings& settings) {
+Result<std::vector<std::unique_ptr<AgentSocket>>> listen_at_all(const AgentSettings& settings) {
   std::vector<std::unique_ptr<AgentSocket>> sockets;
   std::string trouble;
   for (const std::string& path :
@@ -103,7 +109,7 @@ void serve(Wards& wards, HostReader& host, Signals& signals, const Report& repor
 
 }  // namespace
 
-int agent_command(const Settings& settings, const Report& report) {
+int agent_command(const AgentSettings& settings, const Report& report) {
   Signals signals;
   std::signal(SIGPIPE, SIG_IGN);
   if (!open_pidfd(getpid()).is_open())
@@ -130,6 +136,17 @@ int agent_command(const Settings& settings, const Report& report) {
                     std::to_string(clients_max) + " clients");
   serve(wards, host, signals, report);
   return kExitOk;
+}
+
+void add_agent_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "agent", "free the locks of this host's processes when they die, and warn before");
+  auto& own = line.runs_with(agent_command);
+  line.option("--socket", own.socket,
+              "where to listen [DRIFTLOCK_AGENT, else /run/driftlock-agent/agent.sock]");
+  line.option("--interface,-i", own.interface, "also time the clients' requests there, by eBPF");
+  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
+  line.flag("!--no-run-queue", own.run_queue, "attach no eBPF program to the scheduler");
 }
 
 }  // namespace driftlock::cli

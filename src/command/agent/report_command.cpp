@@ -1,13 +1,18 @@
-#include "src/command/agent/report_command.hpp"
-
+// `driftlock report`: a script tells the agent of its progress, or of a resource of its own.
 #include <charconv>
 #include <cstdlib>
 
 #include "hw/client/program_reports.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/commands.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct ReportSettings : Settings {
+  std::vector<std::string> words;
+  Nanoseconds within_ns = 0;
+};
 
 Result<double> parse_amount(const std::string& word) {
   double number = 0.0;
@@ -32,8 +37,8 @@ Result<ProgramReport> parse_report(const std::vector<std::string>& words, Nanose
 
 }  // namespace
 
-int report_command(const Settings& settings, Nanoseconds within_ns, const Report& report) {
-  const Result<ProgramReport> parsed = parse_report(settings.words, within_ns);
+int report_command(const ReportSettings& settings, const Report& report) {
+  const Result<ProgramReport> parsed = parse_report(settings.words, settings.within_ns);
   if (!parsed.ok()) return report.fail(kExitUsage, "usage", parsed.error().message);
   const Result<ProgramReport::Answer> answer =
       deliver_report(parsed.value(), std::min(settings.timeout_ns, kSecond));
@@ -52,6 +57,16 @@ int report_command(const Settings& settings, Nanoseconds within_ns, const Report
                          ? "the agent does not watch this job yet, or cannot see its processes"
                          : "`driftlock report` works only within a command of `driftlock "
                            "run` or `lead`, or below a program that has a client");
+}
+
+void add_report_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "report", "within a command of `run` or `lead`: tell the agent of progress or a resource");
+  auto& own = line.runs_with(report_command);
+  line.option("what", own.words, "progress; or NAME USED LIMIT").required();
+  line.duration("--within", own.within_ns,
+                "progress: the next report is due within this time [learned from earlier reports]");
+  line.suggest({"progress"});
 }
 
 }  // namespace driftlock::cli

@@ -10,6 +10,7 @@
 
 #include "hw/os/socket_address.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 
@@ -147,3 +148,38 @@ int setup_command(const DoctorSettings& settings, bool as_json) {
 }
 
 }  // namespace driftlock::doctor
+
+namespace driftlock::cli {
+namespace {
+
+doctor::DoctorSettings& add_machine_options(CommandSyntax& line,
+                                            int (*command)(const doctor::DoctorSettings&, bool)) {
+  const auto own = std::make_shared<doctor::DoctorSettings>();
+  line.runs([own, command](const Settings& common, const Report&) {
+    if (common.admin != Settings().admin) own->admin = common.admin;
+    return command(*own, common.json);
+  });
+  line.option("--node-config", own->config, "the node's options [/etc/driftlock/driftlockd.toml]");
+  line.option("--interface,-i", own->interface, "the NIC [the node's]");
+  line.option("--only", own->only, "one check, by its name");
+  line.option("--etcd", own->etcd, "HOST:PORT of the cluster's etcd");
+  return *own;
+}
+
+}  // namespace
+
+void add_doctor_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "doctor", "what is wrong with this machine, why it matters, and what fixes it");
+  auto& own = add_machine_options(line, doctor::doctor_command);
+  line.flag("--selftest", own.selftest, "try the PTP clock and ptp4l instead, for 4 s");
+}
+
+void add_setup_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("setup", "what doctor can fix by itself: shows it, and does it with --apply");
+  auto& own = add_machine_options(line, doctor::setup_command);
+  line.flag("--apply,!--dry-run", own.apply, "do it");
+}
+
+}  // namespace driftlock::cli

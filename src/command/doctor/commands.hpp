@@ -1,4 +1,4 @@
-// `driftlock doctor` and `driftlock setup`, for the command's main to add.
+// `driftlock doctor` and `driftlock setup`.
 #pragma once
 
 #include <string>

@@ -15,7 +15,7 @@ std::string enclosing_holds() {
   return words == nullptr ? "" : words;
 }
 
-std::string word_before_token(const Settings& settings) {
+std::string word_before_token(const HoldSettings& settings) {
   client::Operation named;
   named.name_lock(settings.namespace_id, settings.key);
   const auto slot = slot_of({settings.namespace_id, {named.name.bytes.data(), named.name.length}});
@@ -24,14 +24,14 @@ std::string word_before_token(const Settings& settings) {
 
 }  // namespace
 
-void note_enclosing_hold(const Settings& settings, std::uint64_t token) {
+void note_enclosing_hold(const HoldSettings& settings, std::uint64_t token) {
   const std::string words = enclosing_holds() + word_before_token(settings) + std::to_string(token);
   setenv(kEnclosingVariable, words.c_str(), 1);
 }
 
 // The node decides: the word may be of another service, or of a hold that has ended. A reader
 // within a reader counts too, because it would queue behind a writer that waits for the outer one.
-bool must_not_wait_for_enclosing_hold(Client& client, const Settings& settings) {
+bool must_not_wait_for_enclosing_hold(Client& client, const HoldSettings& settings) {
   const std::string words = enclosing_holds() + " ";
   const std::string word = word_before_token(settings);
   if (words.find(word) == std::string::npos) return false;

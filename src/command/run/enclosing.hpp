@@ -5,14 +5,14 @@
 #include <cstdint>
 
 #include "src/client/blocking/client.hpp"
-#include "src/command/settings.hpp"
+#include "src/command/run/hold_settings.hpp"
 
 namespace driftlock::cli {
 
 // Adds this hold to the environment of the job.
-void note_enclosing_hold(const Settings& settings, std::uint64_t token);
+void note_enclosing_hold(const HoldSettings& settings, std::uint64_t token);
 
 // Whether the wanted lock may come free only after this process has ended.
-[[nodiscard]] bool must_not_wait_for_enclosing_hold(Client& client, const Settings& settings);
+[[nodiscard]] bool must_not_wait_for_enclosing_hold(Client& client, const HoldSettings& settings);
 
 }  // namespace driftlock::cli

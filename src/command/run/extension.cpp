@@ -1,4 +1,5 @@
 #include "src/command/run/extension.hpp"
+#include "src/command/commands.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -12,7 +13,6 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/errno_error.hpp"
-#include "src/command/run/hold.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -109,6 +109,12 @@ int extend_command(const Settings&, const Report& report) {
   if (write_to_pipe(path)) return kExitOk;
   return report.fail(kExitLost, "lost",
                      errno_error("`driftlock run` has ended, or its pipe is out of reach").message);
+}
+
+void add_extend_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("extend", "within a command of `run` or `lead`: start its --hold-max anew");
+  line.runs(extend_command);
 }
 
 }  // namespace driftlock::cli

@@ -13,6 +13,7 @@
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
 #include "src/client/refusal.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/detached.hpp"
 #include "src/command/run/enclosing.hpp"
 
@@ -25,7 +26,7 @@ struct Mailbox {
   std::optional<Result<client::Completion>> answer;
 };
 
-client::Operation acquire_of(const Settings& settings) {
+client::Operation acquire_of(const HoldSettings& settings) {
   client::Operation operation;
   operation.op = wire::Op::kAcquire;
   operation.name_lock(settings.namespace_id, settings.key);
@@ -45,14 +46,14 @@ client::Operation acquire_of(const Settings& settings) {
 }
 
 // Names the lock's current holder; "another" if the node does not say.
-std::string holder_of(Client& client, const Settings& settings) {
+std::string holder_of(Client& client, const HoldSettings& settings) {
   const Result<LockClaims> claims = client.who(settings.key);
   if (!claims.ok() || claims->holders == 0 || claims->claimants.empty()) return "another";
   return describe_claimant(claims->claimants.front()) +
          (claims->holders > 1 ? " and " + std::to_string(claims->holders - 1) + " more" : "");
 }
 
-Taken refused(Client& client, const wire::Reply& reply, const Settings& settings) {
+Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& settings) {
   const wire::Status status = reply.status;
   const std::string key = printable(settings.key);
   Taken taken;
@@ -99,7 +100,7 @@ Taken refused(Client& client, const wire::Reply& reply, const Settings& settings
 
 }  // namespace
 
-Connection connect(const Settings& settings, Signals& signals,
+Connection connect(const HoldSettings& settings, Signals& signals,
                    std::shared_ptr<client::WillKeeper> agent) {
   if (settings.lock_delay_ns > wire::kLockDelayMsMax * kMillisecond) {
     return {nullptr, kExitUsage, "--lock-delay is 60s at most"};
@@ -134,7 +135,7 @@ Connection connect(const Settings& settings, Signals& signals,
 namespace {
 
 // Whoever looks on wants to know what takes so long. Asked once, while the request waits on.
-void tell_who_holds(Client& client, const Settings& settings, const Report& report) {
+void tell_who_holds(Client& client, const HoldSettings& settings, const Report& report) {
   std::string note = "still waiting for " + printable(settings.key);
   const Result<LockClaims> claims = client.who(settings.key);
   if (claims.ok() && !claims->claimants.empty()) {
@@ -150,7 +151,7 @@ void tell_who_holds(Client& client, const Settings& settings, const Report& repo
 
 }  // namespace
 
-Taken take(Client& client, const Settings& settings, Signals& signals, const Report& report) {
+Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report) {
   const bool is_enclosed = must_not_wait_for_enclosing_hold(client, settings);
   client::Operation operation = acquire_of(settings);
   if (is_enclosed) operation.wait_ns = 0;
@@ -214,7 +215,7 @@ bool await_whole_term(Client& client, const Lock& lock, Nanoseconds timeout_ns) 
   return false;
 }
 
-int detach(Client& client, Lock& lock, const Settings& settings, const Report& report) {
+int detach(Client& client, Lock& lock, const HoldSettings& settings, const Report& report) {
   if (!await_whole_term(client, lock, settings.timeout_ns)) {
     const std::string left = format_duration(lock.remaining_ns());
     static_cast<void>(client.unlock(lock));
@@ -256,7 +257,7 @@ int detach(Client& client, Lock& lock, const Settings& settings, const Report& r
 }
 
 // After a planned restart or a move, the lock is kept for any session of this client's key.
-bool release_in_new_session(const DetachedLock& lock, Settings settings, Signals& signals) {
+bool release_in_new_session(const DetachedLock& lock, HoldSettings settings, Signals& signals) {
   settings.server = lock.server;
   const Connection connection = connect(settings, signals);
   if (!connection.client) return false;
@@ -297,7 +298,9 @@ int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
 
 }  // namespace
 
-int lock_command(const Settings& settings, const Report& report) {
+int lock_command(const HoldSettings& settings, const Report& report) {
+  if (const Status checked = check_lock_options(settings); !checked.ok())
+    return report.fail(kExitUsage, "usage", checked.error().message);
   if (settings.detach) {
     const Status possible = check_detachable(settings.namespace_id, settings.key);
     if (!possible.ok()) return report.fail(kExitUsage, "state_file", possible.error().message);
@@ -328,7 +331,7 @@ int lock_command(const Settings& settings, const Report& report) {
   return hold(client, *taken.lock, report, signals);
 }
 
-int unlock_command(const Settings& settings, const Report& report) {
+int unlock_command(const HoldSettings& settings, const Report& report) {
   Result<DetachedLock> detached =
       load_detached(settings.namespace_id, settings.key, settings.server);
   if (!detached.ok()) return report.fail(kExitUsage, "state_file", detached.error().message);
@@ -374,6 +377,19 @@ int unlock_command(const Settings& settings, const Report& report) {
       {{"unlocked", settings.key}, {"token", detached->token}},
       "unlocked " + printable(settings.key) + "  token " + std::to_string(detached->token));
   return kExitOk;
+}
+
+void add_lock_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("lock", "take a lock and hold it until Ctrl-C");
+  auto& own = line.runs_with(lock_command);
+  add_lock_options(line, own);
+  line.flag("--detach,-d", own.detach,
+            "leave it held until `driftlock unlock` or the end of --term");
+}
+
+void add_unlock_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("unlock", "release a lock that was detached");
+  line.lock_name(line.runs_with(unlock_command).key, "the lock's name");
 }
 
 }  // namespace driftlock::cli

@@ -8,7 +8,7 @@
 #include "src/base/result.hpp"
 #include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
-#include "src/command/settings.hpp"
+#include "src/command/run/hold_settings.hpp"
 #include "src/command/signals.hpp"
 
 namespace driftlock::cli {
@@ -19,8 +19,14 @@ struct Connection {
   std::string message;
 };
 // Every event of the session wakes `signals`.
-[[nodiscard]] Connection connect(const Settings& settings, Signals& signals,
+[[nodiscard]] Connection connect(const HoldSettings& settings, Signals& signals,
                                  std::shared_ptr<client::WillKeeper> agent = {});
+// For a command that holds no lock.
+[[nodiscard]] inline Connection connect(const Settings& settings, Signals& signals) {
+  HoldSettings defaults;
+  static_cast<Settings&>(defaults) = settings;
+  return connect(defaults, signals);
+}
 
 struct Taken {
   std::optional<Lock> lock;
@@ -30,31 +36,10 @@ struct Taken {
   bool from_terminal = false;       // interrupted by a key
   bool is_held_by_another = false;  // or may still be, after a restart or a failover
 };
-[[nodiscard]] Taken take(Client& client, const Settings& settings, Signals& signals,
+[[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
                          const Report& report);
 
 // Describes a holder or waiter in words.
 [[nodiscard]] std::string describe_claimant(const Claimant& claimant);
-
-int lock_command(const Settings& settings, const Report& report);
-int unlock_command(const Settings& settings, const Report& report);
-int watch_command(const Settings& settings, const Report& report);
-int agent_command(const Settings& settings, const Report& report);
-int extend_command(const Settings& settings, const Report& report);
-int run_command(const Settings& settings, const Report& report);
-int ping_command(const Settings& settings, const Report& report);
-int clock_command(const Settings& settings, const Report& report);
-int status_command(const Settings& settings, const Report& report);
-int holders_command(const Settings& settings, const Report& report);
-int history_command(const Settings& settings, const Report& report);
-int cluster_command(const Settings& settings, const Report& report);
-int top_command(const Settings& settings, const Report& report);
-int clients_command(const Settings& settings, const Report& report);
-int force_release_command(const Settings& settings, const Report& report);
-int log_level_command(const Settings& settings, const Report& report);
-int reload_keys_command(const Settings& settings, const Report& report);
-int predict_command(const Settings& settings, const Report& report);
-int keygen_command(const Settings& settings, const Report& report);
-int probe_command(const Settings& settings, const Report& report);
 
 }  // namespace driftlock::cli

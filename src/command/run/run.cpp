@@ -21,6 +21,7 @@
 #include <sys/eventfd.h>
 #include "hw/client/agent_link.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/commands.hpp"
 #include "src/command/run/enclosing.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/run/process_tree.hpp"
@@ -64,7 +65,7 @@ pid_t command_group() {
   return getpgrp();
 }
 
-[[noreturn]] void become(const Settings& settings, const Signals& signals, pid_t keeper,
+[[noreturn]] void become(const HoldSettings& settings, const Signals& signals, pid_t keeper,
                          const Front& front) {
   setpgid(0, front.group);
   prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -111,7 +112,7 @@ void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signa
   }
 }
 
-int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& settings,
+int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
                   const Front& front, Signals& signals, const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
@@ -161,7 +162,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const Settings& 
   return code;
 }
 
-int keep(Settings settings, const Front& front, bool persists, Signals& signals,
+int keep(HoldSettings settings, const Front& front, bool persists, Signals& signals,
          const Report& report) {
   const std::string& command = settings.command[0];
   settings.program = std::string(settings.lead ? "driftlock lead " : "driftlock run ") +
@@ -239,7 +240,8 @@ struct Round {
   bool again = false;
 };
 
-Round run_once(const Settings& settings, bool persists, Signals& signals, const Report& report) {
+Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
+               const Report& report) {
   std::array<int, 2> life{};
   std::array<int, 2> again{};
   const Descriptor all_gone = make_all_gone();
@@ -271,10 +273,48 @@ Round run_once(const Settings& settings, bool persists, Signals& signals, const 
   return {code, asked_again && !told_to_end};
 }
 
+void add_job_options(CommandSyntax& line, HoldSettings& own) {
+  add_lock_options(line, own);
+  line.duration("--grace", own.grace_ns,
+                "the time between SIGTERM and SIGKILL if the job must end [1s]");
+  line.duration("--hold-max", own.hold_max_ns,
+                "stop the command and release the lock after this time without `driftlock extend` "
+                "[no limit]");
+  line.option("--step-down", own.step_down_signal,
+              "the signal for a command that seems about to fail while another waits [run: none; "
+              "lead: stop it]")
+      .translated(signal_to_number, "SIGNAL");
+  const auto take_children = [&own](const std::string& word) {
+    using enum HoldSettings::Children;
+    own.children = word == "wait" ? kWait : (word == "stop" ? kStop : kLeave);
+  };
+  line.callback("--children", take_children,
+                "processes that outlive the command: wait for them, stop them, or leave them "
+                "running without the lock [run: wait; lead: stop]")
+      .one_of({"wait", "stop", "leave"});
+  line.flag("--cut-off", own.cut_off,
+            "the kernel drops the command's packets once the lease is over, even if driftlock is "
+            "frozen; needs root");
+  // arrange() takes these words out before the options are read.
+  line.option("command", own.command, "the command and its arguments");
+  line.suggest({"--"});
+}
+
+Status check_job_options(const HoldSettings& settings) {
+  if (Status checked = check_lock_options(settings); !checked.ok()) return checked;
+  if (settings.cut_off && settings.children == HoldSettings::Children::kLeave)
+    return Error{"--cut-off and --children leave exclude each other"};
+  if (!settings.command.empty()) return done();
+  return Error{std::string("what is to run while the lock is held? driftlock ") +
+               (settings.lead ? "lead " : "run ") + printable(settings.key) + " -- COMMAND"};
+}
+
 }  // namespace
 
 // `lead` waits out any outage. Only --wait limits that, and only before it has led.
-int run_command(const Settings& settings, const Report& report) {
+int run_command(const HoldSettings& settings, const Report& report) {
+  if (const Status checked = check_job_options(settings); !checked.ok())
+    return report.fail(kExitUsage, "usage", checked.error().message);
   Signals signals(true);
   for (bool persists = settings.wait_ns == kNever;; persists = true) {
     const Round round = run_once(settings, persists, signals, report);
@@ -284,6 +324,20 @@ int run_command(const Settings& settings, const Report& report) {
     const auto signal = signals.wait(round.code == kExitRunLost ? 0 : 250 * kMillisecond);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
+}
+
+void add_run_command(CommandSyntax& parent) {
+  CommandSyntax& line =
+      parent.command("run", "hold a lock while a command runs: run KEY -- COMMAND");
+  add_job_options(line, line.runs_with(run_command));
+}
+
+void add_lead_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "lead", "run a command while this one leads, anew after each loss: lead KEY -- COMMAND");
+  auto& own = line.runs_with(run_command);
+  own.lead = true;
+  add_job_options(line, own);
 }
 
 }  // namespace driftlock::cli

@@ -18,14 +18,14 @@ constexpr Nanoseconds kKillAgainNs = 2 * kMillisecond;
 
 }  // namespace
 
-Supervisor::Supervisor(const Settings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
                        Watchdog& watchdog, const Report& report)
     : front_(front),
       lock_(lock),
       watchdog_(watchdog),
       report_(report),
-      children_(settings.children.value_or(settings.lead ? Settings::Children::kStop
-                                                         : Settings::Children::kWait)),
+      children_(settings.children.value_or(settings.lead ? HoldSettings::Children::kStop
+                                                         : HoldSettings::Children::kWait)),
       step_down_signal_(settings.lead ? settings.step_down_signal
                                       : settings.step_down_signal.value_or(0)),
       term_ns_(term_ns),
@@ -71,11 +71,11 @@ bool Supervisor::is_over() {
   if (out_of_reach_ && !lock_.still_held()) return true;
   if (!ended_) return false;
   const bool made_to_end = asked_ || ending_ || WIFSIGNALED(status_);
-  if (!has_children() || (children_ == Settings::Children::kLeave && !made_to_end)) {
+  if (!has_children() || (children_ == HoldSettings::Children::kLeave && !made_to_end)) {
     watchdog_.end_job();
     return true;
   }
-  if (made_to_end || children_ == Settings::Children::kStop) {
+  if (made_to_end || children_ == HoldSettings::Children::kStop) {
     end_all();
   } else if (!std::exchange(waits_, true)) {
     note("the command has ended; " + printable(lock_.key()) +

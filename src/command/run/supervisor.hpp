@@ -20,7 +20,7 @@ class Supervisor {
  public:
   // Takes the longest hold over from the library, which would release the lock at that time whether
   // the job is gone or not. `front`: the process that the user has started.
-  Supervisor(const Settings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+  Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
              Watchdog& watchdog, const Report& report);
 
   [[nodiscard]] Watchdog::Deadlines deadlines() const;
@@ -48,7 +48,7 @@ class Supervisor {
   const Lock& lock_;
   Watchdog& watchdog_;
   const Report& report_;
-  const Settings::Children children_;
+  const HoldSettings::Children children_;
   const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
   const Nanoseconds term_ns_;
   const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL

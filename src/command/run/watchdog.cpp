@@ -41,7 +41,7 @@ Nanoseconds local_now_ns() {
   return to_ns(now);
 }
 
-Result<std::unique_ptr<Watchdog>> Watchdog::make(const Settings& settings) {
+Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
   if (const Status found = check_process_tree(); !found.ok()) {
     return Error{"the command is not started, because it could not be stopped in time: " +
                  found.error().message};
@@ -54,7 +54,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const Settings& settings) {
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_))
     return errno_error("pipe");
-  if (settings.children == Settings::Children::kLeave) return made;
+  if (settings.children == HoldSettings::Children::kLeave) return made;
   if (const Status grouped = made->make_group(settings.cut_off); !grouped.ok() && settings.cut_off)
     return Error{"--cut-off is not available: " + grouped.error().message};
   return made;

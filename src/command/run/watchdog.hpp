@@ -19,8 +19,8 @@
 
 #include "bpf/cut_off.hpp"
 #include "hw/os/descriptor.hpp"
+#include "src/command/run/hold_settings.hpp"
 #include "src/command/run/job_group.hpp"
-#include "src/command/settings.hpp"
 
 namespace driftlock::cli {
 
@@ -30,7 +30,7 @@ namespace driftlock::cli {
 class Watchdog {
  public:
   // An Error if a job could not be ended reliably here.
-  [[nodiscard]] static Result<std::unique_ptr<Watchdog>> make(const Settings& settings);
+  [[nodiscard]] static Result<std::unique_ptr<Watchdog>> make(const HoldSettings& settings);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
   Watchdog& operator=(const Watchdog&) = delete;

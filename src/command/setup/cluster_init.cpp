@@ -58,4 +58,28 @@ int cluster_init_command(ClusterWish wish, const Report& report) {
   return kExitOk;
 }
 
+void add_init_command(CommandSyntax& cluster) {
+  CommandSyntax& line =
+      cluster.command("init", "write the configuration and keys of a new cluster");
+  const auto wish = std::make_shared<ClusterWish>();
+  line.runs([wish](const Settings&, const Report& report) {
+    return cluster_init_command(*wish, report);
+  });
+  line.option("nodes", wish->nodes,
+              "each as "
+              "ADDRESS[,interface=NAME][,serve=ADDRESS][,name=NAME][,phc=DEVICE][,device=DPDK's]")
+      .required();
+  line.option("--etcd", wish->etcd, "URLs of etcd's members, with commas between").required();
+  line.option("--directory,-o", wish->directory, "a new directory for the files [cluster]");
+  line.option("--interface,-i", wish->interface, "of the nodes that name none");
+  line.flag("--dpdk", wish->dpdk, "serve by AF_XDP, not by kernel sockets");
+  line.option("--ptp", wish->ptp,
+              "time by ptp4l, which keeps the NIC's clock, keeps the kernel's, or only measures")
+      .one_of({"hardware", "software", "measure"});
+  line.option("--set", wish->assignments, "section.key=value for every node; may be repeated")
+      .one_word_each();
+  line.flag("!--no-encrypt", wish->encrypts, "the nodes and the first client only sign");
+  line.flag("--in-place", wish->in_place, "the nodes run from that directory, not from /etc");
+}
+
 }  // namespace driftlock::cli

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 #include "src/base/result.hpp"
-#include "src/command/report.hpp"
+#include "src/command/command_syntax.hpp"
 
 namespace driftlock::cli {
 
@@ -36,6 +36,7 @@ struct ClusterPlan {
 
 // Writes nothing. `wish.directory` is absolute.
 [[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterWish& wish);
-int cluster_init_command(ClusterWish wish, const Report& report);
+// `driftlock cluster init`.
+void add_init_command(CommandSyntax& cluster);
 
 }  // namespace driftlock::cli

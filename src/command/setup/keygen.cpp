@@ -9,10 +9,16 @@
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/descriptor.hpp"
 #include "src/base/printable.hpp"
-#include "src/command/run/hold.hpp"
+#include "src/command/commands.hpp"
 
 namespace driftlock::cli {
 namespace {
+
+struct KeygenSettings : Settings {
+  std::string name = "client";
+  std::string add_to;
+  bool encrypts = true;
+};
 
 off_t size_of_file(int descriptor) {
   struct stat status {};
@@ -32,7 +38,7 @@ std::uint64_t free_id_of_output() {
 }
 
 // Appends, so that the file keeps its owner. Returns the id. After an error the file is as before.
-Result<std::uint64_t> add_client(const Settings& settings, const std::string& key) {
+Result<std::uint64_t> add_client(const KeygenSettings& settings, const std::string& key) {
   const std::string& path = settings.add_to;
   const Descriptor file(open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
   if (!file.is_open() || flock(file.get(), LOCK_EX) != 0)
@@ -41,7 +47,7 @@ Result<std::uint64_t> add_client(const Settings& settings, const std::string& ke
   const off_t size = size_of_file(file.get());
   Result<std::vector<ClientKey>> keys = size == 0 ? std::vector<ClientKey>() : load_key_file(path);
   if (!keys.ok()) return keys.error();
-  if (settings.name != Settings().name &&
+  if (settings.name != KeygenSettings().name &&
       std::ranges::count(*keys, settings.name, &ClientKey::name) != 0)
     return Error{path + " has a client named " + settings.name + " already"};
   const std::uint64_t id = settings.client_id.value_or(free_id(*keys));
@@ -69,7 +75,7 @@ std::string key_entry(std::uint64_t id, const std::string& name, const std::stri
          "\nkey = " + in_quotes(key) + (encrypts ? "\nencrypt = true" : "");
 }
 
-int keygen_command(const Settings& settings, const Report& report) {
+int keygen_command(const KeygenSettings& settings, const Report& report) {
   if (printable(settings.name) != settings.name)
     return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
   const std::string key = format_key(random_seed());
@@ -91,6 +97,14 @@ int keygen_command(const Settings& settings, const Report& report) {
                      "with a free id) and, alone, to the client's key file; a cluster's key goes "
                      "into cluster.key_file only; mode 600");
   return kExitOk;
+}
+
+void add_keygen_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command("keygen", "a new client's key");
+  auto& own = line.runs_with(keygen_command);
+  line.option("--name", own.name, "for people; --client-id gives the number [a free one]");
+  line.flag("!--no-encrypt", own.encrypts, "sessions are only signed, as release 0.1.0 needs");
+  line.option("--add", own.add_to, "also append it to this key file of the nodes");
 }
 
 }  // namespace driftlock::cli

@@ -1,0 +1,37 @@
+// The options of the commands that hold a lock: `lock`, `unlock`, `run` and `lead`.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "src/command/command_syntax.hpp"
+
+namespace driftlock::cli {
+
+struct HoldSettings : Settings {
+  std::string key;
+  Nanoseconds wait_ns = kNever;
+  Nanoseconds term_ns = 0;
+  Nanoseconds lock_delay_ns = 0;
+  bool shared = false;
+  std::uint16_t permits_max = 0;  // a semaphore of that size
+  std::uint16_t permits = 1;
+  bool detach = false;
+
+  // For a job.
+  bool lead = false;  // compete for the lock again after losing the lease
+  Nanoseconds grace_ns = kSecond;
+  Nanoseconds hold_max_ns = 0;
+  // The signal for the job if a node asks it to step down; 0: none. If unset, `lead` ends its job.
+  std::optional<int> step_down_signal;
+  // The option --children. If it is unset, `run` waits for them and `lead` stops them.
+  enum class Children : std::uint8_t { kWait, kStop, kLeave };
+  std::optional<Children> children;
+  bool cut_off = false;  // the kernel drops the job's packets once the lease is over
+};
+
+void add_lock_options(CommandSyntax& line, HoldSettings& own);
+[[nodiscard]] Status check_lock_options(const HoldSettings& settings);
+
+}  // namespace driftlock::cli
