@@ -41,32 +41,34 @@ CommandSyntax& CommandSyntax::command(const std::string& name, const std::string
 
 template <typename T>
 CommandSyntax::Option CommandSyntax::option(const std::string& names, T& value,
-                                        const std::string& help) {
+                                            const std::string& help) {
   return Option(app_.add_option(names, value, help));
 }
 
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::string&,
-                                                 const std::string&);
+                                                     const std::string&);
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::vector<std::string>&,
-                                                 const std::string&);
+                                                     const std::string&);
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::uint16_t&,
-                                                 const std::string&);
+                                                     const std::string&);
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::uint32_t&,
-                                                 const std::string&);
+                                                     const std::string&);
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::uint64_t&,
-                                                 const std::string&);
+                                                     const std::string&);
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::optional<int>&,
-                                                 const std::string&);
-template CommandSyntax::Option CommandSyntax::option(const std::string&, std::optional<std::uint64_t>&,
-                                                 const std::string&);
+                                                     const std::string&);
+template CommandSyntax::Option CommandSyntax::option(const std::string&,
+                                                     std::optional<std::uint64_t>&,
+                                                     const std::string&);
 
 CommandSyntax::Option CommandSyntax::callback(const std::string& names,
-                                          const std::function<void(const std::string&)>& take,
-                                          const std::string& help) {
+                                              const std::function<void(const std::string&)>& take,
+                                              const std::string& help) {
   return Option(app_.add_option_function<std::string>(names, take, help));
 }
 
-void CommandSyntax::duration(const std::string& names, Nanoseconds& value, const std::string& help) {
+void CommandSyntax::duration(const std::string& names, Nanoseconds& value,
+                             const std::string& help) {
   const auto take = [&value, name = names.substr(0, names.find(','))](const std::string& given) {
     const Result<Nanoseconds> parsed = parse_duration(given);
     if (!parsed.ok()) throw CLI::ValidationError(name, parsed.error().message);
@@ -80,7 +82,7 @@ void CommandSyntax::flag(const std::string& names, bool& value, const std::strin
 }
 
 void CommandSyntax::flag(const std::string& names, std::function<void()> take,
-                       const std::string& help) {
+                         const std::string& help) {
   app_.add_flag_callback(names, std::move(take), help);
 }
 

@@ -17,7 +17,7 @@ void Reclaims::turn(const LocalTime& now) {
     for (const MovingLock& lock : homeless_.take_all()) rehome(lock, now);
   }
   if (!undecided_.empty() && locks_moving() == 0) {
-    for (const MovingLock& lock : std::exchange(undecided_, {})) forsake(lock, now);
+    for (const MovingLock& lock : std::exchange(undecided_, {})) abandon_hold(lock, now);
   }
   if (!successors_.empty()) tell_successors(now);
   if (moved_ && are_over()) {
@@ -116,7 +116,7 @@ void Reclaims::collect_locks(Link& link, const LocalTime& now) {
     router_.fetch().want_by(now.local_ns);
   }
   MovingLock released;
-  while (link.drain().next_forsaken(released)) forsake(released, now);
+  while (link.drain().next_abandoned(released)) abandon_hold(released, now);
 }
 
 void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
@@ -141,7 +141,7 @@ void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
 }
 
 // Where no owner is known nobody can be told: its lease's end is then the lock's.
-void Reclaims::forsake(const MovingLock& lock, const LocalTime& now) {
+void Reclaims::abandon_hold(const MovingLock& lock, const LocalTime& now) {
   const Endpoint owner = router_.map().owner_of(name_in(lock.record));
   if (router_.is_closing() || owner.udp_port == 0) return;
   // Taken once more, unheard, while it was held: the new owner counts it once.

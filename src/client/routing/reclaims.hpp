@@ -48,7 +48,7 @@ class Reclaims {
  private:
   [[nodiscard]] bool are_over() const;
   void rehome(const MovingLock& lock, const LocalTime& now);
-  void forsake(const MovingLock& lock, const LocalTime& now);
+  void abandon_hold(const MovingLock& lock, const LocalTime& now);
   void tell_successors(const LocalTime& now);
 
   const SessionOptions& options_;

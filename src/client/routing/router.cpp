@@ -14,7 +14,8 @@ constexpr std::size_t kSpareSessions = 2;  // so that a node can be asked if an 
 
 }  // namespace
 
-Router::Router(const SessionOptions& options, const SecretKey& seed, std::vector<Endpoint> servers, BlockCache& memory)
+Router::Router(const SessionOptions& options, const SecretKey& seed, std::vector<Endpoint> servers,
+               BlockCache& memory)
     : options_(options), seeds_(seed), servers_(std::move(servers)), memory_(memory) {
   DRIFTLOCK_ASSERT(!servers_.empty());
 }

@@ -68,7 +68,7 @@ void EarlyLocks::give_back_elsewhere(const wire::Request& recall, wire::Status s
   wire::AcquireRequest named;
   named.name_lock_of(recall);
   const std::uint64_t token = wire::token_of(recall);
-  if (status == wire::Status::kWrongOwner) return moves.forsake(named, token, true);
+  if (status == wire::Status::kWrongOwner) return moves.abandon_hold(named, token, true);
   outbox_.say(wire::Op::kRecall, named, token, now, kAgainNs);
 }
 

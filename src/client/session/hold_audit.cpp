@@ -79,7 +79,8 @@ void HoldAudit::repair(Listing listing, const LocalTime& now) {
     if (listing.map_version == 0) {
       outbox_.release(name_in(named), stray.token, 0, now);
     } else {
-      moves_.forsake(named, stray.token, false);  // unless the client has it outside this session
+      moves_.abandon_hold(named, stray.token,
+                          false);  // unless the client has it outside this session
     }
   }
 }

@@ -44,7 +44,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     wire::AcquireRequest named;
     named.name_lock_of(flight.record);
     DRIFTLOCK_MARK("abandoned-reclaim-succeeds", taken_up);
-    if (taken_up) forsake(named, token, false);
+    if (taken_up) abandon_hold(named, token, false);
     return false;
   }
   DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
@@ -159,7 +159,7 @@ void LockMoves::release_on_its_way(std::uint64_t token, HeldLock& held, Operatio
                                    Nanoseconds took_ns) {
   const bool last = --held.depth == 0;
   if (asker != Asker::kProgram) {
-    if (last) forsaken_.push_back(held_.moving(token, held));
+    if (last) abandoned_.push_back(held_.moving(token, held));
     return;
   }
   Completion& completion = outcomes_.add(id, wire::Op::kRelease, Verdict::kAnswered, took_ns);

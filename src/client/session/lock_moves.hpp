@@ -32,20 +32,20 @@ class LockMoves {
                                                    const LocalTime& now);
   // Notes an unwanted hold that another owner may keep for this client, so that it is released
   // there.
-  void forsake(const wire::AcquireRequest& named, std::uint64_t token, bool asked_before) {
+  void abandon_hold(const wire::AcquireRequest& named, std::uint64_t token, bool asked_before) {
     MovingLock lock;
     lock.record = named;
     lock.token = token;
     lock.asked_before = asked_before;
-    forsaken_.push_back(std::move(lock));
+    abandoned_.push_back(std::move(lock));
   }
   void give_back(MovingLock lock) { returned_.push_back(std::move(lock)); }
 
   [[nodiscard]] bool has_locks_to_pass_on() const {
-    return !returned_.empty() || !forsaken_.empty();
+    return !returned_.empty() || !abandoned_.empty();
   }
   [[nodiscard]] bool next_returned(MovingLock& lock) { return take(returned_, lock); }
-  [[nodiscard]] bool next_forsaken(MovingLock& lock) { return take(forsaken_, lock); }
+  [[nodiscard]] bool next_abandoned(MovingLock& lock) { return take(abandoned_, lock); }
 
  private:
   [[nodiscard]] static bool take(std::deque<MovingLock>& from, MovingLock& lock);
@@ -61,7 +61,7 @@ class LockMoves {
   Outcomes& outcomes_;
   std::size_t adopting_ = 0;
   std::deque<MovingLock> returned_;
-  std::deque<MovingLock> forsaken_;
+  std::deque<MovingLock> abandoned_;
 };
 
 // The request that reclaims a lock.

@@ -26,7 +26,7 @@ void read_grants(const std::uint8_t* record, Flight& flight, EarlyLocks& early) 
 
 // The group was granted, but the program will not get it. Locks that have moved since are released
 // at their new owners.
-void forsake_moved_members(const std::uint8_t* record, Flight& flight, LockMoves& moves) {
+void abandon_moved_members(const std::uint8_t* record, Flight& flight, LockMoves& moves) {
   if (wire::load<wire::Op>(record + wire::kRecordBytes) != wire::Op::kMore) return;  // a push
   for (std::size_t i = 0; i < flight.group.size(); ++i) {
     const std::uint64_t token = grant_in(record, i).token;
@@ -36,7 +36,7 @@ void forsake_moved_members(const std::uint8_t* record, Flight& flight, LockMoves
     named.namespace_id = name.namespace_id;
     named.key_length = name.length;
     std::copy_n(name.bytes.begin(), name.length, named.key.begin());
-    moves.forsake(named, token, false);
+    moves.abandon_hold(named, token, false);
     flight.is_divided = true;
   }
 }
@@ -187,7 +187,7 @@ void SessionCore::receive_record(const std::uint8_t* record, std::size_t records
     read_grants(record, *flight, early_);
   } else if (reply.op == wire::Op::kAcquireGroup &&
              records > wire::more_records(flight->group.size())) {
-    forsake_moved_members(record, *flight, moves_);
+    abandon_moved_members(record, *flight, moves_);
   }
   // Under an unknown map, the slot may have moved away and back. The node then has the hold, but
   // outside this session until it is reclaimed.
@@ -296,7 +296,7 @@ void SessionCore::settle(Flight& flight, const wire::Reply& reply, const LocalTi
   const auto& moved = wire::as<wire::MovedGrantReply>(reply);
   if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && moved.owner == 0 &&
       moved.moved_token != 0) {
-    moves_.forsake(wire::as<wire::AcquireRequest>(flight.record), moved.moved_token, false);
+    moves_.abandon_hold(wire::as<wire::AcquireRequest>(flight.record), moved.moved_token, false);
   }
   finish(flight, Verdict::kAnswered, reply, now);
 }

@@ -118,7 +118,7 @@ class SessionCore {
   template <typename Elsewhere>
   [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
     for (const EarlyLocks::EarlyLock& unused : early_.take_out(elsewhere)) {
-      moves_.forsake(unused.record, unused.grant.token, false);
+      moves_.abandon_hold(unused.record, unused.grant.token, false);
     }
     std::vector<MovingLock> out;
     for (auto it = held_.begin(); it != held_.end();) {
@@ -135,7 +135,7 @@ class SessionCore {
   void adopt(const MovingLock& lock, const LocalTime& now) { moves_.adopt(lock, now); }
   [[nodiscard]] bool next_returned(MovingLock& lock) { return moves_.next_returned(lock); }
   // The next lock that was released during a move, and that its owner may still consider held.
-  [[nodiscard]] bool next_forsaken(MovingLock& lock) { return moves_.next_forsaken(lock); }
+  [[nodiscard]] bool next_abandoned(MovingLock& lock) { return moves_.next_abandoned(lock); }
   [[nodiscard]] bool has_locks_to_pass_on() const { return moves_.has_locks_to_pass_on(); }
   [[nodiscard]] std::size_t adopting() const { return moves_.adopting(); }
   // An open that has long been unanswered is tried again now.

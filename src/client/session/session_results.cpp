@@ -107,7 +107,7 @@ void SessionCore::note_release(const Flight& flight, wire::Status status, const 
     if (flight.asker != Asker::kLibrary || !is_elsewhere(status)) return;
     wire::AcquireRequest named;
     named.name_lock_of(flight.record);
-    return moves_.forsake(named, token, true);
+    return moves_.abandon_hold(named, token, true);
   }
   if (held->releasing > 0) --held->releasing;
   if (is_elsewhere(status)) {

@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include "hw/client/agent_link.hpp"
 #include "hw/os/monotonic_time.hpp"
-#include "src/command/agent/wards.hpp"
+#include "src/command/agent/watched_clients.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/probe.hpp"
 #include "src/command/run/hold.hpp"
@@ -81,28 +81,28 @@ const char* explanation_of(BlindSpot spot) {
          "Linux 6.2, its descriptors; that needs CAP_SYS_PTRACE and CAP_DAC_READ_SEARCH";
 }
 
-void serve(Wards& wards, HostReader& host, Signals& signals, const Report& report) {
+void serve(WatchedClients& clients, HostReader& host, Signals& signals, const Report& report) {
   bool is_reporting = false;
   bool has_warned = false;
   std::set<BlindSpot> explained;
   for (Nanoseconds round_ns = monotonic_ns();;) {
-    const Nanoseconds notice_ns = wards.turn();
+    const Nanoseconds notice_ns = clients.turn();
     const Nanoseconds now_ns = monotonic_ns();
     if (!is_reporting && now_ns >= round_ns) {
       round_ns = now_ns + kSecond;
       host.begin_round(now_ns);
-      wards.begin_round();
+      clients.begin_round();
       is_reporting = true;
     }
-    is_reporting = is_reporting && wards.report_some(host);
-    if (wards.refused() != 0 && !std::exchange(has_warned, true))
+    is_reporting = is_reporting && clients.report_some(host);
+    if (clients.refused() != 0 && !std::exchange(has_warned, true))
       report.note("too many clients: further ones are not watched; raise `ulimit -Hn`");
     for (const BlindSpot spot : host.blind_spots()) {
       if (!explained.insert(spot).second) continue;
       report.result({{"cannot_see", explanation_of(spot)}}, explanation_of(spot));
     }
     const Nanoseconds sleep_ns = is_reporting ? 0 : std::min(notice_ns, round_ns) - now_ns;
-    const auto signal = signals.wait(std::max<Nanoseconds>(sleep_ns, 0), wards.descriptor());
+    const auto signal = signals.wait(std::max<Nanoseconds>(sleep_ns, 0), clients.descriptor());
     if (signal && ends_program(signal->number)) return;
   }
 }
@@ -129,12 +129,12 @@ int agent_command(const AgentSettings& settings, const Report& report) {
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr, std::move(probe).value());
   const std::size_t clients_max = make_room_for_clients();
-  Wards wards(listeners, clients_max, std::bind_front(log_death, report),
-              std::bind_front(&HostReader::take_report, &host));
+  WatchedClients clients(listeners, clients_max, std::bind_front(log_death, report),
+                         std::bind_front(&HostReader::take_report, &host));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
                 "driftlock agent ready at " + printable(path) + ", for up to " +
                     std::to_string(clients_max) + " clients");
-  serve(wards, host, signals, report);
+  serve(clients, host, signals, report);
   return kExitOk;
 }
 

@@ -11,5 +11,5 @@ command_agent_lib = static_library('driftlock_command_agent',
   'process_table.cpp',
   'report_command.cpp',
   'usage_reader.cpp',
-  'wards.cpp',
+  'watched_clients.cpp',
   dependencies: [agent_dep, bpf_dep, hw_client_dep, json_dep])

@@ -49,10 +49,10 @@ int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
     if (is_over()) return status_;
     if (extensions.take()) hold_ends_at_ns_ = saturating_add(local_now_ns(), hold_max_ns_);
     step_down_if_asked();
-    look_at_front();
-    look_at_lease();
+    check_front();
+    check_lease();
     kill_if_due();
-    const auto signal = signals.wait(next_look_ns(), extensions.descriptor());
+    const auto signal = signals.wait(next_check_ns(), extensions.descriptor());
     if (signal && signal->number != SIGCHLD) heed(*signal);
   }
 }
@@ -122,7 +122,7 @@ void Supervisor::note(const std::string& text) const {
 
 // If the front is stopped other than by Ctrl-Z, it counts as failed after one term, like any paused
 // holder.
-void Supervisor::look_at_front() {
+void Supervisor::check_front() {
   if (suspended_ || lost_lease_ || !is_stopped(front_)) {
     front_stopped_at_ns_ = kNever;
     return;
@@ -144,7 +144,7 @@ void Supervisor::step_down_if_asked() {
   if (!ended_) kill(child_, *step_down_signal_);
 }
 
-void Supervisor::look_at_lease() {
+void Supervisor::check_lease() {
   if (!lost_lease_ && local_now_ns() >= hold_ends_at_ns_ - grace_ns_) {
     was_overlong_ = true;
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
@@ -168,7 +168,7 @@ void Supervisor::kill_if_due() {
        std::string(lock_.still_held() ? "kernel; the lock stays held until it ends" : "kernel"));
 }
 
-Nanoseconds Supervisor::next_look_ns() const {
+Nanoseconds Supervisor::next_check_ns() const {
   const Nanoseconds now_ns = local_now_ns();
   if (now_ns >= kill_at_ns_) return out_of_reach_ ? kill_ahead_ns_ : kKillAgainNs;
   const Nanoseconds grace_ns = lost_lease_ ? 0 : grace_ns_;

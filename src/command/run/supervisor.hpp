@@ -35,14 +35,14 @@ class Supervisor {
   void heed(const Signals::Arrived& signal);
   void end_all();
   void lose_lease(const std::string& why);
-  void look_at_front();
-  void look_at_lease();
+  void check_front();
+  void check_lease();
   void step_down_if_asked();
   void kill_if_due();
   void reap();
   void note(const std::string& text) const;
   [[nodiscard]] bool is_over();
-  [[nodiscard]] Nanoseconds next_look_ns() const;
+  [[nodiscard]] Nanoseconds next_check_ns() const;
 
   const pid_t front_;
   const Lock& lock_;

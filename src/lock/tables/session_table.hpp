@@ -137,11 +137,12 @@ class SessionTable {
     bool stands_by : 1 = false;   // it has waited as a candidate in an election
     bool has_died : 1 = false;    // by its agent's report
   };
-  // Lets visit_life() find the session until it lingers. Its client_life must be set.
+  // Lets visit_incarnation() find the session until it lingers. Its client_life must be set.
   void index_by_life(std::uint32_t session);
   // Calls visit(session) for the sessions of one running client, oldest first.
   template <typename Visit>
-  void visit_life(std::uint64_t client_id, std::uint64_t client_life, const Visit& visit) const {
+  void visit_incarnation(std::uint64_t client_id, std::uint64_t client_life,
+                         const Visit& visit) const {
     for (std::uint32_t i = buckets_[bucket_of(client_life)]; i != kLastInBucket;
          i = origins_[i].next_in_bucket) {
       if (origins_[i].client_life == client_life && sessions_[i].client_id == client_id) visit(i);

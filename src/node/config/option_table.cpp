@@ -218,9 +218,9 @@ std::vector<OptionRow> ownership_rows() {
        "drains."},
       {"cluster.rebalance_after_ms",
        DRIFTLOCK_NUMBER(cluster.rebalance_after_ms, 2000, 0, 3'600'000),
-       "That happens when the nodes have been the same for so long."},
+       "Rebalancing begins once no node has joined or left for this time."},
       {"cluster.drain_ms", DRIFTLOCK_NUMBER(cluster.drain_ms, 5000, 0, 3'600'000),
-       "A node that is told to end gives its slots away first, for so long at most."},
+       "The longest time for which a stopping node gives its slots away."},
       {"cluster.silence_ms", DRIFTLOCK_NUMBER(cluster.silence_ms, 100, 10, 60'000),
        "A node that clients say they cannot reach asks its own. If it hears none for so long, it "
        "gives its slots away."},
@@ -277,7 +277,7 @@ std::vector<OptionRow> predict_rows() {
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
-       "A file for what clients are judged by, for `driftlock-eval warnings`: 80 bytes for each "
+       "A file for what clients are judged by, for `driftlock-eval warnings`: 304 bytes for each "
        "session and scoring, 1 GiB at most. Replaced at each start."},
       {"predict.interval_ms", DRIFTLOCK_NUMBER(predict.interval_ms, 1000, 10, 60'000),
        "Time between two scorings."},

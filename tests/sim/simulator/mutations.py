@@ -17,12 +17,12 @@ MUTATIONS = [
         ("src/datapath/fast_path_impl.hpp", "if (!equal_mac(mac, wire::load<Mac>(theirs))) {",
          "if (!MUTANT && !equal_mac(mac, wire::load<Mac>(theirs))) {")]),
     ("death-of-any-life", "a death ends the sessions of the program's next run, too", [
-        ("src/lock/sessions.cpp", "ledger_.sessions.visit_life(client_id, client_life,",
+        ("src/lock/sessions.cpp", "ledger_.sessions.visit_incarnation(client_id, client_life,",
          """for (std::uint32_t i = 0; MUTANT && i < ledger_.sessions.used(); ++i) {
     const Session& other = ledger_.sessions.at(i);
     if (other.client_id == client_id) client_life = ledger_.sessions.origin(other).client_life;
   }
-  ledger_.sessions.visit_life(client_id, client_life,""")]),
+  ledger_.sessions.visit_incarnation(client_id, client_life,""")]),
     ("death-without-delay", "an agent frees a dead client's locks before its lock delay is over", [
         ("src/agent/witness.cpp", "is_gone = now_ns >= gone_ns;", "is_gone = MUTANT || now_ns >= gone_ns;")]),
     ("client-skips-mac", "the client does not look at the MAC", [

@@ -1,4 +1,4 @@
-// Wards: the clients that have left a will with this agent. One thread.
+// WatchedClients: the clients that have left a will with this agent. One thread.
 //
 // Invariant: a client counts as dead only if its pidfd, or the descriptor that it named instead, is
 // readable or its whole container has ended, and no withdrawal is waiting. A connection that closes
@@ -18,11 +18,12 @@
 
 namespace driftlock::cli {
 
-class Wards {
+class WatchedClients {
  public:
   using OnDeath = std::function<void(const Will&, pid_t)>;
   using OnReport = std::function<ProgramReport::Answer(pid_t watched, const ProgramReport&)>;
-  Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death, OnReport on_report);
+  WatchedClients(std::vector<int> listeners, std::size_t clients_max, OnDeath on_death,
+                 OnReport on_report);
 
   // Readable if turn() has work.
   [[nodiscard]] int descriptor() const { return poll_.get(); }
@@ -36,7 +37,7 @@ class Wards {
 
  private:
   using Number = std::uint64_t;  // of a connection; never reused
-  struct Ward {
+  struct WatchedClient {
     std::optional<Witness> witness;
     Descriptor connection;
     NoticePath path;
@@ -62,14 +63,14 @@ class Wards {
   void remove(Number number);
 
   const std::vector<int> listeners_;
-  const std::size_t wards_max_;
+  const std::size_t clients_max_;
   const OnDeath on_death_;
   const OnReport on_report_;
   Descriptor poll_;
-  std::map<Number, Ward> wards_;
+  std::map<Number, WatchedClient> clients_;
   std::map<std::array<std::uint64_t, 4>, Number> by_key_;  // a client may connect again
   std::set<std::pair<Nanoseconds, Number>> dead_;          // by the time of their next notice
-  std::multiset<pid_t> pids_;                              // of the wards that have a will
+  std::multiset<pid_t> pids_;                              // of the clients that have a will
   Number last_number_ = 0;
   Number cursor_ = 0;
   std::uint64_t refused_ = 0;

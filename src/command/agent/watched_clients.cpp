@@ -1,4 +1,4 @@
-#include "src/command/agent/wards.hpp"
+#include "src/command/agent/watched_clients.hpp"
 
 #include <poll.h>
 #include <sys/epoll.h>
@@ -24,26 +24,26 @@ bool is_readable(int descriptor) {
 
 }  // namespace
 
-Witness::Send Wards::Ward::sender() const {
+Witness::Send WatchedClients::WatchedClient::sender() const {
   return std::bind_front(&NoticePath::send, &path);
 }
 
-Wards::Wards(std::vector<int> listeners, std::size_t wards_max, OnDeath on_death,
-             OnReport on_report)
+WatchedClients::WatchedClients(std::vector<int> listeners, std::size_t clients_max,
+                               OnDeath on_death, OnReport on_report)
     : listeners_(std::move(listeners)),
-      wards_max_(wards_max),
+      clients_max_(clients_max),
       on_death_(std::move(on_death)),
       on_report_(std::move(on_report)),
       poll_(epoll_create1(EPOLL_CLOEXEC)) {
   for (const int listener : listeners_) watch(listener, 0);
 }
 
-void Wards::watch(int descriptor, Number number) {
+void WatchedClients::watch(int descriptor, Number number) {
   epoll_event wanted{EPOLLIN | EPOLLET, {.u64 = number}};
   epoll_ctl(poll_.get(), EPOLL_CTL_ADD, descriptor, &wanted);
 }
 
-Nanoseconds Wards::turn() {
+Nanoseconds WatchedClients::turn() {
   std::array<epoll_event, 64> events;
   const int count = epoll_wait(poll_.get(), events.data(), events.size(), 0);
   for (int i = 0; i < count; ++i) {
@@ -55,56 +55,56 @@ Nanoseconds Wards::turn() {
   const Nanoseconds now_ns = monotonic_ns();
   while (!dead_.empty() && dead_.begin()->first <= now_ns) {
     const Number number = dead_.extract(dead_.begin()).value().second;
-    const auto found = wards_.find(number);
-    if (found == wards_.end()) continue;
-    Ward& ward = found->second;
-    ward.receive();
-    const Nanoseconds next_ns = ward.witness->notify(now_ns, ward.sender());
+    const auto found = clients_.find(number);
+    if (found == clients_.end()) continue;
+    WatchedClient& client = found->second;
+    client.receive();
+    const Nanoseconds next_ns = client.witness->notify(now_ns, client.sender());
     if (next_ns == kNever) {
       remove(number);
     } else {
-      dead_.emplace(std::min(next_ns, ward.path.leave_if_due(now_ns)), number);
+      dead_.emplace(std::min(next_ns, client.path.leave_if_due(now_ns)), number);
     }
   }
   return dead_.empty() ? kNever : dead_.begin()->first;
 }
 
-void Wards::accept_clients() {
+void WatchedClients::accept_clients() {
   for (const int listener : listeners_) accept_at(listener);
 }
 
-void Wards::accept_at(int listener) {
+void WatchedClients::accept_at(int listener) {
   for (;;) {
     Descriptor connection(accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!connection.is_open()) return;
     // The notice that has gone unanswered for longest gives way.
-    if (wards_.size() >= wards_max_ && !dead_.empty())
+    if (clients_.size() >= clients_max_ && !dead_.empty())
       remove(dead_.extract(std::prev(dead_.end())).value().second);
-    if (wards_.size() >= wards_max_) {
+    if (clients_.size() >= clients_max_) {
       ++refused_;
       continue;
     }
     watch(connection.get(), ++last_number_);
-    wards_[last_number_].connection = std::move(connection);
+    clients_[last_number_].connection = std::move(connection);
     read_connection(last_number_);
   }
 }
 
-void Wards::read_connection(Number number) {
-  const auto found = wards_.find(number);
-  if (found == wards_.end() || !found->second.connection.is_open()) return;
-  Ward& ward = found->second;
+void WatchedClients::read_connection(Number number) {
+  const auto found = clients_.find(number);
+  if (found == clients_.end() || !found->second.connection.is_open()) return;
+  WatchedClient& client = found->second;
   for (int count = 0; count < kMessagesPerTurn; ++count) {
     Registration registration;
-    const Reception reception = receive_registration(ward.connection.get(), registration);
+    const Reception reception = receive_registration(client.connection.get(), registration);
     if (reception == Reception::kNothing) return;
     if (reception == Reception::kClosed) {
-      ward.connection = {};
-      if (!ward.witness) remove(number);
+      client.connection = {};
+      if (!client.witness) remove(number);
       return;
     }
     if (registration.report) {
-      take_report(ward.connection, *registration.report);
+      take_report(client.connection, *registration.report);
     } else {
       adopt(number, std::move(registration));
     }
@@ -113,7 +113,7 @@ void Wards::read_connection(Number number) {
 }
 
 // A report counts for the nearest watched process: its sender, or a parent of the sender.
-void Wards::take_report(const Descriptor& connection, const ProgramReport& report) {
+void WatchedClients::take_report(const Descriptor& connection, const ProgramReport& report) {
   constexpr int kGenerationsMax = 64;
   ucred sender{};
   socklen_t size = sizeof(sender);
@@ -127,7 +127,7 @@ void Wards::take_report(const Descriptor& connection, const ProgramReport& repor
   send(connection.get(), &answer, sizeof(answer), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-void Wards::adopt(Number number, Registration registration) {
+void WatchedClients::adopt(Number number, Registration registration) {
   forget_will(number);
   if (const auto former = by_key_.find(registration.will.key.words); former != by_key_.end())
     remove(former->second);
@@ -135,40 +135,40 @@ void Wards::adopt(Number number, Registration registration) {
       socket_option(registration.udp, SO_PROTOCOL) != IPPROTO_UDP)
     return;
   by_key_[registration.will.key.words] = number;
-  Ward& ward = wards_.at(number);
-  ward.witness.emplace(std::move(registration.will));
-  ward.path = NoticePath(std::move(registration.udp));
-  ward.process = std::move(registration.process);
-  ward.end = std::move(registration.end);
-  ward.pid = pid_of(ward.process.get());
-  pids_.insert(ward.pid);
-  watch(ward.sign_of_death(), number);
+  WatchedClient& client = clients_.at(number);
+  client.witness.emplace(std::move(registration.will));
+  client.path = NoticePath(std::move(registration.udp));
+  client.process = std::move(registration.process);
+  client.end = std::move(registration.end);
+  client.pid = pid_of(client.process.get());
+  pids_.insert(client.pid);
+  watch(client.sign_of_death(), number);
   // If a whole container is killed, nobody is left in it to make `end` readable.
-  ward.container = ward.end.is_open() ? open_container_init(ward.pid) : Descriptor();
-  if (is_readable(ward.process.get())) ward.container = {};
-  if (ward.container.is_open()) watch(ward.container.get(), number);
+  client.container = client.end.is_open() ? open_container_init(client.pid) : Descriptor();
+  if (is_readable(client.process.get())) client.container = {};
+  if (client.container.is_open()) watch(client.container.get(), number);
 }
 
-void Wards::forget_will(Number number) {
-  Ward& ward = wards_.at(number);
-  if (!ward.witness) return;
+void WatchedClients::forget_will(Number number) {
+  WatchedClient& client = clients_.at(number);
+  if (!client.witness) return;
   // Closing is not enough if the client still has the same file open.
-  epoll_ctl(poll_.get(), EPOLL_CTL_DEL, ward.sign_of_death(), nullptr);
-  by_key_.erase(ward.witness->will().key.words);
-  pids_.erase(pids_.find(ward.pid));
-  ward.witness.reset();
+  epoll_ctl(poll_.get(), EPOLL_CTL_DEL, client.sign_of_death(), nullptr);
+  by_key_.erase(client.witness->will().key.words);
+  pids_.erase(pids_.find(client.pid));
+  client.witness.reset();
 }
 
-void Wards::remove(Number number) {
-  if (!wards_.contains(number)) return;
+void WatchedClients::remove(Number number) {
+  if (!clients_.contains(number)) return;
   forget_will(number);
-  wards_.erase(number);
+  clients_.erase(number);
 }
 
-void Wards::check_death(Number number) {
+void WatchedClients::check_death(Number number) {
   const auto has_ended = [&] {
-    const auto found = wards_.find(number);
-    return found != wards_.end() && found->second.witness && !found->second.witness->has_died() &&
+    const auto found = clients_.find(number);
+    return found != clients_.end() && found->second.witness && !found->second.witness->has_died() &&
            (is_readable(found->second.sign_of_death()) ||
             is_readable(found->second.container.get()));
   };
@@ -177,34 +177,35 @@ void Wards::check_death(Number number) {
   read_connection(number);
   accept_clients();
   if (!has_ended()) return;
-  Ward& ward = wards_.at(number);
+  WatchedClient& client = clients_.at(number);
   const Nanoseconds now_ns = monotonic_ns();
-  ward.witness->died(now_ns);
-  ward.connection = {};
-  ward.path.begin_leaving(ward.witness->will().lock_delay_ms * kMillisecond, now_ns);
-  dead_.emplace(ward.witness->notify(now_ns, ward.sender()), number);
-  on_death_(ward.witness->will(), ward.pid);
+  client.witness->died(now_ns);
+  client.connection = {};
+  client.path.begin_leaving(client.witness->will().lock_delay_ms * kMillisecond, now_ns);
+  dead_.emplace(client.witness->notify(now_ns, client.sender()), number);
+  on_death_(client.witness->will(), client.pid);
 }
 
-bool Wards::report_some(HostReader& host) {
+bool WatchedClients::report_some(HostReader& host) {
   constexpr int kWardsPerTurn = 8;
   for (int count = 0; count < kWardsPerTurn; ++count) {
-    const auto next = wards_.upper_bound(cursor_);
-    if (next == wards_.end()) return false;
+    const auto next = clients_.upper_bound(cursor_);
+    if (next == clients_.end()) return false;
     cursor_ = next->first;
-    Ward& ward = next->second;
-    if (!ward.witness || ward.witness->has_died()) continue;
-    if (!ward.connection.is_open() &&
-        ++ward.rounds_unconnected >
-            (is_readable(ward.process.get()) ? kRoundsEndedMax : kRoundsUnconnectedMax)) {
+    WatchedClient& client = next->second;
+    if (!client.witness || client.witness->has_died()) continue;
+    if (!client.connection.is_open() &&
+        ++client.rounds_unconnected >
+            (is_readable(client.process.get()) ? kRoundsEndedMax : kRoundsUnconnectedMax)) {
       remove(cursor_);
       continue;
     }
-    ward.receive();
-    const HostReader::Reading& reading = host.read(ward.pid);
-    if (is_readable(ward.process.get())) continue;  // the pid may be another process's by now
-    ward.witness->report(reading.host, reading.usage, std::bind_front(&HostReader::path_of, &host),
-                         monotonic_ns(), ward.sender());
+    client.receive();
+    const HostReader::Reading& reading = host.read(client.pid);
+    if (is_readable(client.process.get())) continue;  // the pid may be another process's by now
+    client.witness->report(reading.host, reading.usage,
+                           std::bind_front(&HostReader::path_of, &host), monotonic_ns(),
+                           client.sender());
   }
   return true;
 }
