@@ -236,16 +236,67 @@ json options_answer(Options options) {
   return values;
 }
 
-// What is not named here counts as an order: a new command is closed to who only watches.
+struct Asked {
+  const NodeView& view;
+  const json& question;
+  const std::string& metrics_url;
+  const std::string& asker;
+};
+
+// One command of the admin socket.
+struct AdminCommand {
+  std::string_view name;
+  // Whether this question changes nothing, so that the socket for watching answers it.
+  bool (*only_asks)(const json& question);
+  json (*answer)(const Asked& asked);
+};
+
+bool always(const json& /*question*/) {
+  return true;
+}
+bool never(const json& /*question*/) {
+  return false;
+}
+bool only_asks_about_cluster(const json& question) {
+  const std::string action = question.value("action", "show");
+  return action == "show" || action == "where" || action == "busiest";
+}
+
+constexpr AdminCommand kAdminCommands[] = {
+    {"status", always,
+     [](const Asked& a) {
+       return join_status(a.view, a.question, status_answer(a.view, a.metrics_url));
+     }},
+    {"holders", always, [](const Asked& a) { return holders_answer(a.view, a.question); }},
+    {"history", always, [](const Asked& a) { return history_answer(a.view, a.question); }},
+    {"options", always, [](const Asked& a) { return options_answer(a.view.options); }},
+    {"clients", always,
+     [](const Asked& a) {
+       return join_clients(a.view, a.question, clients_list_answer(a.view, a.question));
+     }},
+    {"clock", always, [](const Asked& a) { return clock_answer(a.view.clock); }},
+    {"clocks", always, [](const Asked& a) { return clocks_answer(a.view); }},
+    {"predict", [](const json& question) { return !question.contains("mode"); },
+     [](const Asked& a) { return predict_answer(a.view, a.question); }},
+    {"cluster", only_asks_about_cluster,
+     [](const Asked& a) { return cluster_answer(a.view, a.question, a.asker); }},
+    {"force_release", never,
+     [](const Asked& a) { return force_release_answer(a.view, a.question, a.asker); }},
+    {"log_level", never, [](const Asked& a) { return log_level_answer(a.question); }},
+    {"reload_keys", never, [](const Asked& a) { return reload_keys_answer(a.view); }},
+    {"rehearse", never, [](const Asked& a) { return rehearse_answer(a.view, a.question); }},
+    {"clock_recording", always,
+     [](const Asked& a) { return clock_recording_answer(a.view.clock); }},
+};
+
+const AdminCommand* find_admin_command(std::string_view name) {
+  const AdminCommand* found = std::ranges::find(kAdminCommands, name, &AdminCommand::name);
+  return found == std::end(kAdminCommands) ? nullptr : found;
+}
+
 bool only_asks(const json& question) {
-  constexpr std::array<std::string_view, 8> kCommands{
-      "history", "options", "status", "holders", "clock", "clock_recording", "clocks", "clients"};
-  constexpr std::array<std::string_view, 3> kOfCluster{"show", "where", "busiest"};
-  const std::string command = question.value("command", "");
-  if (command == "predict") return !question.contains("mode");
-  if (command == "cluster")
-    return std::ranges::count(kOfCluster, question.value("action", "show")) != 0;
-  return std::ranges::count(kCommands, command) != 0;
+  const AdminCommand* command = find_admin_command(question.value("command", ""));
+  return command != nullptr && command->only_asks(question);
 }
 
 json answer_question(const json& question, const NodeView& view, const std::string& metrics_url,
@@ -259,25 +310,12 @@ json answer_question(const json& question, const NodeView& view, const std::stri
       return {{"error", "this socket is for watching: orders go to admin.socket"},
               {"reason", "denied"}};
     }
-    if (command == "status") return join_status(view, question, status_answer(view, metrics_url));
-    if (command == "history") return history_answer(view, question);
-    if (command == "options") return options_answer(view.options);
-    if (command == "holders") return holders_answer(view, question);
-    if (command == "clock") return clock_answer(view.clock);
-    if (command == "clock_recording") return clock_recording_answer(view.clock);
-    if (command == "clocks") return clocks_answer(view);
-    if (command == "clients")
-      return join_clients(view, question, clients_list_answer(view, question));
-    if (command == "rehearse") return rehearse_answer(view, question);
-    if (command == "force_release") return force_release_answer(view, question, asker);
-    if (command == "log_level") return log_level_answer(question);
-    if (command == "reload_keys") return reload_keys_answer(view);
-    if (command == "predict") return predict_answer(view, question);
-    if (command == "cluster") return cluster_answer(view, question, asker);
-    return {{"error",
-             "no such command: there are status, holders, history, options, clients, clock, "
-             "clocks, predict, "
-             "cluster, force_release, log_level, reload_keys, rehearse, clock_recording"}};
+    if (const AdminCommand* known = find_admin_command(command))
+      return known->answer({view, question, metrics_url, asker});
+    std::string names;
+    for (const AdminCommand& each : kAdminCommands)
+      names.append(names.empty() ? "" : ", ").append(each.name);
+    return {{"error", "no such command: there are " + names}};
   } catch (const json::exception& error) {
     return {{"error", std::string("a field has the wrong type: ") + error.what()}};
   }
