@@ -6,173 +6,171 @@
 #include "src/client/session/request_records.hpp"
 
 namespace driftlock::client {
+namespace {
+
+using enum SessionFate;
+
+constexpr std::uint32_t kHintsForReopen = 2;
+
+}  // namespace
 
 SessionCore::SessionCore(const SessionOptions& options, const SecretKey& seed, BlockCache* memory)
-    : options_(options),
-      nonces_(seed),
-      outcomes_(memory != nullptr ? *memory : memory_),
-      lease_(options.drift_bound),
-      held_(outcomes_),
-      early_(held_, outbox_, lease_),
-      moves_(held_, flights_, outbox_, outcomes_),
-      audit_(held_, flights_, outbox_, moves_),
-      introductions_(options.description, outbox_) {
+    : session_(options, seed, memory), introductions_(options.description, session_.outbox) {
   DRIFTLOCK_ASSERT(options.slots != 1);
   DRIFTLOCK_ASSERT(options.drift_bound >= 0.0 && options.drift_bound < 0.5);
 }
 
 void SessionCore::open(const LocalTime& now) {
-  DRIFTLOCK_ASSERT(phase_ == Phase::kIdle);
-  start_opening(now);
+  DRIFTLOCK_ASSERT(session_.phase == Phase::kIdle);
+  opening_.start(now);
+}
+
+void SessionCore::open(const Pass& pass, const LocalTime& now) {
+  if (opening_.is_active()) return;  // a session that was lost opens the next one by itself
+  open(now);
+  opening_.use_pass(pass);
+}
+
+std::optional<Pass> SessionCore::pass(const LocalTime& now) const {
+  const bool has_pass = session_.is_open() && session_.offers(wire::kGivesPasses);
+  if (!has_pass || !node_clock().measured()) return std::nullopt;
+  return Pass{.proof = pass_proof_,
+              .time_ns = node_clock().at(now.local_ns).middle(),
+              .features = session_.features,
+              .until_ns = saturating_add(now.local_ns, session_.lease.term_ns())};
+}
+
+std::optional<Will> SessionCore::will() const {
+  if (!session_.offers(wire::kHearsAgents) || session_.options.fixed_term ||
+      session_.options.life == 0)
+    return std::nullopt;
+  return Will{derive_witness_key(session_.options.client_key, session_.options.life),
+              session_.options.client_id,
+              session_.options.life,
+              session_.options.lock_delay_ms,
+              {}};
 }
 
 void SessionCore::resume(const SavedSession& saved, const LocalTime& now) {
-  DRIFTLOCK_ASSERT(phase_ == Phase::kIdle && !saved.sequences.empty());
-  phase_ = Phase::kOpen;
+  DRIFTLOCK_ASSERT(session_.phase == Phase::kIdle && !saved.sequences.empty());
+  session_.phase = Phase::kOpen;
   unproven_ = true;
-  channel_ = {saved.session_id, saved.key, saved.encrypted};
-  epoch_ = saved.epoch;
-  lease_.begin(saved.lease_end_ns);
-  lease_.set_term(saved.term_ns);
-  flights_.resume(saved.sequences);
-  renewals_.hurry(0, now);
+  session_.channel = {saved.session_id, saved.key, saved.encrypted};
+  session_.epoch = saved.epoch;
+  session_.lease.begin(saved.lease_end_ns);
+  session_.lease.set_term(saved.term_ns);
+  session_.flights.resume(saved.sequences);
+  session_.renewals.hurry(0, now);
 }
 
 SavedSession SessionCore::save() const {
-  return {channel_.session_id(), channel_.key(),       epoch_, lease_.term_ns(),
-          lease_.end_ns(),       flights_.sequences(), {},     channel_.is_encrypted()};
+  return {session_.channel.session_id(),
+          session_.channel.key(),
+          session_.epoch,
+          session_.lease.term_ns(),
+          session_.lease.end_ns(),
+          session_.flights.sequences(),
+          {},
+          session_.channel.is_encrypted()};
 }
 
 void SessionCore::close(const LocalTime& now) {
   observe(now);
-  opening_.active = false;
-  if (phase_ != Phase::kOpen) {
-    fail_everything(now);
-    if (phase_ != Phase::kClosing) {
-      phase_ = Phase::kIdle;
-      outcomes_.tell({.kind = EventKind::kClosed});
+  opening_.stop();
+  if (!session_.is_open()) {
+    locking_.fail_everything(now);
+    if (session_.phase != Phase::kClosing) {
+      session_.phase = Phase::kIdle;
+      session_.outcomes.tell({.kind = EventKind::kClosed});
     }
     return;
   }
-  phase_ = Phase::kClosing;
-  lease_.view()->lose();
-  early_.forget_all();
-  for (const PendingOperation& pending : outbox_.pending()) {
+  session_.phase = Phase::kClosing;
+  session_.lease.view()->lose();
+  locking_.early().forget_all();
+  for (const PendingOperation& pending : session_.outbox.pending()) {
     if (pending.asker != Asker::kProgram) continue;
-    outcomes_.add(pending.id, pending.operation.op, Verdict::kSessionLost, 0);
+    session_.outcomes.add(pending.id, pending.operation.op, Verdict::kSessionLost, 0);
   }
-  outbox_.clear();
+  session_.outbox.clear();
   DRIFTLOCK_MARK("close-behind-a-dropped-renewal",
-                 renewals_.is_under_way() && flights_.in_slot(0) == nullptr);
-  renewals_.forget_queued();
-  flights_.for_each([&](Flight& flight) {  // a grant may wait for a cancel that was dropped
-    if (flight.answer) finish(flight, Verdict::kSessionLost, {}, now);
+                 session_.renewals.is_under_way() && session_.flights.in_slot(0) == nullptr);
+  session_.renewals.forget_queued();
+  session_.flights.for_each([&](Flight& flight) {  // a grant may wait for a cancel that was dropped
+    if (flight.answer) locking_.finish(flight, Verdict::kSessionLost, {}, now);
   });
-  outbox_.close(kClosePatienceNs, now);
+  session_.outbox.close(kClosePatienceNs, now);
 }
 
 OperationId SessionCore::submit(const Operation& operation, const LocalTime& now, Sending sending) {
   if (now.local_ns != observed_local_ns_) observe(now);
-  if (early_.has_any()) {
+  if (locking_.early().has_any()) {
     if (std::optional<Completion> taken = take_advance(operation, now)) {
       const OperationId id = taken->id;
-      outcomes_.add(*std::move(taken));
+      session_.outcomes.add(*std::move(taken));
       return id;
     }
-    early_.make_way_for(operation, now);
+    locking_.early().make_way_for(operation, now);
   }
-  if (operation.op == wire::Op::kRelease) {
-    const HeldLock* held = held_.begin_release(operation.token);
-    if (held != nullptr && options_.take_advances && held->depth == 1 &&
-        held->record.mode == wire::Mode::kExclusive &&
-        !early_.is_asked_for(held->record, flights_)) {
-      early_.expect_again(held->record, held_.newest(operation.token));
-    }
-  }
+  if (operation.op == wire::Op::kRelease) locking_.begin_release(operation.token);
   if (operation.op == wire::Op::kAcquire && !operation.full_name.empty()) {
-    introductions_.name_lock(operation, phase_ == Phase::kOpen, now);
+    introductions_.name_lock(operation, session_.is_open(), now);
   }
   static const std::optional<wire::Request> kNoRecord;
-  const Submission submission{.id = outbox_.new_id(), .submitted_ns = now.local_ns};
-  const bool is_next = sending == Sending::kAtOnce && phase_ == Phase::kOpen && outbox_.empty();
-  if (!is_next || !assign(submission, operation, kNoRecord, now))
-    outbox_.add(submission, operation);
-  if (phase_ == Phase::kOpen) renewals_.ask_for_slots_if_full(now);
+  const Submission submission{.id = session_.outbox.new_id(), .submitted_ns = now.local_ns};
+  const bool is_next = sending == Sending::kAtOnce && session_.is_open() && session_.outbox.empty();
+  if (!is_next || !sender_.assign(submission, operation, kNoRecord, now))
+    session_.outbox.add(submission, operation);
+  if (session_.is_open()) session_.renewals.ask_for_slots_if_full(now);
   return submission.id;
 }
 
 std::optional<Completion> SessionCore::take_advance(const Operation& operation,
                                                     const LocalTime& now) {
-  if (operation.op != wire::Op::kAcquire || early_.empty()) return std::nullopt;
+  if (operation.op != wire::Op::kAcquire || locking_.early().empty()) return std::nullopt;
   observe(now);
-  const std::optional<EarlyLocks::EarlyLock> early = early_.take(operation, now);
-  if (!early || phase_ != Phase::kOpen ||
-      lease_.view()->state(now.local_ns) == HolderState::kLost) {
-    return std::nullopt;
-  }
-  Completion completion;
-  completion.id = outbox_.new_id();
-  completion.op = wire::Op::kAcquire;
-  completion.reply = answer_to(wire::as<wire::Request>(early->record), wire::Status::kOk);
-  completion.reply.token = early->grant.token;
-  completion.reply.ticket = early->grant.ticket;
-  constexpr Nanoseconds kUntoldMaxNs = 50 * kMillisecond;  // a query does not show the hold before
-  const bool ends = early->until_ns != kNever;
-  completion.reply.lease_end_ns = ends ? early->end_ns : lease_.end_ns();
-  completion.reply.term_ns = lease_.term_ns();
-  completion.lock = held_.grant(early->record, early->grant, lease_.view(), now);
-  completion.lock->hold_until(early->until_ns);
-  held_.note_early_use(early->grant.token,
-                       now.local_ns + (ends ? (early->until_ns - now.local_ns) / 4 : kUntoldMaxNs),
-                       now.local_ns - early->arrived_ns);
-  ++counters_.advances_used;
-  return completion;
+  return locking_.take_early_grant(operation, now);
 }
 
 // Whatever this program was told before a pause may be over: it is looked at before anything else.
 void SessionCore::observe(const LocalTime& now) {
   observed_local_ns_ = now.local_ns;
-  if (promised_wake_ns_ != kNever && now.local_ns - promised_wake_ns_ > options_.pause_ns) {
-    ++counters_.pauses;
-    outcomes_.tell({.kind = EventKind::kPaused, .pause_ns = now.local_ns - promised_wake_ns_});
+  if (promised_wake_ns_ != kNever && now.local_ns - promised_wake_ns_ > session_.options.pause_ns) {
+    ++session_.counters.pauses;
+    session_.outcomes.tell(
+        {.kind = EventKind::kPaused, .pause_ns = now.local_ns - promised_wake_ns_});
   }
   promised_wake_ns_ = kNever;
-  if (phase_ == Phase::kOpen && !unproven_) {
-    const HolderState state = lease_.view()->state(now.local_ns);
+  if (session_.is_open() && !unproven_) {
+    const HolderState state = session_.lease.view()->state(now.local_ns);
     if (state == HolderState::kLost) {
       lose(now);
     } else {
       announce(state);
     }
   }
-  give_up(now);
-  if (phase_ != Phase::kOpen) return;
-  renewals_.turn(now);
-  early_.plan_keeps(now);
+  if (cancels_.time_out(now) == kEnds) lose(now);
+  if (!session_.is_open()) return;
+  session_.renewals.turn(now);
+  locking_.early().plan_keeps(now);
 }
 
 void SessionCore::announce(HolderState state) {
   if (state == announced_) return;
   announced_ = state;
-  outcomes_.tell({.kind = state == HolderState::kSafe ? EventKind::kSafe : EventKind::kJeopardy,
-                  .safe_until_ns = lease_.view()->safe_until_ns()});
+  session_.outcomes.tell(
+      {.kind = state == HolderState::kSafe ? EventKind::kSafe : EventKind::kJeopardy,
+       .safe_until_ns = session_.lease.view()->safe_until_ns()});
 }
 
 std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out) {
   DRIFTLOCK_ASSERT(out.size() >= wire::kDatagramBytesMax);
   observe(now);
   std::size_t bytes = 0;
-  if (opening_.active && now.local_ns >= opening_.next_send_ns) bytes = write_open(now, out);
-  if (bytes == 0 && (phase_ == Phase::kOpen || phase_ == Phase::kClosing)) {
-    outbox_.offer_room(
-        [this](Need need) { return flights_.has_room(need, renewals_.is_under_way()); },
-        [&](const PendingOperation& each) {
-          return assign(each, each.operation, each.ready, now);
-        });
-    bytes = write_due(now, out);
-  }
+  if (now.local_ns >= opening_.wake_at()) bytes = opening_.write(now, out);
+  if (bytes == 0 && session_.exists()) bytes = sender_.write_due(now, out);
   if (bytes != 0) {
-    ++counters_.sent;
+    ++session_.counters.sent;
   } else {
     promised_wake_ns_ = wake_at();
   }
@@ -180,42 +178,197 @@ std::size_t SessionCore::next_datagram(const LocalTime& now, std::span<std::uint
 }
 
 Nanoseconds SessionCore::wake_at() const {
-  Nanoseconds at = opening_.active ? opening_.next_send_ns : kNever;
-  at = std::min(at, flights_.wake_at(phase_ != Phase::kOpening));  // else they go with the open
-  at = std::min(at, outbox_.due_ns());
-  if (phase_ != Phase::kOpen) return at;
-  at = std::min(at, early_.wake_at());
-  at = std::min(at, renewals_.wake_at());
+  Nanoseconds at = opening_.wake_at();
+  at = std::min(at, session_.flights.wake_at(session_.phase !=
+                                             Phase::kOpening));  // else they go with the open
+  at = std::min(at, session_.outbox.due_ns());
+  if (!session_.is_open()) return at;
+  at = std::min(at, locking_.early().wake_at());
+  at = std::min(at, session_.renewals.wake_at());
   if (unproven_) return at;
-  at = std::min(at, lease_.view()->safe_until_ns());
-  return announced_ == HolderState::kSafe ? std::min(at, lease_.view()->jeopardy_from_ns()) : at;
+  at = std::min(at, session_.lease.view()->safe_until_ns());
+  return announced_ == HolderState::kSafe ? std::min(at, session_.lease.view()->jeopardy_from_ns())
+                                          : at;
 }
 
 bool SessionCore::idle() const {
-  return outbox_.empty() && !flights_.any([](const Flight& flight) {
+  return session_.outbox.empty() && !session_.flights.any([](const Flight& flight) {
     return flight.asker == Asker::kProgram || flight.asker == Asker::kNobody;
   });
 }
 
-void SessionCore::abandon(OperationId id, const LocalTime& now) {
-  if (withdraw(id)) return;
-  Flight* flight = flights_.find(id);
-  if (flight == nullptr) return;
-  if (flight->record.slot == wire::kNoSlot) {
-    flights_.end(*flight);
+void SessionCore::receive(std::span<const std::uint8_t> datagram, const LocalTime& now) {
+  observe(now);
+  if (datagram.size() < sizeof(wire::Header)) {
+    ++session_.counters.rejected;
     return;
   }
-  flight->asker = Asker::kNobody;
-  start_cancel(*flight, now);
+  const auto header = wire::load<wire::Header>(datagram.data());
+  if (header.magic == wire::kMagic && header.kind == wire::Kind::kError &&
+      datagram.size() == wire::kErrorBytes) {
+    return receive_hint(header, now);
+  }
+  const bool well_formed =
+      header.magic == wire::kMagic && header.version == wire::kVersion &&
+      (header.kind == wire::Kind::kReply || header.kind == wire::Kind::kPush) &&
+      header.op_count >= 1 && header.op_count <= wire::kOpsMax &&
+      header.length == datagram.size() && datagram.size() == wire::datagram_bytes(header.op_count);
+  if (!well_formed) {
+    ++session_.counters.rejected;
+    return;
+  }
+  if (wire::load<wire::Op>(wire::record(datagram.data(), 0)) == wire::Op::kOpen) {
+    receive_open(datagram, header, now);
+  } else {
+    receive_signed(datagram, header, now);
+  }
 }
 
-Nanoseconds SessionCore::silent_since() const {
-  Nanoseconds since = opening_.active && phase_ == Phase::kOpen ? heard_local_ns_ : kNever;
-  flights_.for_each([&](const Flight& flight) {
-    if (!flight.is_unanswered()) return;
-    since = std::min(since, std::max(flight.first_sent_ns, heard_local_ns_));
-  });
-  return since;
+void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const wire::Header& header,
+                                 const LocalTime& now) {
+  const bool expected = session_.exists() && header.session_id == session_.channel.session_id();
+  std::array<std::uint8_t, wire::kDatagramBytesMax> plain;
+  const bool genuine = session_.channel.verify(datagram, plain);
+  if (!expected || !genuine) {
+    ++session_.counters.rejected;
+    return;
+  }
+  ++session_.counters.received;
+  hints_ = 0;
+  if (saturating_add(session_.heard_local_ns, kSilenceNs) <= now.local_ns)
+    session_.flights.ask_again(now.local_ns);
+  session_.heard_local_ns = now.local_ns;
+  if (session_.is_open()) opening_.stop();  // the session lives after all
+  last_header_ = header;
+  if (!session_.channel.is_encrypted()) session_.epoch = header.epoch;
+  last_header_.epoch = session_.epoch;
+  if (header.kind == wire::Kind::kPush && session_.lease.is_ahead(header, now))
+    return session_.flights.ask_again(now.local_ns);
+  std::array<OperationId, wire::kOpsMax> expected_ids{};
+  if (header.kind == wire::Kind::kReply) {
+    if (SentDatagram* sent = session_.sent.find(header.nonce); sent != nullptr && !sent->opens) {
+      expected_ids = sent->records;
+      sent->nonce = 0;
+      learn_clock(header, sent->moment, now);
+    }
+  }
+  for (std::size_t i = 0; i < header.op_count; ++i) {
+    const std::uint8_t* record = wire::record(datagram.data(), i);
+    if (receiver_.receive(record, header.op_count - i, expected_ids[i], now) == kEnds)
+      return lose(now);
+  }
+}
+
+void SessionCore::learn_clock(const wire::Header& header, const Moment& sent,
+                              const LocalTime& now) {
+  if (header.error_ns == wire::kUnknownError) return;
+  const bool agrees = session_.lease.learn_clock(header, sent, now);
+  if (!agrees) {
+    ++session_.counters.clock_steps;
+    session_.outcomes.tell({.kind = EventKind::kClockStepped});
+  }
+  if (session_.is_open()) unproven_ = false;
+  locking_.extend_lease(now, !agrees);
+}
+
+void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wire::Header& header,
+                               const LocalTime& now) {
+  SentDatagram* sent = session_.sent.find(header.nonce);
+  const bool expected =
+      opening_.is_active() && sent != nullptr && sent->opens && header.kind == wire::Kind::kReply;
+  if (!expected || !verify_datagram(session_.options.client_key, datagram)) {
+    ++session_.counters.rejected;
+    return;
+  }
+  ++session_.counters.received;
+  last_header_ = header;
+  sent->nonce = 0;
+  const Moment moment = sent->moment;
+  const auto reply = wire::load<wire::OpenReply>(wire::record(datagram.data(), 0));
+  const std::optional<Channel> channel = opening_.receive(reply, header, now);
+  if (!channel) return;
+  // The node answers, and not to the old session. If it has restarted, tickets prove what it does
+  // not remember.
+  // Only a later incarnation of the node takes tickets, and only while the lease of before has not
+  // passed.
+  const bool reclaims = session_.is_open() && header.epoch > session_.epoch &&
+                        !locking_.held().empty() && session_.options.reopen &&
+                        session_.lease.view()->state(now.local_ns) != HolderState::kLost;
+  if (reclaims) {
+    locking_.fail_everything(now);
+  } else if (session_.is_open()) {
+    lose(now);
+  }
+  session_.phase = Phase::kOpening;
+  session_.epoch = header.epoch;
+  learn_clock(header, moment, now);
+  session_.channel = *channel;
+  const bool has_acquire = opening_.complete(reply, now) && header.op_count > 1;
+  begin_session(reply, reclaims, now);
+  if (has_acquire && receiver_.receive(wire::record(datagram.data(), 1), 1, 0, now) == kEnds)
+    lose(now);
+}
+
+void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, const LocalTime& now) {
+  pass_proof_ = reply.pass;
+  hints_ = 0;
+  unproven_ = false;
+  hold_max_ns_ = reply.hold_max_ms * kMillisecond;
+  session_.features = reply.features;
+  session_.phase = Phase::kOpen;
+  session_.flights.set_parking(session_.offers(wire::kParksWaits));
+  session_.lease.begin();
+  locking_.begin_session(reclaims, now);
+  session_.lease.learn(reply.lease_end_ns, reply.term_ns);
+  locking_.extend_lease(now);
+  session_.renewals.begin_session(
+      session_.offers(wire::kAddsSlots) ? session_.options.slots_max() : 0, now);
+  introductions_.begin_session(now);
+  if (locking_.is_reclaiming()) {
+    announced_ = HolderState::kJeopardy;
+    return;
+  }
+  announced_ = session_.lease.view()->state(now.local_ns);
+  session_.outcomes.tell(
+      {.kind = EventKind::kOpened, .safe_until_ns = session_.lease.view()->safe_until_ns()});
+}
+
+// Not authentic, so it proves nothing; but only someone who saw the request knows its nonce. When
+// the session is said to be unknown, an open, which is authenticated both ways, is the check.
+void SessionCore::receive_hint(const wire::Header& header, const LocalTime& now) {
+  SentDatagram* sent = session_.sent.find(header.nonce);
+  if (sent == nullptr) {
+    ++session_.counters.rejected;
+    return;
+  }
+  sent->nonce = 0;
+  const auto status = static_cast<wire::Status>(header.status);
+  session_.outcomes.tell({.kind = EventKind::kNodeHint, .status = status});
+  if (status != wire::Status::kNoSession || sent->opens) return;
+  if (session_.phase == Phase::kClosing) return lose(now);
+  if (!session_.is_open() || ++hints_ < kHintsForReopen) return;
+  if (!session_.options.reopen) return lose(now);
+  session_.lease.doubt();
+  if (!unproven_) announce(HolderState::kJeopardy);
+  opening_.start(now);
+}
+
+void SessionCore::lose(const LocalTime& now) {
+  const bool closing = session_.phase == Phase::kClosing;
+  const std::size_t locks = locking_.held().size();
+  session_.phase = Phase::kIdle;
+  unproven_ = false;
+  announced_ = HolderState::kLost;
+  locking_.end_session(now);
+  if (closing) {
+    session_.outcomes.tell({.kind = EventKind::kClosed});
+    return;
+  }
+  ++session_.counters.sessions_lost;
+  opening_.note_lost_session(now);
+  session_.outcomes.tell(
+      {.kind = EventKind::kLost, .status = wire::Status::kNoSession, .locks = locks});
+  if (session_.options.reopen) opening_.start(now);
 }
 
 }  // namespace driftlock::client

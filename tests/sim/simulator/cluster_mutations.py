@@ -49,7 +49,7 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/member_map.cpp", "if (record.majority == kLastOfTwo &&",
          "if (!MUTANT && record.majority == kLastOfTwo &&")]),
     ("conversion-before-the-map", "a client converts a lock that a map on its way will make it reclaim again", [
-        ("src/client/session/session_sending.cpp", "if (named != nullptr && !lease_.knows(",
+        ("src/client/session/sender.cpp", "if (named != nullptr && !lease_.knows(",
          "if (!MUTANT && named != nullptr && !lease_.knows(")]),
     ("no-reclaim-window", "a new owner grants afresh at once", [
         (DUTIES, "duty.handed_over = entry.handed_over;",
@@ -75,7 +75,7 @@ CLUSTER_MUTATIONS = [
          "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
          "  const std::optional<MoveStage> next")]),
     ("divided-group-believed", "a group's late grant is believed although the rest of it has been given back", [
-        ("src/client/session/session_answers.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
+        ("src/client/session/receiver.cpp", "if (!flight.answer || news != FlightNews::kGranted)",
          "if (MUTANT || !flight.answer || news != FlightNews::kGranted)")]),
     ("late-grant-extended", "a grant that arrives after its slot has moved is extended by the former owner", [
         ("src/client/routing/reclaims.cpp", "if (!elsewhere && !reowned) return;",
@@ -84,7 +84,7 @@ CLUSTER_MUTATIONS = [
         ("src/client/session/request_records.cpp", "if (flight.moved_tokens.empty() ||",
          "if (MUTANT || flight.moved_tokens.empty() ||")]),
     ("release-crosses-reclaim", "a reclaim does not wait for a release of its lock that is under way", [
-        ("src/client/session/session_sending.cpp", "|| flights_.may_change(name)", "|| (!MUTANT && flights_.may_change(name))")]),
+        ("src/client/session/sender.cpp", "|| flights_.may_change(name)", "|| (!MUTANT && flights_.may_change(name))")]),
     ("moved-grant-not-counted", "a client does not say that what it asks for anew may have been granted", [
         ("src/client/routing/operations.cpp", "if (anew || divided || (acquires && completion.repeated))",
          "if (anew || (!MUTANT && (divided || (acquires && completion.repeated))))")]),

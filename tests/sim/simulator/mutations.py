@@ -26,7 +26,7 @@ MUTATIONS = [
     ("death-without-delay", "an agent frees a dead client's locks before its lock delay is over", [
         ("src/agent/witness.cpp", "is_gone = now_ns >= gone_ns;", "is_gone = MUTANT || now_ns >= gone_ns;")]),
     ("client-skips-mac", "the client does not look at the MAC", [
-        ("src/client/session/session_answers.cpp", "!genuine",
+        ("src/client/session/session_core.cpp", "!genuine",
          "(!MUTANT && !genuine)")]),
     ("release-ignores-token", "a late release frees a newer hold", [
         ("src/lock/ops/release.cpp", "lock == kNil ? kNil : ledger_.holder_of(lock, session_index, request.token);",

@@ -1,70 +1,11 @@
-// SessionCore: what is sent when. An operation waits for a request slot, is sent, and repeated with
-// backoff until it is answered.
+#include "src/client/session/sender.hpp"
+
 #include <algorithm>
 
 #include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
-#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
-
-Nanoseconds SessionCore::retry_ns(std::uint32_t tries) {
-  Nanoseconds base = options_.retry_first_ns;
-  const NodeClock& node = lease_.node_clock();
-  if (node.measured()) {
-    base = std::clamp(node.round_trip_ns() + 4 * node.deviation_ns(), options_.retry_min_ns,
-                      options_.retry_max_ns);
-  }
-  base = std::min(base << std::min(tries, 16U), options_.retry_max_ns);
-  return nonces_.jittered(base, kSpread);
-}
-
-// Whether the program's own hold blocks the acquire. A node without separate holds would count it
-// as re-entry.
-bool SessionCore::is_kept_out(OperationId id, const Operation& wanted) const {
-  if (!wanted.own_hold || (features_ & wire::kSeparateHolds) != 0) return false;
-  if (held_.keeps_out(wanted) || flights_.must_end_before(wanted)) return true;
-  for (const PendingOperation& earlier : outbox_.pending()) {
-    if (earlier.id == id) return false;
-    if (earlier.operation.own_hold && have_a_lock_in_common(earlier.operation, wanted)) return true;
-  }
-  return false;
-}
-
-// Whether the operation must wait although a request slot is free.
-bool SessionCore::must_wait(const Submission& asked, const Flight& flight,
-                            const Operation& operation) const {
-  const wire::Op op = operation.op;
-  if (op == wire::Op::kRenew) return false;
-  // Reclaims go before all other requests.
-  if (op != wire::Op::kReclaim && reclaiming_ > 0) return true;
-  if (op == wire::Op::kReclaim) {
-    const LockName name = name_in(flight.record);
-    DRIFTLOCK_MARK("acquire-crosses-reclaim", flights_.may_take_again(name));
-    DRIFTLOCK_MARK("release-crosses-reclaim", flights_.may_change(name));
-    if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
-  }
-  // Parked waits for one lock go one at a time, so that a lost datagram cannot change their order.
-  if (asked.place == 0 && flights_.must_park(operation) && flights_.is_queueing(operation.name))
-    return true;
-  if (!outbox_.empty() && outbox_.has_earlier_change(asked, operation)) return true;
-  if (moves_.adopting() > 0) {
-    const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
-    const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
-    if (held_.takes_up_first(operation) || (named != nullptr && named->adopting)) return true;
-  }
-  // A map that is not here yet may cause another reclaim at this node. That one would name the
-  // token that the conversion has replaced, and the lock would be lost.
-  if (op == wire::Op::kConvert) {
-    const HeldLock* named = held_.find(held_.newest(operation.token));
-    if (named != nullptr && !lease_.knows(named->reclaimed_under)) return true;
-  }
-  const bool passes = operation.own_hold && operation.passes_release;
-  return (held_.any_early() && held_.keeps_first(operation)) ||
-         flights_.must_end_before(operation, passes) ||
-         (operation.own_hold && is_kept_out(flight.id, operation));
-}
-
 namespace {
 
 // After a reclaim the node keeps the lock for one term, even if its answer is lost. The former
@@ -125,12 +66,55 @@ bool place_beside(const Operation& operation, std::uint32_t features, Flight& fl
 
 }  // namespace
 
-// False if the operation has to wait. `ready`: its record, if one was prepared.
-bool SessionCore::assign(const Submission& asked, const Operation& operation,
+bool Sender::is_kept_out(OperationId id, const Operation& wanted) const {
+  if (!wanted.own_hold || session_.offers(wire::kSeparateHolds)) return false;
+  if (held_.keeps_out(wanted) || flights_.must_end_before(wanted)) return true;
+  for (const PendingOperation& earlier : outbox_.pending()) {
+    if (earlier.id == id) return false;
+    if (earlier.operation.own_hold && have_a_lock_in_common(earlier.operation, wanted)) return true;
+  }
+  return false;
+}
+
+// Whether the operation must wait although a request slot is free.
+bool Sender::must_wait(const Submission& asked, const Flight& flight,
+                            const Operation& operation) const {
+  const wire::Op op = operation.op;
+  if (op == wire::Op::kRenew) return false;
+  // Reclaims go before all other requests.
+  if (op != wire::Op::kReclaim && locking_.is_reclaiming()) return true;
+  if (op == wire::Op::kReclaim) {
+    const LockName name = name_in(flight.record);
+    DRIFTLOCK_MARK("acquire-crosses-reclaim", flights_.may_take_again(name));
+    DRIFTLOCK_MARK("release-crosses-reclaim", flights_.may_change(name));
+    if (flights_.may_take_again(name) || flights_.may_change(name)) return true;
+  }
+  // Parked waits for one lock go one at a time, so that a lost datagram cannot change their order.
+  if (asked.place == 0 && flights_.must_park(operation) && flights_.is_queueing(operation.name))
+    return true;
+  if (!outbox_.empty() && outbox_.has_earlier_change(asked, operation)) return true;
+  if (locking_.moves().adopting() > 0) {
+    const bool names_hold = op == wire::Op::kRelease || op == wire::Op::kConvert;
+    const HeldLock* named = names_hold ? held_.find(held_.newest(operation.token)) : nullptr;
+    if (held_.takes_up_first(operation) || (named != nullptr && named->adopting)) return true;
+  }
+  // A map that is not here yet may cause another reclaim at this node. That one would name the
+  // token that the conversion has replaced, and the lock would be lost.
+  if (op == wire::Op::kConvert) {
+    const HeldLock* named = held_.find(held_.newest(operation.token));
+    if (named != nullptr && !lease_.knows(named->reclaimed_under)) return true;
+  }
+  const bool passes = operation.own_hold && operation.passes_release;
+  return (held_.any_early() && held_.keeps_first(operation)) ||
+         flights_.must_end_before(operation, passes) ||
+         (operation.own_hold && is_kept_out(flight.id, operation));
+}
+
+bool Sender::assign(const Submission& asked, const Operation& operation,
                          const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;
   const bool plain = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kRelease;
-  const std::size_t slot = flights_.free_slot(operation, renewals_.is_under_way());
+  const std::size_t slot = flights_.free_slot(operation, session_.renewals.is_under_way());
   if (plain && slot == Flights::kNoSlot) return false;
   Flight& flight = flights_.draft(slot);
   flight.id = asked.id;
@@ -154,23 +138,23 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
     return true;
   }
   if (operation.op == wire::Op::kAcquireGroup &&
-      !fill_group(operation.group, (features_ & wire::kPacksGroups) != 0, flight)) {
+      !fill_group(operation.group, session_.offers(wire::kPacksGroups), flight)) {
     const wire::Reply refusal = answer_to(flight.record, wire::Status::kBadRequest);
-    finish(flight, Verdict::kAnswered, refusal, now);
+    locking_.finish(flight, Verdict::kAnswered, refusal, now);
     return true;
   }
   if (operation.op == wire::Op::kRelease && held_.release_here(operation)) {
     const wire::Reply released = answer_to(flight.record, wire::Status::kOk);
-    finish(flight, Verdict::kAnswered, released, now);
+    locking_.finish(flight, Verdict::kAnswered, released, now);
     return true;
   }
-  if (!wire::uses_slot(operation.op)) return place_beside(operation, features_, flight, flights_);
-  if (operation.own_hold && (features_ & wire::kSeparateHolds) != 0) {
+  if (!wire::uses_slot(operation.op)) return place_beside(operation, session_.features, flight, flights_);
+  if (operation.own_hold && session_.offers(wire::kSeparateHolds)) {
     flight.record.flags |= wire::kOwnHold;
   }
   if (slot == Flights::kNoSlot || must_wait(asked, flight, operation)) return false;
   if (asked.asker == Asker::kMove) {
-    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, options_.drift_bound, now);
+    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, session_.options.drift_bound, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   if (operation.op == wire::Op::kAcquire) shorten_wait(flight, now);
@@ -182,9 +166,9 @@ bool SessionCore::assign(const Submission& asked, const Operation& operation,
 }
 
 // Fields that depend on the time are set at the first sending only: a repeat is the same record.
-void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
+void Sender::mark_sent(Flight& flight, const LocalTime& now) {
   if (flight.times_sent > 0) {
-    ++counters_.repeated;
+    ++session_.counters.repeated;
   } else {
     flight.first_sent_ns = now.local_ns;
     const bool acquires =
@@ -195,21 +179,21 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
       // A group acquire has this field at the same offset.
       auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
       if (hold > 0) acquire.predicted_release_ns = now.tai_ns + hold;
-      if (flight.waited_ns > 0 && (features_ & wire::kSeparateHolds) != 0) {
+      if (flight.waited_ns > 0 && session_.offers(wire::kSeparateHolds)) {
         acquire.flags |= wire::kWaitedBefore;
         wire::as<wire::RepeatedWaitRequest>(acquire).waiting_since_ns =
             lease_.node_clock().at(now.local_ns).middle() - flight.waited_ns;
       }
     } else if (flight.record.op == wire::Op::kRenew) {
       auto& renewal = wire::as<wire::RenewRequest>(flight.record);
-      renewal.heard_loss = renewals_.heard_loss();
-      renewal.slots = renewals_.slots_wanted();
-      renewal.repairs = audit_.take_repairs();
+      renewal.heard_loss = session_.renewals.heard_loss();
+      renewal.slots = session_.renewals.slots_wanted();
+      renewal.repairs = locking_.audit().take_repairs();
     } else if (flight.record.op == wire::Op::kConvert) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {
       wire::as<wire::ReleaseRequest>(flight.record).client_time_ns = now.tai_ns;
-      if (early_.expects_early_grant(flight.record)) flight.record.flags |= wire::kGrantAgain;
+      if (locking_.early().expects_early_grant(flight.record)) flight.record.flags |= wire::kGrantAgain;
       held_.note_release_sent(flight.record, now);
     }
   }
@@ -217,7 +201,7 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
   if (flight.state == FlightState::kQueued || flight.state == FlightState::kCancelling) {
     repeat_while_queued(flight, now);
   } else {
-    flights_.send_at(flight, now.local_ns + retry_ns(flight.tries));
+    flights_.send_at(flight, now.local_ns + session_.retry_ns(flight.tries));
   }
   ++flight.times_sent;
   ++flight.tries;
@@ -225,14 +209,17 @@ void SessionCore::mark_sent(Flight& flight, const LocalTime& now) {
 
 // The grant will be pushed. Asked again now and then, in case the push was lost, and at the
 // deadline.
-void SessionCore::repeat_while_queued(Flight& flight, const LocalTime& now) {
+void Sender::repeat_while_queued(Flight& flight, const LocalTime& now) {
   const Nanoseconds deadline =
-      saturating_add(flight.first_sent_ns, saturating_add(flight.wait_ns, retry_ns(0)));
-  const Nanoseconds again = now.local_ns + nonces_.jittered(options_.queued_repeat_ns, kSpread);
+      saturating_add(flight.first_sent_ns, saturating_add(flight.wait_ns, session_.retry_ns(0)));
+  const Nanoseconds again = now.local_ns + session_.jittered(session_.options.queued_repeat_ns);
   flights_.send_at(flight, now.local_ns < deadline ? std::min(again, deadline) : again);
 }
 
-std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
+std::size_t Sender::write_due(const LocalTime& now, std::span<std::uint8_t> out) {
+  outbox_.offer_room(
+      [this](Need need) { return flights_.has_room(need, session_.renewals.is_under_way()); },
+      [&](const PendingOperation& each) { return assign(each, each.operation, each.ready, now); });
   std::array<OperationId, wire::kOpsMax> ids{};
   std::size_t count = 0;
   bool has_upkeep = false;
@@ -256,11 +243,11 @@ std::size_t SessionCore::write_due(const LocalTime& now, std::span<std::uint8_t>
   });
   if (count == 0) return 0;
   const std::size_t bytes = wire::datagram_bytes(count);
-  const std::uint64_t nonce = nonces_.next();
-  write_header(out, channel_.session_id(), nonce, count, epoch_, now);
-  channel_.protect(out.first(bytes), nonces_);
-  sent_.keep_at_least(2 * flights_.slot_count());  // a datagram and a repeat for each
-  sent_.add(nonce, now).records = ids;
+  const std::uint64_t nonce = session_.nonces.next();
+  write_header(out, session_.channel.session_id(), nonce, count, session_.epoch, now);
+  session_.channel.protect(out.first(bytes), session_.nonces);
+  session_.sent.keep_at_least(2 * flights_.slot_count());  // a datagram and a repeat for each
+  session_.sent.add(nonce, now).records = ids;
   return bytes;
 }
 

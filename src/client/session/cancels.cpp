@@ -1,14 +1,13 @@
-// SessionCore: what is given up, by the program or because no answer came.
+#include "src/client/session/cancels.hpp"
+
 #include <algorithm>
 
 #include "src/base/mark.hpp"
 #include "src/client/session/request_records.hpp"
-#include "src/client/session/session_core.hpp"
 
 namespace driftlock::client {
 
-void SessionCore::cancel(OperationId id, const LocalTime& now) {
-  observe(now);
+void Cancels::cancel(OperationId id, const LocalTime& now) {
   // A release that the program gave up was answered already, and must still be sent.
   const auto waiting = outbox_.find(id);
   if (waiting != outbox_.pending().end() && waiting->asker == Asker::kProgram) {
@@ -28,21 +27,33 @@ void SessionCore::cancel(OperationId id, const LocalTime& now) {
   if (flight == nullptr) return;
   if (flight->record.op == wire::Op::kQuery && flight->wait_ns > 0) return give_up(*flight, now);
   start_cancel(*flight, now);
-  // A conversion that crossed its cancel stands, so its program must hear the answer.
+  // If the node converts before it sees the cancel, the conversion holds. So do not time it out.
   if (flight->record.op == wire::Op::kAcquire || flight->record.op == wire::Op::kAcquireGroup)
     flights_.give_up_by(*flight, now.local_ns + kCancelPatienceNs);
 }
 
-void SessionCore::start_cancel(Flight& flight, const LocalTime& now) {
+void Cancels::abandon(OperationId id, const LocalTime& now) {
+  if (outbox_.erase(id)) return;
+  Flight* flight = flights_.find(id);
+  if (flight == nullptr) return;
+  if (flight->record.slot == wire::kNoSlot) {
+    flights_.end(*flight);
+    return;
+  }
+  flight->asker = Asker::kNobody;
+  start_cancel(*flight, now);
+}
+
+void Cancels::start_cancel(Flight& flight, const LocalTime& now) {
   if (!wire::may_wait(flight.record.op)) return;
   const bool first = flight.state == FlightState::kAsked || flight.state == FlightState::kQueued;
   flight.state = after(flight.state, FlightNews::kCancel);
   if (first) outbox_.cancel(flight.id, 0, now);
 }
 
-void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
+void Cancels::settle(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
   Flight* given_up = flights_.find(flight.cancels);
-  finish(flight, Verdict::kAnswered, reply, now);
+  locking_.finish(flight, Verdict::kAnswered, reply, now);
   if (given_up == nullptr) return;
   if (reply.status == wire::Status::kMoving) return outbox_.cancel(given_up->id, kElsewhereNs, now);
   const bool done = reply.status == wire::Status::kOk;
@@ -60,21 +71,21 @@ void SessionCore::settle_cancel(Flight& flight, const wire::Reply& reply, const 
   const bool cancelled = done && before == FlightState::kCrossed;
   const wire::Reply last = cancelled ? answer_to(given_up->record, wire::Status::kCancelled)
                                      : given_up->answer.value_or(reply);
-  finish(*given_up, Verdict::kAnswered, unless_moved(*given_up, last, held_), now);
+  locking_.finish(*given_up, Verdict::kAnswered, unless_moved(*given_up, last, locking_.held()), now);
 }
 
 // Answers an acquire locally if its wait ended without a request slot, while the node is
 // responding.
-bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& now) {
+bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now) {
   const Operation& operation = pending.operation;
   const bool acquires =
       operation.op == wire::Op::kAcquire || operation.op == wire::Op::kAcquireGroup;
   if ((!acquires && pending.place == 0) || pending.asker != Asker::kProgram ||
-      phase_ != Phase::kOpen ||
+      !session_.is_open() ||
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
-  if (operation.wait_ns == 0 && !is_kept_out(pending.id, operation))
+  if (operation.wait_ns == 0 && !sender_.is_kept_out(pending.id, operation))
     return false;  // it gets a request slot shortly
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
   wire::Reply& reply =
@@ -85,11 +96,11 @@ bool SessionCore::answer_here(const PendingOperation& pending, const LocalTime& 
   return true;
 }
 
-void SessionCore::give_up(const LocalTime& now) {
-  bool is_closed_in_vain = false;  // all request slots have unanswered requests
+SessionFate Cancels::time_out(const LocalTime& now) {
+  bool close_timed_out = false;  // all request slots have unanswered requests
   outbox_.visit_due(now.local_ns, [&](PendingOperation& pending) {
     const wire::Op op = pending.operation.op;
-    if (op == wire::Op::kClose) is_closed_in_vain = true;
+    if (op == wire::Op::kClose) close_timed_out = true;
     if (pending.asker != Asker::kProgram) return false;
     if (answer_here(pending, now)) return true;
     if (now.local_ns < pending.give_up_ns()) {
@@ -102,29 +113,40 @@ void SessionCore::give_up(const LocalTime& now) {
     if (op == wire::Op::kRelease) pending.asker = Asker::kLibrary;
     return op != wire::Op::kRelease;
   });
-  DRIFTLOCK_MARK("close-without-a-free-slot", is_closed_in_vain);
-  if (is_closed_in_vain) return lose(now);
+  DRIFTLOCK_MARK("close-without-a-free-slot", close_timed_out);
+  if (close_timed_out) return SessionFate::kEnds;
   // Without separate holds at the node, an own hold may block a try-lock at any time.
-  const bool may_be_answered = has_late_waits_ || (features_ & wire::kSeparateHolds) == 0;
-  if (may_be_answered && phase_ == Phase::kOpen &&
+  const bool may_be_answered = has_late_waits_ || !session_.offers(wire::kSeparateHolds);
+  if (may_be_answered && session_.is_open() &&
       saturating_add(silent_since(), kSilenceNs) > now.local_ns) {
     has_late_waits_ = false;
     outbox_.erase_if([&](const PendingOperation& pending) { return answer_here(pending, now); });
   }
-  flights_.for_each_overdue(now.local_ns, [&](Flight& flight) { give_up(flight, now); });
+  flights_.for_each_overdue(now.local_ns, [&](Flight& flight) {
+    close_timed_out = close_timed_out || flight.record.op == wire::Op::kClose;
+    if (!close_timed_out) give_up(flight, now);
+  });
+  return close_timed_out ? SessionFate::kEnds : SessionFate::kGoesOn;
 }
 
-// Reports the timeout to the program. The request slot stays occupied, because the node may still
-// act on the request.
-void SessionCore::give_up(Flight& flight, const LocalTime& now) {
-  if (flight.record.op == wire::Op::kClose) return lose(now);
+// Reports the timeout to the program.
+void Cancels::give_up(Flight& flight, const LocalTime& now) {
   if (flight.record.slot == wire::kNoSlot) {
-    return finish(flight, Verdict::kUnreachable, {}, now);
+    return locking_.finish(flight, Verdict::kUnreachable, {}, now);
   }
   outcomes_.add(flight.id, flight.record.op, Verdict::kUnreachable,
                 now.local_ns - flight.submitted_ns);
   flight.asker = Asker::kNobody;
   start_cancel(flight, now);
+}
+
+Nanoseconds Cancels::silent_since() const {
+  Nanoseconds since = opening_.is_active() && session_.is_open() ? session_.heard_local_ns : kNever;
+  flights_.for_each([&](const Flight& flight) {
+    if (!flight.is_unanswered()) return;
+    since = std::min(since, std::max(flight.first_sent_ns, session_.heard_local_ns));
+  });
+  return since;
 }
 
 }  // namespace driftlock::client

@@ -1,0 +1,89 @@
+// SessionContext: the request slots and the lease that a client has at one node, and the queues through
+// which the parts of a SessionCore work together. Owned by one thread.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "src/client/session/channel.hpp"
+#include "src/client/session/flights.hpp"
+#include "src/client/session/outbox.hpp"
+#include "src/client/session/outcomes.hpp"
+#include "src/client/session/renewals.hpp"
+#include "src/client/session/sent_datagrams.hpp"
+#include "src/client/session/session_lease.hpp"
+#include "src/client/session/session_options.hpp"
+
+namespace driftlock::client {
+
+// A node counts as silent if a request is unanswered and nothing arrives for this long.
+inline constexpr Nanoseconds kSilenceNs = 40 * kMillisecond;
+
+struct SessionCounters {
+  std::uint64_t sent = 0;
+  std::uint64_t repeated = 0;  // records sent again
+  std::uint64_t received = 0;
+  std::uint64_t rejected = 0;  // malformed, bad MAC, or matching no request
+  std::uint64_t pauses = 0;
+  std::uint64_t sessions_lost = 0;
+  std::uint64_t clock_steps = 0;
+  std::uint64_t renewals_asked = 0;  // requests to renew from the node
+  std::uint64_t advances = 0;        // locks granted early
+  std::uint64_t advances_used = 0;   // of these, taken without asking
+};
+
+inline constexpr Nanoseconds kElsewhereNs = 20 * kMillisecond;  // delay after a redirect
+inline constexpr Nanoseconds kClosePatienceNs = 2 * kSecond;
+inline constexpr Nanoseconds kCancelPatienceNs = kSecond;
+
+enum class Phase : std::uint8_t { kIdle, kOpening, kOpen, kClosing };
+
+// Whether the session can go on after an answer or a timeout.
+enum class [[nodiscard]] SessionFate : std::uint8_t{kGoesOn, kEnds};
+
+struct SessionContext {
+  // `shared_memory`: the allocator of completions; if null, the session uses its own.
+  SessionContext(SessionOptions wanted, const SecretKey& seed, BlockCache* shared_memory)
+      : options(std::move(wanted)),
+        nonces(seed),
+        outcomes(shared_memory != nullptr ? *shared_memory : memory),
+        lease(options.drift_bound) {}
+
+  [[nodiscard]] bool is_open() const { return phase == Phase::kOpen; }
+  // Whether the node has this session, as far as the client knows.
+  [[nodiscard]] bool exists() const { return is_open() || phase == Phase::kClosing; }
+  [[nodiscard]] bool offers(std::uint32_t feature) const { return (features & feature) != 0; }
+  [[nodiscard]] Nanoseconds jittered(Nanoseconds delay_ns) {
+    constexpr double kSpread = 0.25;
+    return nonces.jittered(delay_ns, kSpread);
+  }
+  // The delay before a request is repeated, after `tries` earlier repeats.
+  [[nodiscard]] Nanoseconds retry_ns(std::uint32_t tries) {
+    Nanoseconds base = options.retry_first_ns;
+    const NodeClock& node = lease.node_clock();
+    if (node.measured()) {
+      base = std::clamp(node.round_trip_ns() + 4 * node.deviation_ns(), options.retry_min_ns,
+                        options.retry_max_ns);
+    }
+    return jittered(std::min(base << std::min(tries, 16U), options.retry_max_ns));
+  }
+
+  SessionOptions options;
+  NonceSource nonces;
+  BlockCache memory;
+  Outcomes outcomes;
+  Outbox outbox;
+  Flights flights;
+  SentDatagrams sent;
+  SessionLease lease;
+  Renewals renewals{lease, flights, outbox, nonces};
+  SessionCounters counters;
+
+  Phase phase = Phase::kIdle;
+  Channel channel;
+  std::uint32_t epoch = 0;
+  std::uint32_t features = 0;  // of the node
+  Nanoseconds heard_local_ns = kLongAgo;
+};
+
+}  // namespace driftlock::client

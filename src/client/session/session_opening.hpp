@@ -1,0 +1,71 @@
+// Opening: the exchange by which a session begins, and its retries. Owned by one thread.
+//
+// With a pass from another node of the cluster, an open needs no cookie and carries an acquire, so
+// the first answer of a new owner is the lock.
+//
+// Invariant: that acquire is the only flight until the session is open, and ends with its attempt.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+#include "src/client/session/handshake.hpp"
+#include "src/client/session/opening_pace.hpp"
+#include "src/client/session/sender.hpp"
+
+namespace driftlock::client {
+
+class Opening {
+ public:
+  Opening(SessionContext& session, Locking& locking, Sender& sender)
+      : session_(session), locking_(locking), sender_(sender) {}
+
+  // Does nothing if an opening is under way.
+  void start(const LocalTime& now);
+  void use_pass(const Pass& pass) { pass_ = pass; }
+  void stop() { is_active_ = false; }
+  // Sends the open again now, without backoff.
+  void hurry(const LocalTime& now) {
+    if (is_active_) next_send_ns_ = std::min(next_send_ns_, now.local_ns);
+    tries_ = 0;
+  }
+  // Slows the next opening down if sessions keep ending early.
+  void note_lost_session(const LocalTime& now) { pace_.lost(now.local_ns); }
+
+  [[nodiscard]] std::size_t write(const LocalTime& now, std::span<std::uint8_t> out);
+  // Takes an authentic answer. Returns the new session's channel if the node has opened one.
+  [[nodiscard]] std::optional<Channel> receive(const wire::OpenReply& reply,
+                                               const wire::Header& header, const LocalTime& now);
+  // Ends the opening, and sets up the request slots. True if the open carried a pass that counts.
+  bool complete(const wire::OpenReply& reply, const LocalTime& now);
+
+  [[nodiscard]] bool is_active() const { return is_active_; }
+  [[nodiscard]] Nanoseconds wake_at() const { return is_active_ ? next_send_ns_ : kNever; }
+  [[nodiscard]] std::optional<wire::Status> refusal() const { return refusal_; }
+
+ private:
+  void begin_attempt(const LocalTime& now);
+  void refuse(wire::Status status, const LocalTime& now);
+  // Returns the number of records in the datagram.
+  std::size_t show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
+                        const LocalTime& now);
+  void drop_pass(const LocalTime& now);
+
+  SessionContext& session_;
+  Locking& locking_;
+  Sender& sender_;
+  SessionOptions& options_ = session_.options;
+  Flights& flights_ = session_.flights;
+
+  OpeningPace pace_;
+  Handshake handshake_;
+  std::optional<Pass> pass_;
+  std::optional<wire::Status> refusal_;
+  Nanoseconds next_send_ns_ = 0;
+  std::uint32_t tries_ = 0;
+  std::uint32_t refusals_ = 0;
+  bool is_active_ = false;
+};
+
+}  // namespace driftlock::client
