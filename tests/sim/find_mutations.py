@@ -27,6 +27,7 @@ def fails_its_test(simulator: str, name: str) -> bool:
     command = [pathlib.Path(simulator).with_name("test_mutants"), f"--gtest_filter={UNIT_TESTS[name]}"]
     sound, mutant = (subprocess.run(command, env=os.environ | {"MUTATION": each}, capture_output=True, check=False)
                      for each in ("", name))
+    assert b"Running 0 tests" not in sound.stdout, f"test_mutants lacks {UNIT_TESTS[name]}"
     caught = sound.returncode == 0 and (b"[  FAILED  ]" in mutant.stdout or b"invariant broken" in mutant.stderr)
     print(f"{'caught' if caught else 'MISSED'} {name:<28} by {UNIT_TESTS[name]}", flush=True)
     return caught
