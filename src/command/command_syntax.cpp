@@ -8,6 +8,18 @@
 #include "src/client/blocking/client.hpp"
 
 namespace driftlock::cli {
+namespace {
+
+std::string roff_line(const std::string& text) {
+  std::string line = "\\&";  // so that a leading dot is no request
+  for (const char letter : text) {
+    if (letter == '-' || letter == '\\') line += '\\';
+    line += letter == '\\' ? 'e' : letter == '\n' ? ' ' : letter;
+  }
+  return line + '\n';
+}
+
+}  // namespace
 
 CommandSyntax::Option CommandSyntax::Option::required() {
   return Option(option_->required());
@@ -122,6 +134,19 @@ std::vector<std::string> CommandSyntax::completions(const std::vector<std::strin
   for (const auto& [name, command] : named->commands_) found.push_back(name);
   found.insert(found.end(), named->suggested_.begin(), named->suggested_.end());
   return found;
+}
+
+std::string CommandSyntax::manual(const std::string& words) const {
+  std::string text = ".SS " + roff_line(words) + roff_line(app_.get_description());
+  for (const CLI::Option* option : std::as_const(app_).get_options()) {
+    if (option == app_.get_help_ptr()) continue;
+    const bool takes_value = option->nonpositional() && option->get_items_expected_max() > 0;
+    text += ".TP\n.B " + roff_line(option->get_name(false, true) + (takes_value ? " VALUE" : "")) +
+            roff_line(option->get_description());
+  }
+  for (const CLI::App* command : std::as_const(app_).get_subcommands({}))
+    text += commands_.at(command->get_name())->manual(words + " " + command->get_name());
+  return text;
 }
 
 }  // namespace driftlock::cli

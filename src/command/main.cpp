@@ -82,6 +82,10 @@ int main_with(int argc, char** argv) {
       std::puts(word.c_str());
     return after_output(kExitOk);
   }
+  if (argc > 1 && std::string_view(argv[1]) == "--manual") {  // for the man page
+    std::fputs(line.manual("driftlock").c_str(), stdout);
+    return after_output(kExitOk);
+  }
   Arguments arguments = arrange(app, {argv + 1, argv + argc});
   if (!arguments.subcommand.empty() && find_subcommand(app, arguments.subcommand) == nullptr) {
     return no_such_command(app, arguments.subcommand);

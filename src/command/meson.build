@@ -28,4 +28,5 @@ command_lib = static_library('driftlock_command',
   dependencies: [bpf_dep, doctor_dep, command_setup_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg,
   override_options: wiring)
-install_man('driftlock.1', 'driftlock-clock.1')
+install_man('driftlock-clock.1')
+command_man_page = files('driftlock.1')
