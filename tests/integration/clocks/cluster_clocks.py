@@ -8,22 +8,15 @@ usage: cluster_clocks.py DRIFTLOCKD DRIFTLOCK CLOCK_TRUTH
 """
 
 import calendar
-import json
-import pathlib
 import re
 import sys
 import tempfile
 import time
 from contextlib import ExitStack
 
-from harness import until
+from harness import Site, until
 from netns import Namespace, Process, need_namespaces, run
 
-KEY = """[[client]]
-id = 1
-name = "cluster"
-key = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
-"""
 NODES = (1, 2, 3)
 PUSHED = 3
 PUSHES = {"1 ms": {"offset_ns": 1_000_000}, "100 us": {"offset_ns": -100_000},
@@ -32,53 +25,23 @@ PUSHES = {"1 ms": {"offset_ns": 1_000_000}, "100 us": {"offset_ns": -100_000},
 
 class Cluster:
     def __init__(self, folder, driftlockd, driftlock, namespace):
-        self.folder = pathlib.Path(folder)
-        self.driftlockd, self.driftlock, self.namespace = driftlockd, driftlock, namespace
-        self.key_file = self.folder / "cluster.key"
-        self.key_file.write_text(KEY)
-        self.key_file.chmod(0o600)
-
-    def configure(self, node):
-        peers = ",".join(f"{other}@10.97.0.{other}:4781" for other in NODES if other != node)
-        config = self.folder / f"{node}.toml"
-        config.write_text(f"""
-[node]
-name = "node-{node}"
-new_service = true
-state_directory = "{self.folder}/state{node}"
-[port]
-address = "10.97.0.{node}"
-[auth]
-keys_file = "{self.key_file}"
-[metrics]
-address = "10.97.0.{node}:9478"
-[admin]
-socket = "{self.folder}/admin{node}.sock"
-[clock]
-source = "simulated"
-interval_ms = 20
-# One oscillator counts for all three nodes, and it is a good one.
-worst_case_drift_ppb = 1000
-tolerance_ppb = 100000
-segment = "{self.folder}/clock{node}"
-[gossip]
-address = "10.97.0.{node}:4781"
-node_id = {node}
-key_file = "{self.key_file}"
-peers = "{peers}"
-interval_ms = 100
-exchanges = 8
-""")
-        return config
+        self.sites = {node: Site(folder, namespace[node], driftlockd, driftlock, name=f"node-{node}") for node in NODES}
+        for node, site in self.sites.items():
+            site.settings |= {
+                "port.address": f"10.97.0.{node}", "metrics.address": f"10.97.0.{node}:9478",
+                "clock.source": "simulated", "clock.interval_ms": 20, "clock.segment": f"{folder}/clock{node}",
+                # One oscillator counts for all three nodes, and it is a good one.
+                "clock.worst_case_drift_ppb": 1000, "clock.tolerance_ppb": 100000,
+                "gossip.address": f"10.97.0.{node}:4781", "gossip.node_id": node, "gossip.key_file": site.keys,
+                "gossip.peers": ",".join(f"{other}@10.97.0.{other}:4781" for other in NODES if other != node),
+                "gossip.interval_ms": 100, "gossip.exchanges": 8}
+            site.configure()
 
     def daemon(self, node):
-        return Process([self.driftlockd, "--config", self.configure(node)], self.namespace[node])
+        return self.sites[node].daemon()
 
     def ask(self, node, **question):
-        program = ("import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]);"
-                   "s.sendall(sys.argv[2].encode() + b'\\n'); print(s.makefile().readline())")
-        return json.loads(run([sys.executable, "-c", program, f"{self.folder}/admin{node}.sock",
-                               json.dumps(question)]))
+        return self.sites[node].ask(**question)
 
     def stage(self, node):
         return self.ask(node, command="clocks")["stage"]
@@ -135,8 +98,7 @@ def push(cluster, daemons, name, fault):
         until(f"{name}: node {node} is normal", lambda node=node: cluster.stage(node) == "normal")
         gave_up = re.search(r"stage=(withdrawn|handing-over|outside)", daemons[node].output[at:])
         assert not gave_up, (name, node, daemons[node].output[-2000:])
-    shown = run([cluster.driftlock, "--admin", f"{cluster.folder}/admin{PUSHED}.sock", "cluster",
-                 "--clocks"])
+    shown = cluster.sites[PUSHED].call("cluster", "--clocks")
     cluster.ask(PUSHED, command="rehearse", offset_ns=0, drift_ppb=0.0)
     until(f"{name}: it is back", lambda: cluster.stage(PUSHED) == "normal")
     times = {stage: seconds_of(stamp) - pushed_at

@@ -7,13 +7,12 @@ is linearizable.
 usage: lossy_network.py DRIFTLOCKD RELAY LOCK_STORM DRIFTLOCK_CHECK (af_xdp | af_packet | socket) [PAIRS [SEED]]
 """
 
-import os
 import pathlib
 import re
 import sys
 import tempfile
 
-from harness import until
+from harness import Site, until
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip
 
 NODE = "10.99.2.1"
@@ -26,33 +25,14 @@ KEYS = 1000
 PER_CENT = "1"
 
 
-def write_configuration(directory, kind, interface):
-    """Returns the paths of the node's configuration and of the key file."""
-    folder = pathlib.Path(directory)
-    keys = folder / "keys.toml"
-    keys.touch(mode=0o600)
-    keys.write_text(f'[[client]]\nid = 1\nname = "storm"\nkey = "{os.urandom(32).hex()}"\n')
-    port = 'kind = "socket"' if kind == "socket" else (
-        f'kind = "dpdk"\ndevice = "net_{kind}0,iface={interface}"')
-    config = folder / "driftlockd.toml"
-    config.write_text(f"""
-[node]
-new_service = true
-state_directory = "{folder}/state"
-[port]
-{port}
-address = "{NODE}"
-udp_port = {UDP_PORT}
-[clock]
-trust_unsynchronized = true
-[auth]
-keys_file = "{keys}"
-[metrics]
-address = "{METRICS}"
-[admin]
-socket = "{folder}/admin.sock"
-""")
-    return config, keys
+def site_of(directory, namespace, kind, interface, driftlockd):
+    site = Site(directory, namespace, driftlockd)
+    site.settings |= {"port.address": NODE, "port.udp_port": UDP_PORT, "clock.trust_unsynchronized": True,
+                      "metrics.address": METRICS}
+    if kind != "socket":
+        site.settings |= {"port.kind": "dpdk", "port.device": f"net_{kind}0,iface={interface}"}
+    site.configure()
+    return site
 
 
 def fetch_metrics(namespace):
@@ -90,8 +70,8 @@ def main():
     with tempfile.TemporaryDirectory() as directory, Namespace("node") as node, \
             Namespace("user") as user, VethPair(
                 node, f"{NODE}/24" if kind == "socket" else None, user, f"{USER}/24") as veth:
-        config, keys = write_configuration(directory, kind, veth.left)
-        with Process([driftlockd, "--config", config], node) as server:
+        site = site_of(directory, node, kind, veth.left, driftlockd)
+        with site.daemon() as server:
             try:
                 server.wait_for("ready")
             except AssertionError:
@@ -102,7 +82,7 @@ def main():
             with Process(relay_command, user) as middle:
                 middle.wait_for("^ready")
                 history = str(pathlib.Path(directory) / "history.jsonl")
-                print(run([lock_storm, f"{USER}:{RELAY_PORT}", str(keys), str(SESSIONS), pairs,
+                print(run([lock_storm, f"{USER}:{RELAY_PORT}", str(site.keys), str(SESSIONS), pairs,
                            str(KEYS), seed, history], user, timeout_s=400), flush=True)
                 print(run([check, history]).replace(history, "history"), flush=True)
                 metrics = wait_until_empty(node)

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import until
+from harness import Site, until
 from netns import Namespace, Process, VethPair, need_namespaces, run
 
 KEYS = "".join(f"""
@@ -106,11 +106,10 @@ def main():
         folder = pathlib.Path(name)
         (folder / "keys.toml").write_text(KEYS)
         (folder / "keys.toml").chmod(0o600)
-        daemon = [driftlockd, "--set", f"auth.keys_file={folder}/keys.toml",
-                  "--set", f"node.state_directory={folder}/state", "--set", "node.new_service=true",
-                  "--set", f"admin.socket={folder}/admin.sock", "--set", "port.address=10.99.3.1",
-                  "--set", "clock.source=simulated", "--set", "predict.interval_ms=100"]
-        with Process(daemon, node) as served:
+        site = Site(folder, node, driftlockd, driftlock_exe)
+        site.settings |= {"port.address": "10.99.3.1", "clock.source": "simulated", "predict.interval_ms": 100}
+        site.configure()
+        with site.daemon() as served:
             served.wait_for("^driftlockd ready")
             check_host(driftlock_exe, folder, node, host, veth.right)
             check_router(driftlock_exe, folder, node, host, veth.left)

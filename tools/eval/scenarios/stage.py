@@ -3,18 +3,21 @@ Whatever is made or started here is gone at the end."""
 
 import contextlib
 import ctypes
-import json
+import importlib
 import mmap
 import os
 import pathlib
 import secrets
 import signal
-import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "tests/integration/support"))
+_harness = importlib.import_module("harness")
 
 NODE_ADDRESS = "10.77.1.1"
 FIRST_PORT = 4780
@@ -44,6 +47,7 @@ class Stage(contextlib.ExitStack):
         self.events: list[Event] = []
         self._processes: list[subprocess.Popen[bytes]] = []
         self._losses: dict[int, float] = {}
+        self._sites: dict[int, Any] = {}
 
     def set_up(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -122,25 +126,22 @@ class Stage(contextlib.ExitStack):
 
     def node(self, number: int, *settings: str) -> str:
         """Starts a node; returns its address."""
-        state = self.memory / f"node-{secrets.token_hex(4)}"
-        state.mkdir()
-        common = [f"auth.keys_file={self.keys}", "node.new_service=true", f"node.state_directory={state}",
-                  f"admin.socket={self.memory}/admin-{number}", "metrics.address=",
-                  f"port.address={NODE_ADDRESS}",
-                  f"port.udp_port={FIRST_PORT + number}", "port.idle_sleep_us=1000",
-                  "clock.trust_unsynchronized=true", "log.level=error"]
-        words = [word for setting in [*common, *settings] for word in ("--set", setting)]
-        node = self.start("node", [self.build / "src/node/driftlockd", *words], subprocess.PIPE)
+        site = self._sites[number] = _harness.Site(tempfile.mkdtemp(dir=self.memory), None,
+                                                   self.build / "src/node/driftlockd", self.build / "tools/driftlock/driftlock")
+        site.settings |= {"auth.keys_file": self.keys, "admin.socket": self.memory / f"admin-{number}",
+                          "metrics.address": "", "port.address": NODE_ADDRESS, "port.udp_port": FIRST_PORT + number,
+                          "port.idle_sleep_us": 1000, "clock.trust_unsynchronized": True, "log.level": "error"}
+        site.admin_socket = site.settings["admin.socket"]
+        site.configure()
+        daemon = site.daemon(*(word for setting in settings for word in ("--set", setting)))
+        node = self.start("node", daemon.command, subprocess.PIPE)
         if not node.stdout or b"ready" not in node.stdout.readline():
             raise SystemExit("driftlockd does not start; its own message says why")
         return f"{NODE_ADDRESS}:{FIRST_PORT + number}"
 
     def ask(self, number: int, command: str, **question: object) -> Any:
         """Asks at a node's admin socket."""
-        with socket.socket(socket.AF_UNIX) as admin:
-            admin.connect(f"{self.memory}/admin-{number}")
-            admin.sendall(json.dumps({"command": command, **question}).encode() + b"\n")
-            return json.loads(admin.makefile().readline())
+        return self._sites[number].ask(command, **question)
 
     def findings(self, number: int) -> list[dict[str, Any]]:
         return [each for client in self.ask(number, "clients")["clients"] for each in client.get("findings", [])]
