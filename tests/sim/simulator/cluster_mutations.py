@@ -195,6 +195,7 @@ SEARCHES = {
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
     "gap-without-majority": "TwoRestores.*",
+    "two-machines-one-id": "Joining.WaitsForAPredecessorOnAnotherMachineOnly",
     "last-of-two-replaced": "Either/LastOfTwo.*",
     "conversion-before-the-map": "ClientInCluster.AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed",
     "vouching-ignored": "Outsider.*",
