@@ -200,7 +200,7 @@ UNIT_TESTS = {
     "conversion-before-the-map": "ClientInCluster.AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed",
     "vouching-ignored": "Outsider.*",
     "minority-vouches": "WithoutCoordinator.AMinorityLapses",
-    "vouched-horizon-forgotten": "Outsider.*",
+    "vouched-horizon-forgotten": "Statements.*",
     "vouch-forgotten-at-a-start": "Statements.ARestartedNodeMayHaveVouchedUntilItsStart",
     "old-epoch-accepted": "ClusterEngine.ASlotThatComesBackUnderAnotherEpochIsEmptiedFirst",
     "late-grant-extended": "ClientInCluster.AGrantThatArrivesAfterItsSlotWasAwayDoesNotCountOnLaterRenewals",
