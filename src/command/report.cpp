@@ -7,6 +7,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json_ids.hpp"
 #include "src/command/settings.hpp"
 
 namespace driftlock::cli {
@@ -14,7 +15,8 @@ namespace {
 
 // What is no UTF-8, as a lock's key may be, is replaced: the rest of the line is of use all the
 // same.
-std::string line_of(const nlohmann::json& object) {
+std::string line_of(nlohmann::json object) {
+  add_ids_as_text(object);
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/json_ids.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/admin/admin_orders.hpp"
 #include "src/node/admin/client_answers.hpp"
@@ -355,8 +356,9 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
 std::string answer_admin(const std::string& line, const NodeView& view,
                          const std::string& metrics_url, const std::string& asker, AdminRole role) {
   const json question = json::parse(line, nullptr, false);
-  const json answer = answer_question(question, view, metrics_url, asker, role);
+  json answer = answer_question(question, view, metrics_url, asker, role);
   audit_order(view, question, answer, asker);
+  add_ids_as_text(answer);
   return json_line(answer) + "\n";
 }
 
