@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "hw/client/key_file.hpp"
+#include "hw/client/settings_file.hpp"
 #include "hw/client/udp_transport.hpp"
 
 namespace driftlock {
@@ -31,8 +32,34 @@ Status read_number(const char* name, T& number) {
 
 }  // namespace
 
-Result<ClientEnvironment> client_environment() {
+Result<ClientEnvironment> client_environment(const char* key_file, std::uint16_t namespace_id) {
+  const SettingsPath path = settings_path();
+  const Result<SettingsFile> file = read_settings_file(path);
+  if (!file.ok() && path.is_named) return file.error();
   ClientEnvironment found;
+  if (!file.ok()) {
+    found.warning = file.error().message + "; the file is ignored";
+    return client_variables(found);
+  }
+  if (!file->server.empty()) found.server = file->server;
+  if (key_file == nullptr && variable("DRIFTLOCK_KEY_FILE").empty()) {
+    if (!file->key_file.empty()) found.key_file = file->key_file;
+    found.client_id = file->client_id;
+  }
+  if (path.is_named) {
+    found.namespace_id = file->namespace_id;
+  } else if (file->namespace_id != 0 && namespace_id == 0 &&
+             variable("DRIFTLOCK_NAMESPACE").empty()) {
+    found.warning = path.path + " sets namespace " + std::to_string(file->namespace_id) +
+                    ", but this program locks in namespace 0. To follow the file, set "
+                    "DRIFTLOCK_CONFIG=" +
+                    path.path + "; to stay, set DRIFTLOCK_NAMESPACE=0";
+  }
+  return client_variables(found);
+}
+
+Result<ClientEnvironment> client_variables(ClientEnvironment defaults) {
+  ClientEnvironment found = std::move(defaults);
   if (const auto server = variable("DRIFTLOCK_SERVER"); !server.empty()) found.server = server;
   if (const auto file = variable("DRIFTLOCK_KEY_FILE"); !file.empty()) found.key_file = file;
   for (const Status& status : {read_number("DRIFTLOCK_CLIENT_ID", found.client_id),

@@ -1,6 +1,8 @@
-// A client as its environment says: DRIFTLOCK_SERVER (127.0.0.1:4780), DRIFTLOCK_KEY_FILE
-// (/etc/driftlock/client.key), DRIFTLOCK_CLIENT_ID if that file has several keys, and
-// DRIFTLOCK_NAMESPACE (0), as the `driftlock` command has them.
+// A client as its environment says: DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, DRIFTLOCK_CLIENT_ID and
+// DRIFTLOCK_NAMESPACE, else the host's settings file, else the defaults.
+//
+// The file's namespace applies only if DRIFTLOCK_CONFIG names the file. Otherwise a program would
+// change its namespace when its library is upgraded, and old and new processes would share no lock.
 #pragma once
 
 #include <memory>
@@ -15,8 +17,13 @@ struct ClientEnvironment {
   std::string key_file = "/etc/driftlock/client.key";
   std::uint64_t client_id = 0;  // 0: the only one of the file
   std::uint16_t namespace_id = 0;
+  std::string warning;  // why the settings file is not followed, in whole or in part
 };
-[[nodiscard]] Result<ClientEnvironment> client_environment();
+// A key file or a namespace that the program has chosen replaces those of the environment.
+[[nodiscard]] Result<ClientEnvironment> client_environment(const char* key_file = nullptr,
+                                                           std::uint16_t namespace_id = 0);
+// The same without the settings file, for a program that has chosen its server.
+[[nodiscard]] Result<ClientEnvironment> client_variables(ClientEnvironment defaults = {});
 
 // All that a key file says of a client. The file is read again before each new session.
 void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session);

@@ -7,6 +7,7 @@ hw_client_sources = files(
   'process_description.cpp',
   'program_reports.cpp',
   'server_names.cpp',
+  'settings_file.cpp',
   'system_transport.cpp',
   'udp_transport.cpp',
 )

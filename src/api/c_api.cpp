@@ -16,6 +16,7 @@
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/api/c_handles.hpp"
+#include "src/client/blocking/answer_pages.hpp"
 #include "src/client/blocking/client.hpp"
 
 using driftlock::Client;
@@ -52,6 +53,13 @@ int event_number(client::EventKind kind) {
     default:
       return -1;  // of no use to a C program
   }
+}
+
+void log_loss(const client::Event& event) {
+  if (event.kind == client::EventKind::kRevoked)
+    warn("the lock with token " + std::to_string(event.token) + " is lost");
+  if (event.kind == client::EventKind::kLost && event.locks != 0)
+    warn("the lease has ended; locks lost: " + std::to_string(event.locks));
 }
 
 // A structure whose size was forgotten would be taken for an empty one.
@@ -180,8 +188,12 @@ void signal_outcome(driftlock_client& owner, const Outcome& outcome) {
 }
 
 int connect_by_environment(driftlock_options options, driftlock_client** out) {
-  const Result<driftlock::ClientEnvironment> told = driftlock::client_environment();
+  const Result<driftlock::ClientEnvironment> told =
+      options.server != nullptr
+          ? driftlock::client_variables()
+          : driftlock::client_environment(options.key_file, options.namespace_id);
   if (!told.ok()) return fail(DRIFTLOCK_INVALID, told.error().message);
+  if (!told->warning.empty()) warn(told->warning);
   options.size = sizeof(options);
   options.use_environment = 0;
   if (options.server == nullptr) options.server = told->server.c_str();
@@ -245,11 +257,13 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   client_options.namespace_id = options.namespace_id;
   const std::string text = options.description != nullptr ? options.description : "";
   client_options.session.description = driftlock::describe_process({.text = text}).lines();
+  client_options.is_lazy = options.lazy != 0;
   client_options.patience_ns = made->timeout_ns;
   client_options.on_event = [owner = made.get(), callback = options.on_event,
                              user = options.user](const client::Event& event) {
     const int number = event_number(event.kind);
     const InCallback marked(owner);
+    log_loss(event);
     if (callback != nullptr && number >= 0 && !owner->disconnected) callback(user, number);
   };
   Result<std::unique_ptr<Client>> connected =
@@ -353,6 +367,30 @@ int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,
                      holder.address = address.c_str();
                      return told(user, &holder) != 0;
                    });
+  return DRIFTLOCK_OK;
+}
+
+int driftlock_query(driftlock_client* owner, const char* key, size_t key_length,
+                    void (*told)(void* user, const driftlock_holder* holder), void* user) {
+  if (told == nullptr) return fail(DRIFTLOCK_INVALID, "told is null");
+  if (!is_connected(owner) || !has_name(key, key_length) || !may_block(*owner))
+    return DRIFTLOCK_INVALID;
+  client::Operation operation;
+  operation.op = wire::Op::kQuery;
+  operation.name_lock(owner->client->namespace_id(), {key, key_length});
+  operation.asks_who = true;
+  operation.patience_ns = owner->timeout_ns;
+  const Result<client::Completion> answer = owner->client->call(operation);
+  if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
+  if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
+  driftlock_holder holder{};
+  std::string who;
+  std::string address;
+  describe(driftlock::claims_in(answer.value()), holder, who, address);
+  holder.known = 1;
+  holder.who = who.c_str();
+  holder.address = address.c_str();
+  told(user, &holder);
   return DRIFTLOCK_OK;
 }
 

@@ -1,5 +1,6 @@
 // The C interface: groups and conversions of reader-writer locks.
 #include <algorithm>
+#include <numeric>
 #include <span>
 
 #include "src/api/c_handles.hpp"
@@ -22,6 +23,68 @@ bool add_member(const driftlock_group_member& member, std::uint16_t namespace_id
   return true;
 }
 
+// A group that no one node serves is taken lock by lock: docs/cluster.md, "Groups".
+class SplitGroup {
+ public:
+  SplitGroup(Client& client, std::span<const driftlock_group_member> members, Nanoseconds wait_ns,
+             Nanoseconds began_ns)
+      : client_(client),
+        members_(members),
+        order_(members.size()),
+        is_try_(wait_ns == 0),
+        deadline_ns_(saturating_add(began_ns, wait_ns)) {
+    std::iota(order_.begin(), order_.end(), std::size_t{0});
+    std::ranges::sort(order_, {}, [this](std::size_t index) { return name_of(index); });
+  }
+
+  // On DRIFTLOCK_OK, `locks` has all locks in the order of the members.
+  int take(std::vector<Lock>& locks) {
+    for (Nanoseconds patience_ns = kSecond;;
+         patience_ns = saturating_add(patience_ns, patience_ns)) {
+      locks = std::vector<Lock>(members_.size());
+      const int outcome = take_in_order(patience_ns, locks);
+      if (outcome == DRIFTLOCK_OK && std::ranges::all_of(locks, &Lock::still_held)) return outcome;
+      if (outcome == DRIFTLOCK_NO_ANSWER) return outcome;  // `locks` releases in the background
+      for (Lock& lock : locks) static_cast<void>(client_.unlock(lock));
+      if (outcome == DRIFTLOCK_OK) continue;
+      if (is_try_ || (outcome != DRIFTLOCK_BUSY && outcome != DRIFTLOCK_TIMEOUT)) return outcome;
+      if (left_ns() == 0) return DRIFTLOCK_TIMEOUT;
+    }
+  }
+
+ private:
+  [[nodiscard]] std::string_view name_of(std::size_t index) const {
+    return {members_[index].key, members_[index].key_length};
+  }
+  [[nodiscard]] Nanoseconds left_ns() const {
+    if (deadline_ns_ == kNever) return kNever;
+    return std::max<Nanoseconds>(deadline_ns_ - client_.local_ns(), 0);
+  }
+  int take_in_order(Nanoseconds patience_ns, std::vector<Lock>& locks) {
+    for (const std::size_t index : order_) {
+      Result<LockAnswer> answer = client_.lock(
+          name_of(index),
+          {.mode = static_cast<wire::Mode>(members_[index].mode),
+           .wait_ns = std::min(left_ns(), index == order_.front() ? kNever : patience_ns),
+           .reentrant = false});
+      if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
+      if (!answer->lock) {
+        wire::Reply refusal;
+        refusal.status = answer->status;
+        return outcome_in(refusal);
+      }
+      locks[index] = std::move(*answer->lock);
+    }
+    return DRIFTLOCK_OK;
+  }
+
+  Client& client_;
+  std::span<const driftlock_group_member> members_;
+  std::vector<std::size_t> order_;
+  bool is_try_;
+  Nanoseconds deadline_ns_;
+};
+
 int acquire_group(driftlock_client& owner, std::span<const driftlock_group_member> members,
                   std::int64_t wait_ns, driftlock_lock** locks) {
   client::Operation operation;
@@ -32,8 +95,16 @@ int acquire_group(driftlock_client& owner, std::span<const driftlock_group_membe
   for (const driftlock_group_member& member : members) {
     if (!add_member(member, owner.client->namespace_id(), operation)) return DRIFTLOCK_INVALID;
   }
+  const Nanoseconds began_ns = owner.client->local_ns();
   Result<client::Completion> answer = owner.client->call(operation);
   if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
+  if (answer->reply.status == wire::Status::kWrongOwner) {
+    std::vector<Lock> taken;
+    const int outcome = SplitGroup(*owner.client, members, wait_ns, began_ns).take(taken);
+    for (std::size_t i = 0; outcome == DRIFTLOCK_OK && i < taken.size(); ++i)
+      locks[i] = new driftlock_lock{&owner, std::move(taken[i])};
+    return outcome;
+  }
   if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
   for (std::size_t i = 0; i < members.size(); ++i) {
     operation.name = operation.group[i].name;

@@ -85,6 +85,9 @@ class InCallback {
   const driftlock_client* outer_;
 };
 
+// Writes a line to the log that driftlock_set_log() has chosen.
+void warn(const std::string& text);
+
 inline int fail(int outcome, std::string message) {
   last_error = std::move(message);
   return outcome;

@@ -89,6 +89,7 @@ typedef struct driftlock_options {
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
   int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
   size_t slots;        /* the most operations under way at once: 2 to 255; 0 = as needed */
+  int64_t lazy;        /* 1: connecting succeeds while no node answers; later calls wait for one */
 } driftlock_options;
 
 typedef struct driftlock_lock_options {
@@ -115,8 +116,14 @@ const char* driftlock_last_refusal(void);
 const char* driftlock_outcome_name(int outcome);
 const char* driftlock_version(void);
 
+/* The library warns of lost locks and of ignored settings, by default on the standard error.
+ * `write` gets these lines instead, on any thread; it must not block. Null restores the default. */
+typedef void (*driftlock_log_callback)(void* user, const char* line);
+void driftlock_set_log(driftlock_log_callback write, void* user);
+
 /* Opens a session. Without options, as the environment says: DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE,
- * DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE, else 127.0.0.1:4780 and /etc/driftlock/client.key. */
+ * DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE; else as /etc/driftlock/client.toml says; else
+ * 127.0.0.1:4780 and /etc/driftlock/client.key. */
 int driftlock_connect(const driftlock_options* options, driftlock_client** client);
 /* Closes it: every lock is released, and pending callbacks get DRIFTLOCK_NO_ANSWER or
  * DRIFTLOCK_CANCELLED. Null is allowed. */
@@ -136,7 +143,7 @@ typedef struct driftlock_group_member {
   int mode; /* exclusive or shared */
 } driftlock_group_member;
 /* Blocking. Takes 1 to 16 locks, all or none; `locks` has room for `count`. Each is released by
- * itself. In a cluster one node must serve them all, else DRIFTLOCK_WRONG_OWNER. */
+ * itself. Groups do not deadlock with each other, whichever nodes serve their locks. */
 int driftlock_acquire_group(driftlock_client* client, const driftlock_group_member* members,
                             size_t count, int64_t wait_ns, driftlock_lock** locks);
 /* Blocking, pipelined. Tries any number of independent locks in shared datagrams, each as with
@@ -194,6 +201,10 @@ typedef struct driftlock_holder {
  * is valid until told() returns. Needs the right to read in the namespace. */
 int driftlock_watch(driftlock_client* client, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user);
+
+/* Blocking. If the outcome is DRIFTLOCK_OK, it has called told() once, with the present holder. */
+int driftlock_query(driftlock_client* client, const char* key, size_t key_length,
+                    void (*told)(void* user, const driftlock_holder* holder), void* user);
 
 /* Blocking. The node's forecast of this client's wait for the lock, or of a new one; 0 if the lock
  * is free, or has not had waiters before. Needs the right to read in the namespace. */

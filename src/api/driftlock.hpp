@@ -196,7 +196,7 @@ class connection {
     return taken;
   }
 
-  // 1 to 16 locks in one request, all or none. In a cluster one node must serve them all.
+  // 1 to 16 locks, all or none.
   [[nodiscard]] std::vector<held_lock> lock_all(const std::vector<group_member>& group,
                                                 wait_time wait, std::error_code& error) const {
     const std::vector<driftlock_group_member> members = api_detail::to_c(group);
@@ -272,6 +272,7 @@ class connection {
   options.description = given.description.c_str();
   options.early_grants = given.early_grants;
   options.slots = given.slots;
+  options.lazy = given.lazy;
   options.user = on_event.get();
   options.on_event = [](void* user, int event) noexcept {
     if (const handler& tell = *static_cast<handler*>(user)) tell(static_cast<session_event>(event));

@@ -93,6 +93,7 @@ struct connect_options {
   bool early_grants = false;
   std::function<void(session_event)> on_event{};  // on the library's thread
   std::size_t slots = 0;
+  bool lazy = false;  // connect() succeeds while no node answers; later calls wait for one
 };
 
 struct lock_options {

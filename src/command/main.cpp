@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "hw/client/settings_file.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/arguments.hpp"
 #include "src/command/commands.hpp"
@@ -23,7 +24,8 @@ constexpr const char* kFooter =
     "126 the command cannot be executed; 127 it was not found.";
 
 void add_common_options(CommandSyntax& line, Settings& settings, std::string& config) {
-  line.option("--config", config, "settings file [/etc/driftlock/client.toml]");
+  line.option("--config", config,
+              "settings file [DRIFTLOCK_CONFIG, else /etc/driftlock/client.toml]");
   line.option("--server", settings.server,
               "the node, HOST:PORT; or some of a cluster, HOST:PORT,HOST:PORT")
       .or_environment("DRIFTLOCK_SERVER");
@@ -48,8 +50,9 @@ std::string config_path(int argc, char** argv, bool& named) {
     if (argument == "--config" && i + 1 < argc) return argv[i + 1];
     if (argument.rfind("--config=", 0) == 0) return argument.substr(9);
   }
-  named = false;
-  return "/etc/driftlock/client.toml";
+  const SettingsPath usual = settings_path();
+  named = usual.is_named;
+  return usual.path;
 }
 
 int no_such_command(const CLI::App& app, const std::string& word) {

@@ -47,6 +47,7 @@ Result<std::unique_ptr<Client>> Client::connect(ClientOptions options,
       new Client(std::move(options), std::move(transport), std::move(clock)));
   client->core_.open(client->clock_->read());
   client->thread_ = std::thread([raw = client.get()] { raw->run(); });
+  if (client->options_.is_lazy) return client;
   Status opened = client->wait_until_open();
   if (!opened.ok()) return opened.error();
   return client;

@@ -49,6 +49,7 @@ struct ClientOptions {
   std::shared_ptr<client::WillKeeper> agent;  // if null, connect_udp() uses the host's agent
   bool polls_within_budget = false;  // see AnswerPolling; connect_udp() sets it if no spin is given
   std::function<bool()> is_interrupted;  // connect() gives up within a second once this is true
+  bool is_lazy = false;                  // connect() does not wait for a node; the first calls do
 };
 
 struct LockOptions {
