@@ -89,6 +89,10 @@ Arguments arrange(const CLI::App& app, const std::vector<std::string>& given) {
       return found;
     }
     if (sub->get_option_no_throw("command") == nullptr) continue;
+    if (sub->get_option_no_throw("key") == nullptr) {  // `each` is the command's first word
+      found.command.assign(given.begin() + static_cast<std::ptrdiff_t>(i + 1), given.end());
+      return found;
+    }
     // `each` is the lock's name. Options of driftlock may stand between it and "--".
     std::size_t next = i + 1;
     while (!words_only && next < given.size() && given[next].size() > 1 &&

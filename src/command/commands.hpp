@@ -27,6 +27,7 @@
   ROW(probe)                    \
   ROW(agent)                    \
   ROW(ping)                     \
+  ROW(dev)                      \
   ROW(doctor)                   \
   ROW(setup)
 

@@ -2,6 +2,7 @@
 command_setup_dep = declare_dependency(link_with: static_library('driftlock_command_setup',
   'cluster_init.cpp',
   'cluster_plan.cpp',
+  'dev.cpp',
   'keygen.cpp',
   link_with: command_common_lib,
   dependencies: [node_options_dep, hw_client_dep, json_dep],
