@@ -5,6 +5,7 @@ use std::{
 
 /// Where and how to connect. Unless `server` and `key_file` are both given, the environment fills in:
 /// `DRIFTLOCK_SERVER`, `DRIFTLOCK_KEY_FILE`, `DRIFTLOCK_CLIENT_ID` and `DRIFTLOCK_NAMESPACE`.
+/// Without `server`, `/etc/driftlock/client.toml` fills in what is still missing.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
     /// `HOST:PORT`, or several with commas.
@@ -62,6 +63,15 @@ impl Client {
 
     /// Opens a session, blocking.
     pub fn connect(config: &Config) -> Result<Self> {
+        Self::new(config, false)
+    }
+
+    /// Like [`Client::connect`], but succeeds while no node answers. Later calls wait for one.
+    pub fn connect_lazy(config: &Config) -> Result<Self> {
+        Self::new(config, true)
+    }
+
+    fn new(config: &Config, lazy: bool) -> Result<Self> {
         let server = c_string("server", config.server.as_bytes())?;
         let key_file = c_string("key_file", config.key_file.as_os_str().as_bytes())?;
         let description = c_string("description", config.description.as_bytes())?;
@@ -83,6 +93,8 @@ impl Client {
             description: description.as_ptr(),
             early_grants: config.early_grants.into(),
             use_environment: (or_null(&server).is_null() || or_null(&key_file).is_null()).into(),
+            slots: 0,
+            lazy: lazy.into(),
         };
         let mut raw = ptr::null_mut();
         // SAFETY: the strings outlive the call, which copies them.
@@ -163,7 +175,7 @@ impl Client {
         LockFuture::new(self.clone(), name.as_ref().to_vec(), mode, wait)
     }
 
-    /// Takes 1 to 16 locks, all or none, blocking. In a cluster one node must serve them all.
+    /// Takes 1 to 16 locks, all or none, blocking.
     pub fn lock_all(&self, group: &[(&str, Mode)], wait: Wait) -> Result<Vec<Lock>> {
         let members: Vec<_> = group
             .iter()

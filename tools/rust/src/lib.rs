@@ -12,16 +12,20 @@
 #![deny(missing_docs)]
 
 mod client;
+mod election;
 mod error;
 mod future;
 mod lock;
+mod log;
 mod loss;
 mod report;
 mod sys;
 
 pub use client::{Client, Config};
+pub use election::State;
 pub use error::{last_refusal, Error, Result};
 pub use future::LockFuture;
 pub use lock::{Lock, Mode, Wait};
+pub use log::set_log;
 pub use loss::Loss;
 pub use report::{report_progress, report_usage};

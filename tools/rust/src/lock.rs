@@ -97,6 +97,11 @@ impl Lock {
         }
     }
 
+    /// Ends this value without a release.
+    pub(crate) fn disown(mut self) {
+        self.raw = ptr::null_mut();
+    }
+
     /// The fencing token, which rises with every grant. Pass it to the resource.
     pub fn token(&self) -> u64 {
         unsafe { sys::driftlock_token(self.raw) }

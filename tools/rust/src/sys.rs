@@ -21,6 +21,20 @@ pub struct Options {
     pub description: *const c_char,
     pub early_grants: c_int,
     pub use_environment: c_int,
+    pub slots: usize,
+    pub lazy: i64,
+}
+
+#[repr(C)]
+pub struct Holder {
+    pub known: c_int,
+    pub holders: u32,
+    pub waiters: u32,
+    pub token: u64,
+    pub client_id: u64,
+    pub who: *const c_char,
+    pub address: *const c_char,
+    pub follows_gap: c_int,
 }
 
 #[repr(C)]
@@ -93,5 +107,30 @@ extern "C" {
         length: usize,
         wait_ns: &mut i64,
     ) -> c_int;
+    pub fn driftlock_query(
+        client: *mut Client,
+        key: *const u8,
+        length: usize,
+        callback: unsafe extern "C" fn(*mut c_void, &Holder),
+        user: *mut c_void,
+    ) -> c_int;
+    pub fn driftlock_watch(
+        client: *mut Client,
+        key: *const u8,
+        length: usize,
+        callback: unsafe extern "C" fn(*mut c_void, &Holder) -> c_int,
+        user: *mut c_void,
+    ) -> c_int;
+    pub fn driftlock_lead(
+        client: *mut Client,
+        key: *const u8,
+        length: usize,
+        callback: unsafe extern "C" fn(*mut c_void, *mut Lock),
+        user: *mut c_void,
+    ) -> c_int;
+    pub fn driftlock_set_log(
+        write: unsafe extern "C" fn(*mut c_void, *const c_char),
+        user: *mut c_void,
+    );
     pub fn driftlock_token(lock: *const Lock) -> u64;
 }

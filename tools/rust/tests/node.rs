@@ -1,11 +1,11 @@
 //! Against the node that the environment names; tests/clients starts one.
-use driftlock::{Client, Config, Error, Mode, Result, Wait};
+use driftlock::{Client, Config, Error, Lock, Mode, Result, Wait};
 use std::sync::{
     atomic::{AtomicU64, Ordering::SeqCst},
-    Arc,
+    Arc, Mutex,
 };
 use std::task::{Context, Poll, Wake};
-use std::{future::Future, pin::Pin, thread, time::Duration};
+use std::{future::Future, ops::ControlFlow, pin::Pin, thread, time::Duration};
 
 struct Unpark(thread::Thread);
 
@@ -127,4 +127,60 @@ fn a_loss_can_be_awaited() -> Result<()> {
     block_on(lock.lost());
     assert!(!lock.is_held() && revoking.wait().unwrap().success());
     Ok(())
+}
+
+#[test]
+fn a_watcher_sees_the_leader_come_and_go() -> Result<()> {
+    let (client, observer) = (Client::from_env()?, Client::from_env()?);
+    assert_eq!(observer.query("leader")?.holders, 0);
+    let (mut seen, mut led) = (vec![], vec![]);
+    observer.watch("leader", |state| {
+        seen.push(state.unwrap().token);
+        if seen.len() == 1 {
+            let lead = |lock: &Lock| {
+                assert_eq!(observer.query("leader").unwrap().token, lock.token());
+                led.push(lock.token());
+            };
+            client.lead("leader", lead).unwrap();
+        }
+        match seen.len() {
+            3 => ControlFlow::Break(()),
+            _ => ControlFlow::Continue(()),
+        }
+    })?;
+    assert_eq!(seen, [0, led[0], 0]);
+    Ok(())
+}
+
+#[test]
+fn a_leader_that_panics_releases_its_lock() -> Result<()> {
+    let client = Client::from_env()?;
+    let leader = client.clone();
+    let ended = thread::spawn(move || leader.lead("panics", |_| panic!("on purpose"))).join();
+    assert!(ended.is_err());
+    client.lock("panics")?.unlock()
+}
+
+#[test]
+fn transfers_between_any_accounts() -> Result<()> {
+    let client = &Client::connect_lazy(&Config::default())?;
+    let accounts = &[(); 6].map(|()| Mutex::new(()));
+    thread::scope(|scope| {
+        for i in 0..30 {
+            scope.spawn(move || {
+                let pair = [i % 6, (i % 6 + 1 + i / 6) % 6];
+                let names = pair.map(|number| format!("account/{number}"));
+                let group = [&names[0], &names[1]].map(|name| (name.as_str(), Mode::Exclusive));
+                let _locks = client.lock_all(&group, Wait::Forever).unwrap();
+                let _inside = pair.map(|number| accounts[number].try_lock().unwrap());
+                thread::sleep(Duration::from_millis(2));
+            });
+        }
+    });
+    let _last = client.lock("account/5")?;
+    let group = ["account/0", "account/1", "account/5"].map(|name| (name, Mode::Exclusive));
+    let briefly = Wait::For(Duration::from_millis(1500));
+    assert_eq!(client.lock_all(&group, briefly).err(), Some(Error::Timeout));
+    assert_eq!(client.lock_all(&group, Wait::No).err(), Some(Error::Busy));
+    client.lock("account/0")?.unlock()
 }
