@@ -69,6 +69,16 @@ def case_own_tests(service: Service) -> None:
         print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node") if IS_GO else cargo(WORK, "test"))
 
 
+def case_groups_over_three_nodes(service: Service) -> None:
+    service.start_etcd()
+    service.three_nodes()
+    point_at(service)
+    if IS_GO:
+        print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node", "-run", "Transfers|Watch"))
+    else:
+        assert "1 passed" in cargo(WORK, "test", "transfers")
+
+
 def case_restart_with_a_new_key(service: Service) -> None:
     for name in ("keys", "client"):
         service.write(name, key_entry(encrypt=True, service="payments"))

@@ -2,6 +2,7 @@ package driftlock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -65,9 +66,12 @@ func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*
 }
 
 // LockAll waits for up to 16 locks, exclusive or Shared, and takes all or none, so that groups cannot deadlock.
-// Unlock each of them. In a cluster one node must serve them all, or it returns ErrSeveralNodes: see NameBeside.
+// Unlock each of them.
 func (c *Client) LockAll(ctx context.Context, names []string, options ...Option) ([]*Lock, error) {
 	locks, err := c.acquire(ctx, &operation{op: opAcquireGroup, waitNs: never}, names, options)
+	if errors.Is(err, ErrSeveralNodes) {
+		locks, err = c.lockSplitGroup(ctx, names, options)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("driftlock: lock %q: %w", names, err)
 	}

@@ -60,7 +60,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		namespace: config.Namespace,
 	})
 	c.timer = time.AfterFunc(time.Hour, func() { c.turn(func() {}) })
-	if c.await(limited, func() {}, c.core.isOpen) {
+	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
 		return c, nil
 	}
 	if c.stop(); ctx.Err() != nil {

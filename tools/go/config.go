@@ -3,6 +3,7 @@ package driftlock
 import (
 	"context"
 	"fmt"
+	"log"
 	"net"
 	"net/netip"
 	"os"
@@ -12,10 +13,10 @@ import (
 	"time"
 )
 
-// Config says where and how to connect. The zero value goes by the environment.
+// Config says where and how to connect. The zero value goes by the environment and /etc/driftlock/client.toml.
 type Config struct {
-	// Servers is "HOST:PORT", or several with commas. If empty: DRIFTLOCK_SERVER, else 127.0.0.1:4780;
-	// DRIFTLOCK_CLIENT_ID and DRIFTLOCK_NAMESPACE then fill in their fields too.
+	// Servers is "HOST:PORT", or several with commas. If empty: DRIFTLOCK_SERVER, else the settings file, else
+	// 127.0.0.1:4780. DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE and that file then fill in their fields too.
 	Servers string
 	// KeyFile is read again for every new session. If empty: DRIFTLOCK_KEY_FILE, else /etc/driftlock/client.key.
 	KeyFile string
@@ -33,6 +34,10 @@ type Config struct {
 	// EarlyGrants lets a lock that this client takes again and again stay with it, so that Lock needs no round trip.
 	// If the program dies, others wait for its lease as if it had held the lock.
 	EarlyGrants bool
+	// Lazy lets Connect succeed while no node answers. Later calls wait for one.
+	Lazy bool
+	// Logf gets warnings of lost locks and ignored settings; nil means log.Printf.
+	Logf func(format string, arguments ...any)
 }
 
 // firstOf returns the first value that is not zero.
@@ -65,16 +70,25 @@ func (c *Config) complete() (err error) {
 	if c.Timeout == 0 {
 		c.Timeout = 5 * time.Second
 	}
-	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"), "/etc/driftlock/client.key"))
+	if c.Logf == nil {
+		c.Logf = log.Printf
+	}
+	var file settingsFile
+	if c.Servers == "" {
+		if file, err = c.hostSettings(); err != nil {
+			return err
+		}
+	}
+	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"), file.KeyFile, "/etc/driftlock/client.key"))
 	if err != nil || c.Servers != "" {
 		return err
 	}
-	c.Servers = firstOf(os.Getenv("DRIFTLOCK_SERVER"), "127.0.0.1:4780")
+	c.Servers = firstOf(os.Getenv("DRIFTLOCK_SERVER"), file.Server, "127.0.0.1:4780")
 	if c.ClientID, err = numberFrom("DRIFTLOCK_CLIENT_ID", 63, c.ClientID); err != nil {
 		return err
 	}
 	namespace, err := numberFrom("DRIFTLOCK_NAMESPACE", 16, uint64(c.Namespace))
-	c.Namespace = uint16(namespace)
+	c.ClientID, c.Namespace = firstOf(c.ClientID, file.ClientID), firstOf(uint16(namespace), file.Namespace)
 	return err
 }
 

@@ -22,6 +22,7 @@ type hold struct {
 	hasEnded   bool
 	onStepDown func() // may be nil
 	onEnd      func() // may be nil
+	onLoss     func() // called after onEnd if the hold was lost; may be nil
 }
 
 // untilNs is the local time until which it is sure to be held.
@@ -119,7 +120,9 @@ func (s *holds) end(h *hold) {
 
 func (s *holds) lose(h *hold) {
 	if !h.hasEnded {
-		s.end(h)
+		if s.end(h); h.onLoss != nil {
+			h.onLoss()
+		}
 		s.onLost(h, h.wasShown || h.place.link.session == h.place.session)
 	}
 }

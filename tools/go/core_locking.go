@@ -107,6 +107,14 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 		r.add(holdRequest{token: o.argument})
 	}
 	switch o.op {
+	case opQuery:
+		if o.asksWho && o.attempt.link.session.features&featureNamesClients != 0 {
+			r.body = make([]byte, pageBytes)
+		}
+		if o.waitNs != 0 {
+			r.flags = flagNextChange
+			r.add(queryRequest{afterChange: o.argument})
+		}
 	case opConvert:
 		r.add(convertRequest{waitNs: waitNs})
 		if r.mode = o.claims[0].mode; o.hold.claim.mode == modeExclusive {

@@ -18,7 +18,8 @@ type operation struct {
 	waitNs     int64
 	patienceNs int64          // how long to go on without an answer, after the wait; 0 = for ever
 	fullName   string         // acquire: a name that is longer than its key
-	argument   uint64         // a token without a hold, or a version of the map
+	argument   uint64         // a token without a hold, a version of the map, or the last change that a watch has seen
+	asksWho    bool           // query: list the holders and waiters
 	node       netip.AddrPort // whom to ask, if no lock is named
 	standsBy   bool           // acquire: as a candidate in an election
 	onDone     func()
@@ -129,6 +130,10 @@ func (s *operations) check(o *operation) {
 	switch c := o.attempt.call; {
 	case c == nil:
 		s.send(o)
+	case c.op == opQuery && o.waitNs != 0 && c.place != 0 && !c.isInFlight: // a watch has seen no change
+		s.finish(o, &reply{status: statusTimeout})
+	case c.op == opQuery && o.waitNs != 0:
+		s.wake(o, s.env.nowNs+pauseMaxNs)
 	case c.waits && !c.isInFlight: // its wait is over, and it has no request slot: it gets one last try
 		s.sendAgain(o)
 	case c.isPoll || c.mayPark: // it has no deadline at the node
@@ -151,13 +156,16 @@ func (s *operations) send(o *operation) {
 		s.pause(o)
 		return
 	}
-	c := &call{op: o.op, waits: s.env.nowNs < o.waitUntilNs, prepare: func() *request { return s.prepare(o) }}
+	isEarly := s.env.nowNs < o.waitUntilNs
+	c := &call{op: o.op, waits: isEarly && o.op != opQuery, prepare: func() *request { return s.prepare(o) }}
 	c.onAnswer = func(r reply) { s.answered(o, attempt{l, c}, r) }
 	for _, each := range o.claims {
 		c.names = append(c.names, each.name())
 	}
-	if o.attempt.begin(l, c); c.waits {
+	if o.attempt.begin(l, c); isEarly {
 		s.wake(o, o.waitUntilNs)
+	} else if o.op == opQuery && o.waitNs != 0 {
+		s.wake(o, s.env.nowNs+pauseMaxNs)
 	} else {
 		s.wake(o, never)
 	}

@@ -82,7 +82,7 @@ func (o *outbox) noteEvictions(evictions uint32) {
 }
 
 func (o *outbox) leavePlace(c *call) {
-	if c.place != 0 {
+	if c.place != 0 && c.op != opQuery {
 		o.add(&call{op: opPlace, names: c.names, prepare: fixed(with(leaveRequest{place: c.place}))})
 	}
 }
@@ -94,7 +94,7 @@ func (o *outbox) takeWaits() []*call {
 		waits = append(waits, o.lines[name].all()...)
 	}
 	for _, c := range append(o.tries.all(), waits...) {
-		if c.waits || c.op == opPlace {
+		if c.waits || c.op == opPlace || c.op == opQuery {
 			o.remove(c)
 		}
 	}

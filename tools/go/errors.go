@@ -27,6 +27,8 @@ var (
 	// ErrClosed says that the client was closed.
 	ErrClosed = errors.New("the client is closed")
 	// ErrSeveralNodes says that no one node serves all locks of a group.
+	//
+	// Deprecated: LockAll takes such a group too, and no call returns this error.
 	ErrSeveralNodes = errors.New("the locks are on several nodes: NameBeside gives names that stay together")
 	// ErrNoAnswer says that no node answered within Config.Timeout.
 	ErrNoAnswer = errors.New("no answer: is driftlockd running, may UDP pass, and does the node have this key?")
@@ -78,6 +80,15 @@ func detailOf(r *reply) string {
 	default:
 		return fmt.Sprintf(": others use this name as a semaphore of size %d", size)
 	}
+}
+
+// mayPass tells whether a call that failed with err may succeed later.
+func mayPass(err error) bool {
+	var status Status
+	if errors.As(err, &status) {
+		return !among(status, ErrDenied, ErrModeConflict, statusBadRequest, statusBadVersion)
+	}
+	return errors.Is(err, ErrNoAnswer)
 }
 
 // askAgain tells whether the request belongs in another session.

@@ -18,6 +18,7 @@ type Lock struct {
 	hold               *hold
 	holdMaxNs, limitNs int64       // the longest hold, and the local time at which it ends
 	timer              *time.Timer // nil without a longest hold
+	isLogged           bool
 }
 
 // newLock needs Client.mu.
@@ -26,6 +27,7 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	h.onEnd, h.onStepDown = l.cancel, func() { close(l.stepDown) }
+	h.onLoss = func() { l.logLoss("its lease has ended, or it was revoked") }
 	if l.limitNs = after(c.core.env.nowNs, l.holdMaxNs); l.limitNs != never {
 		l.timer = time.AfterFunc(time.Duration(l.holdMaxNs), func() { c.turn(l.checkLimit) })
 		h.onEnd = func() { l.cancel(); l.timer.Stop() }
@@ -33,11 +35,21 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 	return l
 }
 
+// logLoss needs Client.mu. The log may be slow, and must not delay renewals.
+func (l *Lock) logLoss(cause string) {
+	if !l.isLogged {
+		l.isLogged = true
+		go l.client.config.Logf("driftlock: the lock %q with token %d is lost: %s", l.name, l.hold.token, cause)
+	}
+}
+
 // checkLimit needs Client.mu. A lock that has passed its limit is released after the lock delay.
 func (l *Lock) checkLimit() {
 	leftNs := l.limitNs - l.client.core.env.nowNs
 	if leftNs <= 0 {
-		l.cancel()
+		if l.cancel(); !l.hold.hasEnded {
+			l.logLoss("its longest hold is over")
+		}
 		leftNs += int64(l.client.config.LockDelay)
 	}
 	if leftNs > 0 && !l.hold.hasEnded {

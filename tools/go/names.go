@@ -29,7 +29,7 @@ func keyOf(name string) (string, error) {
 }
 
 // NameBeside returns name, "#" and the first number that puts it into the slot of the lock tag.
-// Such locks stay on one node, so that LockAll can take them together.
+// Such locks stay on one node, so that LockAll takes them in one request.
 func (c *Client) NameBeside(name, tag string) (string, error) {
 	wanted, err := c.claimOf(tag)
 	for number := 0; err == nil; number++ {
