@@ -7,7 +7,10 @@
 int main(int argc, char** argv) {
   driftlock_client* client;
   driftlock_lock* lock;
-  if (argc != 3 || driftlock_connect(NULL, &client) != DRIFTLOCK_OK) return 1;
+  if (argc != 3 || driftlock_connect(NULL, &client) != DRIFTLOCK_OK) {
+    fprintf(stderr, "%s\n", driftlock_last_error());
+    return 1;
+  }
   setvbuf(stdout, NULL, _IOLBF, 0);
   const driftlock_lock_options options = {.size = sizeof(options),
                                           .wait_ns = DRIFTLOCK_FOREVER,

@@ -62,11 +62,22 @@ def case_closing_ends_a_wait_for_a_node_that_is_away(service):
 def case_group(service):
     first, second = names_at_two_nodes(service)
     client = service.client()
-    try:
-        client.lock_all([first, second], wait=3600)
-        raise AssertionError("granted by two nodes")
-    except driftlock.Refused as refusal:
-        assert "name_beside" in str(refusal)
+    rival = service.client()
+    with client.lock_all({second: "shared", first: "exclusive"}, wait=10) as group:
+        assert [lock.key for lock in group] == [second, first]
+        assert [rival.query(lock.key).token for lock in group] == [lock.token for lock in group]
+        rival.lock(second, mode="shared").release()
+    early, late = sorted([first, second])
+    with rival.lock(late, wait=10), concurrent.futures.ThreadPoolExecutor() as pool:
+        for wait, refusal in (0, driftlock.Busy), (1.5, driftlock.WaitTimeout):
+            assert isinstance(pool.submit(client.lock_all, [late, early], wait=wait).exception(), refusal)
+            assert rival.query(early).holders == 0
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with rival.lock(late, wait=10):  # it takes the two in the other order
+            waiting = pool.submit(client.lock_all, [early, late], wait=60)
+            until("the group has its first lock", lambda: rival.query(early).holders)
+            rival.lock(early, wait=60).release()
+        waiting.result().release()
     client.lock_all([first, driftlock.name_beside(second, first)], wait=10).release()
 
 

@@ -1,14 +1,17 @@
 """Client: the API. A backend speaks the protocol for it."""
 
+import asyncio
 import atexit
 import functools
 import math
 import os
+import threading
+import time
 import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from . import election, green, wire
+from . import election, green, split_group, wire
 from .arguments import duration_ns, lock_mode, lock_request, name_bytes, number, text_name
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
@@ -20,6 +23,7 @@ from .keys import ClientKey, load_key
 from .locked import Locked
 from .locks import Lock, Locks, Residuals  # noqa: F401
 from .pure import PureBackend
+from .settings import host_settings
 from .state import LockState
 from .wire import Mode, Status
 
@@ -37,35 +41,37 @@ def _close_all():
 
 class Client:
     """`servers`: "address:port" of a node, or of some of a cluster, with commas between; without it the environment
-    says all, as the `driftlock` command has it (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...). The key comes from a
+    (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...) and /etc/driftlock/client.toml say all. The key comes from a
     key file, or as `client_id` and 32 bytes of `key`. `term`: seconds of lease wanted, 0 for the node's
     default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds, 60 at most, for
     which locks stay taken after the lease of a program that has died. `description`: for people who ask who has a
     lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as in a key file.
     `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round trip; if the
-    program dies, others wait for its lease as if it had held the lock.
+    program dies, others wait for its lease as if it had held the lock. `lazy`: the first call connects, so the
+    client can be made while the service is down, or before a fork.
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
-    belongs to the process that made it. `native` tells whether it works through libdriftlock."""
+    belongs to the process that connected it. `native` tells whether it works through libdriftlock."""
 
     native = False
 
     def __init__(self, servers: str | None = None, *, key_file: str | os.PathLike[str] | None = None,
                  name: str | None = None, client_id: int | None = None, key: bytes | None = None,
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
-                 description: str = "", encrypt: bool = False, early_grants: bool = False) -> None:
+                 description: str = "", encrypt: bool = False, early_grants: bool = False,
+                 lazy: bool = False) -> None:
+        entry = None
         if servers is None:
-            servers = os.environ.get("DRIFTLOCK_SERVER") or "127.0.0.1:4780"
+            host = host_settings(namespace)
+            servers, namespace = host.servers, host.namespace
             if key_file is None and key is None:
-                key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or "/etc/driftlock/client.key"
-            if namespace is None:
-                namespace = int(os.environ.get("DRIFTLOCK_NAMESPACE") or 0)
+                key_file, entry = host.key_file, None if name else host.client_id
         elif not isinstance(servers, str):
             raise WrongArgument(f"servers is text, with commas between several, not {servers!r}")
         elif key_file is None and key is None:
             key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or None
         if key_file is not None:
-            own = load_key(key_file, name)
+            own = load_key(key_file, name, entry)
         elif client_id is None or key is None or len(key) != 32:
             raise DriftlockError("a client needs a key_file, or a client_id and a key of 32 bytes")
         else:
@@ -75,16 +81,34 @@ class Client:
         delay_ms = duration_ns(lock_delay, "lock_delay") // 1_000_000
         if delay_ms > _LOCK_DELAY_MS_MAX:
             raise DriftlockError(f"lock_delay is 60 s at most, not {lock_delay!r}")
-        self._process = os.getpid()
+        self._process = 0  # the one that has connected
         self._closed = False
+        self._connecting = threading.RLock()
         self._grants = Grants()
-        self._backend = _connect(Options(
+        self._options = Options(
             servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
-            delay_ms, bool(early_grants), describe_program(description)))
-        self.native = not isinstance(self._backend, PureBackend)
-        self._end = weakref.finalize(self, self._backend.end)
-        self._end.atexit = False
-        _open_clients.add(self)
+            delay_ms, bool(early_grants), b"")
+        self._description = description
+        if not lazy:
+            self._open()
+
+    def _open(self) -> None:
+        with self._connecting:
+            if self._process or self._closed:
+                return
+            self._backend = _connect(self._options._replace(description=describe_program(self._description)))
+            self.native = not isinstance(self._backend, PureBackend)
+            self._end = weakref.finalize(self, self._backend.end)
+            self._end.atexit = False
+            _open_clients.add(self)
+            self._process = os.getpid()
+        if self._closed:  # by another thread, meanwhile
+            self._end()
+
+    async def _check_usable_async(self) -> None:
+        if not self._process:
+            await asyncio.to_thread(self._open)
+        self._check_usable()
 
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
              permits_max: int = 0, hold: float | None = None, reentrant: bool = True, hold_max: float | None = None,
@@ -112,7 +136,7 @@ class Client:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
         async def take() -> Lock:
-            self._check_usable()
+            await self._check_usable_async()
             request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by)
             return await self._backend.lock_async(request, functools.partial(self._new_lock, None))
         return AsyncRequest(take)
@@ -141,8 +165,7 @@ class Client:
         return lock
 
     def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
-        """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode.
-        In a cluster one node must serve them all: see name_beside()."""
+        """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode."""
         self._check_usable()
         if isinstance(keys, (str, bytes)):
             raise WrongArgument(f"a group is a list of names: for one lock, [{keys!r}]")
@@ -154,7 +177,17 @@ class Client:
         runner = current_runner()
         if any(self._grants.own(name_bytes(key), runner) for key in modes):
             raise Refused(repr(list(modes)), Status.MODE_CONFLICT)  # it would wait for itself
-        return self._backend.lock_all(modes, wait_ns, functools.partial(self._new_lock, runner))
+        wrap = functools.partial(self._new_lock, runner)
+        deadline = time.monotonic() + (math.inf if wait is None or wait == math.inf else wait_ns / 1e9)
+        try:
+            return self._backend.lock_all(modes, wait_ns, wrap)
+        except Refused as refused:
+            if refused.status != Status.WRONG_OWNER:
+                raise
+
+        def take(key: str | bytes, mode: Mode, wait: float) -> Lock:
+            return self._backend.lock(lock_request(key, wait, mode, 0, 0, None, None, False), wrap)
+        return split_group.take_in_order(take, modes, wait_ns == 0, deadline)
 
     def query(self, key: str | bytes) -> LockState:
         """Who has the lock and who waits for it."""
@@ -168,7 +201,7 @@ class Client:
 
     async def query_async(self, key: str | bytes) -> LockState:
         """The same, for an event loop."""
-        self._check_usable()
+        await self._check_usable_async()
         return await self._backend.query_async(key)
 
     def held(self):
@@ -186,6 +219,8 @@ class Client:
         if self._closed:
             return
         self._closed = True
+        if not self._process:
+            return
         self._end.detach()
         self._backend.end()
         if not self._is_forked():
@@ -197,10 +232,15 @@ class Client:
     def __exit__(self, *_):
         self.close()
 
+    def _is_open(self) -> bool:
+        return not self._closed and not self._is_forked()
+
     def _is_forked(self):
         return os.getpid() != self._process
 
     def _check_usable(self):
+        if not self._process:
+            self._open()
         if self._closed:
             raise DriftlockError("this client is closed")
         if self._is_forked():

@@ -93,12 +93,13 @@ def _read_clients(path: str) -> list[ClientKey]:
     return clients
 
 
-def load_key(path: str | os.PathLike[str], name: str | None = None) -> ClientKey:
-    """The client of that name, or the first one."""
+def load_key(path: str | os.PathLike[str], name: str | None = None, client_id: int | None = None) -> ClientKey:
+    """The client of that name or id, or the first one."""
     for client in _read_clients(os.fspath(path)):
-        if name in (None, client.name):
+        if name in (None, client.name) and client_id in (None, client.client_id):
             return client
-    raise DriftlockError(f"{path}: no [[client]]" + (f" named {name!r}" if name else ""))
+    raise DriftlockError(f"{path}: no [[client]]" + (f" named {name!r}" if name else "")
+                         + (f" with id {client_id}" if client_id else ""))
 
 
 def read_key_file(path: str | os.PathLike[str], name: str | None = None) -> tuple[int, bytes]:

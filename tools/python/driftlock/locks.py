@@ -2,6 +2,7 @@
 
 import os
 import contextlib
+import logging
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
@@ -10,6 +11,8 @@ from .arguments import duration_ns, lock_mode
 from .errors import DriftlockError, LockLost, Refused
 from .grants import Grant
 from .wire import Mode
+
+_LOG = logging.getLogger("driftlock")
 
 
 class Residuals(NamedTuple):
@@ -41,6 +44,8 @@ class Lock:
     def _left_ns(self) -> int:
         grant = self._grant
         left_ns = 0 if self._over or grant is None or grant.process != os.getpid() else grant.hold.left_ns()
+        if left_ns == 0 and not self._over and grant is not None and self._client._is_open():
+            _LOG.warning("the lock %r with token %d is lost", self.key, grant.hold.token)
         if self.yields and self.should_step_down():
             left_ns = 0
         if left_ns == 0:

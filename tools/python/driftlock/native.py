@@ -8,7 +8,7 @@ from . import protocol, wire
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
-from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
+from .errors import DriftlockError, LockLost, NodeSilent, refusal
 from .grants import Grant
 from .locks import Lock, Locks, Residuals
 from .state import LockState, lock_state
@@ -130,8 +130,6 @@ class NativeBackend:
         members = b"".join(bytes([mode, len(key_bytes(key))]) + key_bytes(key) for key, mode in modes.items())
         try:
             outcome = self._ask(call, question(Op.ACQUIRE_GROUP, 0, True, 0, 0, 0, wait_ns, 0, len(members)) + members)
-            if outcome == Status.WRONG_OWNER:
-                raise Refused(what, Status.WRONG_OWNER, "no one node serves them all: see name_beside()")
             if outcome:
                 raise _error(call, outcome, what)
             return Locks([wrap(Grant(_Member(call, index), name_bytes(key), mode), key)

@@ -73,9 +73,6 @@ class PureBackend:
         grants = [self._grant(name_bytes(key), operation, index) for index, key in enumerate(modes)]
         try:
             self._start(operation, shares=[grant.hold for grant in grants]).wait()
-            if self._reply(operation).status == Status.WRONG_OWNER:
-                raise Refused(repr(list(modes)), Status.WRONG_OWNER,
-                              "they are on several nodes; driftlock.name_beside() gives names that stay together")
             self._check(operation, repr(list(modes)))
             return Locks(list(map(wrap, grants, modes)))
         except BaseException:

@@ -1,0 +1,147 @@
+"""What a new user meets first: a private node, the host's settings, a service that is down, logs, and JSON's ids.
+
+usage: WORK=DIR ACTOR_C=PROGRAM LIBRARY=FILE first_hour_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+"""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+from harness import until
+from netns import Talker
+from service import run_cases
+from toolchains import TOP, go
+
+WORK = pathlib.Path(os.environ["WORK"])
+os.environ["PYTHONPATH"] += f":{TOP}/tools/python"
+LIBRARIES = "none", os.path.abspath(os.environ["LIBRARY"])
+C_HOLDER = "sh", "-c", 'exec "$0" "$1" 0', os.path.abspath(os.environ["ACTOR_C"])
+HOLDS = "import driftlock, sys; lock = driftlock.Client().lock(sys.argv[1], wait=30); sys.stdin.read()"
+
+
+def run(*command, code=0, **variables):
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=120, env=os.environ | variables)
+    assert ended.returncode == code, ended
+    return ended.stdout + ended.stderr
+
+
+def python(library, program, *arguments):
+    return ["env", f"DRIFTLOCK_LIBRARY={library}", sys.executable, "-uc", program, *arguments]
+
+
+def with_command_in_path():
+    return f"{os.path.dirname(sys.argv[2])}:/usr/bin:/bin"
+
+
+def case_dev(service):
+    dev = sys.argv[2], "dev"
+    script = '"$0" run job -- "$0" holders; echo "$DRIFTLOCK_KEY_FILE"; exit 7'
+    said = run(*dev, "--", "sh", "-c", script, sys.argv[2], code=7, DRIFTLOCK_SERVER="127.0.0.1:9")
+    assert "job" in said and not pathlib.Path(said.split()[-1]).parent.exists(), said
+    assert run(*dev, "echo", "--json", "[a,b]", "--", "") == "--json [a,b] -- \n"
+    assert "no.such" in run(*dev, "--set", "no.such=1", "true", code=125)
+    assert "/absent" in run(*dev, "/absent", code=127)
+    assert "command" in run(*dev, code=2)
+    waiting = service.spawn([*dev, "sh", "-c", "echo folder $DRIFTLOCK_CONFIG; exec sleep 100"])
+    folder = pathlib.Path(waiting.wait_for("folder (.*)")[1]).parent
+    assert waiting.stop() == 128 + signal.SIGTERM and not folder.exists()
+
+
+def case_test_helpers(service):
+    test = service.write("test_jobs.py", "import driftlock\n" + "".join(
+        f"def test_{number}(driftlock_node):\n    global lock\n    lock = driftlock.Client().lock('job')\n"
+        for number in (1, 2)))
+    assert "2 passed" in run("/usr/bin/python3", "-m", "pytest", "-p", "driftlock.pytest_plugin", test,
+                             PATH=with_command_in_path(), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+    go(WORK, "test", "-count=1", "-tags", "node", "-exec", f"env PATH={with_command_in_path()}", "./driftlocktest")
+
+
+def case_settings_of_the_host(service):
+    service.start(2)
+    (service.folder / "driftlock").mkdir()
+    service.write("driftlock/client.toml",
+                  f'server = "127.0.0.2:4780"\nkey_file = "{service.folder}/client"\nnamespace = 7\n')
+    go(WORK, "build", "-o", WORK / "first_hour_holder", "./examples/holder")
+    programs = {"python": python("none", HOLDS), "go": [WORK / "first_hour_holder"], "c": C_HOLDER}
+    as_host = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', service.folder]
+    for language, program in programs.items():
+        for number, (variable, namespace, warns) in enumerate((
+                ("UNUSED=1", 0, True), ("DRIFTLOCK_NAMESPACE=0", 0, False),
+                ("DRIFTLOCK_CONFIG=/etc/driftlock/client.toml", 7, False))):
+            name = f"{language}{number}"
+            with Talker([*as_host, "env", variable, *program, name]) as holder:
+                held = until(lambda: holder.output, lambda: [
+                    lock for lock in service.ask(2, "holders")["locks"] if lock["key"] == name])
+            assert (held[0]["namespace"], "sets namespace 7" in holder.output) == (namespace, warns), holder.output
+        assert "/absent.toml" in run("sh", "-c", '! "$@"', "-", *program, "job", DRIFTLOCK_CONFIG="/absent.toml")
+
+
+def case_a_lazy_client_connects_when_it_is_needed(service):
+    program = """if True:
+        import asyncio, driftlock, os, sys
+        client = driftlock.Client("127.0.0.1:4780", key_file=sys.argv[1], lazy=True, patience=float(sys.argv[2]))
+        driftlock.Client("127.0.0.1:4780", key_file=sys.argv[1], lazy=True).close()
+        try:
+            client.lock("job")
+        except driftlock.NodeSilent:
+            print("silent")
+        input()
+        if os.fork() == 0:
+            client.lock("job", wait=30).release()
+            os._exit(0)
+        assert os.wait()[1] == 0
+        async def main():
+            async with client.lock_async("job", wait=30):
+                print("held")
+        asyncio.run(main())"""
+    users = [service.enter_context(Talker(python(library, program, service.folder / "client", 3)))
+             for library in LIBRARIES]
+    for user in users:
+        user.wait_for("silent")
+    service.start()
+    until("it grants", service.grants)
+    for user in users:
+        user.say("")
+        assert user.wait() == 0 and "held" in user.output, user.output
+
+
+def case_a_lost_lock_is_logged_once(service):
+    service.start()
+    os.environ.update(DRIFTLOCK_SERVER="127.0.0.1:4780", DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
+    program = """if True:
+        import driftlock, time
+        with driftlock.Client() as client:
+            client.lock("released", wait=30).release()
+            kept, lock = client.lock("kept", wait=30), client.lock("job", wait=30)
+            print("token", lock.token)
+            while lock.still_held():
+                time.sleep(0.05)
+            lock.still_held()
+        kept.still_held()"""
+    for library in LIBRARIES:
+        holder = service.spawn(python(library, program))
+        token = holder.wait_for(r"token (\d+)")[1]
+        service.ask(1, "force-release", "job")
+        assert holder.wait() == 0 and holder.output.count("is lost") == 1, holder.output
+        assert f"the lock 'job' with token {token} is lost" in holder.output
+    holder = service.enter_context(Talker([*C_HOLDER, "job"]))
+    token = until("it holds", lambda: service.ask(1, "holders")["locks"])[0]["holders"][0]["token"]
+    service.ask(1, "force-release", "job")
+    holder.wait_for(f"driftlock: the lock with token {token} is lost")
+
+
+def case_ids_are_strings_too(service):
+    service.start()
+    lock = service.client().lock("job", wait=30)
+    for answer in service.ask(1, "holders"), service.site(1).ask("holders"):
+        holder = answer["locks"][0]["holders"][0]
+        assert (holder["token_text"], holder["session_id_text"]) == (str(lock.token), str(holder["session_id"]))
+    assert service.ask(1, "watch", "--once", "job")["token_text"] == str(lock.token)
+    grant, token = service.command(1, "--json", "run", "other", "--", "printenv", "DRIFTLOCK_TOKEN")[1].splitlines()[:2]
+    assert json.loads(grant)["token_text"] == token
+
+
+if __name__ == "__main__":
+    run_cases(globals())

@@ -1,0 +1,35 @@
+"""A group that no one node serves is taken lock by lock: docs/cluster.md, "Groups"."""
+
+import contextlib
+import math
+import time
+from collections.abc import Callable
+
+from .arguments import name_bytes
+from .errors import Busy, LockLost, WaitTimeout, refusal
+from .locks import Lock, Locks
+from .wire import Mode, Status
+
+Take = Callable[[str | bytes, Mode, float], Lock]  # a name, its mode, and the seconds to wait
+
+
+def take_in_order(take: Take, modes: dict[str | bytes, Mode], is_try: bool, deadline: float) -> Locks:
+    """`deadline` is a time of time.monotonic()."""
+    patience = 1.0
+    while True:
+        with contextlib.suppress(LockLost), contextlib.ExitStack() as held:
+            taken: dict[str | bytes, Lock] = {}
+            try:
+                for key in sorted(modes, key=name_bytes):
+                    wait = min(max(deadline - time.monotonic(), 0), patience if taken else math.inf)
+                    taken[key] = held.enter_context(take(key, modes[key], wait))
+            except (Busy, WaitTimeout):
+                if is_try:
+                    raise
+                if time.monotonic() >= deadline:
+                    raise refusal(repr(list(modes)), Status.TIMEOUT) from None
+            if len(taken) == len(modes) and all(lock.still_held() for lock in taken.values()):
+                group = Locks(taken[key] for key in modes)
+                held.pop_all()
+                return group
+        patience *= 2
