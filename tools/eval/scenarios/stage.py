@@ -126,8 +126,9 @@ class Stage(contextlib.ExitStack):
 
     def node(self, number: int, *settings: str) -> str:
         """Starts a node; returns its address."""
-        site = self._sites[number] = _harness.Site(tempfile.mkdtemp(dir=self.memory), None,
-                                                   self.build / "src/node/driftlockd", self.build / "tools/driftlock/driftlock")
+        site = self._sites[number] = _harness.Site(
+            tempfile.mkdtemp(dir=self.memory), None, self.build / "src/node/driftlockd",
+            self.build / "tools/driftlock/driftlock")
         site.settings |= {"auth.keys_file": self.keys, "admin.socket": self.memory / f"admin-{number}",
                           "metrics.address": "", "port.address": NODE_ADDRESS, "port.udp_port": FIRST_PORT + number,
                           "port.idle_sleep_us": 1000, "clock.trust_unsynchronized": True, "log.level": "error"}
