@@ -132,6 +132,23 @@ def case_a_lost_lock_is_logged_once(service):
     holder.wait_for(f"driftlock: the lock with token {token} is lost")
 
 
+def case_no_filter_of_own_locks_is_ignored(service):
+    service.start()
+    client, other = service.client(), service.client(namespace=7)
+    names = "job/a", "job/b", "job/" + "c" * 100, "mail"
+    held = [client.lock(name, wait=30) for name in names] + [other.lock("job/a")]
+
+    def listed(*words):
+        return [lock["token"] for lock in service.ask(1, "holders", "--mine", *words)["locks"]]
+    for words, wanted in (((), range(5)), (("--prefix", "job/"), (0, 1, 2, 4)), (("job/a",), (0, 4)),
+                          ((names[2],), (2,)), (("7:job/a",), (4,)), (("-n", 7), (4,)),
+                          (("--skip", 1, "--limit", 2), (1, 2))):
+        assert listed(*words) == [held[index].token for index in wanted], words
+    for words in ("--host", "web1"), ("--waiting",), ("--prefix", "x" * 29):
+        code, said = service.command(1, "holders", "--mine", *words)
+        assert code == 2 and words[0] in said, said
+
+
 def case_ids_are_strings_too(service):
     service.start()
     lock = service.client().lock("job", wait=30)

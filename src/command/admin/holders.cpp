@@ -22,6 +22,7 @@ struct HoldersSettings : SearchSettings {
   std::uint32_t skip = 0;
   bool waiting = false;
   bool by_protocol = false;
+  bool has_limit = false;  // --mine has none by default
 };
 struct WatchSettings : Settings {
   std::string key;
@@ -56,14 +57,47 @@ std::string describe_deadlock(const json& cycle) {
   return lines;
 }
 
+// Nodes list a client's locks by their keys, and the key of a long name keeps only its beginning.
+Status check_own_filters(const HoldersSettings& settings) {
+  constexpr std::size_t kKeptBytes = 28;
+  if (settings.prefix.size() > kKeptBytes)
+    return Error{"with --mine, --prefix has " + std::to_string(kKeptBytes) + " bytes at most"};
+  if (settings.waiting || settings.local ||
+      !(settings.of_client + settings.of_host + settings.search).empty())
+    return Error{"--mine does not go with --waiting, --local, --client, --host or --search"};
+  return done();
+}
+
+// Returns whether --limit has cut the list.
+bool filter_own(const HoldersSettings& settings, std::vector<OwnLock>& locks) {
+  const std::string key = settings.key.empty() ? "" : client::LockName(0, settings.key).key();
+  std::erase_if(locks, [&](const OwnLock& lock) {
+    const bool is_named = key.empty() || lock.key == key ||
+                          std::to_string(lock.namespace_id) + ":" + lock.key == settings.key;
+    return !is_named || !lock.key.starts_with(settings.prefix) ||
+           (settings.has_namespace && lock.namespace_id != settings.namespace_id);
+  });
+  std::ranges::stable_sort(
+      locks, {}, [](const OwnLock& lock) { return std::tie(lock.namespace_id, lock.key); });
+  locks.erase(locks.begin(),
+              locks.begin() + std::min<std::ptrdiff_t>(settings.skip, std::ssize(locks)));
+  const bool is_cut = settings.has_limit && locks.size() > settings.limit;
+  if (is_cut) locks.resize(settings.limit);
+  return is_cut;
+}
+
 int own_locks(const HoldersSettings& settings, const Report& report) {
+  if (const Status checked = check_own_filters(settings); !checked.ok())
+    return report.fail(kExitUsage, "usage", checked.error().message);
   Signals signals;
   Connection connection = connect(settings, signals);
   if (!connection.client) {
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
-  const Result<std::vector<OwnLock>> locks = connection.client->held();
+  Result<std::vector<OwnLock>> locks = connection.client->held();
   if (!locks.ok()) return report.fail(kExitUnreachable, "no_answer", locks.error().message);
+  const bool holds_any = !locks->empty();
+  const bool is_cut = filter_own(settings, locks.value());
   const Nanoseconds now_ns = SystemClock().read().tai_ns;
   json found = json::array();
   std::string lines;
@@ -81,7 +115,10 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
              std::to_string(lock.token) + "  session " + std::to_string(lock.session_id) +
              "  lease ends " + format_until(lock.lease_end_ns - now_ns);
   }
-  report.result({{"locks", found}}, lines.empty() ? "this client holds nothing" : lines);
+  if (lines.empty())
+    lines = holds_any ? "this client holds no such lock" : "this client holds nothing";
+  if (is_cut) lines += "\n... there are more: --limit shows more, --skip shows later ones";
+  report.result({{"locks", found}, {"truncated", is_cut}}, lines);
   return kExitOk;
 }
 
@@ -245,7 +282,14 @@ void add_holders_command(CommandSyntax& parent) {
   auto& own = line.runs_with(holders_command);
   line.option("name", own.key, "one lock alone");
   line.option("--prefix", own.prefix, "only locks whose names begin with this text");
-  line.option("--limit", own.limit, "locks shown at most [100]").between(1, 100'000);
+  line.option("--limit", own.limit, "locks shown at most [100]")
+      .between(1, 100'000)
+      .translated(
+          [&own](const std::string&) {
+            own.has_limit = true;
+            return std::string();
+          },
+          "");
   line.option("--skip", own.skip, "number of matches to skip [0]");
   line.flag("--waiting", own.waiting, "who waits for whom");
   line.flag("--mine", own.by_protocol,
