@@ -45,8 +45,11 @@ std::optional<Difference> PeerModels::judge(std::uint64_t number, const Traits& 
     return std::nullopt;
   }
   const Models& judges = sets_[(number + 1) % 2];
-  const double isolation =
-      (judges.forest.score(row) - kForestOrdinary) / (kForestThreshold - kForestOrdinary);
+  // The forest knows no scale: among nearly equal peers it isolates the smallest difference.
+  const bool is_within_spread = std::abs(row[most]) < 1.0;
+  const double isolation = is_within_spread ? 0.0
+                                            : (judges.forest.score(row) - kForestOrdinary) /
+                                                  (kForestThreshold - kForestOrdinary);
   const double distance = -std::log(std::clamp(judges.svm.similarity(row), 0.01, 1.0));
   const Difference found{.by_forest = static_cast<float>(std::pow(std::max(isolation, 0.0), 2.0)),
                          .by_svm = static_cast<float>(distance / kSvmThreshold),

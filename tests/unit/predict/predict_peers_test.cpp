@@ -112,4 +112,24 @@ TEST(StreamingForest, CutsOffARowInAColumnThatWasConstant) {
   EXPECT_GT(forest.score(std::array{0.0, 10.0}), 0.8);
 }
 
+TEST(PeerModels, ADifferenceWithinTheSpreadIsNoFindingAmongEqualPeers) {
+  PeerModels models(1);
+  PeerBaseline baseline;
+  baseline.spread.fill(0.3F);
+  Random random(2);
+  for (int step = 0; step < 200; ++step) {
+    for (std::uint64_t run = 0; run < 8; ++run) {
+      Traits traits{};
+      traits[0] = static_cast<float>(0.001 * random.uniform());
+      static_cast<void>(models.judge(run, traits, baseline));
+    }
+    models.learn();
+  }
+  Traits traits{};
+  traits[0] = 0.1F;
+  EXPECT_EQ(models.judge(0, traits, baseline).value().by_forest, 0.0F);
+  traits[0] = 3.0F;
+  EXPECT_GT(models.judge(0, traits, baseline).value().by_forest, 0.0F);
+}
+
 }  // namespace driftlock::test::predict_peers_test
