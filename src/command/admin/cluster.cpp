@@ -32,10 +32,11 @@ std::string describe_nodes(const json& cluster) {
                       ")";
   for (const json& node : member(cluster, "nodes")) {
     const bool alive = text(node, "alive") == "true";
+    const char* const idle = text(node, "heard") == "true" ? "waiting" : "silent";
     std::array<char, 256> line{};
     std::snprintf(line.data(), line.size(), "\n%4s  %5s  %-8s  %-20s  %s",
                   text(node, "node").c_str(), text(node, "slots").c_str(),
-                  alive ? text(node, "state").c_str() : "silent", text(node, "address").c_str(),
+                  alive ? text(node, "state").c_str() : idle, text(node, "address").c_str(),
                   text(node, "name").c_str());
     lines += line.data();
   }
@@ -245,8 +246,16 @@ void add_cluster_command(CommandSyntax& parent) {
       parent.command("cluster", "the cluster's nodes and slots; init, drain, undrain, move");
   auto& own = line.runs_with(cluster_command);
   line.option("action", own.words,
-              "nodes; slots; epochs; where LOCK; busiest; settled; drain; undrain; move "
-              "FIRST[-LAST] NODE; remove NODE [nodes]");
+              "nodes: list the nodes (the default)\n"
+              "slots: list the owners of the slots\n"
+              "epochs: list the epochs that tokens begin with\n"
+              "where LOCK: name the node that serves a lock\n"
+              "busiest: list the locks with the most waiters\n"
+              "settled: wait until all nodes serve their shares\n"
+              "drain [NODE]: give this node's slots away; NODE must be its id\n"
+              "undrain [NODE]: let this node take slots again\n"
+              "move FIRST[-LAST] NODE: give slots to the node with that id\n"
+              "remove NODE: forget the stopped or dead node with that id");
   line.suggest({"nodes", "slots", "epochs", "where", "busiest", "settled", "drain", "undrain",
                 "move", "remove"});
   line.duration("--wait", own.wait_ns, "settled: the longest wait [forever]");

@@ -54,7 +54,10 @@ json show(const NodeView& view, const json& question) {
   const ClusterReport report = view.cluster->report();
   const ClockReading now = view.clock.now();
   json nodes = json::array();
-  for (const ClusterReport::NodeLine& node : report.nodes) nodes.push_back(node_answer(node));
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    nodes.push_back(node_answer(node));
+    nodes.back()["heard"] = is_heard(node, now);
+  }
   json answer{{"self", report.self},
               {"serving", report.serving},
               {"map_version", report.map.version},

@@ -17,15 +17,33 @@ using Weight = Problem::Weight;
 
 constexpr const char* kCheckEtcd = "check etcd and the way to it: `driftlock doctor --only etcd`";
 
+Problem silence_of(const ClusterReport::NodeLine& node) {
+  const std::string id = std::to_string(node.record.id);
+  return {"node_silent", node.slots != 0 ? Weight::kStopsLocks : Weight::kWarning,
+          "node " + id + " (" + node.record.name + ") is silent",
+          "start it; if it is gone for good: driftlock cluster remove " + id, node.record.id};
+}
+
+Problems why_not_serving(const ClusterReport& report, const ClockReading& now) {
+  Problems problems{
+      {"not_serving", Weight::kNotReady,
+       "this node of the cluster serves no locks now" +
+           (report.trouble.empty() ? "" : ": " + report.trouble),
+       report.has_ended
+           ? "give each machine its own cluster.node_id"
+           : "if this lasts, check that etcd and the other nodes run: `driftlock doctor`"}};
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    if (!node.alive && !is_heard(node, now)) problems.push_back(silence_of(node));
+  }
+  return problems;
+}
+
 void judge_peer(const ClusterReport::NodeLine& node, const ClusterReport& report,
                 Problems& problems) {
   const cluster::NodeId id = node.record.id;
   const std::string who = "node " + std::to_string(id) + " (" + node.record.name + ")";
   if (!node.alive) {
-    problems.push_back(
-        {"node_silent", node.slots != 0 ? Weight::kStopsLocks : Weight::kWarning,
-         who + " is silent",
-         "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
+    problems.push_back(silence_of(node));
   } else if (!node.record.shares_keys_with(report.nodes.front().record)) {
     problems.push_back({"cluster_key", Weight::kWarning,
                         who + " has another key in its cluster.key_file",
@@ -41,16 +59,10 @@ void judge_peer(const ClusterReport::NodeLine& node, const ClusterReport& report
 
 // What keeps the cluster from being settled.
 Problems present_problems(const ClusterReport& report, const ClockReading& now) {
-  if (!report.serving) {
-    return {{"not_serving", Weight::kNotReady,
-             "this node of the cluster serves no locks now" +
-                 (report.trouble.empty() ? "" : ": " + report.trouble),
-             report.has_ended
-                 ? "give each machine its own cluster.node_id"
-                 : "if this lasts, check that etcd and most nodes run: `driftlock doctor`"}};
-  }
+  if (!report.serving) return why_not_serving(report, now);
   if (!report.trouble.empty()) {
-    return {{"etcd", Weight::kStopsLocks, report.trouble,
+    return {{"etcd", Weight::kStopsLocks,
+             report.trouble.starts_with("http") ? "etcd at " + report.trouble : report.trouble,
              std::string(kCheckEtcd) +
                  "; the nodes serve on while they reach each other, so stop none of them"}};
   }
@@ -130,6 +142,11 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
          "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
   }
   judge_etcd(report, now, problems);
+}
+
+bool is_heard(const ClusterReport::NodeLine& node, const ClockReading& now) {
+  constexpr Nanoseconds kRecentNs = 2 * kSecond;
+  return now.tai.earliest < saturating_add(node.heard_at_ns, kRecentNs);
 }
 
 std::vector<cluster::NodeId> stopped_voters(const ClusterReport& report) {

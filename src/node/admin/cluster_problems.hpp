@@ -11,6 +11,10 @@ namespace driftlock {
 // Adds to the problems of the node itself. The clock is not LOST.
 void judge_cluster(const ClusterReport& report, const ClockReading& now, Problems& problems);
 
+// Whether the node is this one, or has just sent a datagram. It may run without being able to
+// serve.
+[[nodiscard]] bool is_heard(const ClusterReport::NodeLine& node, const ClockReading& now);
+
 // The nodes that have a vote, but no record in etcd.
 [[nodiscard]] std::vector<cluster::NodeId> stopped_voters(const ClusterReport& report);
 

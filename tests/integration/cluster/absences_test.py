@@ -52,6 +52,19 @@ def case_two_of_three_serve_without_etcd(service):
     assert service.grants(1)
 
 
+def case_without_etcd_only_the_dead_node_is_called_silent(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=GRACE_S * 1000)
+    service.etcd.send_signal(signal.SIGKILL)
+    outlast_grace(service)
+    service.kill(3)
+
+    def states():
+        return [line.split()[2] for line in service.command(1, "cluster")[1].splitlines()[1:4]]
+    until(states, lambda: states() == ["waiting", "waiting", "silent"])
+    assert {node for node, cause in causes(service, 1) if cause == "node_silent"} == {3}
+
+
 def case_a_stopped_node_is_listed_until_one_command_removes_it(service):
     service.start_etcd()
     service.three_nodes()
