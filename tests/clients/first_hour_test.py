@@ -80,16 +80,16 @@ def case_settings_of_the_host(service):
 
 def case_a_lazy_client_connects_when_it_is_needed(service):
     program = """if True:
-        import asyncio, driftlock, os, sys
+        import asyncio, driftlock, os, sys, threading
         client = driftlock.Client("127.0.0.1:4780", key_file=sys.argv[1], lazy=True, patience=float(sys.argv[2]))
         driftlock.Client("127.0.0.1:4780", key_file=sys.argv[1], lazy=True).close()
         try:
             client.lock("job")
         except driftlock.NodeSilent:
             print("silent")
-        input()
+        threading.Timer(2 * float(sys.argv[2]), print, ["still waits"]).start()
         if os.fork() == 0:
-            client.lock("job", wait=30).release()
+            client.lock("job", wait=120).release()
             os._exit(0)
         assert os.wait()[1] == 0
         async def main():
@@ -99,12 +99,10 @@ def case_a_lazy_client_connects_when_it_is_needed(service):
     users = [service.enter_context(Talker(python(library, program, service.folder / "client", 3)))
              for library in LIBRARIES]
     for user in users:
-        user.wait_for("silent")
+        user.wait_for("still waits")
     service.start()
-    until("it grants", service.grants)
     for user in users:
-        user.say("")
-        assert user.wait() == 0 and "held" in user.output, user.output
+        assert user.wait() == 0 and "silent" in user.output and "held" in user.output, user.output
 
 
 def case_a_lost_lock_is_logged_once(service):

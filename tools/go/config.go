@@ -17,6 +17,7 @@ import (
 type Config struct {
 	// Servers is "HOST:PORT", or several with commas. If empty: DRIFTLOCK_SERVER, else the settings file, else
 	// 127.0.0.1:4780. DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE and that file then fill in their fields too.
+	// The file's namespace applies only if DRIFTLOCK_CONFIG names the file.
 	Servers string
 	// KeyFile is read again for every new session. If empty: DRIFTLOCK_KEY_FILE, else /etc/driftlock/client.key.
 	KeyFile string

@@ -17,7 +17,7 @@ from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
 from .description import describe_program
-from .errors import DriftlockError, Refused, WrongArgument
+from .errors import DriftlockError, NodeSilent, Refused, WrongArgument
 from .grants import Grant, Grants
 from .keys import ClientKey, load_key
 from .locked import Locked
@@ -28,6 +28,8 @@ from .state import LockState
 from .wire import Mode, Status
 
 _AT_EXIT_S = 0.5
+_PAUSE_S = 0.25
+_PASSING = Status.NOT_READY, Status.CLOCK_LOST, Status.FULL, Status.QUOTA  # refusals of a session
 _LOCK_DELAY_MS_MAX = 60_000
 
 _open_clients = weakref.WeakSet()
@@ -93,7 +95,9 @@ class Client:
             self._open()
 
     def _open(self) -> None:
-        with self._connecting:
+        if not self._connecting.acquire(timeout=min(self._options.patience_ns / 1e9, threading.TIMEOUT_MAX)):
+            raise NodeSilent(f"no answer from {self._options.servers}")
+        try:
             if self._process or self._closed:
                 return
             self._backend = _connect(self._options._replace(description=describe_program(self._description)))
@@ -102,13 +106,33 @@ class Client:
             self._end.atexit = False
             _open_clients.add(self)
             self._process = os.getpid()
+        finally:
+            self._connecting.release()
         if self._closed:  # by another thread, meanwhile
             self._end()
 
-    async def _check_usable_async(self) -> None:
-        if not self._process:
-            await asyncio.to_thread(self._open)
+    def _try_to_open(self, wait: float | None) -> float | None:
+        """One attempt of a lazy client's first call. Returns what is left of `wait`; raises if that is nothing."""
+        end = time.monotonic() + (math.inf if wait is None else duration_ns(wait, "wait") / 1e9)
+        try:
+            self._open()
+        except (NodeSilent, Refused) as error:
+            if time.monotonic() >= end or isinstance(error, Refused) and error.status not in _PASSING:
+                raise
+            time.sleep(_PAUSE_S)
+        return None if wait in (None, math.inf) else max(end - time.monotonic(), 0)
+
+    def _open_within(self, wait: float | None) -> float | None:
+        while not self._process and not self._closed:
+            wait = self._try_to_open(wait)
         self._check_usable()
+        return wait
+
+    async def _open_within_async(self, wait: float | None) -> float | None:
+        while not self._process and not self._closed:
+            wait = await asyncio.to_thread(self._try_to_open, wait)
+        self._check_usable()
+        return wait
 
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
              permits_max: int = 0, hold: float | None = None, reentrant: bool = True, hold_max: float | None = None,
@@ -118,8 +142,7 @@ class Client:
         request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too. After
         `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
         election does, its long wait raises no alert."""
-        self._check_usable()
-        request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by)
+        request = lock_request(key, self._open_within(wait), mode, permits, permits_max, hold, hold_max, stands_by)
         runner = current_runner() if reentrant else None
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
             again = Lock(self, own, key)
@@ -136,8 +159,8 @@ class Client:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
         async def take() -> Lock:
-            await self._check_usable_async()
-            request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by)
+            left = await self._open_within_async(wait)
+            request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by)
             return await self._backend.lock_async(request, functools.partial(self._new_lock, None))
         return AsyncRequest(take)
 
@@ -166,7 +189,7 @@ class Client:
 
     def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode."""
-        self._check_usable()
+        wait = self._open_within(wait)
         if isinstance(keys, (str, bytes)):
             raise WrongArgument(f"a group is a list of names: for one lock, [{keys!r}]")
         modes = {key: lock_mode(each) for key, each in
@@ -176,7 +199,7 @@ class Client:
             raise DriftlockError(f"a group has 1 to {wire.GROUP_MAX} keys, not {len(modes)}")
         runner = current_runner()
         if any(self._grants.own(name_bytes(key), runner) for key in modes):
-            raise Refused(repr(list(modes)), Status.MODE_CONFLICT)  # it would wait for itself
+            raise Refused(repr(list(modes)), Status.MODE_CONFLICT, "the caller holds one of them, and would wait for itself")
         wrap = functools.partial(self._new_lock, runner)
         deadline = time.monotonic() + (math.inf if wait is None or wait == math.inf else wait_ns / 1e9)
         try:
@@ -201,7 +224,7 @@ class Client:
 
     async def query_async(self, key: str | bytes) -> LockState:
         """The same, for an event loop."""
-        await self._check_usable_async()
+        await self._open_within_async(0)
         return await self._backend.query_async(key)
 
     def held(self):
