@@ -14,9 +14,18 @@ std::string roff_line(const std::string& text) {
   std::string line = "\\&";  // so that a leading dot is no request
   for (const char letter : text) {
     if (letter == '-' || letter == '\\') line += '\\';
-    line += letter == '\\' ? 'e' : letter == '\n' ? ' ' : letter;
+    line += letter == '\\' ? 'e' : letter;
+    if (letter == '\n') line += ".br\n\\&";
   }
   return line + '\n';
+}
+
+// The words of one_of(), which the parser keeps as "TEXT:{a,b}".
+std::vector<std::string> choices_of(const CLI::Option& option) {
+  const std::string type = option.get_type_name();
+  const std::size_t open = type.find('{');
+  if (open == std::string::npos) return {};
+  return CLI::detail::split(type.substr(open + 1, type.find('}') - open - 1), ',');
 }
 
 }  // namespace
@@ -131,6 +140,10 @@ std::vector<std::string> CommandSyntax::completions(const std::vector<std::strin
     named = command->second.get();
     add_options();
   }
+  const CLI::Option* last = words.empty() || !words.back().starts_with('-')
+                                ? nullptr
+                                : named->app_.get_option_no_throw(words.back());
+  if (last != nullptr && last->get_items_expected_min() > 0) return choices_of(*last);
   for (const auto& [name, command] : named->commands_) found.push_back(name);
   found.insert(found.end(), named->suggested_.begin(), named->suggested_.end());
   return found;

@@ -146,7 +146,9 @@ void add_agent_command(CommandSyntax& parent) {
               "where to listen [DRIFTLOCK_AGENT, else /run/driftlock-agent/agent.sock]");
   line.option("--interface,-i", own.interface, "also time the clients' requests there, by eBPF");
   line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
-  line.flag("!--no-run-queue", own.run_queue, "attach no eBPF program to the scheduler");
+  line.flag(
+      "--no-run-queue", [&own] { own.run_queue = false; },
+      "attach no eBPF program to the scheduler");
 }
 
 }  // namespace driftlock::cli

@@ -179,7 +179,9 @@ void add_setup_command(CommandSyntax& parent) {
   CommandSyntax& line =
       parent.command("setup", "what doctor can fix by itself: shows it, and does it with --apply");
   auto& own = add_machine_options(line, doctor::setup_command);
-  line.flag("--apply,!--dry-run", own.apply, "do it");
+  line.flag("--apply", own.apply, "make the changes");
+  line.flag(
+      "--dry-run", [&own] { own.apply = false; }, "only show the changes (the default)");
 }
 
 }  // namespace driftlock::cli

@@ -78,7 +78,9 @@ void add_init_command(CommandSyntax& cluster) {
       .one_of({"hardware", "software", "measure"});
   line.option("--set", wish->assignments, "section.key=value for every node; may be repeated")
       .one_word_each();
-  line.flag("!--no-encrypt", wish->encrypts, "the nodes and the first client only sign");
+  line.flag(
+      "--no-encrypt", [wish] { wish->encrypts = false; },
+      "the nodes and the first client only sign");
   line.flag("--in-place", wish->in_place, "the nodes run from that directory, not from /etc");
 }
 

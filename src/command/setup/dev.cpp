@@ -90,7 +90,8 @@ class PrivateNode {
     }
     close(ends[1]);
     address_ = read_address(output_.get());
-    if (address_.empty()) return Error{"the private node does not start; is driftlockd installed?"};
+    if (address_.empty())
+      return Error{"the private node does not start; the line above has the cause"};
     return write_private_file(folder_ / "client.toml",
                               "admin = " + in_quotes(folder_ / "admin.sock") + "\n");
   }
@@ -159,6 +160,7 @@ int dev_command(const DevSettings& settings, const Report& report) {
   const pid_t command = fork();
   if (command < 0) return report.fail(kExitRunFailed, "failed", std::strerror(errno));
   if (command > 0) return wait_for(command, signals);
+  prctl(PR_SET_PDEATHSIG, SIGTERM);
   signals.restore();
   execute(words);
 }
@@ -171,7 +173,9 @@ void add_dev_command(CommandSyntax& parent) {
   auto& own = line.runs_with(dev_command);
   line.option("--set", own.node_options, "an option of the node: SECTION.KEY=VALUE")
       .one_word_each();
-  line.option("command", own.words, "the command and its arguments").required();
+  line.option("command", own.words,
+              "the command; it gets DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE and DRIFTLOCK_CONFIG")
+      .required();
 }
 
 }  // namespace driftlock::cli

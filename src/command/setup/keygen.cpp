@@ -102,8 +102,11 @@ int keygen_command(const KeygenSettings& settings, const Report& report) {
 void add_keygen_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("keygen", "a new client's key");
   auto& own = line.runs_with(keygen_command);
-  line.option("--name", own.name, "for people; --client-id gives the number [a free one]");
-  line.flag("!--no-encrypt", own.encrypts, "sessions are only signed, as release 0.1.0 needs");
+  line.option("--name", own.name,
+              "the key's name, for people [client]; --client-id chooses its id");
+  line.flag(
+      "--no-encrypt", [&own] { own.encrypts = false; },
+      "sessions are only signed, as release 0.1.0 needs");
   line.option("--add", own.add_to, "also append it to this key file of the nodes");
 }
 
