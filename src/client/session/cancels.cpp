@@ -71,7 +71,8 @@ void Cancels::settle(Flight& flight, const wire::Reply& reply, const LocalTime& 
   const bool cancelled = done && before == FlightState::kCrossed;
   const wire::Reply last = cancelled ? answer_to(given_up->record, wire::Status::kCancelled)
                                      : given_up->answer.value_or(reply);
-  locking_.finish(*given_up, Verdict::kAnswered, unless_moved(*given_up, last, locking_.held()), now);
+  locking_.finish(*given_up, Verdict::kAnswered, unless_moved(*given_up, last, locking_.held()),
+                  now);
 }
 
 // Answers an acquire locally if its wait ended without a request slot, while the node is

@@ -86,7 +86,7 @@ bool poll_again(Flight& flight, wire::Status status, Outbox& outbox, Flights& fl
 }  // namespace
 
 SessionFate Receiver::receive(const std::uint8_t* record, std::size_t records, OperationId expected,
-                             const LocalTime& now) {
+                              const LocalTime& now) {
   auto reply = wire::load<wire::Reply>(record);
   if (reply.op == wire::Op::kMore) return kGoesOn;  // handled with the previous record
   if (reply.slot == wire::kNoSlot) {

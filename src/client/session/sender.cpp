@@ -78,7 +78,7 @@ bool Sender::is_kept_out(OperationId id, const Operation& wanted) const {
 
 // Whether the operation must wait although a request slot is free.
 bool Sender::must_wait(const Submission& asked, const Flight& flight,
-                            const Operation& operation) const {
+                       const Operation& operation) const {
   const wire::Op op = operation.op;
   if (op == wire::Op::kRenew) return false;
   // Reclaims go before all other requests.
@@ -111,7 +111,7 @@ bool Sender::must_wait(const Submission& asked, const Flight& flight,
 }
 
 bool Sender::assign(const Submission& asked, const Operation& operation,
-                         const std::optional<wire::Request>& ready, const LocalTime& now) {
+                    const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;
   const bool plain = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kRelease;
   const std::size_t slot = flights_.free_slot(operation, session_.renewals.is_under_way());
@@ -148,13 +148,15 @@ bool Sender::assign(const Submission& asked, const Operation& operation,
     locking_.finish(flight, Verdict::kAnswered, released, now);
     return true;
   }
-  if (!wire::uses_slot(operation.op)) return place_beside(operation, session_.features, flight, flights_);
+  if (!wire::uses_slot(operation.op))
+    return place_beside(operation, session_.features, flight, flights_);
   if (operation.own_hold && session_.offers(wire::kSeparateHolds)) {
     flight.record.flags |= wire::kOwnHold;
   }
   if (slot == Flights::kNoSlot || must_wait(asked, flight, operation)) return false;
   if (asked.asker == Asker::kMove) {
-    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, session_.options.drift_bound, now);
+    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, session_.options.drift_bound,
+                  now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   if (operation.op == wire::Op::kAcquire) shorten_wait(flight, now);
@@ -193,7 +195,8 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {
       wire::as<wire::ReleaseRequest>(flight.record).client_time_ns = now.tai_ns;
-      if (locking_.early().expects_early_grant(flight.record)) flight.record.flags |= wire::kGrantAgain;
+      if (locking_.early().expects_early_grant(flight.record))
+        flight.record.flags |= wire::kGrantAgain;
       held_.note_release_sent(flight.record, now);
     }
   }

@@ -1,5 +1,5 @@
-// SessionContext: the request slots and the lease that a client has at one node, and the queues through
-// which the parts of a SessionCore work together. Owned by one thread.
+// SessionContext: the request slots and the lease that a client has at one node, and the queues
+// through which the parts of a SessionCore work together. Owned by one thread.
 #pragma once
 
 #include <algorithm>
