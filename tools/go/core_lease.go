@@ -38,7 +38,7 @@ func (l *lease) learnClock(h header, sentNs, nowNs int64) {
 	}
 	if stepped {
 		l.untilNs = least(l.untilNs, l.localTimeOf(l.endNs))
-		l.endNs = least(l.endNs, l.latest(l.untilNs))
+		l.endNs = least(l.endNs, l.earliest(l.untilNs)) // by latest, a narrower bound would lengthen the lease
 	} else {
 		l.extend(l.endNs)
 	}

@@ -38,7 +38,8 @@ void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   if (afresh) {
     // A backward step of the node's clock must not prolong the lease.
     until = std::min(until, view_->safe_until_ns());
-    if (until > now.local_ns) end_ns_ = std::min(end_ns_, node_clock_.at(until).latest);
+    // By `latest`, the next and narrower exchange would prolong it.
+    if (until > now.local_ns) end_ns_ = std::min(end_ns_, node_clock_.at(until).earliest);
     held_back_ns_ = std::min(held_back_ns_, end_ns_);
   } else {
     until = std::max(until, view_->safe_until_ns());

@@ -26,7 +26,7 @@ class Lease:
             return
         upper, lower = self._bounds(header, sent_ns, now_ns)
         latest, known_latest = self._latest(upper, now_ns), self._latest(self._upper, now_ns)
-        known_earliest = self._lower[0] + int((now_ns - self._lower[1]) * (1 - self._drift))
+        known_earliest = self._earliest(now_ns)
         stepped = lower[0] > known_latest or latest < known_earliest
         if stepped or latest < known_latest:
             self._upper = upper
@@ -34,7 +34,8 @@ class Lease:
             self._lower = lower
         if stepped:
             self.until_ns = min(self.until_ns, self.local_time_of(self._end_ns))
-            self._end_ns = min(self._end_ns, self._latest(upper, self.until_ns))
+            # By the upper bound, the next and narrower exchange would lengthen the lease.
+            self._end_ns = min(self._end_ns, self._earliest(self.until_ns))
         else:
             self.extend(self._end_ns)
 
@@ -53,6 +54,9 @@ class Lease:
         """The upper and the lower bound, each as the node's time and the local time."""
         return ((header.time_ns + header.error_ns, sent_ns),
                 (header.time_ns - header.error_ns + int(header.residence_ns * (1 - self._drift)), now_ns))
+
+    def _earliest(self, local_ns: int) -> int:
+        return self._lower[0] + int((local_ns - self._lower[1]) * (1 - self._drift))
 
     def _latest(self, upper: tuple[int, int], local_ns: int) -> int:
         return upper[0] + int((local_ns - upper[1]) * (1 + self._drift)) + 1
