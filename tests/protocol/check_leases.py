@@ -24,7 +24,7 @@ def left_ns(case, at_ns):
                     seen["sent_local_ns"], seen["received_local_ns"])
         lease = lease or Lease(clocks.RATE_ERROR, *exchange)
         lease.learn_clock(*exchange)
-        lease.extend(seen["lease_end_ns"])
+        lease.extend(lease.believed(seen["lease_end_ns"], False))
     return max(lease.until_ns - at_ns, 0)
 
 

@@ -14,10 +14,12 @@ type lease struct {
 	upper, lower reading
 	endNs        int64 // by the node's clock
 	untilNs      int64 // local
+	steppedNs    int64 // local: when the last step was seen
+	isLate       bool  // the last exchange began before that
 }
 
 func newLease(drift float64, h header, sentNs, nowNs int64) lease {
-	return lease{drift: drift, upper: reading{h.timeNs + int64(h.errorNs) + 1, sentNs},
+	return lease{drift: drift, steppedNs: -never, upper: reading{h.timeNs + int64(h.errorNs) + 1, sentNs},
 		lower: reading{h.timeNs - int64(h.errorNs), nowNs - int64(h.residenceNs)}}
 }
 
@@ -25,7 +27,7 @@ func (l *lease) latest(localNs int64) int64   { return l.upper.at(localNs, 1+l.d
 func (l *lease) earliest(localNs int64) int64 { return l.lower.at(localNs, 1-l.drift) }
 
 func (l *lease) learnClock(h header, sentNs, nowNs int64) {
-	if h.errorNs == unknownError {
+	if l.isLate = sentNs <= l.steppedNs; h.errorNs == unknownError {
 		return
 	}
 	seen := newLease(l.drift, h, sentNs, nowNs)
@@ -37,11 +39,21 @@ func (l *lease) learnClock(h header, sentNs, nowNs int64) {
 		l.lower = seen.lower
 	}
 	if stepped {
+		l.steppedNs, l.isLate = nowNs, false
 		l.untilNs = least(l.untilNs, l.localTimeOf(l.endNs))
 		l.endNs = least(l.endNs, l.earliest(l.untilNs)) // by latest, a narrower bound would lengthen the lease
 	} else {
 		l.extend(l.endNs)
 	}
+}
+
+// believed limits a lease end that may be by the node's clock before a step. The end came with the last exchange, or
+// with a push, whose age is not known.
+func (l *lease) believed(endNs int64, isPushed bool) int64 {
+	if l.steppedNs != -never && (isPushed || l.isLate) {
+		return least(endNs, l.endNs)
+	}
+	return endNs
 }
 
 func (l *lease) extend(endNs int64) {

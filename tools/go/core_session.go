@@ -161,7 +161,8 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 		return // the answer to the next repeat tells by how much
 	}
 	for i := 0; i < len(replies) && s.lease.untilNs > s.env.nowNs; i++ {
-		if r := replies[i]; r.op == opAskRenewal {
+		r := replies[i]
+		if r.leaseEndNs = s.lease.believed(r.leaseEndNs, h.kind == kindPush); r.op == opAskRenewal {
 			s.renewNow()
 		} else if h.kind == kindPush && r.slot == noSlot {
 			pass(nil, r)

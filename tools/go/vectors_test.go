@@ -93,7 +93,7 @@ func TestLeaseEnds(t *testing.T) {
 				l = newLease(localDrift, h, e["sent_local_ns"], e["received_local_ns"])
 			}
 			l.learnClock(h, e["sent_local_ns"], e["received_local_ns"])
-			l.extend(e["lease_end_ns"])
+			l.extend(l.believed(e["lease_end_ns"], false))
 		}
 		if l.untilNs <= v.Over-5000 || l.untilNs > v.Over+5000 {
 			t.Errorf("%s: off by %d ns", v.Name, l.untilNs-v.Over)

@@ -86,9 +86,13 @@ bool poll_again(Flight& flight, wire::Status status, Outbox& outbox, Flights& fl
 }  // namespace
 
 SessionFate Receiver::receive(const std::uint8_t* record, std::size_t records, OperationId expected,
-                              const LocalTime& now) {
+                              bool is_outdated, const LocalTime& now) {
   auto reply = wire::load<wire::Reply>(record);
   if (reply.op == wire::Op::kMore) return kGoesOn;  // handled with the previous record
+  if (is_outdated && reply.op != wire::Op::kQuery) {
+    const bool is_early_grant = reply.op == wire::Op::kAdvance && reply.slot == wire::kNoSlot;
+    reply.lease_end_ns = is_early_grant ? 0 : std::min(reply.lease_end_ns, lease_.end_ns());
+  }
   if (reply.slot == wire::kNoSlot) {
     // The place in the datagram says which question this answers.
     Flight* flight = expected != 0 ? flights_.find(expected) : nullptr;

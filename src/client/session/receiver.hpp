@@ -13,8 +13,9 @@ class Receiver {
 
   // Takes one authentic record. `records` counts it and those that follow in its datagram.
   // `expected` is the operation that had the same position in the request's datagram, or 0.
+  // `is_outdated`: its times may be by the node's clock before a step, so they extend nothing.
   SessionFate receive(const std::uint8_t* record, std::size_t records, OperationId expected,
-                      const LocalTime& now);
+                      bool is_outdated, const LocalTime& now);
 
  private:
   // The flight in a request slot that `reply` answers; null for a late duplicate.

@@ -245,16 +245,18 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   if (header.kind == wire::Kind::kPush && session_.lease.is_ahead(header, now))
     return session_.flights.ask_again(now.local_ns);
   std::array<OperationId, wire::kOpsMax> expected_ids{};
+  bool is_outdated = session_.lease.may_predate_step(kLongAgo);
   if (header.kind == wire::Kind::kReply) {
     if (SentDatagram* sent = session_.sent.find(header.nonce); sent != nullptr && !sent->opens) {
       expected_ids = sent->records;
       sent->nonce = 0;
+      is_outdated = session_.lease.may_predate_step(sent->moment.local_ns);
       learn_clock(header, sent->moment, now);
     }
   }
   for (std::size_t i = 0; i < header.op_count; ++i) {
     const std::uint8_t* record = wire::record(datagram.data(), i);
-    if (receiver_.receive(record, header.op_count - i, expected_ids[i], now) == kEnds)
+    if (receiver_.receive(record, header.op_count - i, expected_ids[i], is_outdated, now) == kEnds)
       return lose(now);
   }
 }
@@ -305,7 +307,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   session_.channel = *channel;
   const bool has_acquire = opening_.complete(reply, now) && header.op_count > 1;
   begin_session(reply, reclaims, now);
-  if (has_acquire && receiver_.receive(wire::record(datagram.data(), 1), 1, 0, now) == kEnds)
+  if (has_acquire && receiver_.receive(wire::record(datagram.data(), 1), 1, 0, false, now) == kEnds)
     lose(now);
 }
 

@@ -27,7 +27,10 @@ class SessionLease {
 
   // The next session's lease has an end of its own. The view stays for as long as locks are held by
   // the earlier lease: see renew_view().
-  void begin(Nanoseconds end_ns = 0) { end_ns_ = end_ns; }
+  void begin(Nanoseconds end_ns = 0) {
+    end_ns_ = end_ns;
+    stepped_ns_ = kLongAgo;
+  }
   void set_term(Nanoseconds term_ns) { term_ns_ = term_ns; }
   void renew_view() { view_ = std::make_shared<LeaseView>(); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
@@ -35,8 +38,16 @@ class SessionLease {
   // False if the exchange contradicts what the node's clock said before.
   [[nodiscard]] bool learn_clock(const wire::Header& header, const Moment& sent,
                                  const LocalTime& now) {
-    return node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns, header.time_ns,
-                            header.error_ns, header.residence_ns});
+    const bool agrees = node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns,
+                                         header.time_ns, header.error_ns, header.residence_ns});
+    if (!agrees) stepped_ns_ = now.local_ns;
+    return agrees;
+  }
+  // Whether a datagram may state times by the node's clock before its last step. `asked_ns`: the
+  // local time of its request; kLongAgo if that is not known, as for a push. Ask before
+  // learn_clock().
+  [[nodiscard]] bool may_predate_step(Nanoseconds asked_ns) const {
+    return stepped_ns_ != kLongAgo && asked_ns <= stepped_ns_;
   }
   // Whether a push shows that the node's clock stepped forward since the last exchange. If so, its
   // lease end cannot be judged before the next exchange.
@@ -72,6 +83,7 @@ class SessionLease {
   std::shared_ptr<LeaseView> view_ = std::make_shared<LeaseView>();
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
+  Nanoseconds stepped_ns_ = kLongAgo;  // local: when this session last saw a step
   std::uint32_t map_seen_ = 0;
   std::uint32_t map_known_ = 0;
   Nanoseconds held_back_ns_ = kLongAgo;  // a lease end, until its map is known

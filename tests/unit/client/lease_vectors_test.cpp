@@ -24,9 +24,10 @@ TEST(LeaseVectors, EveryLeaseIsOverWhenTheyTell) {
       header.residence_ns = exchange["residence_ns"];
       LocalTime now;  // of a client that knows no other time
       now.local_ns = exchange["received_local_ns"];
+      const bool is_outdated = lease.may_predate_step(exchange["sent_local_ns"]);
       const bool agrees = lease.learn_clock(header, {exchange["sent_local_ns"], 0}, now);
       lease.extend_view(now, !agrees);
-      lease.learn(exchange["lease_end_ns"].get<Nanoseconds>(), 0);
+      if (!is_outdated) lease.learn(exchange["lease_end_ns"].get<Nanoseconds>(), 0);
       lease.extend_view(now, false);
     }
     const Nanoseconds off_ns =

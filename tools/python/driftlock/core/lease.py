@@ -20,8 +20,11 @@ class Lease:
         self._upper, self._lower = self._bounds(header, sent_ns, now_ns)
         self._end_ns = 0  # by the node's clock
         self.until_ns = 0
+        self.stepped_ns: int | None = None  # local: when the last step was seen
+        self._is_late = False  # the last exchange began before that
 
     def learn_clock(self, header: Header, sent_ns: int, now_ns: int) -> None:
+        self._is_late = self.stepped_ns is not None and sent_ns <= self.stepped_ns
         if header.error_ns == UNKNOWN_ERROR:
             return
         upper, lower = self._bounds(header, sent_ns, now_ns)
@@ -33,11 +36,17 @@ class Lease:
         if stepped or lower[0] > known_earliest:
             self._lower = lower
         if stepped:
+            self.stepped_ns, self._is_late = now_ns, False
             self.until_ns = min(self.until_ns, self.local_time_of(self._end_ns))
             # By the upper bound, the next and narrower exchange would lengthen the lease.
             self._end_ns = min(self._end_ns, self._earliest(self.until_ns))
         else:
             self.extend(self._end_ns)
+
+    def believed(self, end_ns: int, is_pushed: bool) -> int:
+        """Limits a lease end that may be by the node's clock before a step. The end came with the last exchange, or
+        with a push, whose age is not known."""
+        return min(end_ns, self._end_ns) if self.stepped_ns is not None and (is_pushed or self._is_late) else end_ns
 
     def extend(self, end_ns: int) -> None:
         self._end_ns = max(self._end_ns, end_ns)

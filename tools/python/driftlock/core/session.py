@@ -128,6 +128,8 @@ class Session:
             return  # the answer to the next repeat tells by how much
         for index, (record, more) in enumerate(wire.replies(records)):
             reply = wire.parse_reply(record)
+            if self.lease.stepped_ns is not None and reply.slot != NO_SLOT:
+                reply = reply._replace(lease_end_ns=self.lease.believed(reply.lease_end_ns, header.kind == Kind.PUSH))
             if self.lease.until_ns <= now_ns:
                 return
             if header.kind == Kind.PUSH and reply.slot == NO_SLOT:
