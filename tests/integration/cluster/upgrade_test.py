@@ -19,6 +19,7 @@ from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
+WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
 
 
 def build_release(source, release, folder):
@@ -50,11 +51,12 @@ def check_all(cluster, storm, holders, when):
 
 
 def check_answers(cluster, upgraded):
-    """Node 1 compares its clock with those of both releases, and calls the locks of an old node unknown."""
+    """Node 1 compares its clock with those of both releases, and lists the locks of every node that can tell them."""
     site = cluster.sites[1]
     until("all clocks are heard", lambda: site.ask("clocks")["voters"] == NODES)
+    unknown = NODES - upgraded if cluster.arguments.release in WITHOUT_INQUIRIES else 0
     until("what is unknown", lambda: site.ask("holders", scope="cluster").get("incomplete", "").count("earlier release")
-          == NODES - upgraded)
+          == unknown)
 
 
 def upgrade(arguments, old_node, new_node):
