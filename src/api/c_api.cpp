@@ -110,6 +110,13 @@ bool is_reentrant(const driftlock_lock_options* given) {
   return copy_of(given).exclude_own == 0;
 }
 
+// Null unless the lock was granted.
+driftlock_lock* lock_of(driftlock_client& owner, const client::Operation& operation, bool reentrant,
+                        const Client::Completion& completion) {
+  if (completion.reply.status != wire::Status::kOk) return nullptr;
+  return new driftlock_lock{&owner, owner.client->adopt(operation, completion), nullptr, reentrant};
+}
+
 Outcome outcome_of(driftlock_client& owner, const client::Operation& operation, bool reentrant,
                    const Result<Client::Completion>& answer) {
   Outcome outcome;
@@ -122,12 +129,7 @@ Outcome outcome_of(driftlock_client& owner, const client::Operation& operation, 
   outcome.operation = completion.id;
   outcome.reply = completion.reply;
   outcome.outcome = outcome_in(completion.reply);
-  if (completion.reply.status == wire::Status::kOk) {
-    outcome.lock = new driftlock_lock;
-    outcome.lock->owner = &owner;
-    outcome.lock->reentrant = reentrant;
-    outcome.lock->lock = owner.client->adopt(operation, completion);
-  }
+  outcome.lock = lock_of(owner, operation, reentrant, completion);
   return outcome;
 }
 
@@ -293,17 +295,19 @@ int driftlock_acquire(driftlock_client* owner, const char* key, size_t key_lengt
   if (!is_connected(owner) || !make_operation(*owner, key, key_length, given, operation))
     return DRIFTLOCK_INVALID;
   if (!may_block(*owner)) return DRIFTLOCK_INVALID;
+  const bool reentrant = is_reentrant(given);
+  const auto take = [&](const Result<Client::Completion>& answer) {
+    if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
+    *lock = lock_of(*owner, operation, reentrant, answer.value());
+    return outcome_in(answer->reply);
+  };
+  if (copy_of(given).interruptible == 0) return take(owner->client->acquire(operation, reentrant));
   bool interrupted = false;
-  const std::optional<Result<Client::Completion>> answer =
-      copy_of(given).interruptible != 0
-          ? acquire_interruptibly(*owner->client, operation, is_reentrant(given), interrupted)
-          : owner->client->acquire(operation, is_reentrant(given));
+  const auto answer = acquire_interruptibly(*owner->client, operation, reentrant, interrupted);
   if (!answer) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
-  if (!answer->ok()) return fail(DRIFTLOCK_NO_ANSWER, answer->error().message);
-  const Outcome outcome = outcome_of(*owner, operation, is_reentrant(given), *answer);
-  *lock = outcome.lock;
-  const bool given_up = interrupted && outcome.outcome == DRIFTLOCK_CANCELLED;
-  return given_up ? fail(DRIFTLOCK_INTERRUPTED, "a signal came") : outcome.outcome;
+  const int outcome = take(*answer);
+  const bool given_up = interrupted && outcome == DRIFTLOCK_CANCELLED;
+  return given_up ? fail(DRIFTLOCK_INTERRUPTED, "a signal came") : outcome;
 }
 
 int driftlock_release(driftlock_lock* lock) {

@@ -28,6 +28,7 @@ bool MapFetch::lacks_map() const {
 
 void MapFetch::turn(const LocalTime& now) {
   turned_at_ns_ = now.local_ns;
+  if (map_.version() == 0 && due_ns_ == kNever && !lacks_map()) return;  // the node is alone
   const std::uint64_t silent = silent_owner(now);
   if (silent == 0) silent_asked_ = 0;
   if (from_ != nullptr) return;
