@@ -70,7 +70,7 @@ class CommandSyntax {
 
   // After parsing: runs the innermost command that was named.
   [[nodiscard]] int run(const Settings& common, const Report& report) const;
-  // What may follow `words`, for the shell's completion.
+  // The words that may follow `words`, for the shell's completion.
   [[nodiscard]] std::vector<std::string> completions(const std::vector<std::string>& words) const;
   // This command and its subcommands with their options, in the markup of a man page.
   [[nodiscard]] std::string manual(const std::string& words) const;

@@ -151,7 +151,7 @@ Link* Operations::owner_of(const Operation& operation, const LocalTime& now) {
   const LockName& name = first_lock_of(operation);
   if (operation.at.udp_port == 0 && (router_.map().version() == 0 || name.length == 0))
     return &router_.open_link();
-  // What is held is spoken of where it is held: its owner may be later than the map.
+  // Use the session that has the hold: it may be at a newer owner than the map names.
   for (const auto& link : router_.links()) {
     if (operation.token != 0 && link->core().holds(operation.token)) return link.get();
   }
@@ -176,7 +176,7 @@ void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {
     const bool must_be_heard = routed->operation().op == wire::Op::kRelease;
     if (!must_be_heard && now.local_ns >= routed->give_up_ns()) return give_up(routed, now);
     routed_.retry_at(*routed, now.local_ns + kNobodyNs);
-    // Who told the map may not have known the owner yet: the same map may say more by now.
+    // Fetch the map again: the node that sent it may know the owner by now.
     router_.fetch().want_by(routed->retry_at_ns);
     return;
   }
@@ -250,7 +250,7 @@ bool Operations::settle(Link& link, Completion& completion, const LocalTime& now
   return true;
 }
 
-// What another owner, or the same one a little later, can answer better.
+// Sends the operation again if another owner, or a later try, may succeed. True if it does.
 bool Operations::try_again(Route routed, const Completion& completion, const LocalTime& now) {
   if (router_.is_closing()) return false;
   const Operation& operation = routed->operation();
@@ -307,7 +307,7 @@ bool Operations::try_again(Route routed, const Completion& completion, const Loc
   return true;
 }
 
-// What waits in the session behind a conversion would go first, now that this is asked for again.
+// A conversion is sent again. Takes back the acquires behind it, which would otherwise go first.
 void Operations::hold_back_acquires(Link& link, const LockName& name, const LocalTime& now) {
   for (Routed& routed : routed_) {
     const bool follows = routed.link == &link && routed.operation().op == wire::Op::kAcquire &&

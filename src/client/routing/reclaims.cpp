@@ -56,7 +56,7 @@ std::size_t Reclaims::locks_moving() const {
   return count;
 }
 
-// What is held goes where its owner is known to be: whatever names it next goes there, too.
+// Moves each hold to the session with its slot's owner. Later operations on the hold follow it.
 void Reclaims::move_held(const LocalTime& now) {
   std::vector<std::vector<MovingLock>> moving;  // by link
   moving.reserve(router_.links().size());

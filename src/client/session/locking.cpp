@@ -38,11 +38,11 @@ void Locking::start_reclaims(const LocalTime& now) {
   reclaiming_ = 0;
   for (auto it = held_.begin(); it != held_.end();) {
     HeldLock& held = it->second;
-    // What was to be released when the node went down is not taken up again.
+    // A hold whose release was under way when the node went down is not reclaimed.
     held.depth -= std::min(held.depth, held.releasing);
     held.releasing = 0;
     if (held.early == EarlyUse::kTelling) held.early = EarlyUse::kUntold;
-    // Nor is what was granted early, and is over.
+    // Nor is an early grant that has ended.
     if (held.depth == 0 || held.view->state(now.local_ns) == HolderState::kLost) {
       held.view->lose();
       it = held_.erase(it);

@@ -7,7 +7,7 @@
 
 namespace driftlock::cli {
 
-// What a question about locks or clients is limited to.
+// The filters of a question about locks or clients.
 struct SearchSettings : Settings {
   std::string key;
   std::string of_client;

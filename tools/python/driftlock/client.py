@@ -199,7 +199,8 @@ class Client:
             raise DriftlockError(f"a group has 1 to {wire.GROUP_MAX} keys, not {len(modes)}")
         runner = current_runner()
         if any(self._grants.own(name_bytes(key), runner) for key in modes):
-            raise Refused(repr(list(modes)), Status.MODE_CONFLICT, "the caller holds one of them, and would wait for itself")
+            raise Refused(repr(list(modes)), Status.MODE_CONFLICT,
+                          "the caller holds one of them, and would wait for itself")
         wrap = functools.partial(self._new_lock, runner)
         deadline = time.monotonic() + (math.inf if wait is None or wait == math.inf else wait_ns / 1e9)
         try:
