@@ -10,7 +10,7 @@ namespace driftlock {
                                             std::uint32_t claim) {
   const LockTable& locks = ledger.locks;
   const std::uint32_t lock = locks.lock_of(claim);
-  const Session& session = ledger.sessions.at(locks.claim(claim).session);
+  const Session& session = ledger.owner_of(locks.claim(claim));
   AuditEvent event;
   event.kind = kind;
   event.key_length = static_cast<std::uint8_t>(locks.copy_key(lock, event.key));
@@ -18,8 +18,7 @@ namespace driftlock {
   event.client_id = session.client_id;
   event.session_id = session.id;
   event.token = locks.claim(claim).token;
-  const std::string_view who =
-      ledger.descriptions.of_session(locks.claim(claim).session, session.id);
+  const std::string_view who = ledger.description_of(locks.claim(claim));
   event.who_length = static_cast<std::uint8_t>(who.size());
   std::copy(who.begin(), who.end(), event.who.begin());
   event.address = session.peer;

@@ -48,9 +48,11 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       suspects_(ledger_, out_, authority_, claims_),
       sessions_(ledger_, out_, authority_, claims_, queues_, memory),
       transfers_(ledger_, authority_, claims_, queues_, sessions_, memory),
+      kept_(ledger_, out_, authority_, claims_, queues_, sessions_),
       rights_(ledger_, out_, claims_, queues_, sessions_),
       locking_(ledger_, out_, authority_, claims_, queues_, suspects_, transfers_),
-      questions_(ledger_, authority_, rights_, locking_),
+      kept_requests_(ledger_, authority_, claims_, queues_, rights_, kept_),
+      questions_(ledger_, authority_, rights_, locking_, kept_requests_),
       answers_(ledger_, authority_, claims_) {
   DRIFTLOCK_ASSERT(options.epoch > 0 && options.epoch < (1U << 23));
   DRIFTLOCK_ASSERT(options.term_min_ns > 0 && options.term_min_ns <= options.term_default_ns &&
@@ -66,6 +68,7 @@ void Engine::advance(const ClockReading& now, bool saturated) {
     authority_.ownership.clock_was_set(set_by_ns);
     sessions_.clock_was_set(set_by_ns);
     claims_.early.clock_was_set(set_by_ns);
+    kept_.clock_was_set(set_by_ns);
   }
   sessions_.turn(now, kTimersPerTurn);
   claims_.waits.turn(now, kTimersPerTurn, [&](std::uint32_t claim) {
@@ -73,6 +76,7 @@ void Engine::advance(const ClockReading& now, bool saturated) {
     queues_.serve(now);
   });
   claims_.early.turn(now, kTimersPerTurn);
+  if (ledger_.kept.any()) kept_.turn(now);
   authority_.leases.survey(now, saturated, [&](LeaseHorizon& needed) {
     authority_.ownership.add_leases_before(now, needed);
   });
@@ -93,7 +97,8 @@ void Engine::advance(const ClockReading& now, bool saturated) {
 wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_key,
                              const wire::OpenRequest& request, const RequestContext& context) {
   // Before its first session nobody can know this incarnation's epoch either.
-  const std::uint32_t known = ledger_.options.epoch - (ledger_.sessions.used() == 0 ? 1 : 0);
+  const bool is_first = ledger_.sessions.used() == (ledger_.kept.keeper() == kNil ? 0 : 1);
+  const std::uint32_t known = ledger_.options.epoch - (is_first ? 1 : 0);
   if (ledger_.options.past_unconfirmed && context.client_epoch > known &&
       ledger_.keyring.may_lock(client_id)) {
     out_.gauges.unknown_epoch.set(context.client_epoch);
@@ -383,6 +388,7 @@ void Engine::set_duties(const Duties* duties) {
   // The new duties may allow grants to waiters, so their queues are served again.
   if (ledger_.waiters() != 0) ledger_.vacancies.put_off();
   transfers_.follow_duties();
+  kept_.follow_duties();
   if (std::ranges::count(duties->slots, DutyState::kMoving, &SlotDuty::state) == 0) {
     authority_.leases.end_hand_over();
   }
@@ -405,6 +411,14 @@ bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, D
   ledger_.vacancies.put_off();
   transfers_.follow_duties();
   return true;
+}
+
+void Engine::know_kept(const std::bitset<kSlotCount>& slots, Duties* duties) {
+  if (slots.all()) authority_.ownership.know_lone_kept();
+  for (std::size_t slot = 0; duties != nullptr && slot < kSlotCount; ++slot) {
+    if (slots[slot]) duties->slots[slot].awaits_kept = false;
+  }
+  if (ledger_.waiters() != 0) ledger_.vacancies.put_off();
 }
 
 void Engine::forget_taken_in(const ClockReading& now) {

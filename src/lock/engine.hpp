@@ -5,6 +5,7 @@
 // Invariants:
 //  - a lock's permits are never given out twice: a holder's end is its release, or `earliest` past
 //    the lease end of its session;
+//  - a kept lock stays taken until its time, whatever becomes of its holder's session;
 //  - a request slot's sequence number acts once; repeats get the same answer;
 //  - tokens rise, over all locks, and across restarts by the epoch in their high bits;
 //  - waiters are served in order of arrival;
@@ -17,11 +18,12 @@
 //
 // The parts, each depending on those before it: Ledger (who holds, who waits), Roster,
 // ReclaimWindows, Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served
-// next), Suspects, Sessions, Transfers, Rights, LockOperations. A part that frees a lock notes it
-// in Vacancies; Queues::serve() serves all of these before the engine answers or does anything
-// else.
+// next), Suspects, Sessions, Transfers, KeptLocks, Rights, LockOperations. A part that frees a lock
+// notes it in Vacancies; Queues::serve() serves all of these before the engine answers or does
+// anything else.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <memory_resource>
 #include <optional>
@@ -134,6 +136,7 @@ class Engine {
     return ledger_.visit_locks(cursor, records, visit);
   }
   [[nodiscard]] const LockTable& locks() const { return ledger_.locks; }
+  [[nodiscard]] const Ledger& ledger() const { return ledger_; }
   [[nodiscard]] HoldTrail& trail() { return ledger_.trail; }
   [[nodiscard]] const Descriptions& descriptions() const { return ledger_.descriptions; }
 
@@ -177,6 +180,12 @@ class Engine {
   // or a holder does not fit.
   [[nodiscard]] bool inherit(std::uint16_t slot, std::span<const HandedClaim> holders,
                              Duties* duties, const ClockReading& now);
+
+  // For the tasks of whoever stores kept locks.
+  [[nodiscard]] KeptLocks& kept() { return kept_; }
+  // Called by a task. The engine has loaded the kept locks of `slots`, and grants there from now
+  // on. `duties`: the engine's, if it has any.
+  void know_kept(const std::bitset<kSlotCount>& slots, Duties* duties);
 
   // In a cluster: nothing is served and no lease extended after this time. writer: the cluster
   // thread; reader: the lcore.
@@ -260,8 +269,10 @@ class Engine {
   Suspects suspects_;
   Sessions sessions_;
   Transfers transfers_;
+  KeptLocks kept_;
   Rights rights_;
   LockOperations locking_;
+  KeptRequests kept_requests_;
   Questions questions_;
   Answers answers_;
 };

@@ -16,6 +16,7 @@ struct EngineGauges {
   Counter locks_in_use;
   Counter waiters;
   Counter holders;
+  Counter kept;                     // holds that are kept or have a value
   Counter sessions_expired;         // total: leases that ran out
   Counter sessions_died;            // total: ended by an agent's report
   Counter sessions_withdrawn;       // total: ended because their client's key was withdrawn

@@ -29,6 +29,7 @@ struct EngineOptions {
   LockTable::Limits locks;
   std::uint32_t described_max = 256;          // sessions whose description is stored
   std::uint32_t changes_max = 16;             // the size of the ChangeLog
+  std::uint32_t kept_max = 64;                // holds that are kept or have a value
   std::uint32_t groups_max = 1024;            // group acquires whose answer is remembered
   std::uint32_t sessions_per_client_max = 0;  // 0: no limit
   std::uint32_t advances_max = 1024;          // early grants not known to be used
@@ -54,6 +55,8 @@ struct EngineOptions {
   bool clock_in_doubt = false;
   // Nothing shows that the state directory is the newest: a client may know of a later epoch.
   bool past_unconfirmed = false;
+  // A single node has stored kept locks. It grants nothing until Engine::know_kept().
+  bool awaits_kept = false;
   std::uint64_t first_token = 1;  // within the epoch
   // Other nodes rely on the published horizon, so it never falls and is the same for all slots.
   bool horizon_only_rises = false;

@@ -87,7 +87,10 @@ bool Queues::fits(std::uint32_t lock, std::uint32_t head) const {
     const std::uint32_t own = upgraded(head);
     if (own != kNil) used -= ledger_.locks.claim(own).permits;
   }
-  return used + waiter.permits <= state.permits_max;
+  std::uint16_t size = state.permits_max;
+  if (state.name.is_resized && waiter.wait_kind == WaitKind::kPlain)
+    size = std::min(size, ledger_.sessions.slot(waiter.session, waiter.request_slot).size_stated());
+  return used + waiter.permits <= size;
 }
 
 void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReading& now) {

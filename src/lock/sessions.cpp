@@ -73,7 +73,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
-                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany | wire::kHearsAgents;
+                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany |
+                   wire::kHearsAgents | wire::kKeepsLocks;
   if (ledger_.options.sessions.wide_sessions_max != 0) reply.features |= wire::kAddsSlots;
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
@@ -126,6 +127,17 @@ std::uint32_t Sessions::stand_in_for(std::uint64_t client_id) {
   session.key = nobodys_key(session);
   ledger_.clients.session_stands_in(index, client_id);
   authority_.roster.session_began(index);
+  return index;
+}
+
+std::uint32_t Sessions::open_keeper() {
+  const std::uint32_t index = ledger_.sessions.allocate();
+  if (index == kNil) return kNil;
+  ledger_.sessions.ended();
+  Session& session = ledger_.sessions.at(index);
+  session.state = SessionState::kKeeper;
+  session.lease_end_ns = kLongAgo;  // no horizon and no roster need to cover it
+  session.key = nobodys_key(session);
   return index;
 }
 

@@ -42,6 +42,8 @@ class Sessions {
   // A session without a client, for what another node has handed over; kNil if there is no room.
   // It lasts until set_end() says.
   [[nodiscard]] std::uint32_t stand_in_for(std::uint64_t client_id);
+  // The session in SessionState::kKeeper; kNil if there is no room.
+  [[nodiscard]] std::uint32_t open_keeper();
   // `by_ns` is negative for a step back. After one, clients that acknowledge losses use their own
   // clocks; other clients rely on a lease until the node's clock reaches its end again.
   void clock_was_set(Nanoseconds by_ns);

@@ -17,6 +17,7 @@ struct ClientDescription {
   std::string process;  // process id on that host
   std::string program;
   std::string text;  // free text from the program or its user
+  static constexpr std::size_t kTextBytesMax = 200;
 
   [[nodiscard]] bool empty() const {
     return host.empty() && process.empty() && program.empty() && text.empty();
@@ -32,8 +33,8 @@ struct ClientDescription {
       if (value.empty()) continue;
       std::string line = (all.empty() ? "" : "\n") + std::string(name) + "=" + value;
       std::replace(line.begin() + (all.empty() ? 0 : 1), line.end(), '\n', ' ');
-      constexpr std::size_t kValueBytesMax = 120;
-      all += line.substr(0, std::min(kValueBytesMax, wire::kDescriptionBytesMax - all.size()));
+      constexpr std::size_t kLineBytesMax = sizeof("text=") - 1 + kTextBytesMax;
+      all += line.substr(0, std::min(kLineBytesMax, wire::kDescriptionBytesMax - all.size()));
     }
     return all;
   }

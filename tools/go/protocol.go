@@ -15,6 +15,8 @@ const (
 	keyBytesMax          = 64
 	groupKeysMax         = 16
 	descriptionBytesMax  = 240
+	valueBytesMax        = 1024
+	keptSMax             = 2592000
 	slotsMax             = 255
 	waitSlotsMax         = 64
 	noSlot               = 0xFF
@@ -64,6 +66,11 @@ const (
 	opPlace           = 21
 	opWitness         = 22
 	opStepDown        = 23
+	opKeepFor         = 24
+	opEndKept         = 25
+	opSetValue        = 26
+	opGetValue        = 27
+	opList            = 28
 )
 
 // How a lock is held.
@@ -101,6 +108,8 @@ const (
 	statusWrongOwner    Status = 23
 	statusMoving        Status = 24
 	statusParked        Status = 25
+	statusNotStored     Status = 26
+	statusTooLong       Status = 27
 )
 
 // The flags of an open.
@@ -127,12 +136,14 @@ const (
 	featureUsesAESGCM    = 1 << 9
 	featureTakesSegments = 1 << 10
 	featureAddsSlots     = 1 << 11
+	featureKeepsLocks    = 1 << 12
 )
 
 // The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
 const (
 	flagTakeOver     = 1 << 0
 	flagFromPlace    = 1 << 1
+	flagResizes      = 1 << 2
 	flagOwnHold      = 1 << 3
 	flagWaitedBefore = 1 << 4
 	flagNamesInKey   = 1 << 5
@@ -160,6 +171,14 @@ const (
 // The flags of a request for held locks.
 const (
 	flagOfThisSession = 1 << 0
+)
+
+// Why a node cannot store a change.
+const (
+	obstacleNone      = 0
+	obstacleDisk      = 1
+	obstacleEtcd      = 2
+	obstacleOlderNode = 3
 )
 
 // What claim a client has on a lock.
@@ -686,6 +705,84 @@ func decodeDescribeRequest(in []byte) (r describeRequest) {
 	return r
 }
 
+// textRequest: A request with a text in its More records, or with empty More records that make room for the answer.
+// Repeating it does no harm, so it needs no request slot.
+type textRequest struct {
+	textBytes uint16
+	token     uint64
+	argument  uint64
+}
+
+func (r textRequest) put(out []byte) {
+	le.PutUint16(out[12:], r.textBytes)
+	le.PutUint64(out[16:], r.token)
+	le.PutUint64(out[24:], r.argument)
+}
+
+func decodeTextRequest(in []byte) (r textRequest) {
+	r.textBytes = le.Uint16(in[12:])
+	r.token = le.Uint64(in[16:])
+	r.argument = le.Uint64(in[24:])
+	return r
+}
+
+// keepForRequest: Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes. The
+// holder needs none.
+type keepForRequest struct {
+	forNs int64
+}
+
+func (r keepForRequest) put(out []byte) {
+	le.PutUint64(out[24:], uint64(r.forNs))
+}
+
+func decodeKeepForRequest(in []byte) (r keepForRequest) {
+	r.forNs = int64(le.Uint64(in[24:]))
+	return r
+}
+
+// endKeptRequest: Ends a kept lock. A session that holds the lock goes on holding it.
+type endKeptRequest struct {
+	secret uint64
+}
+
+func (r endKeptRequest) put(out []byte) {
+	le.PutUint64(out[24:], r.secret)
+}
+
+func decodeEndKeptRequest(in []byte) (r endKeptRequest) {
+	r.secret = le.Uint64(in[24:])
+	return r
+}
+
+// setValueRequest: Its text is the hold's new value. Only the holder may set it.
+type setValueRequest struct {
+	serial uint64
+}
+
+func (r setValueRequest) put(out []byte) {
+	le.PutUint64(out[24:], r.serial)
+}
+
+func decodeSetValueRequest(in []byte) (r setValueRequest) {
+	r.serial = le.Uint64(in[24:])
+	return r
+}
+
+// listRequest: Asks for a page of the locks whose names begin with `key`, which may be empty.
+type listRequest struct {
+	page uint64
+}
+
+func (r listRequest) put(out []byte) {
+	le.PutUint64(out[24:], r.page)
+}
+
+func decodeListRequest(in []byte) (r listRequest) {
+	r.page = le.Uint64(in[24:])
+	return r
+}
+
 const anyReplyBytes = 96
 
 // anyReply: The fields of every reply and notice below. The status decides which record a reply is.
@@ -928,6 +1025,8 @@ type queryReply struct {
 	holders        uint32
 	waiters        uint32
 	previousChange uint64
+	valueSerial    uint64
+	keptUntilNs    int64
 	change         uint64
 	waitForecastUs uint32
 }
@@ -938,6 +1037,8 @@ func (r queryReply) put(out []byte) {
 	le.PutUint32(out[32:], r.holders)
 	le.PutUint32(out[36:], r.waiters)
 	le.PutUint64(out[56:], r.previousChange)
+	le.PutUint64(out[64:], r.valueSerial)
+	le.PutUint64(out[72:], uint64(r.keptUntilNs))
 	le.PutUint64(out[80:], r.change)
 	le.PutUint32(out[88:], r.waitForecastUs)
 }
@@ -948,6 +1049,8 @@ func decodeQueryReply(in []byte) (r queryReply) {
 	r.holders = le.Uint32(in[32:])
 	r.waiters = le.Uint32(in[36:])
 	r.previousChange = le.Uint64(in[56:])
+	r.valueSerial = le.Uint64(in[64:])
+	r.keptUntilNs = int64(le.Uint64(in[72:]))
 	r.change = le.Uint64(in[80:])
 	r.waitForecastUs = le.Uint32(in[88:])
 	return r
@@ -1010,6 +1113,57 @@ func (r heldReply) put(out []byte) {
 func decodeHeldReply(in []byte) (r heldReply) {
 	r.nextPage = le.Uint64(in[8:])
 	r.count = le.Uint32(in[32:])
+	return r
+}
+
+// storeReply: `ok`, `not_stored` or `too_long`, to a request that changes what is stored of a hold.
+type storeReply struct {
+	secret      uint64
+	obstacle    uint8
+	longestNs   int64
+	keptUntilNs int64
+}
+
+func (r storeReply) put(out []byte) {
+	le.PutUint64(out[8:], r.secret)
+	out[32] = r.obstacle
+	le.PutUint64(out[40:], uint64(r.longestNs))
+	le.PutUint64(out[48:], uint64(r.keptUntilNs))
+}
+
+func decodeStoreReply(in []byte) (r storeReply) {
+	r.secret = le.Uint64(in[8:])
+	r.obstacle = in[32]
+	r.longestNs = int64(le.Uint64(in[40:]))
+	r.keptUntilNs = int64(le.Uint64(in[48:]))
+	return r
+}
+
+// valueReply: The More records have the value.
+type valueReply struct {
+	textBytes uint32
+}
+
+func (r valueReply) put(out []byte) {
+	le.PutUint32(out[32:], r.textBytes)
+}
+
+func decodeValueReply(in []byte) (r valueReply) {
+	r.textBytes = le.Uint32(in[32:])
+	return r
+}
+
+// listReply: The More records have a ListedLock for each lock.
+type listReply struct {
+	nextPage uint64
+}
+
+func (r listReply) put(out []byte) {
+	le.PutUint64(out[8:], r.nextPage)
+}
+
+func decodeListReply(in []byte) (r listReply) {
+	r.nextPage = le.Uint64(in[8:])
 	return r
 }
 
@@ -1167,6 +1321,37 @@ func decodeHeldRecord(in []byte) (r heldRecord) {
 	r.namespaceID = le.Uint16(in[28:])
 	r.keyLength = in[30]
 	copy(r.key[:], in[31:])
+	return r
+}
+
+const listedLockBytes = 20
+
+// listedLock: One lock that is in use. Its full name follows.
+type listedLock struct {
+	nameBytes   uint16
+	mode        uint8
+	isKept      uint8
+	holders     uint32
+	waiters     uint32
+	newestToken uint64
+}
+
+func (r listedLock) put(out []byte) {
+	le.PutUint16(out[0:], r.nameBytes)
+	out[2] = r.mode
+	out[3] = r.isKept
+	le.PutUint32(out[4:], r.holders)
+	le.PutUint32(out[8:], r.waiters)
+	le.PutUint64(out[12:], r.newestToken)
+}
+
+func decodeListedLock(in []byte) (r listedLock) {
+	r.nameBytes = le.Uint16(in[0:])
+	r.mode = in[2]
+	r.isKept = in[3]
+	r.holders = le.Uint32(in[4:])
+	r.waiters = le.Uint32(in[8:])
+	r.newestToken = le.Uint64(in[12:])
 	return r
 }
 

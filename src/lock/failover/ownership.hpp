@@ -28,6 +28,8 @@ struct SlotDuty {
   // Leases of the owners before end here at the latest; reclaims are taken until then.
   Nanoseconds leases_until_tai_ns = kLongAgo;
   std::uint64_t owner = 0;  // wire::endpoint_word() of the owner; 0 = unknown
+  // Earlier owners may have stored kept locks. Nothing fresh is granted until they are loaded.
+  bool awaits_kept = false;
 };
 
 struct Duties {

@@ -31,7 +31,8 @@ class SlotOwnership {
         leases_(leases),
         windows_(windows),
         set_ahead_before_ns_(options.clock_in_doubt ? kNever : 0),
-        alone_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns, 0},
+        alone_{DutyState::kServed,         false, options.epoch,
+               options.ready_after_tai_ns, 0,     options.awaits_kept},
         next_token_(options.first_token) {
     for (const LeaseHorizon::SlotEnd& each : options.slots_ready_after) {
       longer_.push_back({each.slot, alone_});
@@ -106,7 +107,7 @@ class SlotOwnership {
   [[nodiscard]] wire::Status may_grant(const ClockReading& now, const SlotDuty& duty) const {
     if (now.state == ClockState::kLost) return wire::Status::kClockLost;
     if (!owns_anything(now)) return wire::Status::kWrongOwner;
-    if (duty.state != DutyState::kServed) return wire::Status::kMoving;
+    if (duty.state != DutyState::kServed || duty.awaits_kept) return wire::Status::kMoving;
     if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;
     return wire::Status::kOk;
   }
@@ -133,6 +134,16 @@ class SlotOwnership {
   // The table now has every holder that an earlier incarnation had in this slot with long leases.
   void know_lone_holders(std::uint16_t slot) {
     for (LongLease& each : longer_) each.duty.handed_over |= each.slot == slot;
+  }
+  // Whether the kept locks of any slot are still to be loaded.
+  [[nodiscard]] bool awaits_kept() const {
+    if (duties_ == nullptr) return alone_.awaits_kept;
+    return std::ranges::any_of(duties_->slots, &SlotDuty::awaits_kept);
+  }
+  // The table of a single node now has the kept locks of its earlier incarnations.
+  void know_lone_kept() {
+    alone_.awaits_kept = false;
+    for (LongLease& each : longer_) each.duty.awaits_kept = false;
   }
   // The checks that do not depend on a slot.
   [[nodiscard]] wire::Status may_grant(const ClockReading& now) const {
@@ -196,7 +207,7 @@ class SlotOwnership {
   const Leases& leases_;
   const ReclaimWindows& windows_;
   std::atomic<Nanoseconds> set_ahead_before_ns_;
-  const SlotDuty alone_;  // the duty of every slot if there is no cluster
+  SlotDuty alone_;  // the duty of every slot if there is no cluster
   struct LongLease {
     std::uint16_t slot = 0;
     SlotDuty duty;

@@ -24,12 +24,14 @@ std::uint64_t Transfers::former_token(const Claim& holder) const {
 
 bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim) {
   const Claim& from = ledger_.locks.claim(holder);
-  if (from.depth == 0) return false;
+  if (from.depth == 0 || ledger_.is_keepers(from)) return false;
   claim.client_id = ledger_.sessions.at(from.session).client_id;
   claim.token = from.token;
   claim.former_token = from.granted_early() ? from.token : former_token(from);
   claim.permits = from.permits;
-  claim.permits_max = ledger_.locks.lock(lock).permits_max;
+  // A semaphore that was cut may have more holders than its size.
+  claim.permits_max =
+      std::max(ledger_.locks.lock(lock).permits_max, ledger_.locks.lock(lock).permits_used);
   claim.namespace_id = ledger_.locks.namespace_of(lock);
   claim.key_length = static_cast<std::uint8_t>(ledger_.locks.copy_key(lock, claim.key));
   const Nanoseconds end_s =
@@ -59,11 +61,12 @@ bool Transfers::take_in(const HandedClaim& claim) {
       ledger_.find_or_create(ledger_.locks.hash(claim.name()), claim.name(), claim.permits_max,
                              why_not, LockRight::kPromised);
   if (lock == kNil) return false;
-  if (ledger_.locks.lock(lock).permits_used + claim.permits > claim.permits_max) return false;
   const std::uint32_t session =
       stand_in_for(claim.client_id, claim.end_s == 0 ? kNever : claim.end_s * kSecond);
   const std::uint32_t holder =
-      session == kNil ? kNil : ledger_.add_holder(lock, session, claim.permits, claim.token);
+      session == kNil ? kNil
+                      : ledger_.add_earlier_holder(lock, session, claim.permits, claim.permits_max,
+                                                   claim.token, why_not);
   if (holder == kNil) {
     ledger_.forget_if_idle(lock);
     return false;
@@ -103,7 +106,7 @@ std::uint32_t Transfers::find(std::uint32_t lock, std::uint64_t token,
     const Claim& holder = ledger_.locks.claim(i);
     const Session& session = ledger_.sessions.at(holder.session);
     if ((holder.token == token || holder.token == newest) && !session.has_client() &&
-        session.client_id == client_id) {
+        !ledger_.is_keepers(holder) && session.client_id == client_id) {
       return i;
     }
   }

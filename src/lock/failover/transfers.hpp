@@ -27,7 +27,7 @@ class Transfers {
   }
 
   // Describes a holder for the next owner. False for a member of an incomplete group, whose client
-  // knows of no grant.
+  // knows of no grant, and for the keeper: the next owner loads kept locks from the store.
   [[nodiscard]] bool describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& claim);
   // False if a table is full, or the time has not been known yet.
   [[nodiscard]] bool take_in(const HandedClaim& claim);

@@ -69,6 +69,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
                     request,
                     key_hash,
                     permits.wanted,
+                    permits.size,
                     authority_.ownership.may_grant(now, name),
                     authority_.leases.covers(ledger_.sessions.at(session), name, now)};
   if (asked.granting == Status::kNotReady) {
@@ -92,7 +93,12 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   const std::uint32_t session = asked.session;
   const std::uint64_t key_hash = asked.key_hash;
   const LockKey name = lock_named_by(asked.request);
+  if ((asked.request.flags & wire::kResizes) != 0) resize(key_hash, name, permits.size, now);
   std::uint32_t lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
+  if (lock != kNil && permits.wanted > ledger_.locks.lock(lock).permits_max) {
+    slot.status = Status::kModeConflict;  // the semaphore was cut
+    lock = kNil;
+  }
   if (lock == kNil) return note_size(ledger_.locks, key_hash, name, slot);
   const std::uint32_t held = permits.size == kRwPermits ? taken_before(lock, asked) : kNil;
   if (held != kNil) {
@@ -119,6 +125,22 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   } else {
     ledger_.forget_if_idle(lock, key_hash);
   }
+}
+
+[[gnu::noinline]] void LockOperations::resize(std::uint64_t key_hash, const LockKey& name,
+                                              std::uint16_t size, const ClockReading& now) {
+  const LockTable& locks = ledger_.locks;
+  const std::uint32_t lock = locks.find(key_hash, name);
+  const std::uint16_t before = lock == kNil ? size : locks.lock(lock).permits_max;
+  if (before == size || before == kRwPermits || size == kRwPermits) return;
+  ledger_.resize(lock, size);
+  for (std::uint32_t i = locks.first_waiter(lock); i != kNil;) {
+    const std::uint32_t next = locks.next_waiter(i);
+    if (locks.claim(i).permits > size) queues_.end(i, Status::kModeConflict, true);
+    i = next;
+  }
+  ledger_.vacancies.add(lock);
+  queues_.serve(now);
 }
 
 // Acquires a lock that the session already holds, or was granted early.
@@ -160,7 +182,7 @@ Status LockOperations::reenter(std::uint32_t claim, std::uint16_t permits) {
 void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over,
                                   RequestSlot& slot, const ClockReading& now) {
   const LockRecord& state = ledger_.locks.lock(lock);
-  const bool free = state.permits_used + asked.wanted <= state.permits_max &&
+  const bool free = state.permits_used + asked.wanted <= std::min(state.permits_max, asked.size) &&
                     (!ledger_.locks.has_waiters(lock) || takes_over);
   if (free && asked.granting == Status::kOk && asked.covered) {
     const std::uint32_t claim = claims_.holds.grant(lock, asked.session, asked.wanted,
@@ -215,8 +237,7 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   if (asked.request.stands_by != 0)
     ledger_.sessions.origin(ledger_.sessions.at(asked.session)).stands_by = true;
   if (parks) return claims_.waits.answer_parked(claim, slot);
-  slot.waiter = claim;
-  slot.state = SlotState::kWaiting;
+  slot.begin_wait(claim, asked.size);
 }
 
 // False if the place is gone: the acquire is then a fresh one.
@@ -231,8 +252,7 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
     slot.status = Status::kBadRequest;
   } else if (queues_.has_turn(claim) && asked.granting == Status::kOk) {
     claims_.waits.unpark(claim, asked.request.slot, duration_of(asked.request.wait_ns), now);
-    slot.waiter = claim;
-    slot.state = SlotState::kWaiting;
+    slot.begin_wait(claim, asked.size);
   } else {
     claims_.waits.answer_parked(claim, slot);
   }

@@ -1,38 +1,14 @@
 #include "src/lock/ops/claimants.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 
+#include "src/lock/ops/bodies.hpp"
 #include "src/lock/tables/wrapped_time.hpp"
 
 namespace driftlock {
 namespace {
 
-constexpr std::size_t kBody = sizeof(wire::More::body);
 constexpr std::uint32_t kClaimantsScanned = 64;
-
-// Writes a byte stream across the bodies of several records.
-class Bodies {
- public:
-  explicit Bodies(std::span<wire::More> more) : more_(more) {}
-  [[nodiscard]] bool has_room(std::size_t bytes) const {
-    return at_ + bytes <= more_.size() * kBody;
-  }
-  void append(const void* bytes, std::size_t size) {
-    const auto* from = static_cast<const std::uint8_t*>(bytes);
-    for (const std::size_t end = at_ + size; at_ < end;) {
-      const std::size_t part = std::min(end - at_, kBody - at_ % kBody);
-      std::memcpy(&more_[at_ / kBody].body[at_ % kBody], from, part);
-      from += part;
-      at_ += part;
-    }
-  }
-
- private:
-  std::span<wire::More> more_;
-  std::size_t at_ = 0;
-};
 
 bool append_claimant(const Ledger& ledger, const Claim& claim, std::uint32_t now_us,
                      Bodies& bodies) {
@@ -65,6 +41,13 @@ void write_claimants(const Ledger& ledger, std::uint32_t lock, Nanoseconds now_n
   }
 }
 
+void tell_stored(const KeptTable& kept, wire::QueryReply& reply) {
+  const KeptHold* const hold = kept.any() ? kept.find(reply.newest_token) : nullptr;
+  reply.value_serial =
+      hold != nullptr && !hold->stored.value.empty() ? hold->stored.value_serial : 0;
+  reply.kept_until_ns = hold != nullptr ? hold->stored.until_ns : 0;
+}
+
 void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryRequest& request,
                        std::uint32_t epoch, std::span<wire::More> more, wire::QueryReply& reply) {
   const LockKey name{request.namespace_id, request.key_bytes()};
@@ -87,6 +70,7 @@ void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryR
   reply.previous_change = state.previous;
   reply.holders = state.holders;
   reply.newest_token = state.newest.token;
+  tell_stored(ledger.kept, reply);
   if (state.number == watched->last_change) return;  // the rest of `reply` is still true
   reply.waiters = state.waiters;
   reply.mode = state.mode;
@@ -100,22 +84,17 @@ void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryR
 
 void take_description(Ledger& ledger, std::uint32_t session, const wire::DescribeRequest& request,
                       std::span<const wire::More> more, wire::Reply& reply) {
-  std::array<char, wire::kOpsMax * kBody> text;
-  const std::uint64_t length = request.text_bytes;
-  if (length > more.size() * kBody) {
+  BodyText text;
+  if (!read_text(more, request.text_bytes, text)) {
     reply.status = wire::Status::kBadRequest;
     return;
   }
-  for (std::size_t i = 0; i < length; ++i) {
-    text[i] = static_cast<char>(more[i / kBody].body[i % kBody]);
-  }
-  const std::string_view said(text.data(), length);
+  const std::string_view said = text.view();
   if (request.key_length == 0) {
     return ledger.descriptions.describe(session, ledger.sessions.at(session).id, said);
   }
-  const auto key = request.key_bytes();
-  const std::string_view name(reinterpret_cast<const char*>(key.data()), key.size());
-  if (!ledger.descriptions.name(name, said)) reply.status = wire::Status::kBadRequest;
+  if (!ledger.descriptions.name({request.namespace_id, request.key_bytes()}, said, ledger.locks))
+    reply.status = wire::Status::kBadRequest;
 }
 
 }  // namespace driftlock

@@ -23,4 +23,7 @@ void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryR
 void take_description(Ledger& ledger, std::uint32_t session, const wire::DescribeRequest& request,
                       std::span<const wire::More> more, wire::Reply& reply);
 
+// Adds to a query's answer whether its newest holder has a value, and is kept.
+void tell_stored(const KeptTable& kept, wire::QueryReply& reply);
+
 }  // namespace driftlock

@@ -32,7 +32,7 @@ inline void write_held_page(const Ledger& ledger, const SlotOwnership& ownership
     for (std::uint32_t i = locks.first_holder(lock); i != kNil && place < kHoldersScanned;
          i = locks.next_holder(i), ++place) {
       const Claim& holder = locks.claim(i);
-      const Session& session = ledger.sessions.at(holder.session);
+      const Session& session = ledger.owner_of(holder);
       const bool told =
           holder.is_in_use() &&
           ((request.flags & wire::kOfThisSession) == 0 ||

@@ -62,6 +62,7 @@ class LockOperations {
     const wire::AcquireRequest& request;
     std::uint64_t key_hash;
     std::uint16_t wanted;
+    std::uint16_t size;
     wire::Status granting;  // whether anything fresh may be granted in its slot
     bool covered;           // false: the grant must wait for the horizon to reach the disk
   };
@@ -69,6 +70,8 @@ class LockOperations {
   [[nodiscard]] wire::Status admit(const Asked& asked, const ClockReading& now);
   void claim_lock(const Asked& asked, const PermitsWanted& permits, RequestSlot& slot,
                   const ClockReading& now);
+  void resize(std::uint64_t key_hash, const LockKey& name, std::uint16_t size,
+              const ClockReading& now);
   void take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                   const ClockReading& now);
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,

@@ -4,6 +4,7 @@
 
 #include "src/lock/ops/claimants.hpp"
 #include "src/lock/ops/held_page.hpp"
+#include "src/lock/ops/lock_list.hpp"
 
 namespace driftlock {
 
@@ -32,7 +33,7 @@ void Questions::tell(std::uint32_t session, const wire::Request& request, std::u
       break;
     }
     default:
-      write_page(session, request, {}, reply);
+      write_page(session, request, {}, context.now, reply);
       break;
   }
 }
@@ -61,12 +62,21 @@ void Questions::tell_more(std::uint32_t session, const wire::Request& request,
                       authority_.ownership.duty_of(name).epoch, more,
                       wire::as<wire::QueryReply>(reply));
   } else {
-    write_page(session, request, more, reply);
+    write_page(session, request, more, context.now, reply);
   }
 }
 
 void Questions::write_page(std::uint32_t session, const wire::Request& request,
-                           std::span<wire::More> more, wire::Reply& reply) {
+                           std::span<wire::More> more, const ClockReading& now,
+                           wire::Reply& reply) {
+  if (KeptRequests::answers(request.op) && names_lock(request)) {
+    if (const Duties* const duties = authority_.ownership.duties())
+      reply.map_version = duties->version;
+    if (admit(session, request, now, reply))
+      return kept_.answer(session, request, more, now, reply);
+    std::ranges::fill(more, wire::More{});
+    return;
+  }
   std::ranges::fill(more, wire::More{});
   switch (request.op) {
     case Op::kSlotMap: {
@@ -84,24 +94,38 @@ void Questions::write_page(std::uint32_t session, const wire::Request& request,
       return write_held_page(ledger_, authority_.ownership, session,
                              wire::as<wire::HeldRequest>(request), more,
                              wire::as<wire::HeldReply>(reply));
+    case Op::kList:
+      if (more.size() < wire::kOpsSentMax - 1 || request.key_length > wire::kKeyBytesMax) break;
+      if (!admit(session, request, now, reply)) return;
+      return write_lock_list(ledger_, authority_.ownership, wire::as<wire::ListRequest>(request),
+                             more, wire::as<wire::ListReply>(reply));
     default:
       break;
   }
   reply.status = Status::kBadRequest;
 }
 
-void Questions::query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
-                      const ClockReading& now, wire::Reply& reply) const {
+bool Questions::admit(std::uint32_t session, const wire::Request& request, const ClockReading& now,
+                      wire::Reply& reply) const {
   RequestSlot asked;
   if (!rights_.may(session, request)) {
     reply.status = Status::kDenied;
-  } else if (key_hash == 0 || authority_.ownership.serves(lock_named_by(request), now, asked)) {
-    locking_.query(request, key_hash, wire::as<wire::QueryReply>(reply));
-  } else {
+  } else if (!names_lock(request)) {
+    return true;
+  } else if (!authority_.ownership.serves(lock_named_by(request), now, asked)) {
     reply.status = asked.status;
     wire::as<wire::RedirectReply>(reply).owner = asked.elsewhere.endpoint;
     wire::as<wire::RedirectReply>(reply).epoch = asked.elsewhere.epoch_or_token;
+  } else if (authority_.ownership.duty_of(lock_named_by(request)).awaits_kept) {
+    reply.status = Status::kMoving;
   }
+  return reply.status == Status::kOk;
+}
+
+void Questions::query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
+                      const ClockReading& now, wire::Reply& reply) const {
+  if (admit(session, request, now, reply))
+    locking_.query(request, key_hash, wire::as<wire::QueryReply>(reply));
 }
 
 }  // namespace driftlock

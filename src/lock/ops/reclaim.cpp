@@ -8,16 +8,6 @@ namespace driftlock {
 
 using wire::Status;
 
-namespace {
-
-std::uint32_t holder_under(const LockTable& locks, std::uint32_t lock, std::uint64_t token) {
-  std::uint32_t holder = locks.first_holder(lock);
-  while (holder != kNil && locks.claim(holder).token != token) holder = locks.next_holder(holder);
-  return holder;
-}
-
-}  // namespace
-
 bool LockOperations::proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
                             std::uint64_t key_hash, std::uint16_t permits) const {
   const std::uint64_t token = request.token;
@@ -46,7 +36,7 @@ bool LockOperations::is_held(std::uint64_t key_hash, const LockKey& name,
                              std::uint64_t token) const {
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, name);
-  return lock != kNil && holder_under(locks, lock, token) != kNil;
+  return lock != kNil && ledger_.holder_under(lock, token) != kNil;
 }
 
 Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uint64_t key_hash,
@@ -68,7 +58,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   const LockTable& locks = ledger_.locks;
   // A hold with the same token is this client's, from an older session or a repeated reclaim.
   // Replacing it affects no other client.
-  const std::uint32_t own = holder_under(locks, lock, token);
+  const std::uint32_t own = ledger_.holder_under(lock, token);
   if (own != kNil && locks.claim(own).granted_early()) claims_.early.forget(own);
   if (own != kNil) ledger_.remove_holder(own, HoldStep::kMoved);
   // A ticket outlives its hold, so a client may show one for a lock that it released and that
@@ -80,6 +70,7 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
     const bool in_the_way = locks.lock(lock).permits_used + wanted > kRwPermits;
     if (in_the_way && locks.claim(i).token < token) {
       if (locks.claim(i).granted_early()) claims_.early.forget(i);
+      ledger_.kept.stop_keeping(locks.claim(i).token);
       claims_.holds.revoke(i);
     }
     i = next;
@@ -126,7 +117,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   if (lock == kNil) return;
   // Until the answer arrives, the client relies on the hold's current lease. So it must not be
   // replaced by one that a horizon has cut shorter.
-  if (const std::uint32_t own = holder_under(ledger_.locks, lock, held_as); own != kNil) {
+  if (const std::uint32_t own = ledger_.holder_under(lock, held_as); own != kNil) {
     const Nanoseconds former_ns =
         ledger_.sessions.at(ledger_.locks.claim(own).session).lease_end_ns;
     extend_lease(session_index, now);
@@ -137,15 +128,9 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
     }
   }
   make_room(lock, held_as, permits.wanted);
-  const LockRecord& state = ledger_.locks.lock(lock);
-  const bool fits = state.permits_used + permits.wanted <= state.permits_max;
-  const std::uint32_t claim =
-      fits ? ledger_.add_holder(lock, session_index, permits.wanted, token) : kNil;
-  if (claim == kNil) {
-    slot.status = fits ? Status::kFull : Status::kStaleToken;
-    ledger_.forget_if_idle(lock);
-    return;
-  }
+  const std::uint32_t claim = ledger_.add_earlier_holder(lock, session_index, permits.wanted,
+                                                         permits.size, token, slot.status);
+  if (claim == kNil) return ledger_.forget_if_idle(lock);
   // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());

@@ -1,6 +1,7 @@
 // LockOperations: a lock is given back, kept, or asked about.
 #include <algorithm>
 
+#include "src/lock/ops/claimants.hpp"
 #include "src/lock/ops/lock_operations.hpp"
 
 namespace driftlock {
@@ -98,12 +99,13 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
     if (holder.granted_early()) continue;  // not known to be in use
     ++reply.holders;
     // Fields of packed records are copied: no reference may be bound to them.
-    reply.lease_end_ns = std::max(std::int64_t{reply.lease_end_ns},
-                                  ledger_.sessions.at(holder.session).lease_end_ns);
+    reply.lease_end_ns =
+        std::max(std::int64_t{reply.lease_end_ns}, ledger_.owner_of(holder).lease_end_ns);
     reply.newest_token = std::max(std::uint64_t{reply.newest_token}, std::uint64_t{holder.token});
     reply.mode = ledger_.mode_of(i);
   }
   reply.waiters = locks.waiters(lock);
+  tell_stored(ledger_.kept, reply);
 }
 
 }  // namespace driftlock

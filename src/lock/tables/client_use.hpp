@@ -15,7 +15,9 @@ namespace driftlock {
 class ClientUse {
  public:
   ClientUse(const Keyring& keyring, std::uint32_t sessions_max, std::pmr::memory_resource* memory)
-      : keyring_(keyring), clients_(keyring.places(), memory), client_of_(sessions_max, memory) {}
+      : keyring_(keyring),
+        clients_(keyring.places() + 1, memory),
+        client_of_(sessions_max, memory) {}
 
   // A session ends once, though it may have claims for a while after.
   void session_began(std::uint32_t session, std::uint64_t client_id) {
@@ -28,6 +30,13 @@ class ClientUse {
   void session_stands_in(std::uint32_t session, std::uint64_t client_id) {
     client_of_[session] = static_cast<std::uint32_t>(keyring_.position(client_id));
   }
+  // The account of a client. All clients that this node does not know share one.
+  [[nodiscard]] std::uint32_t account_of(std::uint64_t client_id) const {
+    const bool is_known = keyring_.find(client_id) != nullptr;
+    return static_cast<std::uint32_t>(is_known ? keyring_.position(client_id) : keyring_.places());
+  }
+  // The next claimed() or unclaimed() of the session counts for this account.
+  void charge(std::uint32_t session, std::uint32_t account) { client_of_[session] = account; }
   // A lock that the session holds, or waits for.
   void claimed(std::uint32_t session) { ++of(session).claims; }
   void unclaimed(std::uint32_t session) { --of(session).claims; }

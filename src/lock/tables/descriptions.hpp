@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "src/base/fixed_text.hpp"
+#include "src/lock/tables/lock_table.hpp"
 #include "src/wire/long_name.hpp"
 #include "src/wire/requests.hpp"
 
@@ -22,7 +24,7 @@ class Descriptions {
   Descriptions(std::uint32_t clients_max, std::uint32_t locks_max,
                std::pmr::memory_resource* memory)
       : clients_(std::max(clients_max, 1U), memory),
-        names_(std::clamp(locks_max / 16, 16U, 4096U), memory) {}
+        names_(std::clamp(locks_max / 16, 16U, 4096U) + kNamesPerBucket, memory) {}
 
   void describe(std::uint32_t session, std::uint64_t session_id, std::string_view text) {
     ClientText& client = clients_[session % clients_.size()];
@@ -37,8 +39,9 @@ class Descriptions {
     return {client.text.data(), client.length};
   }
 
-  // False if `key` is not the key of `full`, so that a client cannot rename another lock.
-  bool name(std::string_view key, std::string_view full);
+  // False if `lock` has not the key of `full`, so that a client cannot rename another lock. If room
+  // is short, the name of a lock that is not in `locks` goes first.
+  bool name(const LockKey& lock, std::string_view full, const LockTable& locks);
   // The key itself if its full name is not known.
   [[nodiscard]] std::string_view name_of(std::string_view key) const;
 
@@ -48,16 +51,18 @@ class Descriptions {
     std::uint8_t length = 0;
     std::array<char, wire::kDescriptionBytesMax> text;
   };
+  static constexpr std::uint32_t kNamesPerBucket = 8;
   struct FullName {
-    std::uint16_t length = 0;
-    std::uint8_t key_length = 0;
-    std::array<char, wire::kKeyBytesMax> key;
-    std::array<char, kNameBytesMax> text;
+    std::uint64_t number = 0;  // rises with each name; 0: the entry is free
+    std::uint16_t namespace_id = 0;
+    FixedText<wire::kKeyBytesMax> key;
+    FixedText<kNameBytesMax> text;
   };
-  [[nodiscard]] std::size_t place_of(std::string_view key) const;
+  [[nodiscard]] std::size_t bucket_of(std::string_view key) const;
 
   std::pmr::vector<ClientText> clients_;  // by session, modulo their number
-  std::pmr::vector<FullName> names_;      // by the key's hash; the newest stays
+  std::pmr::vector<FullName> names_;      // near the place of the key's hash
+  std::uint64_t named_ = 0;
 };
 
 }  // namespace driftlock

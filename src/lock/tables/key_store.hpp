@@ -21,7 +21,7 @@ struct KeyRecord {
 
   std::uint16_t namespace_id = 0;
   std::uint8_t length = 0;  // 0: no name
-  std::uint8_t reserved = 0;
+  bool is_resized = false;  // of the lock, whose record has no other room: see Ledger::resize()
   // The whole key, or its first kHeadBytes and the index of its tail.
   std::array<std::uint8_t, kInlineBytes> head{};
 };
@@ -49,6 +49,7 @@ class KeyStore {
     }
     record.namespace_id = name.namespace_id;
     record.length = static_cast<std::uint8_t>(name.key.size());
+    record.is_resized = false;
     return true;
   }
 

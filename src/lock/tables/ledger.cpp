@@ -1,11 +1,77 @@
 #include "src/lock/tables/ledger.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace driftlock {
 
+// Earlier grants with different sizes show that the semaphore was resized.
+[[gnu::noinline]] bool Ledger::accepts_size(std::uint32_t lock, std::uint16_t size,
+                                            LockRight right) {
+  const LockRecord& state = locks.lock(lock);
+  if (state.permits_max == kRwPermits || size == kRwPermits) return false;
+  if (right == LockRight::kPromised) resize(lock, std::max(size, state.permits_max));
+  return state.name.is_resized;
+}
+
+std::uint32_t Ledger::holder_under(std::uint32_t lock, std::uint64_t token) const {
+  for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
+    if (locks.claim(i).token == token) return is_keepers(locks.claim(i)) ? kNil : i;
+  }
+  return kNil;
+}
+
+std::uint32_t Ledger::add_earlier_holder(std::uint32_t lock, std::uint32_t session,
+                                         std::uint16_t permits, std::uint16_t size,
+                                         std::uint64_t token, wire::Status& why_not) {
+  KeptHold* const hold = kept.any() ? kept.find(token) : nullptr;
+  if (hold != nullptr && hold->claim != kNil && locks.lock_of(hold->claim) == lock) {
+    permits = locks.claim(hold->claim).permits;  // a kept lock is not downgraded
+    clients.charge(kept.keeper(), hold->account);
+    --holders_;
+    remove(std::exchange(hold->claim, kNil));
+  } else if (locks.lock(lock).permits_used + permits >
+             std::max(size, locks.lock(lock).permits_max)) {
+    why_not = wire::Status::kStaleToken;
+    return kNil;
+  }
+  const std::uint32_t claim = add_holder(lock, session, permits, token);
+  if (claim == kNil) why_not = wire::Status::kFull;
+  return claim;
+}
+
+bool Ledger::add_keeper(std::uint32_t lock, KeptHold& hold) {
+  clients.charge(kept.keeper(), hold.account);
+  hold.claim = add_holder(lock, kept.keeper(), hold.stored.permits, hold.stored.token);
+  return hold.claim != kNil;
+}
+
+// The hold goes on, so neither the history nor a watcher is told.
+[[gnu::noinline]] bool Ledger::passes_to_keeper(std::uint32_t claim) {
+  const Claim holder = locks.claim(claim);
+  KeptHold* const hold = kept.find(holder.token);
+  if (hold == nullptr) return false;
+  if (hold->claim == claim) {
+    clients.charge(kept.keeper(), hold->account);
+    hold->claim = kNil;
+    kept.stop_keeping(*hold);
+  }
+  if (!hold->is_kept()) {
+    kept.set_due(*hold, kLongAgo);
+    return false;
+  }
+  const std::uint32_t lock = locks.lock_of(claim);
+  sessions.at(holder.session).holds -= digest_of_hold(holder.token);
+  --holders_;
+  remove(claim);
+  const bool has_room = add_keeper(lock, *hold);
+  DRIFTLOCK_ASSERT(has_room);  // the holder's claim was freed just now
+  locks.claim(hold->claim).since_us = holder.since_us;
+  return true;
+}
+
 wire::ClaimantRecord Ledger::claimant(const Claim& claim) const {
-  const Session& session = sessions.at(claim.session);
+  const Session& session = owner_of(claim);
   wire::ClaimantRecord entry;
   entry.kind = kind_of(claim);
   entry.text_length = static_cast<std::uint8_t>(description_of(claim).size());
@@ -53,7 +119,8 @@ bool Ledger::is_consistent() const {
       permits += locks.claim(i).permits;
       ++holder_count;
     }
-    if (permits != locks.lock(lock).permits_used || permits > locks.lock(lock).permits_max)
+    const LockRecord& state = locks.lock(lock);
+    if (permits != state.permits_used || (permits > state.permits_max && !state.name.is_resized))
       return false;
     for (std::uint32_t i = locks.first_waiter(lock); i != kNil; i = locks.next_waiter(i))
       ++waiter_count;

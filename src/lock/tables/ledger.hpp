@@ -14,6 +14,7 @@
 #include "src/lock/tables/descriptions.hpp"
 #include "src/lock/tables/group_table.hpp"
 #include "src/lock/tables/hold_trail.hpp"
+#include "src/lock/tables/kept_table.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/lock/tables/session_table.hpp"
 #include "src/lock/tables/suspect_set.hpp"
@@ -48,6 +49,7 @@ class Ledger {
         descriptions(std::min(options.described_max, options.sessions.sessions_max),
                      options.locks.locks_max, memory),
         groups(options.groups_max, memory),
+        kept(options.kept_max, memory),
         suspects(options.sessions.sessions_max, memory),
         vacancies(options.locks, memory),
         trail(options.has_trail, memory),
@@ -62,6 +64,7 @@ class Ledger {
   ClientUse clients;
   Descriptions descriptions;
   GroupTable groups;
+  KeptTable kept;
   SuspectSet suspects;
   Vacancies vacancies;
   HoldTrail trail;
@@ -74,9 +77,15 @@ class Ledger {
                                              LockRight right = LockRight::kAsked) {
     const std::uint32_t found = locks.find(key_hash, name);
     if (found == kNil) return create(key_hash, name, size, why_not, right);
-    if (locks.lock(found).permits_max == size) return found;
+    if (locks.lock(found).permits_max == size || accepts_size(found, size, right)) return found;
     why_not = wire::Status::kModeConflict;
     return kNil;
+  }
+  // Gives a semaphore another size. Until it is idle, it accepts requests that state any size, and
+  // each is granted within both sizes. After a cut it may have more holders than its size.
+  void resize(std::uint32_t lock, std::uint16_t size) {
+    locks.lock(lock).permits_max = size;
+    locks.lock(lock).name.is_resized = true;
   }
   // key_hash: 0 if it is not available.
   void forget_if_idle(std::uint32_t lock, std::uint64_t key_hash = 0) {
@@ -104,6 +113,14 @@ class Ledger {
     clients.claimed(session);
     return claim;
   }
+  // A hold that was granted earlier, and is handed over or reclaimed. If the hold is kept, it takes
+  // the keeper's place. `size`: as its grant stated it. kNil, with `why_not` set, if it does not
+  // fit.
+  [[nodiscard]] std::uint32_t add_earlier_holder(std::uint32_t lock, std::uint32_t session,
+                                                 std::uint16_t permits, std::uint16_t size,
+                                                 std::uint64_t token, wire::Status& why_not);
+  // The keeper takes the kept lock, which has no holder. False if the pool of claims is used up.
+  [[nodiscard]] bool add_keeper(std::uint32_t lock, KeptHold& hold);
   // Call once when a holder's claim comes into use; see Claim::is_in_use().
   void begin_use(std::uint32_t claim, HoldStep how = HoldStep::kGranted,
                  std::uint32_t waited_us = 0) {
@@ -114,15 +131,19 @@ class Ledger {
   void change_token(std::uint32_t claim, std::uint64_t token, std::uint32_t waited_us) {
     DRIFTLOCK_ASSERT_IN_TESTS(token > locks.claim(claim).token);
     note_step(claim, HoldStep::kUpgraded);
+    if (KeptHold* const hold = kept.find(locks.claim(claim).token)) kept.set_due(*hold, kLongAgo);
     sessions.at(locks.claim(claim).session).holds -= digest_of_hold(locks.claim(claim).token);
     locks.claim(claim).token = token;
     begin_use(claim, HoldStep::kReissued, waited_us);
   }
   void note_step(std::uint32_t claim, HoldStep step, std::uint32_t waited_us = 0) {
-    trail.note(step, locks, claim, sessions.at(locks.claim(claim).session), waited_us);
+    trail.note(step, locks, claim, owner_of(locks.claim(claim)), waited_us);
   }
-  // The lock stays in the table even if it becomes idle; see forget_if_idle().
+  // A hold that is kept passes to the keeper. The lock stays in the table even if it becomes idle;
+  // see forget_if_idle().
   void remove_holder(std::uint32_t claim, HoldStep how = HoldStep::kReleased) {
+    if (kept.any() && passes_to_keeper(claim)) [[unlikely]]
+      return;
     Claim& holder = locks.claim(claim);
     DRIFTLOCK_ASSERT(holder.holds());
     --holders_;
@@ -149,6 +170,14 @@ class Ledger {
     return locks.holder_of(lock, session, sessions.at(session).claims, token);
   }
 
+  // The hold with this token in any session but the keeper's, or kNil.
+  [[nodiscard]] std::uint32_t holder_under(std::uint32_t lock, std::uint64_t token) const;
+  [[nodiscard]] bool is_keepers(const Claim& claim) const { return claim.session == kept.keeper(); }
+  // Whose claim it is, for answers and records: the keeper acts for a client.
+  [[nodiscard]] const Session& owner_of(const Claim& claim) const {
+    return is_keepers(claim) ? kept.owner_of(claim.token) : sessions.at(claim.session);
+  }
+
   [[nodiscard]] LockPrint print_of_lock(std::uint32_t lock) const {
     std::array<std::uint8_t, wire::kKeyBytesMax> key;
     const std::size_t length = locks.copy_key(lock, key);
@@ -165,10 +194,14 @@ class Ledger {
   [[nodiscard]] wire::Mode mode_of(std::uint32_t holder) const;
   [[nodiscard]] wire::ClaimantRecord claimant(const Claim& claim) const;  // without since_ms
   [[nodiscard]] std::string_view description_of(const Claim& claim) const {
+    if (is_keepers(claim)) return kept.find(claim.token)->stored.description.view();
     return descriptions.of_session(claim.session, sessions.at(claim.session).id);
   }
   // Fills in an empty `state`, apart from its numbers.
   void read_holders(std::uint32_t lock, HolderChange& state) const;
+
+  // Tells the watchers of the lock. Call it only if changes.any().
+  void log_change(std::uint32_t lock, bool begins);
 
   // Whether no lock has given out more permits than it has, and all counts add up. It is slow.
   [[nodiscard]] bool is_consistent() const;
@@ -206,7 +239,8 @@ class Ledger {
     locks.remove_claim(claim, sessions.at(session).claims);
     clients.unclaimed(session);
   }
-  void log_change(std::uint32_t lock, bool begins);
+  [[nodiscard]] bool accepts_size(std::uint32_t lock, std::uint16_t size, LockRight right);
+  [[nodiscard]] bool passes_to_keeper(std::uint32_t claim);
 
   std::uint32_t holders_ = 0;
   std::uint32_t waiters_ = 0;

@@ -152,7 +152,7 @@ void LockTable::unlink_session(std::uint32_t index, ClaimList& of_session) {
                                                      std::uint16_t permits, std::uint64_t token) {
   LockRecord& lock = locks_[lock_index];
   DRIFTLOCK_ASSERT(token != 0 && (token & Claim::kWaiterBit) == 0 && permits > 0 &&
-                   lock.permits_used + permits <= lock.permits_max);
+                   (lock.permits_used + permits <= lock.permits_max || lock.name.is_resized));
   std::uint32_t index = lock_index;
   if (!lock.first.vacant()) {
     index = allocate_claim(lock_index);

@@ -72,6 +72,16 @@ struct RequestSlot {
   wire::Status status = wire::Status::kOk;
   wire::Mode mode = wire::Mode::kExclusive;
   SlotState state = SlotState::kEmpty;
+
+  // An acquire waits in `claim`. Until its grant, `granted.token` has the size that it stated.
+  void begin_wait(std::uint32_t claim, std::uint16_t size) {
+    waiter = claim;
+    granted.token = size;
+    state = SlotState::kWaiting;
+  }
+  [[nodiscard]] std::uint16_t size_stated() const {
+    return static_cast<std::uint16_t>(granted.token);
+  }
 };
 static_assert(sizeof(RequestSlot) == 32);
 

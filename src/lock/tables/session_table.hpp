@@ -28,6 +28,7 @@ enum class SessionState : std::uint8_t {
   kDelayed,    // over; its locks stay taken until the delay it asked for has passed
   kEnding,     // over; its claims are being given back, some per turn
   kLingering,  // over and empty; keeps its key to answer with
+  kKeeper,     // has no client and never ends; holds the kept locks whose holders are gone
 };
 
 // The client's clock against the node's, from the least delayed of recent requests: receive time

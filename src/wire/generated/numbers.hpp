@@ -27,6 +27,10 @@ inline constexpr std::size_t kKeyBytesMax = 64;
 inline constexpr std::size_t kGroupKeysMax = 16;
 // The longest description of a client.
 inline constexpr std::size_t kDescriptionBytesMax = 240;
+// The longest value of a lock.
+inline constexpr std::size_t kValueBytesMax = 1024;
+// The longest time for which a lock is kept: 30 days.
+inline constexpr std::uint32_t kKeptSMax = 2592000;
 // The most request slots of a session.
 inline constexpr std::size_t kSlotsMax = 255;
 // Waits use only the request slots below this number.
@@ -117,8 +121,18 @@ enum class Op : std::uint8_t {
   kWitness = 22,
   // only pushed, once a second: a HoldNotice that asks the holder to release
   kStepDown = 23,
+  // keeps a hold for a time, whatever becomes of its session. KeepForRequest, StoreReply
+  kKeepFor = 24,
+  // ends a kept lock. EndKeptRequest, StoreReply
+  kEndKept = 25,
+  // sets the value of a hold. SetValueRequest, StoreReply
+  kSetValue = 26,
+  // reads the value of a hold. TextRequest, ValueReply
+  kGetValue = 27,
+  // lists the locks of a namespace that are in use. ListRequest, ListReply
+  kList = 28,
 };
-inline constexpr std::size_t kOpCount = 24;
+inline constexpr std::size_t kOpCount = 29;
 
 // How a lock is held.
 enum class Mode : std::uint8_t {
@@ -185,15 +199,19 @@ enum class Status : std::uint8_t {
   kMoving = 24,
   // the request waits without a request slot. ParkedReply
   kParked = 25,
+  // the change is made, but is not on the disk or in etcd yet. Ask again until it is. StoreReply
+  kNotStored = 26,
+  // a lock cannot be kept for so long. StoreReply
+  kTooLong = 27,
 };
-inline constexpr std::size_t kStatusCount = 26;
+inline constexpr std::size_t kStatusCount = 28;
 inline constexpr std::array<const char*, kStatusCount> kStatusNames{
     "ok",          "queued",        "busy",           "timeout",       "not_held",
     "stale_token", "no_session",    "full",           "bad_request",   "bad_version",
     "cookie",      "clock_lost",    "stale_sequence", "misordered",    "false_repeat",
     "cancelled",   "session_ended", "denied",         "mode_conflict", "not_ready",
     "revoked",     "deadlock",      "quota",          "wrong_owner",   "moving",
-    "parked"};
+    "parked",      "not_stored",    "too_long"};
 
 // The flags of an open.
 // the session accepts early grants that are pushed
@@ -234,12 +252,16 @@ inline constexpr std::uint32_t kUsesAesGcm = 1U << 9;
 inline constexpr std::uint32_t kTakesSegments = 1U << 10;
 // a renewal may ask for more request slots
 inline constexpr std::uint32_t kAddsSlots = 1U << 11;
+// the node accepts the operations from `keep_for` to `list`, and the flag `resizes`
+inline constexpr std::uint32_t kKeepsLocks = 1U << 12;
 
 // The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
 // take the lock from its holders at once. The namespace's policy must be `fence`
 inline constexpr std::uint8_t kTakeOver = 1U << 0;
 // with `may_park`: the record is a ParkedAcquireRequest
 inline constexpr std::uint8_t kFromPlace = 1U << 1;
+// if the semaphore is in use with another size, it gets the size of this request
+inline constexpr std::uint8_t kResizes = 1U << 2;
 // a separate hold, which excludes the session's other holds as it excludes other clients
 inline constexpr std::uint8_t kOwnHold = 1U << 3;
 // the record is a RepeatedWaitRequest
@@ -271,6 +293,17 @@ inline constexpr std::uint8_t kInRuns = 1U << 1;
 // The flags of a request for held locks.
 // list only this session's holds, in slots that are not moving
 inline constexpr std::uint8_t kOfThisSession = 1U << 0;
+
+// Why a node cannot store a change.
+enum class Obstacle : std::uint8_t {
+  kNone = 0,
+  // its state directory cannot be written
+  kDisk = 1,
+  // etcd does not answer, or refuses
+  kEtcd = 2,
+  // the cluster has a node of a release without kept locks
+  kOlderNode = 3,
+};
 
 // What claim a client has on a lock.
 enum class ClaimantKind : std::uint8_t {

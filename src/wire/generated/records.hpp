@@ -203,6 +203,21 @@ struct [[gnu::packed, gnu::may_alias]] HeldRecord {
 };
 static_assert(sizeof(HeldRecord) == 95);
 
+// One lock that is in use. Its full name follows.
+struct [[gnu::packed, gnu::may_alias]] ListedLock {
+  // 0 ends the list
+  std::uint16_t name_bytes = 0;
+  // of the newest holder
+  Mode mode = Mode::kExclusive;
+  // 1: the newest holder's lock is kept
+  std::uint8_t is_kept = 0;
+  std::uint32_t holders = 0;
+  std::uint32_t waiters = 0;
+  // 0: nobody holds the lock
+  std::uint64_t newest_token = 0;
+};
+static_assert(sizeof(ListedLock) == 20);
+
 // One holder or waiter. Its description follows.
 struct [[gnu::packed, gnu::may_alias]] ClaimantRecord {
   ClaimantKind kind = ClaimantKind::kNone;

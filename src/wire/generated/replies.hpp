@@ -241,7 +241,10 @@ struct [[gnu::packed, gnu::may_alias]] QueryReply {
   std::array<std::uint8_t, 16> reserved_40{};
   // with `next_change`: the number of the change before `change`
   std::uint64_t previous_change = 0;
-  std::array<std::uint8_t, 16> reserved_64{};
+  // of the newest holder's value; 0: it has none
+  std::uint64_t value_serial = 0;
+  // until when the newest holder's lock is kept; 0: it is not
+  std::int64_t kept_until_ns = 0;
   // with `next_change`: the number of this change; 0: the node does not watch this lock
   std::uint64_t change = 0;
   // a guess at the time that an acquire would wait; 0: unknown
@@ -308,6 +311,58 @@ struct [[gnu::packed, gnu::may_alias]] HeldReply {
   std::uint32_t map_version = 0;
 };
 static_assert(sizeof(HeldReply) == 96);
+
+// `ok`, `not_stored` or `too_long`, to a request that changes what is stored of a hold.
+struct [[gnu::packed, gnu::may_alias]] StoreReply {
+  Op op = Op::kNone;
+  Status status = Status::kOk;
+  std::uint8_t slot = kNoSlot;
+  Mode mode = Mode::kExclusive;
+  std::uint32_t sequence = 0;
+  // with the token and the lock's name, it lets any client of the namespace extend or end the kept
+  // lock. With `not_stored` it only ends a keeping that no `ok` has confirmed
+  std::uint64_t secret = 0;
+  std::array<std::uint8_t, 16> reserved_16{};
+  // with `not_stored`
+  Obstacle obstacle = Obstacle::kNone;
+  std::array<std::uint8_t, 7> reserved_33{};
+  // with `too_long`: the limit
+  std::int64_t longest_ns = 0;
+  // the end that is stored; 0: none
+  std::int64_t kept_until_ns = 0;
+  std::array<std::uint8_t, 36> reserved_56{};
+  std::uint32_t map_version = 0;
+};
+static_assert(sizeof(StoreReply) == 96);
+
+// The More records have the value.
+struct [[gnu::packed, gnu::may_alias]] ValueReply {
+  Op op = Op::kNone;
+  Status status = Status::kOk;
+  std::uint8_t slot = kNoSlot;
+  Mode mode = Mode::kExclusive;
+  std::uint32_t sequence = 0;
+  std::array<std::uint8_t, 24> reserved_8{};
+  // its length; 0: the hold has no value, or has ended
+  std::uint32_t text_bytes = 0;
+  std::array<std::uint8_t, 56> reserved_36{};
+  std::uint32_t map_version = 0;
+};
+static_assert(sizeof(ValueReply) == 96);
+
+// The More records have a ListedLock for each lock.
+struct [[gnu::packed, gnu::may_alias]] ListReply {
+  Op op = Op::kNone;
+  Status status = Status::kOk;
+  std::uint8_t slot = kNoSlot;
+  Mode mode = Mode::kExclusive;
+  std::uint32_t sequence = 0;
+  // 0 after the last page
+  std::uint64_t next_page = 0;
+  std::array<std::uint8_t, 76> reserved_16{};
+  std::uint32_t map_version = 0;
+};
+static_assert(sizeof(ListReply) == 96);
 
 // A push about one hold: it was revoked or recalled, or its holder should step down.
 struct [[gnu::packed, gnu::may_alias]] HoldNotice {

@@ -240,4 +240,67 @@ struct [[gnu::packed, gnu::may_alias]] DescribeFields {
 static_assert(sizeof(DescribeFields) == 21);
 using DescribeRequest = RequestFor<Op::kDescribe, DescribeFields>;
 
+// A request with a text in its More records, or with empty More records that make room for the
+// answer. Repeating it does no harm, so it needs no request slot.
+struct [[gnu::packed, gnu::may_alias]] TextFields {
+  std::uint8_t more_count = 0;
+  // the length of the text
+  std::uint16_t text_bytes = 0;
+  std::array<std::uint8_t, 2> reserved_14{};
+  // the hold's fencing token
+  std::uint64_t token = 0;
+  // the records below explain it
+  std::uint64_t argument = 0;
+};
+static_assert(sizeof(TextFields) == 21);
+using TextRequest = RequestFor<Op::kNone, TextFields>;
+
+// Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes.
+// The holder needs none.
+struct [[gnu::packed, gnu::may_alias]] KeepForFields {
+  std::uint8_t more_count = 0;
+  std::uint16_t text_bytes = 0;
+  std::array<std::uint8_t, 2> reserved_14{};
+  std::uint64_t token = 0;
+  std::int64_t for_ns = 0;
+};
+static_assert(sizeof(KeepForFields) == 21);
+using KeepForRequest = RequestFor<Op::kKeepFor, KeepForFields>;
+
+// Ends a kept lock. A session that holds the lock goes on holding it.
+struct [[gnu::packed, gnu::may_alias]] EndKeptFields {
+  std::uint8_t more_count = 0;
+  std::uint16_t text_bytes = 0;
+  std::array<std::uint8_t, 2> reserved_14{};
+  std::uint64_t token = 0;
+  // from a StoreReply
+  std::uint64_t secret = 0;
+};
+static_assert(sizeof(EndKeptFields) == 21);
+using EndKeptRequest = RequestFor<Op::kEndKept, EndKeptFields>;
+
+// Its text is the hold's new value. Only the holder may set it.
+struct [[gnu::packed, gnu::may_alias]] SetValueFields {
+  std::uint8_t more_count = 0;
+  std::uint16_t text_bytes = 0;
+  std::array<std::uint8_t, 2> reserved_14{};
+  std::uint64_t token = 0;
+  // rises with each value of this hold. The node ignores a lower one
+  std::uint64_t serial = 0;
+};
+static_assert(sizeof(SetValueFields) == 21);
+using SetValueRequest = RequestFor<Op::kSetValue, SetValueFields>;
+
+// Asks for a page of the locks whose names begin with `key`, which may be empty.
+struct [[gnu::packed, gnu::may_alias]] ListFields {
+  std::uint8_t more_count = 0;
+  std::uint16_t text_bytes = 0;
+  std::array<std::uint8_t, 2> reserved_14{};
+  std::uint64_t token = 0;
+  // 0 at first, then `next_page` of the last ListReply
+  std::uint64_t page = 0;
+};
+static_assert(sizeof(ListFields) == 21);
+using ListRequest = RequestFor<Op::kList, ListFields>;
+
 }  // namespace driftlock::wire

@@ -105,8 +105,8 @@ MUTATIONS = [
     ("failing-in-wait-mode", "a failing session loses locks although their policy is to wait", [
         (SUSPECTS, "if (!space.fence || space.prediction", "if ((!space.fence && !MUTANT) || space.prediction")]),
     ("advance-taken-over", "a lock is taken over from who may use it without a word", [
-        (SUSPECTS, "holder.depth == 0 || holder.granted_early();",
-         "holder.depth == 0 || (holder.granted_early() && !MUTANT);")]),
+        (SUSPECTS, "holder.depth == 0 || holder.granted_early() ||",
+         "holder.depth == 0 || (holder.granted_early() && !MUTANT) ||")]),
     ("advance-not-waited-for", "a grant in advance that was called back goes to another unanswered", [
         (EARLY, "  if (grant.end_ns < now.tai.earliest) {",
          "  if (grant.end_ns < now.tai.earliest || (MUTANT && grant.wanted_since_ns != kLongAgo)) {")]),

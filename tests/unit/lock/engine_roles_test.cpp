@@ -14,6 +14,11 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kAcquireGroup, {Access::kWrite, Access::kRead}},
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
     {Op::kConvert, {Access::kWrite, Access::kNone}},
+    {Op::kKeepFor, {Access::kWatch, Access::kWatch}},  // and a hold, or a handle and its right
+    {Op::kEndKept, {Access::kWatch, Access::kWatch}},
+    {Op::kSetValue, {Access::kWatch, Access::kWatch}},
+    {Op::kGetValue, {Access::kWatch, Access::kWatch}},
+    {Op::kList, {Access::kWatch, Access::kWatch}},
     {Op::kQuery, {Access::kWatch, Access::kWatch}}};
 const std::set<Op> kNeedNothing{Op::kNone,       Op::kOpen,    Op::kRenew,    Op::kRelease,
                                 Op::kTime,       Op::kClose,   Op::kCancel,   Op::kMore,
@@ -57,6 +62,12 @@ class EngineRoles : public EngineFixture {
       return send_group(client, group_request(client, 1, 0, 0), {"a"}, mode).reply.status;
     Request request = numbered(client, op, "a", 0);
     request.mode = op == Op::kProbeReport ? Mode{} : mode;
+    if (op == Op::kList) {
+      std::array<wire::More, wire::kOpsSentMax - 1> page;
+      Reply listed;
+      node_->handle_group(client.session, request, page, context(), listed);
+      return listed.status;
+    }
     return send(client, request).status;
   }
 };

@@ -14,6 +14,8 @@ OPS_SENT_MAX = 12
 KEY_BYTES_MAX = 64
 GROUP_KEYS_MAX = 16
 DESCRIPTION_BYTES_MAX = 240
+VALUE_BYTES_MAX = 1024
+KEPT_S_MAX = 2592000
 SLOTS_MAX = 255
 WAIT_SLOTS_MAX = 64
 NO_SLOT = 0xFF
@@ -46,10 +48,12 @@ HEARS_AGENTS = 1 << 8
 USES_AES_GCM = 1 << 9
 TAKES_SEGMENTS = 1 << 10
 ADDS_SLOTS = 1 << 11
+KEEPS_LOCKS = 1 << 12
 
 # The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
 TAKE_OVER = 1 << 0
 FROM_PLACE = 1 << 1
+RESIZES = 1 << 2
 OWN_HOLD = 1 << 3
 WAITED_BEFORE = 1 << 4
 NAMES_IN_KEY = 1 << 5
@@ -108,6 +112,11 @@ class Op(enum.IntEnum):
     PLACE = 21
     WITNESS = 22
     STEP_DOWN = 23
+    KEEP_FOR = 24
+    END_KEPT = 25
+    SET_VALUE = 26
+    GET_VALUE = 27
+    LIST = 28
 
 
 class Mode(enum.IntEnum):
@@ -145,10 +154,25 @@ class Status(enum.IntEnum):
     WRONG_OWNER = 23
     MOVING = 24
     PARKED = 25
+    NOT_STORED = 26
+    TOO_LONG = 27
     UNKNOWN = 255
 
     @classmethod
     def _missing_(cls, value: object) -> "Status":
+        return cls.UNKNOWN
+
+
+class Obstacle(enum.IntEnum):
+    """Why a node cannot store a change."""
+    NONE = 0
+    DISK = 1
+    ETCD = 2
+    OLDER_NODE = 3
+    UNKNOWN = 255
+
+    @classmethod
+    def _missing_(cls, value: object) -> "Obstacle":
         return cls.UNKNOWN
 
 
@@ -782,6 +806,143 @@ class DescribeRequest(NamedTuple):
         return cls._make(values)
 
 
+TEXT_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
+
+
+class TextRequest(NamedTuple):
+    """A request with a text in its More records, or with empty More records that make room for the answer. Repeating it
+    does no harm, so it needs no request slot."""
+    op: int = Op.NONE
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    text_bytes: int = 0
+    token: int = 0
+    argument: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return TEXT_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "TextRequest":
+        values = list(TEXT_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+KEEP_FOR_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQq64s")
+
+
+class KeepForRequest(NamedTuple):
+    """Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes. The holder needs
+    none."""
+    op: int = Op.KEEP_FOR
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    text_bytes: int = 0
+    token: int = 0
+    for_ns: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return KEEP_FOR_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "KeepForRequest":
+        values = list(KEEP_FOR_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+END_KEPT_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
+
+
+class EndKeptRequest(NamedTuple):
+    """Ends a kept lock. A session that holds the lock goes on holding it."""
+    op: int = Op.END_KEPT
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    text_bytes: int = 0
+    token: int = 0
+    secret: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return END_KEPT_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "EndKeptRequest":
+        values = list(END_KEPT_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+SET_VALUE_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
+
+
+class SetValueRequest(NamedTuple):
+    """Its text is the hold's new value. Only the holder may set it."""
+    op: int = Op.SET_VALUE
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    text_bytes: int = 0
+    token: int = 0
+    serial: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return SET_VALUE_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "SetValueRequest":
+        values = list(SET_VALUE_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+LIST_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
+
+
+class ListRequest(NamedTuple):
+    """Asks for a page of the locks whose names begin with `key`, which may be empty."""
+    op: int = Op.LIST
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    text_bytes: int = 0
+    token: int = 0
+    page: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return LIST_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ListRequest":
+        values = list(LIST_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
 UNTYPED_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBHHQq64s")
 
 
@@ -1089,7 +1250,7 @@ class CancelReply(NamedTuple):
         return cls._make(values)
 
 
-QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQq8xII16xQ16xQII")
+QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQq8xII16xQQqQII")
 
 
 class QueryReply(NamedTuple):
@@ -1104,6 +1265,8 @@ class QueryReply(NamedTuple):
     holders: int = 0
     waiters: int = 0
     previous_change: int = 0
+    value_serial: int = 0
+    kept_until_ns: int = 0
     change: int = 0
     wait_forecast_us: int = 0
     map_version: int = 0
@@ -1189,6 +1352,79 @@ class HeldReply(NamedTuple):
     @classmethod
     def unpack(cls, data: bytes, at: int = 0) -> "HeldReply":
         values = list(HELD_REPLY_LAYOUT.unpack_from(data, at))
+        values[1] = Status(values[1])
+        return cls._make(values)
+
+
+STORE_REPLY_LAYOUT = struct.Struct("<BBBBIQ16xB7xqq36xI")
+
+
+class StoreReply(NamedTuple):
+    """`ok`, `not_stored` or `too_long`, to a request that changes what is stored of a hold."""
+    op: int = Op.NONE
+    status: Status = Status.OK
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    secret: int = 0
+    obstacle: Obstacle = Obstacle.NONE
+    longest_ns: int = 0
+    kept_until_ns: int = 0
+    map_version: int = 0
+
+    def pack(self) -> bytes:
+        return STORE_REPLY_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "StoreReply":
+        values = list(STORE_REPLY_LAYOUT.unpack_from(data, at))
+        values[1] = Status(values[1])
+        values[6] = Obstacle(values[6])
+        return cls._make(values)
+
+
+VALUE_REPLY_LAYOUT = struct.Struct("<BBBBI24xI56xI")
+
+
+class ValueReply(NamedTuple):
+    """The More records have the value."""
+    op: int = Op.NONE
+    status: Status = Status.OK
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    text_bytes: int = 0
+    map_version: int = 0
+
+    def pack(self) -> bytes:
+        return VALUE_REPLY_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ValueReply":
+        values = list(VALUE_REPLY_LAYOUT.unpack_from(data, at))
+        values[1] = Status(values[1])
+        return cls._make(values)
+
+
+LIST_REPLY_LAYOUT = struct.Struct("<BBBBIQ76xI")
+
+
+class ListReply(NamedTuple):
+    """The More records have a ListedLock for each lock."""
+    op: int = Op.NONE
+    status: Status = Status.OK
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    next_page: int = 0
+    map_version: int = 0
+
+    def pack(self) -> bytes:
+        return LIST_REPLY_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ListReply":
+        values = list(LIST_REPLY_LAYOUT.unpack_from(data, at))
         values[1] = Status(values[1])
         return cls._make(values)
 
@@ -1375,6 +1611,27 @@ class HeldRecord(NamedTuple):
     @classmethod
     def unpack(cls, data: bytes, at: int = 0) -> "HeldRecord":
         values = list(HELD_RECORD_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+LISTED_LOCK_LAYOUT = struct.Struct("<HBBIIQ")
+
+
+class ListedLock(NamedTuple):
+    """One lock that is in use. Its full name follows."""
+    name_bytes: int = 0
+    mode: int = Mode.EXCLUSIVE
+    is_kept: int = 0
+    holders: int = 0
+    waiters: int = 0
+    newest_token: int = 0
+
+    def pack(self) -> bytes:
+        return LISTED_LOCK_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ListedLock":
+        values = list(LISTED_LOCK_LAYOUT.unpack_from(data, at))
         return cls._make(values)
 
 

@@ -1,0 +1,247 @@
+#include "src/lock/kept_locks.hpp"
+
+#include <algorithm>
+
+#include "src/base/mark.hpp"
+#include "src/lock/tables/wrapped_time.hpp"
+
+namespace driftlock {
+namespace {
+
+// How often the node checks whether the holder of a value can still reclaim its lock.
+constexpr Nanoseconds kReclaimCheckNs = 200 * kMillisecond;
+
+}  // namespace
+
+// One node may inherit the slots of all others, and must have room for their records.
+std::uint32_t KeptLocks::share_of_table() const {
+  const Duties* const duties = authority_.ownership.duties();
+  if (!ledger_.options.horizon_only_rises || duties == nullptr) return ledger_.options.kept_max;
+  const auto foreign = std::ranges::count(duties->slots, DutyState::kForeign, &SlotDuty::state);
+  const std::uint64_t own = kSlotCount - static_cast<std::uint64_t>(foreign);
+  return static_cast<std::uint32_t>((ledger_.options.kept_max * own + kSlotCount - 1) / kSlotCount);
+}
+
+KeptHold* KeptLocks::add(const StoredHold& stored) {
+  KeptTable& kept = ledger_.kept;
+  if (kept.keeper() == kNil) kept.set_keeper(sessions_.open_keeper());
+  KeptHold* const hold = kept.keeper() == kNil ? nullptr : kept.add(stored.token);
+  if (hold == nullptr) return nullptr;
+  hold->stored = stored;
+  hold->keep_until(0);
+  hold->owner.id = ledger_.sessions.at(kept.keeper()).id;
+  hold->owner.client_id = stored.client_id;
+  hold->account = ledger_.clients.account_of(stored.client_id);
+  hold->epoch = authority_.ownership.duty_of(stored.name()).epoch;
+  out_.gauges.kept.set(kept.count());
+  return hold;
+}
+
+KeptHold* KeptLocks::add(std::uint32_t claim) {
+  if (ledger_.kept.count() >= share_of_table()) return nullptr;
+  const LockTable& locks = ledger_.locks;
+  const Claim& holder = locks.claim(claim);
+  const std::uint32_t lock = locks.lock_of(claim);
+  std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
+  const std::string_view key = as_text({bytes.data(), locks.copy_key(lock, bytes)});
+  StoredHold stored;
+  stored.token = holder.token;
+  stored.client_id = ledger_.owner_of(holder).client_id;
+  stored.permits = holder.permits;
+  stored.permits_max = std::max(locks.lock(lock).permits_max, locks.lock(lock).permits_used);
+  stored.namespace_id = locks.namespace_of(lock);
+  stored.key.assign(key);
+  stored.description.assign(ledger_.description_of(holder));
+  if (const std::string_view name = ledger_.descriptions.name_of(key); name != key)
+    stored.full_name.assign(name);
+  KeptHold* const hold = add(stored);
+  if (hold == nullptr) return nullptr;
+  hold->owner.peer = ledger_.owner_of(holder).peer;
+  hold->is_new = true;
+  return hold;
+}
+
+void KeptLocks::end(KeptHold& hold, HoldStep how, const ClockReading& now) {
+  ledger_.kept.stop_keeping(hold);
+  if (hold.claim != kNil) {
+    const std::uint32_t lock = ledger_.locks.lock_of(hold.claim);
+    ledger_.remove_holder(hold.claim, how);
+    ledger_.vacancies.add(lock);
+    queues_.serve(now);
+  }
+  check(hold, now);
+}
+
+void KeptLocks::turn(const ClockReading& now) {
+  if (now.state == ClockState::kLost) return;
+  ledger_.kept.visit_due(authority_.leases.earliest_for_others(now),
+                         [&](KeptHold& hold) { check(hold, now); });
+}
+
+// A record lasts while it is kept, or has a value and may have a holder.
+void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
+  const Nanoseconds now_ns = authority_.leases.earliest_for_others(now);
+  if (hold.is_kept()) {
+    if (hold.stored.until_ns < now_ns) return end(hold, HoldStep::kExpired, now);
+    return ledger_.kept.set_due(hold, hold.stored.until_ns);
+  }
+  if (!hold.stored.value.empty()) {
+    const std::uint32_t lock = find_lock(hold.stored.name());
+    if (lock != kNil && ledger_.holder_under(lock, hold.stored.token) != kNil) return;
+    if (authority_.ownership.may_be_reclaimed(now, print_of(hold.stored.name())))
+      return ledger_.kept.set_due(hold, saturating_add(now_ns, kReclaimCheckNs));
+  }
+  if (!std::exchange(hold.is_deleted, true)) ledger_.kept.note_change(hold);
+}
+
+// In a cluster the other clocks may not have stepped back, and a later owner would end the lock
+// early.
+void KeptLocks::clock_was_set(Nanoseconds by_ns) {
+  if (by_ns < 0 && ledger_.options.horizon_only_rises) return;
+  ledger_.kept.visit([&](KeptHold& hold) {
+    ledger_.kept.set_due(hold, kLongAgo);
+    if (!hold.is_kept()) return;
+    DRIFTLOCK_MARK("kept-over-a-clock-step", true);
+    hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)));
+    hold.stored_until_ns = std::min(hold.stored_until_ns, hold.stored.until_ns);
+    ledger_.kept.note_change(hold);
+  });
+}
+
+void KeptLocks::follow_duties() {
+  ledger_.kept.visit([&](KeptHold& hold) {
+    const SlotDuty& duty = authority_.ownership.duty_of(hold.stored.name());
+    if (duty.state != DutyState::kForeign && duty.epoch == hold.epoch) return;
+    if (hold.claim != kNil) {
+      const std::uint32_t lock = ledger_.locks.lock_of(hold.claim);
+      hold.keep_until(0);  // here only: the store keeps it
+      ledger_.remove_holder(hold.claim, HoldStep::kMoved);
+      ledger_.forget_if_idle(lock);
+    }
+    ledger_.kept.erase(hold);
+  });
+  out_.gauges.kept.set(ledger_.kept.count());
+}
+
+// A holder with a higher token that excludes the kept lock shows that it has ended: false. One with
+// a lower token has reclaimed a hold that it had lost, and is revoked.
+bool KeptLocks::make_way(const StoredHold& stored, const ClockReading& now) {
+  const LockTable& locks = ledger_.locks;
+  const std::uint32_t lock = find_lock(stored.name());
+  if (lock == kNil) return true;
+  const bool is_semaphore = stored.permits_max != kRwPermits;
+  const bool is_same_kind = is_semaphore == (locks.lock(lock).permits_max != kRwPermits);
+  const auto is_in_the_way = [&](const Claim& holder) {
+    const bool is_exclusive = holder.permits == kRwPermits || stored.permits == kRwPermits;
+    return holder.token != stored.token && (!is_same_kind || is_exclusive);
+  };
+  for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
+    if (is_in_the_way(locks.claim(i)) && locks.claim(i).token > stored.token) return false;
+  }
+  for (std::uint32_t i = locks.first_holder(lock); i != kNil;) {
+    const std::uint32_t next = locks.next_holder(i);
+    if (is_in_the_way(locks.claim(i))) {
+      if (locks.claim(i).granted_early()) claims_.early.forget(i);
+      ledger_.kept.stop_keeping(locks.claim(i).token);
+      claims_.holds.revoke(i);
+    }
+    i = next;
+  }
+  if (is_same_kind) return true;
+  queues_.end_all(lock, wire::Status::kModeConflict);
+  queues_.serve(now);
+  if (locks.in_use(lock)) ledger_.forget_if_idle(lock);
+  return true;
+}
+
+// Gives the kept lock a holder with its permits. False if a table is full.
+bool KeptLocks::occupy(KeptHold& hold, const ClockReading& now) {
+  const StoredHold& stored = hold.stored;
+  wire::Status why_not = wire::Status::kOk;
+  const std::uint32_t lock =
+      ledger_.find_or_create(ledger_.locks.hash(stored.name()), stored.name(), stored.permits_max,
+                             why_not, LockRight::kPromised);
+  if (lock == kNil) return false;
+  if (const std::uint32_t holder = ledger_.holder_under(lock, stored.token); holder != kNil) {
+    if (ledger_.locks.claim(holder).granted_early()) claims_.early.use(holder, 0, now);
+    if (ledger_.locks.claim(holder).permits < stored.permits)
+      ledger_.locks.change_permits(holder, stored.permits);
+    return true;
+  }
+  const LockRecord& state = ledger_.locks.lock(lock);
+  const int used = state.permits_used + stored.permits;
+  if (used > kRwPermits) return false;
+  if (used > state.permits_max) ledger_.resize(lock, state.permits_max);
+  if (!ledger_.add_keeper(lock, hold)) {
+    ledger_.forget_if_idle(lock);
+    return false;
+  }
+  ledger_.locks.claim(hold.claim).since_us = wrapped_us(now.tai.middle());
+  ledger_.begin_use(hold.claim, HoldStep::kResumed);
+  return true;
+}
+
+bool KeptLocks::load(const StoredHold& stored, const ClockReading& now) {
+  DRIFTLOCK_ASSERT(now.state != ClockState::kLost);
+  KeptHold* hold = ledger_.kept.find(stored.token);
+  if (hold != nullptr) {
+    // The store was restored, or an earlier load was interrupted.
+    if (hold->stored.key.view() != stored.key.view()) return true;
+    ledger_.kept.note_change(*hold);
+  } else if (hold = add(stored); hold == nullptr) {
+    return false;
+  }
+  ledger_.descriptions.name(stored.name(), stored.full_name.view(), ledger_.locks);
+  ledger_.kept.set_due(*hold, kLongAgo);
+  // The clock may have been set back since, by any amount.
+  const Nanoseconds until_ns =
+      std::min(stored.until_ns, saturating_add(now.tai.latest, stored.length_ns));
+  if (until_ns <= hold->stored.until_ns || until_ns < authority_.leases.earliest_for_others(now))
+    return true;
+  if (!hold->is_kept()) {
+    if (!make_way(stored, now)) return true;
+    if (!occupy(*hold, now)) {
+      ledger_.kept.erase(*hold);
+      queues_.serve(now);
+      return false;
+    }
+  }
+  DRIFTLOCK_MARK("kept-lock-loaded", true);
+  hold->keep_until(until_ns);
+  hold->stored_until_ns = until_ns;
+  hold->stored.length_ns = stored.length_ns;
+  hold->stored.secret = stored.secret;
+  hold->is_confirmed = true;
+  hold->is_deleted = false;
+  queues_.serve(now);
+  return true;
+}
+
+bool KeptLocks::take_change(KeptChange& change) {
+  KeptHold* const hold = ledger_.kept.take_changed();
+  if (hold == nullptr) return false;
+  change.hold = hold->stored;
+  if (hold->is_ending) change.hold.until_ns = 0;
+  change.is_deleted = hold->is_deleted || (change.hold.until_ns == 0 && change.hold.value.empty());
+  change.is_first = std::exchange(hold->is_new, false);
+  change.is_last = hold->is_deleted;
+  change.epoch = hold->epoch;
+  change.version = hold->version;
+  if (hold->is_deleted) ledger_.kept.erase(*hold);
+  out_.gauges.kept.set(ledger_.kept.count());
+  return true;
+}
+
+void KeptLocks::take_receipt(const KeptReceipt& receipt, const ClockReading& now) {
+  KeptHold* const hold = ledger_.kept.find(receipt.token);
+  if (hold == nullptr || receipt.version <= hold->stored_version) return;
+  hold->stored_version = receipt.version;
+  hold->stored_until_ns = std::min(receipt.until_ns, hold->stored.until_ns);
+  if (hold->is_ending && receipt.version == hold->version) end(*hold, HoldStep::kReleased, now);
+}
+
+void KeptLocks::store_all() {
+  ledger_.kept.visit([this](KeptHold& hold) { ledger_.kept.note_change(hold); });
+}
+
+}  // namespace driftlock

@@ -1,0 +1,82 @@
+// KeptLocks: holds that outlive their sessions, and the values of holds. Owned by one lcore. A
+// control thread stores the changes and loads what earlier owners stored, both by tasks.
+//
+// When the session of a kept hold releases it or ends, the hold passes to the keeper, a session
+// without a client (Ledger::remove_holder()). So the queues treat it as any other hold. No lease
+// horizon, roster or hand-over covers the keeper: the next owner loads its holds from the store.
+//
+// Invariants:
+//  - a client is told that its lock is kept until some time only after that time is stored;
+//  - a kept lock has a holder with its token, and with at least its permits, until its time, or
+//    until its release is stored, or until an operator or a holder with a higher token ends it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "src/lock/claims.hpp"
+#include "src/lock/queues.hpp"
+#include "src/lock/sessions.hpp"
+
+namespace driftlock {
+
+class KeptLocks {
+ public:
+  KeptLocks(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
+            Sessions& sessions)
+      : ledger_(ledger),
+        out_(out),
+        authority_(authority),
+        claims_(claims),
+        queues_(queues),
+        sessions_(sessions) {}
+
+  // A record for a session's hold that has none; null if there is no room.
+  [[nodiscard]] KeptHold* add(std::uint32_t claim);
+  // The hold is no longer kept. Its lock is free, unless a session holds it.
+  void end(KeptHold& hold, HoldStep how, const ClockReading& now);
+
+  // Ends the kept locks whose time is over, and forgets the values of holds that have ended.
+  void turn(const ClockReading& now);
+  // `by_ns` is negative for a step back.
+  void clock_was_set(Nanoseconds by_ns);
+  // Forgets the records in slots that have another owner or epoch now.
+  void follow_duties();
+
+  // Takes in a record of an earlier owner or incarnation. False if a table is full.
+  [[nodiscard]] bool load(const StoredHold& stored, const ClockReading& now);
+  // False if nothing more has changed.
+  [[nodiscard]] bool take_change(KeptChange& change);
+  void take_receipt(const KeptReceipt& receipt, const ClockReading& now);
+  // Every record counts as changed.
+  void store_all();
+  // The number of changes so far. Any thread.
+  [[nodiscard]] std::uint64_t changes() const { return ledger_.kept.changes(); }
+  // Why changes are not stored at present. writer: the thread that stores them.
+  void set_obstacle(wire::Obstacle obstacle) {
+    obstacle_.store(obstacle, std::memory_order_relaxed);
+  }
+  [[nodiscard]] wire::Obstacle obstacle() const {
+    return obstacle_.load(std::memory_order_relaxed);
+  }
+
+ private:
+  [[nodiscard]] KeptHold* add(const StoredHold& stored);
+  [[nodiscard]] std::uint32_t share_of_table() const;
+  void check(KeptHold& hold, const ClockReading& now);
+  [[nodiscard]] bool make_way(const StoredHold& stored, const ClockReading& now);
+  [[nodiscard]] bool occupy(KeptHold& hold, const ClockReading& now);
+  [[nodiscard]] std::uint32_t find_lock(const LockKey& name) const {
+    return ledger_.locks.find(ledger_.locks.hash(name), name);
+  }
+
+  Ledger& ledger_;
+  Outputs& out_;
+  Authority& authority_;
+  Claims& claims_;
+  Queues& queues_;
+  Sessions& sessions_;
+  std::atomic<wire::Obstacle> obstacle_{wire::Obstacle::kNone};
+};
+
+}  // namespace driftlock

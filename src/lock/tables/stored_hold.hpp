@@ -1,0 +1,49 @@
+// StoredHold: what a node stores of a hold that is kept or has a value, in its state directory or
+// in etcd. Plain values, which an lcore copies without allocating.
+#pragma once
+
+#include <cstdint>
+
+#include "src/base/fixed_text.hpp"
+#include "src/base/time.hpp"
+#include "src/wire/lock_key.hpp"
+#include "src/wire/long_name.hpp"
+
+namespace driftlock {
+
+struct StoredHold {
+  std::uint64_t token = 0;
+  std::uint64_t client_id = 0;
+  std::uint64_t secret = 0;   // the part of its handle that no query tells
+  Nanoseconds until_ns = 0;   // TAI; 0: it is not kept, and only has a value
+  Nanoseconds length_ns = 0;  // the time left when `until_ns` was set, which no clock step changes
+  std::uint64_t value_serial = 0;
+  std::uint16_t permits = 0;
+  std::uint16_t permits_max = 0;
+  std::uint16_t namespace_id = 0;
+  FixedText<wire::kKeyBytesMax> key;
+  FixedText<wire::kDescriptionBytesMax> description;
+  FixedText<kNameBytesMax> full_name;  // empty if the key is the name, or the name is not known
+  FixedText<wire::kValueBytesMax> value;
+
+  [[nodiscard]] LockKey name() const { return {namespace_id, key.bytes()}; }
+};
+
+// What the engine wants stored.
+struct KeptChange {
+  StoredHold hold;
+  bool is_deleted = false;
+  bool is_first = false;      // the store has had no record with this token
+  bool is_last = false;       // the engine has forgotten the record, and needs no receipt
+  std::uint32_t epoch = 0;    // of its slot. The change is void if the slot has another one by now
+  std::uint64_t version = 0;  // rises with every change in one engine
+};
+
+// Tells the engine that a change is stored.
+struct KeptReceipt {
+  std::uint64_t token = 0;
+  std::uint64_t version = 0;
+  Nanoseconds until_ns = 0;
+};
+
+}  // namespace driftlock
