@@ -21,12 +21,17 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       reach_(options.silence_ns),
       disk_(options.member.term_default_ns),
       roster_(member_, engines_.rosters()),
-      standby_(member_) {
+      standby_(member_),
+      kept_writer_(member_, engines_, options.kept_alone),
+      kept_loader_(member_, engines_, kept_writer_) {
   engines_.set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);
 }
 
 void ClusterNode::answered(const CoordinatorAnswer& answer) {
+  if ((answer.id & KeptWriter::kIdBit) != 0) return kept_writer_.answered(answer, host_.now());
+  if ((answer.id & KeptLoader::kIdBit) != 0) return kept_loader_.answered(answer, host_.now());
+  if (answer.id == 0) kept_loader_.answered(answer, now_);
   member_.answered(answer);
   was_answered_ = true;
 }
@@ -71,16 +76,16 @@ void ClusterNode::move(std::uint16_t slot, NodeId to) {
 }
 
 bool ClusterNode::step() {
-  static constexpr std::array kStages{&ClusterNode::decide, &ClusterNode::tell_duties,
+  static constexpr std::array kStages{&ClusterNode::decide,      &ClusterNode::tell_duties,
                                       &ClusterNode::tell_limits, &ClusterNode::hand_over,
-                                      &ClusterNode::speak};
+                                      &ClusterNode::store_kept,  &ClusterNode::speak};
   (this->*kStages[stage_])();
   stage_ = (stage_ + 1) % kStages.size();
   return stage_ != 0;
 }
 
 Nanoseconds ClusterNode::wait_ns() const {
-  if (engines_.has_work() || listed_move_) return 0;
+  if (engines_.has_work() || listed_move_ || kept_loader_.has_work()) return 0;
   const ClockReading now = host_.now();
   if (now.state == ClockState::kLost) return kLongestWaitNs;
   const Nanoseconds wake_ns = std::min({member_.wake_at(), roster_.wake_at(), sender_.wake_at()});
@@ -182,7 +187,8 @@ void ClusterNode::tell_duties() {
   }
   const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
                   member_.peers().size(), member_.phase() == MemberPhase::kOusted};
-  if (std::exchange(told_, told) != told) engines_.set_duties(member_);
+  if (std::exchange(told_, told) != told)
+    engines_.set_duties(member_, member_.map().has_kept || kept_writer_.has_brought());
   host_.remember(member_.highest_epoch(), member_.newest_version(), member_.horizon_of_peers());
 }
 
@@ -250,6 +256,12 @@ void ClusterNode::stand_by() {
     host_.log({"slots of node " + std::to_string(each.former_owner) + " wait only for its " +
                std::to_string(each.sessions) + " sessions to reclaim"});
   }
+}
+
+void ClusterNode::store_kept() {
+  if (const auto batch = kept_writer_.step(now_)) host_.ask_coordinator(*batch);
+  for (const CoordinatorRequest& read : kept_loader_.step(now_)) host_.ask_coordinator(read);
+  for (const Note& note : kept_loader_.take_notes()) host_.log(note);
 }
 
 void ClusterNode::speak() {

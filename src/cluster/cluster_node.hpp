@@ -14,6 +14,7 @@
 #include "src/cluster/disk_watch.hpp"
 #include "src/cluster/engines.hpp"
 #include "src/cluster/hand_over.hpp"
+#include "src/cluster/kept_loader.hpp"
 #include "src/cluster/member.hpp"
 #include "src/cluster/peer_channel.hpp"
 #include "src/cluster/roster_sender.hpp"
@@ -55,6 +56,7 @@ struct ClusterNodeOptions {
   Slicing slicing{};
   // False: the node compares no clocks, and keeps its slots whatever its clients and its disk do.
   bool has_safeguards = true;
+  std::vector<std::string> kept_alone{};  // records of the kept locks from the node's time alone
 };
 
 class ClusterNode {
@@ -83,6 +85,8 @@ class ClusterNode {
 
   [[nodiscard]] const Member& member() const { return member_; }
   [[nodiscard]] const RosterSender& roster() const { return roster_; }
+  [[nodiscard]] const KeptWriter& kept_writer() const { return kept_writer_; }
+  [[nodiscard]] const KeptLoader& kept_loader() const { return kept_loader_; }
   [[nodiscard]] Nanoseconds serve_until() const { return serve_until_ns_; }  // as the engines know
   [[nodiscard]] bool has_yielded() const { return reach_.has_yielded(); }
   [[nodiscard]] bool disk_is_behind() const { return disk_.is_behind(); }
@@ -104,6 +108,7 @@ class ClusterNode {
   void tell_limits();
   void list_holders();
   void hand_over();
+  void store_kept();
   void speak();
 
   void route(std::span<const std::uint8_t> datagram, const ClockReading& now);
@@ -131,6 +136,8 @@ class ClusterNode {
   HolderReceiver receiver_;
   RosterSender roster_;
   Standby standby_;
+  KeptWriter kept_writer_;
+  KeptLoader kept_loader_;
 
   std::size_t stage_ = 0;
   ClockReading now_;  // when the turn began; Member reads the clock itself

@@ -98,6 +98,7 @@ void fill_duties(const LoneNode& node, Duties& duties, std::uint16_t lcore) {
     const auto owner = static_cast<std::uint16_t>(i % node.lcores);
     SlotDuty& duty = duties.slots[i];
     duty.state = owner == lcore ? DutyState::kServed : DutyState::kForeign;
+    duty.awaits_kept = node.has_kept && owner == lcore;
     duty.epoch = node.epoch + owner;
     duty.leases_until_tai_ns = node.leases_before.of(static_cast<std::uint16_t>(i));
     duty.owner = word_of({node.ipv4, node.ipv6}, 0, node.udp_port + owner);

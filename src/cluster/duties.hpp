@@ -28,6 +28,7 @@ struct LoneNode {
   std::uint32_t epoch = 0;  // of this incarnation; the map's version, too
   LeaseHorizon leases_before;
   Ipv6Address ipv6{};
+  bool has_kept = false;  // see SlotDuty::awaits_kept
 };
 void fill_duties(const LoneNode& node, Duties& duties, std::uint16_t lcore);
 

@@ -25,6 +25,19 @@ bool ends_a_tenure(const Duties& before, const Duties& after) {
                              });
 }
 
+// Returns the slots that wait: those that begin a tenure, and those that waited before.
+SlotSet await_kept(const Duties* before, bool has_kept, Duties& after) {
+  SlotSet awaiting;
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    SlotDuty& duty = after.slots[slot];
+    if (duty.state == DutyState::kForeign) continue;
+    const bool goes_on = before != nullptr && before->slots[slot].state != DutyState::kForeign &&
+                         before->slots[slot].epoch == duty.epoch;
+    awaiting[slot] = duty.awaits_kept = goes_on ? before->slots[slot].awaits_kept : has_kept;
+  }
+  return awaiting;
+}
+
 }  // namespace
 
 Engines::Engines(std::vector<EngineAccess> lcores, const Slicing& slicing)
@@ -71,10 +84,12 @@ void Engines::finish_sweep_for(const Duties& next, std::size_t lcore) {
   if (swept_[lcore] >= end) unswept_[lcore].reset();
 }
 
-void Engines::set_duties(const Member& member) {
+void Engines::set_duties(const Member& member, bool has_kept) {
+  awaiting_kept_.reset();
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     auto duties = std::make_unique<Duties>();
     fill_duties(member, *duties, static_cast<std::uint16_t>(i));
+    awaiting_kept_ |= await_kept(lcores_[i].duties->get(), has_kept, *duties);
     finish_sweep_for(*duties, i);
     DutyTask task(duties.get());
     lcores_[i].run(task);

@@ -35,7 +35,11 @@ class Engines {
   void run_on_all(EngineTask& task) const;
 
   // Also starts freeing the locks in other owners' slots, and notifying clients of the map.
-  void set_duties(const Member& member);
+  // `has_kept`: the slots that the node gains must wait for their kept locks.
+  void set_duties(const Member& member, bool has_kept);
+  // The slots whose kept locks are still to be loaded.
+  [[nodiscard]] const SlotSet& awaiting_kept() const { return awaiting_kept_; }
+  void note_loaded(const SlotSet& slots) { awaiting_kept_ &= ~slots; }
   // Begins to ask every session to renew.
   void ask_clients();
   [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
@@ -54,6 +58,7 @@ class Engines {
   std::vector<std::uint32_t> swept_;  // by lcore: the next lock
   std::vector<std::uint32_t> asked_;  // by lcore: the next session
   std::vector<SlotSet> unswept_;      // by lcore: slots that have left since the last whole sweep
+  SlotSet awaiting_kept_;
 };
 
 }  // namespace driftlock::cluster

@@ -36,6 +36,7 @@ Member::Member(const MemberOptions& options, const Incarnation& self, Clock cloc
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self_.grace_ns = options.grace_ns;
   self_.start = identity_.start;
+  self_.keeps_locks = true;
 }
 
 void Member::step(Nanoseconds lease_end_wanted_tai_ns) {

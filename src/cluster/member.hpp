@@ -69,6 +69,11 @@ class Member {
   void heard_of_map(std::uint64_t version);
   // The engine has every holder in these slots, and in no other slot of another node.
   void know_holders(const SlotSet& slots) { known_holders_ = slots; }
+  // While it is wanted, the member tries to write a map with SlotMap::has_kept.
+  void want_kept(bool is_wanted) {
+    if (!std::exchange(wants_kept_, is_wanted) && is_wanted && !map_.has_kept)
+      wake(clock_().tai.middle());
+  }
   void know_disk_horizon(Nanoseconds tai_ns) { vouching_.know_disk_horizon(tai_ns); }
 
   [[nodiscard]] bool next_request(CoordinatorRequest& request);
@@ -82,6 +87,7 @@ class Member {
   [[nodiscard]] const SlotMap& map() const { return map_; }
   // Rises whenever map() changes. Its version may not: a restored coordinator counts anew.
   [[nodiscard]] std::uint64_t map_changes() const { return map_changes_; }
+  [[nodiscard]] std::int64_t map_revision() const { return revisions_.map; }
   [[nodiscard]] Nanoseconds serve_until() const;
   [[nodiscard]] Nanoseconds horizon() const { return lease_.horizon(); }
   [[nodiscard]] const MoveOrder* moving() const {
@@ -289,6 +295,7 @@ class Member {
 
   std::bitset<kUnfitCount> unfit_;
   bool may_take_over_ = true;
+  bool wants_kept_ = false;
   Yielding yielding_ = Yielding::kNo;
   std::vector<std::uint64_t> reporters_;
   std::vector<NodeId> awaited_;

@@ -197,6 +197,12 @@ void Member::consider_move(const ClockReading& now) {
   const Nanoseconds slowness_ns = std::max(round_trip_ns_, open_.longest_wait(now));
   const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
   if (!lease_.is_in_force(now) || is_coordinator_late(now)) return;
+  if (wants_kept_ && !map_.has_kept) {
+    SlotMap map = next_version_of(map_);
+    map.has_kept = true;
+    begin_map_change(Purpose::kKeep, map, now);
+    return;
+  }
   if (unfit_[kIsUnreached] && recorded_state_ != NodeState::kDraining) return;  // it will yield
   std::optional<MoveOrder> order = moves_.find_due(map_, self_, is_quick, now);
   if (!order) return;

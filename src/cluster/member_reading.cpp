@@ -102,6 +102,7 @@ void Member::take_map(const SlotMap& map, std::int64_t revision) {
         {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
   }
   map_.version = map.version;
+  map_.has_kept = map.has_kept;
   ++map_changes_;
   revisions_.map = revision;
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());

@@ -20,6 +20,10 @@ EngineOptions Node::engine_options() const {
   engine.locks.claims_max = u32(limits.claims_max);
   engine.locks.long_keys_max = u32(limits.long_keys_max);
   engine.groups_max = u32(limits.groups_max);
+  // A lower limit does not end the locks that were kept under a higher one.
+  engine.kept_max =
+      std::max(u32(limits.kept_max), static_cast<std::uint32_t>(kept_before_.records.size()));
+  engine.awaits_kept = cluster_keys_.empty() && !kept_before_.records.empty();
   engine.advances_max = std::min(engine.locks.locks_max, 1U << 14U);
   engine.changes_max = 1U << 13U;
   engine.described_max = kDescribedMax;

@@ -95,6 +95,9 @@ Status Node::open_parts() {
                   past_options(options_));
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
+  Result<cluster::KeptContent> kept = read_kept_file(life_->directory());
+  if (!kept.ok()) return kept.error();
+  kept_before_ = std::move(kept).value();
   const Status clock = open_clock();
   if (!clock.ok()) return clock;
   const Status made = make_lcores();
@@ -116,6 +119,11 @@ Status Node::open_parts() {
     if (!served.ok()) return served;
   }
   serving_ = true;
+  if (!cluster_) {
+    kept_ =
+        std::make_unique<KeptThread>(life_->directory(), lcores_, std::exchange(kept_before_, {}),
+                                     [this] { return clock_->now(); });
+  }
   read_left_holds();
   inherit_holds();
   audit_->start();
@@ -132,7 +140,12 @@ bool Node::waits_for_unknown_past() const {
 }
 
 void Node::record_peers() {
-  if (cluster_) former_peers_.record(cluster_->report());
+  if (!cluster_) return;
+  const ClusterReport report = cluster_->report();
+  former_peers_.record(report);
+  if (kept_before_.records.empty() || !report.serving || report.brings_kept) return;
+  remove_kept_file(life_->directory());  // etcd has them now
+  kept_before_ = {};
 }
 
 Status Node::check_past() {
@@ -271,6 +284,7 @@ void Node::share_slots() {
   self.lcores = static_cast<std::uint16_t>(lcores_.size());
   self.epoch = life_->epoch();
   self.leases_before = life_->leases_before();
+  self.has_kept = !kept_before_.records.empty();
   for (std::uint16_t i = 0; i < self.lcores; ++i) {
     Lcore& lcore = *lcores_[i];
     lcore.duties = std::make_unique<Duties>();
@@ -390,6 +404,7 @@ Node::~Node() {
   web_.reset();
   if (history_) history_->stop();
   predictor_.reset();
+  kept_.reset();
   for (const auto& lcore : lcores_) {
     if (lcore->shard) lcore->shard->stop();
   }

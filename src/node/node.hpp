@@ -19,6 +19,7 @@
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/horizon_thread.hpp"
+#include "src/node/threads/kept_thread.hpp"
 #include "src/node/threads/predictor_thread.hpp"
 #include "src/node/threads/run_exchange.hpp"
 #include "src/node/threads/wait_watch.hpp"
@@ -51,7 +52,8 @@ class Node {
   [[nodiscard]] Status watch_port();
   // An Error if a client has shown that the state directory is out of date; the node must restart.
   [[nodiscard]] Status check_past();
-  void record_peers();  // once a second
+  // Once a second: updates the state directory with what the node has learned of its cluster.
+  void record_peers();
   // Takes in the holders that the previous incarnation has left. Call it once a second: it needs
   // the clock.
   void inherit_holds();
@@ -98,6 +100,8 @@ class Node {
   std::unique_ptr<PortWatch> port_;
   std::unique_ptr<PortSteering> steering_;  // null: the port is not AF_XDP, or the probe does it
   std::unique_ptr<HorizonThread> horizon_;
+  cluster::KeptContent kept_before_;       // until the kept thread or the cluster thread has it
+  std::unique_ptr<KeptThread> kept_;       // null in a cluster
   std::vector<ClusterKeys> cluster_keys_;  // none: the node is alone
   std::uint64_t start_ = 0;                // random: names this incarnation in a cluster
   std::shared_ptr<GossipSocket> peer_socket_;

@@ -51,6 +51,7 @@ Status Node::open_cluster() {
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .voters = former_peers_.voters(),
        .keys = cluster_keys_,
+       .kept_alone = kept_before_.records,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },
        .epoch_seen = [this](std::uint32_t epoch,

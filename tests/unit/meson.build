@@ -11,7 +11,8 @@ unit_modules = {
       [datapath_dep]],
     'lock': [
       ['deadlock', 'engine_access', 'engine_advance', 'engine_cluster', 'engine_comeback', 'engine_ended_requests',
-       'engine_held', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports', 'engine_restart',
+       'engine_held', 'engine_kept', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports',
+       'engine_restart',
        'engine_roles', 'engine_roster', 'engine_sticky', 'engine', 'lease_horizon', 'lock_table', 'open_gate',
        'timer_wheel'],
       [datapath_dep]],
@@ -40,7 +41,7 @@ unit_modules = {
       [gossip_dep]],
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
-       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching'],
+       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching', 'kept_formats'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'polling', 'port'],

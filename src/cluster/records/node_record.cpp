@@ -48,7 +48,8 @@ std::string long_name(const NodeRecord& record) {
   Writer more;
   more.put(record.standing_ns).put(record.start).put(static_cast<std::uint8_t>(record.keys.size()));
   for (const std::uint32_t key : record.keys) more.put(key);
-  if (record.majority != 0) more.put(record.majority);
+  if (record.majority != 0 || record.keeps_locks) more.put(record.majority);
+  if (record.keeps_locks) more.put(std::uint8_t{1});
   Writer ipv6;
   for (const auto field : kIpv6Fields) {
     for (const std::uint8_t byte : record.*field) ipv6.put(byte);
@@ -69,6 +70,7 @@ bool shorten_name(NodeRecord& record) {
     record.keys.resize(reader.get<std::uint8_t>());
     for (std::uint32_t& key : record.keys) key = reader.get<std::uint32_t>();
     if (reader.left() != 0) record.majority = reader.get<std::uint16_t>();
+    if (reader.left() != 0) record.keeps_locks = reader.get<std::uint8_t>() != 0;
     return !reader.failed() && record.standing_ns >= 0;  // a later version may add to it
   };
   return take_appendix(record.name, kIpv6Mark, read_ipv6) &&

@@ -50,6 +50,7 @@ struct NodeRecord {
   // Without the coordinator it serves only among this many nodes or more (vouching.hpp). 0: its
   // release knows nothing of that. kLastOfTwo: see there.
   std::uint16_t majority = 0;
+  bool keeps_locks = false;  // its release loads the kept locks of a slot before it grants there
 
   [[nodiscard]] Nanoseconds stands_until() const {
     return saturating_add(lease_end_tai_ns, standing_ns);

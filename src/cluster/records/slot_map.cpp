@@ -9,6 +9,8 @@ namespace driftlock::cluster {
 namespace {
 
 constexpr std::uint32_t kMapMagic = 0x314D4C44;  // "DLM1"
+// The same layout. Releases without kept locks cannot read it, so they cannot grant a kept lock.
+constexpr std::uint32_t kMapWithKeptMagic = 0x324D4C44;  // "DLM2"
 
 }  // namespace
 
@@ -46,12 +48,12 @@ bool may_follow(const SlotMap& next, const SlotMap& before) {
     const OwnerEndpoint& first_owner = owners.try_emplace(slot.epoch, slot.owner).first->second;
     if (slot.epoch <= highest_epoch || first_owner != slot.owner) return false;
   }
-  return next.version > before.version;
+  return next.version > before.version && (next.has_kept || !before.has_kept);
 }
 
 std::string encode(const SlotMap& map) {
   Writer writer;
-  writer.put(kMapMagic).put(map.version).put(kSlotCount);
+  writer.put(map.has_kept ? kMapWithKeptMagic : kMapMagic).put(map.version).put(kSlotCount);
   for (const SlotEntry& slot : map.slots) {
     writer.put(slot.owner.node).put(slot.owner.shard).put(slot.epoch);
     writer.put(slot.leases_until_tai_ns).put(static_cast<std::uint8_t>(slot.handed_over));
@@ -62,7 +64,9 @@ std::string encode(const SlotMap& map) {
 Result<SlotMap> decode_slot_map(std::string_view bytes) {
   Reader reader(bytes);
   SlotMap map;
-  const bool known = reader.get<std::uint32_t>() == kMapMagic;
+  const auto magic = reader.get<std::uint32_t>();
+  map.has_kept = magic == kMapWithKeptMagic;
+  const bool known = magic == kMapMagic || map.has_kept;
   map.version = reader.get<std::uint64_t>();
   const bool sized = reader.get<std::uint32_t>() == kSlotCount;
   if (!known || !sized || map.version == 0) return Error{"this is no slot map of driftlock's"};

@@ -56,6 +56,8 @@ using SlotSet = std::bitset<kSlotCount>;
 struct SlotMap {
   std::uint64_t version = 0;  // 0: there is none
   std::array<SlotEntry, kSlotCount> slots;
+  // The coordinator may have kept locks, which a new owner must load. Once set, it stays set.
+  bool has_kept = false;
 
   [[nodiscard]] std::uint32_t count_of(NodeId node) const;
   [[nodiscard]] std::uint32_t highest_epoch() const;

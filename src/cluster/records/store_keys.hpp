@@ -21,6 +21,18 @@ struct StoreKeys {
   [[nodiscard]] std::string announcement(NodeId id) const {
     return announcements() + std::to_string(id);
   }
+  [[nodiscard]] std::string kept() const { return prefix + "kept/"; }  // all kept locks
+  // The kept locks of 32 neighbouring slots.
+  [[nodiscard]] std::string kept_near(std::uint16_t slot) const {
+    return kept() + std::to_string(slot / 32) + "/";
+  }
+  [[nodiscard]] std::string kept(std::uint16_t slot, std::uint64_t token) const {
+    return kept_near(slot) + std::to_string(token);
+  }
+  // Rewritten by each of the node's batches of kept locks.
+  [[nodiscard]] std::string kept_mark(NodeId id) const {
+    return prefix + "batches/" + std::to_string(id);
+  }
 };
 
 }  // namespace driftlock::cluster

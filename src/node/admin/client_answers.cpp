@@ -48,7 +48,7 @@ class HoldCount final : public EngineTask {
     cursor_ = engine.visit_locks(cursor_, kRecordsPerTurn, [&](std::uint32_t lock) {
       for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
         if (kind_of(locks.claim(i)) != wire::ClaimantKind::kHolds) continue;
-        count(engine.sessions().at(locks.claim(i).session).client_id);
+        count(engine.ledger().owner_of(locks.claim(i)).client_id);
       }
     });
     if (cursor_ < locks.locks_max()) return false;

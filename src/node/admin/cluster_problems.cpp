@@ -73,6 +73,12 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
          "this node takes no slots over: " + cluster::describe_awaited(report.awaited, report.self),
          "start the silent nodes, or remove them"});
   }
+  if (report.lacks_room_for_kept) {
+    problems.push_back(
+        {"kept_room", Weight::kStopsLocks,
+         "kept locks do not fit this node's tables, so no lock in their slots is granted",
+         "raise limits.kept_max, limits.locks_max and limits.claims_max"});
+  }
   if (report.disk_is_behind)
     problems.push_back({"disk_slow", Weight::kNotReady, cluster::kDiskIsBehindText,
                         "mend or relieve the disk of node.state_directory"});

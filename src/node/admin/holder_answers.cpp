@@ -61,10 +61,13 @@ json holder_answer(const NodeView& view, const LockLook& look, const LockLook::E
   if (is_recorded && !hold.has_grant) answer["may_be_older"] = true;
   if (holder.kind == wire::ClaimantKind::kKeptForGroup) answer["kept_for"] = "group";
   if (holder.kind == wire::ClaimantKind::kGrantedEarly) answer["kept_for"] = "early grant";
+  if (holder.kept_until_ns != 0) answer["kept_until_ns"] = holder.kept_until_ns;
   if (now.state != ClockState::kLost) {
     // As the grantor counts: until `earliest` is past the lease's end.
     answer["remaining_ms"] =
-        std::max<Nanoseconds>(holder.lease_end_ns - now.tai.earliest, 0) / kMillisecond;
+        std::max<Nanoseconds>(
+            std::max(holder.lease_end_ns, holder.kept_until_ns) - now.tai.earliest, 0) /
+        kMillisecond;
   }
   return answer;
 }

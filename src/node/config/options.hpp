@@ -53,6 +53,7 @@ struct Options {
     std::int64_t claims_max = 0;
     std::int64_t long_keys_max = 0;
     std::int64_t groups_max = 0;
+    std::int64_t kept_max = 0;
     std::int64_t sessions_per_client_max = 0;
   } limits;
   struct Lease {

@@ -72,10 +72,9 @@ bool LockLook::has_match(const Engine& engine, std::uint32_t lock_index,
                          std::string_view name) const {
   const LockTable& locks = engine.locks();
   const auto is_theirs = [&](std::uint32_t claim) {
-    const std::uint32_t index = locks.claim(claim).session;
-    const Session& session = engine.sessions().at(index);
-    return filter_.search.matches(
-        name, session.client_id, engine.descriptions().of_session(index, session.id), session.peer);
+    const Session& session = engine.ledger().owner_of(locks.claim(claim));
+    return filter_.search.matches(name, session.client_id,
+                                  engine.ledger().description_of(locks.claim(claim)), session.peer);
   };
   for (std::uint32_t i = locks.first_holder(lock_index); i != kNil; i = locks.next_holder(i)) {
     if (is_theirs(i)) return true;
@@ -125,18 +124,19 @@ void LockLook::copy_holders(const Engine& engine, std::uint32_t lock_index, std:
       break;
     }
     const Claim& claim = locks.claim(at);
-    const Session& session = engine.sessions().at(claim.session);
-    holders_.push_back(
-        {.client_id = session.client_id,
-         .session_id = session.id,
-         .client_life = life_of(engine, session),
-         .token = claim.token,
-         .lease_end_ns = session.lease_end_ns,
-         .held_us = claim.since_us == 0 ? 0 : now_us - claim.since_us,
-         .permits = claim.permits,
-         .kind = kind_of(claim),
-         .address = session.peer,
-         .description = keep(engine.descriptions().of_session(claim.session, session.id))});
+    const Session& session = engine.ledger().owner_of(claim);
+    const KeptHold* const stored = engine.ledger().kept.find(claim.token);
+    holders_.push_back({.client_id = session.client_id,
+                        .session_id = session.id,
+                        .client_life = life_of(engine, session),
+                        .token = claim.token,
+                        .lease_end_ns = session.lease_end_ns,
+                        .held_us = claim.since_us == 0 ? 0 : now_us - claim.since_us,
+                        .permits = claim.permits,
+                        .kind = kind_of(claim),
+                        .address = session.peer,
+                        .description = keep(engine.ledger().description_of(claim)),
+                        .kept_until_ns = stored != nullptr ? stored->stored.until_ns : 0});
   }
   entry.holder_count = holders_.size() - entry.holder_first;
 }

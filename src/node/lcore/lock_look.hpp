@@ -43,6 +43,7 @@ class LockLook final : public EngineTask {
     wire::ClaimantKind kind = wire::ClaimantKind::kHolds;
     Endpoint address;
     Text description;
+    Nanoseconds kept_until_ns = 0;  // 0: it is not kept
   };
   struct Waiter {
     std::uint64_t client_id = 0;

@@ -1,5 +1,6 @@
 node_state_lib = static_library('driftlock_node_state',
   'former_peers.cpp',
+  'kept_file_io.cpp',
   'keys.cpp',
   'left_holds.cpp',
   'life.cpp',

@@ -1,6 +1,7 @@
 // ClusterThread: builds the node's cluster record from its options.
 #include <sys/eventfd.h>
 
+#include "src/node/lcore/engine_access.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
@@ -62,17 +63,8 @@ cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
           .encrypts = options.encrypt,
           .silence_ns = options.silence_ms * kMillisecond,
           .drain_ns = options.drain_ms * kMillisecond,
-          .has_safeguards = options.safeguards};
-}
-
-std::vector<cluster::EngineAccess> engines_of(const Lcores& lcores) {
-  std::vector<cluster::EngineAccess> engines;
-  for (const auto& each : lcores) {
-    Lcore* const lcore = each.get();
-    engines.push_back({lcore->engine.get(), &lcore->counters, &lcore->duties,
-                       [lcore](EngineTask& task) { lcore->shard->ask(task); }});
-  }
-  return engines;
+          .has_safeguards = options.safeguards,
+          .kept_alone = parts.kept_alone};
 }
 
 }  // namespace

@@ -24,7 +24,9 @@ void ClusterThread::start() {
     run();
   });
   if (!parts_.options.cluster.standby) return;
-  const auto news_told = [](const Lcore& each) { return each.engine->roster().news_told(); };
+  const auto news_told = [](const Lcore& each) {
+    return each.engine->roster().news_told() + each.engine->kept().changes();
+  };
   doorbell_.emplace([this, news_told] { return sum_of(parts_.lcores, news_told); },
                     [this] { wake(); });
 }
@@ -149,6 +151,8 @@ void ClusterThread::publish() {
   report_.has_ended = member.phase() == cluster::MemberPhase::kOusted;
   report_.has_yielded = node_.has_yielded();
   report_.disk_is_behind = node_.disk_is_behind();
+  report_.brings_kept = node_.kept_writer().has_brought();
+  report_.lacks_room_for_kept = node_.kept_loader().lacks_room();
   report_.counters = member.counters();
   report_.standbys = node_.roster().standbys();
   report_.busy_sessions = node_.roster().busy_sessions();

@@ -47,6 +47,8 @@ struct ClusterReport {
   bool has_yielded = false;  // its slots, because clients do not reach it
   bool is_drained = false;   // by an operator
   bool disk_is_behind = false;
+  bool brings_kept = false;  // it has kept locks that etcd lacks
+  bool lacks_room_for_kept = false;
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
@@ -73,7 +75,8 @@ class ClusterThread final : private cluster::ClusterHost {
     std::uint32_t unknown_epoch = 0;  // see cluster::Incarnation
     Nanoseconds unknown_leases_ns = 0;
     cluster::Voters voters;
-    std::vector<ClusterKeys> keys;  // not empty
+    std::vector<ClusterKeys> keys;        // not empty
+    std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;
     std::function<ClockReading()> now;
     // The highest epoch that is known, and the map's version.
@@ -156,7 +159,7 @@ class ClusterThread final : private cluster::ClusterHost {
   cluster::WaitList own_waits_;
   cluster::PeerWaits peer_waits_;
   std::vector<std::function<void()>> commands_;
-  std::optional<Doorbell> doorbell_;  // for the lcores' rosters
+  std::optional<Doorbell> doorbell_;  // for the lcores' rosters and kept locks
   std::thread thread_;
 };
 

@@ -108,6 +108,8 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
   };
   out.gauge("driftlock_sessions", "Sessions open.", sum_of(lcores, &EngineGauges::sessions_active));
   out.gauge("driftlock_sessions_limit", "Sessions possible.", of_all(limits.sessions_max));
+  out.gauge("driftlock_kept_locks", "Locks that are kept or have a value; see limits.kept_max.",
+            sum_of(lcores, &EngineGauges::kept));
   out.gauge("driftlock_sessions_wide", "Sessions that count against limits.wide_sessions_max.",
             sum_of(lcores, &EngineGauges::sessions_wide));
   out.gauge("driftlock_locks", "Locks held or waited for.",

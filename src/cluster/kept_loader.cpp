@@ -1,0 +1,135 @@
+#include "src/cluster/kept_loader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/cluster/records/kept_record.hpp"
+
+namespace driftlock::cluster {
+namespace {
+
+// Each request reads at most this part of all records, so that no answer keeps the thread long.
+constexpr std::uint16_t kReadParts = 4;
+constexpr std::size_t kLoadedPerTurn = 512;
+constexpr Nanoseconds kReadRetryNs = 20 * kMillisecond;
+
+}  // namespace
+
+bool KeptLoader::owns(std::uint16_t slot, std::uint32_t epoch) const {
+  const SlotEntry& entry = member_.map().slots[slot];
+  return entry.owner.node == member_.self().id && entry.epoch == epoch;
+}
+
+std::vector<CoordinatorRequest> KeptLoader::step(const ClockReading& now) {
+  std::erase_if(found_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
+  if (!brought_.empty()) take_brought();
+  is_paused_ = !member_.is_member() || now.state == ClockState::kLost ||
+               !is_due(failed_at_ns_, kReadRetryNs, now);
+  if (is_paused_) return {};
+  const bool lacked_room = std::exchange(lacks_room_, false);
+  for (std::size_t i = 0; i < engines_.all().size() && !found_.empty(); ++i) load(i);
+  if (lacks_room_ && !lacked_room) notes_.push_back({kNoRoomForKeptText, true});
+  std::vector<CoordinatorRequest> requests = begin_reads();
+  if (lacks_room_) failed_at_ns_ = now.tai.latest;
+  return requests;
+}
+
+std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
+  SlotSet wanted = engines_.awaiting_kept();
+  if (wanted.none()) return {};
+  for (const auto& [slot, found] : found_) wanted.reset(slot);
+  for (const auto& [id, asked] : reads_) {
+    for (const auto& [slot, epoch] : asked) {
+      if (owns(slot, epoch)) wanted.reset(slot);
+    }
+  }
+  std::vector<CoordinatorRequest> requests;
+  for (std::uint16_t slot = 0, part = kReadParts; slot < kSlotCount; ++slot) {
+    if (!wanted[slot]) continue;
+    const auto its_part = static_cast<std::uint16_t>(slot * kReadParts / kSlotCount);
+    if (std::exchange(part, its_part) != its_part) requests.emplace_back().id = ++last_id_;
+    std::vector<std::string>& names = requests.back().then;
+    if (std::string name = keys_.kept_near(slot); names.empty() || names.back() != name)
+      names.push_back(std::move(name));
+    reads_[last_id_][slot] = member_.map().slots[slot].epoch;
+  }
+  return requests;
+}
+
+void KeptLoader::answered(const CoordinatorAnswer& answer, const ClockReading& now) {
+  if (answer.id == 0) {
+    for (const KeyValue& pair : answer.read) {
+      if (pair.key.starts_with(keys_.kept()) && is_brought(pair.value))
+        brought_.push_back(pair.value);
+    }
+    return;
+  }
+  const auto asked = reads_.extract(answer.id);
+  if (asked.empty()) return;
+  if (answer.reached) return take_records(asked.mapped(), answer);
+  failed_at_ns_ = now.tai.latest;
+}
+
+void KeptLoader::take_records(const Epochs& asked, const CoordinatorAnswer& answer) {
+  Epochs opened;
+  for (const auto& [slot, epoch] : asked) {
+    if (!owns(slot, epoch) || !engines_.awaiting_kept()[slot]) continue;
+    opened[slot] = epoch;
+    found_[slot] = {epoch, {}};
+  }
+  // What this node has brought is newer than what is stored.
+  for (const auto& [token, change] : writer_.unwritten()) {
+    if (change.is_brought && !change.record.empty() && opened.contains(change.slot))
+      found_[change.slot].records.push_back(change.record);
+  }
+  for (const KeyValue& pair : answer.read) {
+    const Result<StoredHold> hold = decode_stored_hold(pair.value);
+    if (!hold.ok()) {
+      notes_.push_back({pair.key + " is ignored: " + hold.error().message, true});
+    } else if (const std::uint16_t slot = slot_of(hold->name()); opened.contains(slot)) {
+      const auto own = writer_.unwritten().find(hold->token);
+      const bool is_deleted =
+          own != writer_.unwritten().end() && own->second.is_brought && own->second.record.empty();
+      if (!is_deleted) found_[slot].records.push_back(pair.value);
+    }
+  }
+}
+
+// A record for a slot that is still being read waits for that read, which may have missed it.
+void KeptLoader::take_brought() {
+  std::erase_if(brought_, [this](const std::string& record) {
+    const Result<StoredHold> hold = decode_stored_hold(record);
+    if (!hold.ok()) return true;
+    const std::uint16_t slot = slot_of(hold->name());
+    const std::uint32_t epoch = member_.map().slots[slot].epoch;
+    if (!member_.is_member() || !owns(slot, epoch)) return true;
+    if (engines_.awaiting_kept()[slot] && !found_.contains(slot)) return false;
+    found_[slot].epoch = epoch;
+    found_[slot].records.push_back(record);
+    return true;
+  });
+}
+
+// Goes on after the slots of the last turn, so that one that does not fit holds up no other.
+void KeptLoader::load(std::size_t lcore) {
+  SlotSet slots;
+  std::vector<StoredHold> holds;
+  for (std::size_t i = 0; i < kSlotCount && holds.size() < kLoadedPerTurn; ++i) {
+    next_slot_ = static_cast<std::uint16_t>((next_slot_ + 1) % kSlotCount);
+    const auto found = found_.find(next_slot_);
+    if (found == found_.end()) continue;
+    if (member_.self().lcore_of(member_.map().slots[next_slot_].owner.shard) != lcore) continue;
+    slots.set(next_slot_);
+    for (const std::string& record : found->second.records)
+      holds.push_back(decode_stored_hold(record).value());
+  }
+  if (slots.none()) return;
+  const EngineAccess& access = engines_.all()[lcore];
+  LoadTask task(holds, slots, access.duties->get());
+  access.run(task);
+  engines_.note_loaded(task.loaded());
+  lacks_room_ = lacks_room_ || task.lacks_room();
+  std::erase_if(found_, [&task](const auto& each) { return task.loaded()[each.first]; });
+}
+
+}  // namespace driftlock::cluster

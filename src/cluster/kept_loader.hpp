@@ -1,0 +1,63 @@
+// KeptLoader: reads the kept locks of the slots that this node has gained, and loads them into the
+// engines. Until then the engines grant nothing in those slots (SlotDuty::awaits_kept). Owned by
+// the ClusterNode.
+//
+// Invariant: a slot is opened only by a read that began while the slot had its present epoch.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/cluster/kept_writer.hpp"
+#include "src/cluster/notes.hpp"
+
+namespace driftlock::cluster {
+
+class KeptLoader {
+ public:
+  // The ids of its requests have this bit.
+  static constexpr std::uint64_t kIdBit = std::uint64_t{1} << 62;
+
+  KeptLoader(const Member& member, Engines& engines, const KeptWriter& writer)
+      : member_(member), engines_(engines), writer_(writer), keys_{member.options().prefix} {}
+
+  // Call it after the engines have their duties under the member's map.
+  [[nodiscard]] std::vector<CoordinatorRequest> step(const ClockReading& now);
+  // Also takes the events of the watch.
+  void answered(const CoordinatorAnswer& answer, const ClockReading& now);
+
+  [[nodiscard]] bool has_work() const { return !found_.empty() && !is_paused_; }
+  [[nodiscard]] bool lacks_room() const { return lacks_room_; }
+  [[nodiscard]] std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
+
+ private:
+  using Epochs = std::map<std::uint16_t, std::uint32_t>;  // by slot
+  struct Found {
+    std::uint32_t epoch = 0;
+    std::vector<std::string> records;
+  };
+
+  [[nodiscard]] bool owns(std::uint16_t slot, std::uint32_t epoch) const;
+  [[nodiscard]] std::vector<CoordinatorRequest> begin_reads();
+  void take_records(const Epochs& asked, const CoordinatorAnswer& answer);
+  void take_brought();
+  void load(std::size_t lcore);
+
+  const Member& member_;
+  Engines& engines_;
+  const KeptWriter& writer_;
+  const StoreKeys keys_;
+  std::map<std::uint64_t, Epochs> reads_;  // under way, by id
+  std::map<std::uint16_t, Found> found_;   // by slot: read, and not loaded yet
+  std::vector<std::string> brought_;       // by other nodes, as the watch has told
+  std::vector<Note> notes_;
+  std::uint64_t last_id_ = kIdBit;
+  Nanoseconds failed_at_ns_ = kLongAgo;
+  std::uint16_t next_slot_ = 0;
+  bool is_paused_ = false;
+  bool lacks_room_ = false;
+};
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,161 @@
+#include "src/cluster/kept_writer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "src/base/mark.hpp"
+#include "src/cluster/records/kept_record.hpp"
+
+namespace driftlock::cluster {
+namespace {
+
+constexpr std::size_t kBatchMax = 100;  // etcd's default limit is 128 operations
+constexpr Nanoseconds kBatchRetryNs = 10 * kMillisecond;
+constexpr Nanoseconds kBatchLateNs = kSecond;
+
+}  // namespace
+
+KeptWriter::KeptWriter(Member& member, const Engines& engines, std::span<const std::string> brought)
+    : member_(member),
+      engines_(engines),
+      keys_{member.options().prefix},
+      changes_seen_(engines.all().size()) {
+  for (const std::string& record : brought) {
+    const StoredHold hold = decode_stored_hold(record).value();
+    unwritten_[hold.token] = {.slot = slot_of(hold.name()),
+                              .record = record,
+                              .receipt = {hold.token, 0, hold.until_ns},
+                              .is_brought = true};
+  }
+}
+
+bool KeptWriter::has_brought() const {
+  return std::ranges::any_of(unwritten_, [](const auto& each) { return each.second.is_brought; });
+}
+
+// The slot's next owner, or this node under the new epoch, knows only what is stored.
+bool KeptWriter::is_void(const Unwritten& change) const {
+  const SlotEntry& slot = member_.map().slots[change.slot];
+  return !change.is_brought && (slot.owner.node != member_.self().id || slot.epoch != change.epoch);
+}
+
+void KeptWriter::follow_member() {
+  if (std::exchange(put_backs_, member_.counters().put_backs) != member_.counters().put_backs) {
+    DRIFTLOCK_MARK("kept-over-a-restore", member_.map().has_kept);
+    for (auto& [token, change] : unwritten_) change.is_brought = true;
+    StoreAllTask store_all;
+    engines_.run_on_all(store_all);
+  }
+  if (std::exchange(map_changes_, member_.map_changes()) == member_.map_changes()) return;
+  std::erase_if(unwritten_, [this](const auto& each) { return is_void(each.second); });
+  failed_at_ns_ = kLongAgo;
+}
+
+void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockReading& now) {
+  const std::uint64_t token = change.hold.token;
+  const auto [place, is_new] = unwritten_.try_emplace(token);
+  Unwritten& next = place->second;
+  if (is_new) {
+    next.since_ns = now.tai.latest;
+    next.may_be_stored = !change.is_first;
+  }
+  next.slot = slot_of(change.hold.name());
+  next.record = change.is_deleted ? "" : encode(change.hold);
+  next.epoch = change.epoch;
+  next.lcore = lcore;
+  next.receipt = {token, change.version, change.hold.until_ns};
+  next.is_brought = next.is_brought || member_.phase() == MemberPhase::kPutBack;
+  // So that holds that come and go while the coordinator is away take no memory.
+  if (is_void(next) || (change.is_last && !next.may_be_stored)) unwritten_.erase(place);
+}
+
+void KeptWriter::take_changes(std::size_t lcore, const ClockReading& now) {
+  const EngineAccess& access = engines_.all()[lcore];
+  const std::uint64_t changes = access.engine->kept().changes();
+  if (std::exchange(changes_seen_[lcore], changes) == changes) return;
+  do {
+    access.run(taking_);
+    for (const KeptChange& change : taking_.changes()) note(change, lcore, now);
+  } while (!taking_.has_all());
+}
+
+wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
+  if (unwritten_.empty()) return wire::Obstacle::kNone;
+  const auto is_older = [&](const auto& peer) {
+    return !peer.second.record.keeps_locks &&
+           (seems_alive(peer.second, now) || member_.map().count_of(peer.first) != 0);
+  };
+  if (!member_.map().has_kept && std::ranges::any_of(member_.peers(), is_older))
+    return wire::Obstacle::kOlderNode;
+  const bool is_late = member_.is_coordinator_late(now) ||
+                       is_due(unwritten_.begin()->second.since_ns, kBatchLateNs, now);
+  return is_late ? wire::Obstacle::kEtcd : wire::Obstacle::kNone;
+}
+
+std::optional<CoordinatorRequest> KeptWriter::step(const ClockReading& now) {
+  follow_member();
+  for (std::size_t i = 0; i < changes_seen_.size(); ++i) take_changes(i, now);
+  if (const wire::Obstacle found = find_obstacle(now); std::exchange(obstacle_, found) != found) {
+    for (const EngineAccess& lcore : engines_.all()) lcore.engine->kept().set_obstacle(found);
+  }
+  member_.want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode);
+  const bool may_write = member_.is_member() && member_.map().has_kept && !batch_ &&
+                         is_due(failed_at_ns_, kBatchRetryNs, now);
+  return may_write && !unwritten_.empty() ? std::optional(begin_batch()) : std::nullopt;
+}
+
+CoordinatorRequest KeptWriter::begin_batch() {
+  const std::string mark = keys_.kept_mark(member_.self().id);
+  CoordinatorRequest request;
+  request.id = ++last_id_;
+  request.expected = {{keys_.map(), member_.map_revision()}, {mark, mark_revision_}};
+  request.puts = {{mark, "DLB1", 0}};
+  request.otherwise = {mark};
+  batch_ = {request.id, {}};
+  auto next = unwritten_.upper_bound(last_token_);
+  for (std::size_t left = std::min(unwritten_.size(), kBatchMax); left > 0; --left, ++next) {
+    if (next == unwritten_.end()) next = unwritten_.begin();
+    auto& [token, change] = *next;
+    DRIFTLOCK_ASSERT_IN_TESTS(!is_void(change));
+    if (change.record.empty()) {
+      request.deletes.push_back(keys_.kept(change.slot, token));
+    } else {
+      request.puts.push_back({keys_.kept(change.slot, token), change.record, 0});
+      if (change.is_brought) mark_as_brought(request.puts.back().value);
+    }
+    change.may_be_stored = true;
+    batch_->receipts.push_back(change.receipt);
+    last_token_ = token;
+  }
+  return request;
+}
+
+void KeptWriter::answered(const CoordinatorAnswer& answer, const ClockReading& now) {
+  if (!batch_ || answer.id != batch_->id) return;
+  const Batch batch = *std::exchange(batch_, std::nullopt);
+  if (answer.reached && answer.succeeded) {
+    mark_revision_ = answer.revision;
+    // The batch may have gone to the state that was lost.
+    if (member_.is_member() && put_backs_ == member_.counters().put_backs) confirm(batch);
+    return;
+  }
+  const std::int64_t found = answer.read.empty() ? 0 : answer.read.front().mod_revision;
+  const bool has_learned = answer.reached && std::exchange(mark_revision_, found) != found;
+  if (!has_learned) failed_at_ns_ = now.tai.latest;
+}
+
+void KeptWriter::confirm(const Batch& batch) {
+  std::vector<std::vector<KeptReceipt>> receipts(changes_seen_.size());
+  for (const KeptReceipt& receipt : batch.receipts) {
+    const auto found = unwritten_.find(receipt.token);
+    if (found == unwritten_.end()) continue;
+    receipts[found->second.lcore].push_back(receipt);
+    if (found->second.receipt.version == receipt.version) unwritten_.erase(found);
+  }
+  for (std::size_t i = 0; i < receipts.size(); ++i) {
+    ReceiptTask task(receipts[i]);
+    if (!receipts[i].empty()) engines_.all()[i].run(task);
+  }
+}
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,86 @@
+// KeptWriter: writes the engines' changes of kept locks to the coordinator, in batches and one
+// batch at a time. Owned by the ClusterNode.
+//
+// Invariants:
+//  - a batch is bound to the map. So a node that reads after it has become a slot's owner finds
+//  every
+//    record that an earlier owner has confirmed, and none is added later;
+//  - a batch is bound to the node's batch before, by a key that each one rewrites. So an unanswered
+//    batch cannot be applied after a later one;
+//  - no record is written until the map says that the cluster has kept locks. Releases that know
+//  none
+//    cannot read such a map, and so cannot serve.
+//
+// A record is *brought* if the coordinator lacks it: after a restore, or from the node's time
+// alone. It is written whoever owns its slot.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "src/cluster/engines.hpp"
+#include "src/cluster/kept_tasks.hpp"
+
+namespace driftlock::cluster {
+
+class KeptWriter {
+ public:
+  // The ids of its requests have this bit.
+  static constexpr std::uint64_t kIdBit = std::uint64_t{1} << 63;
+
+  struct Unwritten {
+    std::uint16_t slot = 0;
+    std::string record;  // empty: the key is deleted
+    std::uint32_t epoch = 0;
+    std::size_t lcore = 0;
+    KeptReceipt receipt;
+    Nanoseconds since_ns = kLongAgo;
+    bool is_brought = false;
+    bool may_be_stored = true;  // false: the coordinator has certainly no record with this token
+  };
+
+  // `brought`: records in the form of kept_record.hpp.
+  KeptWriter(Member& member, const Engines& engines, std::span<const std::string> brought);
+
+  // Call it after the engines have their duties under the member's map.
+  [[nodiscard]] std::optional<CoordinatorRequest> step(const ClockReading& now);
+  void answered(const CoordinatorAnswer& answer, const ClockReading& now);
+
+  [[nodiscard]] const std::map<std::uint64_t, Unwritten>& unwritten() const { return unwritten_; }
+  [[nodiscard]] bool has_brought() const;
+  [[nodiscard]] wire::Obstacle obstacle() const { return obstacle_; }
+
+ private:
+  struct Batch {
+    std::uint64_t id = 0;
+    std::vector<KeptReceipt> receipts;
+  };
+
+  void follow_member();
+  void take_changes(std::size_t lcore, const ClockReading& now);
+  void note(const KeptChange& change, std::size_t lcore, const ClockReading& now);
+  [[nodiscard]] bool is_void(const Unwritten& change) const;
+  [[nodiscard]] wire::Obstacle find_obstacle(const ClockReading& now) const;
+  [[nodiscard]] CoordinatorRequest begin_batch();
+  void confirm(const Batch& batch);
+
+  Member& member_;
+  const Engines& engines_;
+  const StoreKeys keys_;
+  std::map<std::uint64_t, Unwritten> unwritten_;  // by token
+  std::vector<std::uint64_t> changes_seen_;       // by lcore
+  TakeChangesTask taking_;
+  std::optional<Batch> batch_;  // under way
+  std::uint64_t last_id_ = kIdBit;
+  std::uint64_t last_token_ = 0;  // of the last batch. The next goes on from there
+  std::int64_t mark_revision_ = 0;
+  Nanoseconds failed_at_ns_ = kLongAgo;
+  std::uint64_t map_changes_ = 0;
+  std::uint64_t put_backs_ = 0;
+  wire::Obstacle obstacle_ = wire::Obstacle::kNone;
+};
+
+}  // namespace driftlock::cluster
