@@ -20,6 +20,14 @@ bool is_final(wire::Status status) {
          status == wire::Status::kModeConflict;
 }
 
+Result<LockClaims> claims_of(Client& client, std::string_view key,
+                             const Result<client::Completion>& answer) {
+  if (!answer.ok()) return answer.error();
+  if (answer->reply.status == wire::Status::kOk)
+    return client.claims_with_value(key, answer.value());
+  return Error{"unknown: " + client::explain_refusal(answer->reply)};
+}
+
 // Turns answers into what a watcher is told.
 class ChangeFilter {
  public:
@@ -30,6 +38,7 @@ class ChangeFilter {
   bool take(const wire::Reply& reply, LockClaims& claims) {
     const auto& state = wire::as<wire::QueryReply>(reply);
     const bool is_same = last_ == std::pair(claims.token, claims.holders);
+    const bool has_same_value = std::exchange(value_, claims.value) == claims.value;
     const bool was_unknown = std::exchange(is_unknown_, false);
     const bool is_polled = state.change == 0;
     const bool skips =
@@ -38,7 +47,7 @@ class ChangeFilter {
     claims.follows_gap = last_.has_value() && skips && !was_kept;
     number_ = state.change;
     last_.emplace(claims.token, claims.holders);
-    return !is_same || was_unknown || claims.follows_gap;
+    return !is_same || !has_same_value || was_unknown || claims.follows_gap;
   }
   // Whether it is news that nothing has changed.
   bool take_silence() { return std::exchange(is_unknown_, false); }
@@ -46,6 +55,7 @@ class ChangeFilter {
  private:
   std::uint64_t number_ = 0;
   std::optional<std::pair<std::uint64_t, std::uint32_t>> last_;  // token and holders
+  std::string value_;
   bool is_unknown_ = false;
 };
 
@@ -91,13 +101,13 @@ void watch(Client& client, std::string_view key,
       goes_on = !filter.take_silence() || told(claims);
       continue;
     }
-    const bool is_known = answer.ok() && answer->reply.status == wire::Status::kOk;
+    const Result<LockClaims> found = claims_of(client, key, answer);
+    const bool is_known = found.ok();
     if (is_known) {
-      claims = claims_in(answer.value());
+      claims = found.value();
       goes_on = !filter.take(answer->reply, claims) || told(claims);
     } else if (filter.take_failure()) {
-      goes_on = told(answer.ok() ? Error{"unknown: " + client::explain_refusal(answer->reply)}
-                                 : answer.error());
+      goes_on = told(found);
     }
     if (goes_on && (!is_known || filter.number() == 0)) pause(kWatchIntervalNs);
   }

@@ -16,9 +16,9 @@ namespace driftlock {
 [[nodiscard]] Status lead(Client& client, std::string_view key,
                           const std::function<void(const Lock&)>& lead);
 
-// Calls told(claims) at once and whenever the holder changes or becomes unknown (an Error), until
-// it returns false or `stop` is requested. It is told every change in order, or that there is a
-// gap.
+// Calls told(claims) at once and whenever the holder or its value changes, or becomes unknown (an
+// Error), until it returns false or `stop` is requested. It is told every change in order, or that
+// there is a gap.
 void watch(Client& client, std::string_view key,
            const std::function<bool(const Result<LockClaims>&)>& told,
            const std::stop_token& stop = {});

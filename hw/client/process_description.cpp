@@ -52,6 +52,13 @@ Status check_telling(const std::string& what) {
   return status;
 }
 
+Status check_description(const ClientDescription& description) {
+  if (description.text.size() <= ClientDescription::kTextBytesMax) return done();
+  return Error{"a description has " + std::to_string(ClientDescription::kTextBytesMax) +
+               " bytes at most, this one " + std::to_string(description.text.size()) +
+               "; a lock's value may have " + std::to_string(wire::kValueBytesMax)};
+}
+
 ClientDescription describe_process(const Telling& telling) {
   const std::string own = environment("DRIFTLOCK_TELL");
   const std::string& what = own.empty() ? telling.what : own;

@@ -16,6 +16,8 @@ struct Telling {
   std::string program{};  // default: the program's name
   int process = 0;        // default: the process id
 };
+// An Error if the text would be cut.
+[[nodiscard]] Status check_description(const ClientDescription& description);
 [[nodiscard]] ClientDescription describe_process(const Telling& telling = {});
 // Checks that `what` names only known fields.
 [[nodiscard]] Status check_telling(const std::string& what);

@@ -11,12 +11,10 @@
 #include <mutex>
 
 #include "hw/client/connect.hpp"
-#include "hw/client/election.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/api/c_handles.hpp"
-#include "src/client/blocking/answer_pages.hpp"
 #include "src/client/blocking/client.hpp"
 
 using driftlock::Client;
@@ -86,7 +84,8 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   if (!has_size(given, "driftlock_lock_options") || !has_name(key, key_length)) return false;
   const driftlock_lock_options options = copy_of(given);
   if (options.mode < DRIFTLOCK_EXCLUSIVE || options.mode > DRIFTLOCK_SEMAPHORE ||
-      options.wait_ns < 0 || options.hold_ns < 0 || options.hold_max_ns < 0) {
+      options.wait_ns < 0 || options.hold_ns < 0 || options.hold_max_ns < 0 ||
+      options.hold_min_ns < 0) {
     fail(DRIFTLOCK_INVALID, "lock options out of range");
     return false;
   }
@@ -102,6 +101,8 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   operation.hold_ns = options.hold_ns;
   operation.hold_max_ns = options.hold_max_ns;
   operation.stands_by = options.stands_by != 0;
+  operation.hold_min_ns = options.hold_min_ns;
+  operation.resizes = options.resizes != 0;
   operation.patience_ns = owner.timeout_ns;
   return true;
 }
@@ -167,19 +168,6 @@ std::optional<Result<Client::Completion>> acquire_interruptibly(Client& client,
     client.cancel(id);
   }
   return std::move(polled->answer);
-}
-
-void describe(const driftlock::LockClaims& claims, driftlock_holder& holder, std::string& who,
-              std::string& address) {
-  holder.holders = claims.holders;
-  holder.waiters = claims.waiters;
-  holder.token = claims.token;
-  for (const driftlock::Claimant& each : claims.claimants) {
-    if (each.kind == wire::ClaimantKind::kWaits || each.token != claims.token) continue;
-    holder.client_id = each.client_id;
-    who = each.description.for_people();
-    address = driftlock::address_text(each.address);
-  }
 }
 
 void signal_outcome(driftlock_client& owner, const Outcome& outcome) {
@@ -258,7 +246,10 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   client_options.session.take_advances = options.early_grants != 0;
   client_options.namespace_id = options.namespace_id;
   const std::string text = options.description != nullptr ? options.description : "";
-  client_options.session.description = driftlock::describe_process({.text = text}).lines();
+  const driftlock::ClientDescription description = driftlock::describe_process({.text = text});
+  if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
+    return fail(DRIFTLOCK_INVALID, fits.error().message);
+  client_options.session.description = description.lines();
   client_options.is_lazy = options.lazy != 0;
   client_options.patience_ns = made->timeout_ns;
   client_options.on_event = [owner = made.get(), callback = options.on_event,
@@ -327,87 +318,6 @@ void driftlock_release_start(driftlock_lock* lock) {
 
 int driftlock_in_callback(const driftlock_client* owner) {
   return calling_back == owner ? 1 : 0;
-}
-
-int driftlock_held(driftlock_client* owner,
-                   void (*visit)(void* user, const driftlock_held_lock* lock), void* user) {
-  if (!may_block(*owner)) return DRIFTLOCK_INVALID;
-  const Result<std::vector<driftlock::OwnLock>> locks = owner->client->held();
-  if (!locks.ok()) return fail(DRIFTLOCK_NO_ANSWER, locks.error().message);
-  for (const driftlock::OwnLock& each : locks.value()) {
-    const driftlock_held_lock lock{each.key.c_str(), each.key.size(),  each.namespace_id,
-                                   each.permits,     each.permits_max, static_cast<int>(each.mode),
-                                   each.token,       each.session_id,  each.lease_end_ns};
-    visit(user, &lock);
-  }
-  return DRIFTLOCK_OK;
-}
-
-int driftlock_lead(driftlock_client* owner, const char* key, size_t key_length,
-                   void (*lead)(void* user, const driftlock_lock* lock), void* user) {
-  if (!has_name(key, key_length) || !may_block(*owner)) return DRIFTLOCK_INVALID;
-  const driftlock::Status led =
-      driftlock::lead(*owner->client, {key, key_length}, [&](const Lock& lock) {
-        driftlock_lock shown;
-        shown.owner = owner;
-        shown.view = &lock;
-        lead(user, &shown);
-      });
-  return led.ok() ? DRIFTLOCK_OK : fail(DRIFTLOCK_INVALID, led.error().message);
-}
-
-int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,
-                    int (*told)(void* user, const driftlock_holder* holder), void* user) {
-  if (!has_name(key, key_length) || !may_block(*owner)) return DRIFTLOCK_INVALID;
-  driftlock::watch(*owner->client, {key, key_length},
-                   [&](const Result<driftlock::LockClaims>& claims) {
-                     driftlock_holder holder{};
-                     std::string who;
-                     std::string address;
-                     holder.known = claims.ok() ? 1 : 0;
-                     holder.follows_gap = claims.ok() && claims->follows_gap ? 1 : 0;
-                     if (claims.ok()) describe(claims.value(), holder, who, address);
-                     holder.who = who.c_str();
-                     holder.address = address.c_str();
-                     return told(user, &holder) != 0;
-                   });
-  return DRIFTLOCK_OK;
-}
-
-int driftlock_query(driftlock_client* owner, const char* key, size_t key_length,
-                    void (*told)(void* user, const driftlock_holder* holder), void* user) {
-  if (told == nullptr) return fail(DRIFTLOCK_INVALID, "told is null");
-  if (!is_connected(owner) || !has_name(key, key_length) || !may_block(*owner))
-    return DRIFTLOCK_INVALID;
-  client::Operation operation;
-  operation.op = wire::Op::kQuery;
-  operation.name_lock(owner->client->namespace_id(), {key, key_length});
-  operation.asks_who = true;
-  operation.patience_ns = owner->timeout_ns;
-  const Result<client::Completion> answer = owner->client->call(operation);
-  if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
-  if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
-  driftlock_holder holder{};
-  std::string who;
-  std::string address;
-  describe(driftlock::claims_in(answer.value()), holder, who, address);
-  holder.known = 1;
-  holder.who = who.c_str();
-  holder.address = address.c_str();
-  told(user, &holder);
-  return DRIFTLOCK_OK;
-}
-
-int driftlock_expected_wait(driftlock_client* owner, const char* key, size_t key_length,
-                            int64_t* wait_ns) {
-  if (wait_ns == nullptr) return fail(DRIFTLOCK_INVALID, "wait_ns is null");
-  *wait_ns = 0;
-  if (!is_connected(owner) || !has_name(key, key_length) || !may_block(*owner))
-    return DRIFTLOCK_INVALID;
-  const Result<wire::Reply> reply = owner->client->query({key, key_length});
-  if (!reply.ok()) return fail(DRIFTLOCK_NO_ANSWER, reply.error().message);
-  *wait_ns = reply->wait_forecast_us * driftlock::kMicrosecond;
-  return outcome_in(reply.value());
 }
 
 uint64_t driftlock_acquire_start(driftlock_client* owner, const char* key, size_t key_length,

@@ -19,6 +19,8 @@ extern "C" {
 #endif
 
 #define DRIFTLOCK_FOREVER INT64_MAX
+#define DRIFTLOCK_VALUE_MAX 1024  /* bytes of a lock's value */
+#define DRIFTLOCK_HANDLE_SIZE 256 /* room for the handle of a kept lock, and a zero byte */
 
 /* Outcomes. 0 and above are the node's answers (docs/protocol.md lists them all); negative ones
  * come from the library. */
@@ -31,6 +33,7 @@ enum {
   DRIFTLOCK_NO_SESSION = 6,
   DRIFTLOCK_FULL = 7,
   DRIFTLOCK_BAD_REQUEST = 8,
+  DRIFTLOCK_BAD_VERSION = 9, /* the call needs a newer node */
   DRIFTLOCK_CLOCK_LOST = 11,
   DRIFTLOCK_CANCELLED = 15,
   DRIFTLOCK_DENIED = 17,
@@ -39,6 +42,8 @@ enum {
   DRIFTLOCK_DEADLOCK = 21,
   DRIFTLOCK_QUOTA = 22,
   DRIFTLOCK_WRONG_OWNER = 23,
+  DRIFTLOCK_NOT_STORED = 26,
+  DRIFTLOCK_TOO_LONG = 27,
   DRIFTLOCK_NO_ANSWER = -1, /* whether the node has acted is not known */
   DRIFTLOCK_INVALID = -2,   /* an argument, a key file */
   DRIFTLOCK_PENDING = -3,   /* driftlock_next(): nothing yet */
@@ -83,8 +88,9 @@ typedef struct driftlock_options {
   driftlock_event_callback on_event; /* may be null */
   void* user;                        /* for on_event */
   uint32_t lock_delay_ms; /* extra time that locks stay taken after an expiry; 60000 at most */
-  /* For people who ask who has a lock, beside host, process and program; may be null. Encrypted
-   * only if the session is; the environment's DRIFTLOCK_TELL names what may be told at all. */
+  /* For people who ask who has a lock, beside host, process and program: up to 200 bytes, or null.
+   * Encrypted only if the session is; the environment's DRIFTLOCK_TELL names what may be told at
+   * all. */
   const char* description;
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
   int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
@@ -105,6 +111,8 @@ typedef struct driftlock_lock_options {
                            DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
   int64_t hold_max_ns;  /* lost after so long without driftlock_extend(); 0 = never */
   int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
+  int64_t hold_min_ns;  /* the lock stays taken so long after its grant; see driftlock_keep() */
+  int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -180,6 +188,34 @@ typedef struct driftlock_held_lock {
 int driftlock_held(driftlock_client* client,
                    void (*visit)(void* user, const driftlock_held_lock* lock), void* user);
 
+/* A lock that somebody holds or waits for. Later versions of the library only add to the end. */
+typedef struct driftlock_listed_lock {
+  const char* key; /* the full name: key_length bytes, and a zero byte behind them */
+  size_t key_length;
+  int mode;
+  int is_kept;
+  uint32_t holders;
+  uint32_t waiters;
+  uint64_t token; /* of the newest holder */
+} driftlock_listed_lock;
+/* Blocking. Calls visit() for each such lock in the client's namespace whose name begins with
+ * `prefix`, in the order of their names. The argument is valid until visit() returns. */
+int driftlock_list(driftlock_client* client, const char* prefix, size_t prefix_length,
+                   void (*visit)(void* user, const driftlock_listed_lock* lock), void* user);
+
+/* Blocking. Keeps the lock taken for at least `for_ns` from now, up to 30 days, even if it is
+ * released, this program dies, or all nodes restart. DRIFTLOCK_OK means that this is stored. The
+ * lock is still to be released. `handle` may be null, or has room for DRIFTLOCK_HANDLE_SIZE bytes:
+ * with that text, any client of the namespace can call the next two functions. */
+int driftlock_keep(const driftlock_lock* lock, int64_t for_ns, char* handle);
+/* Blocking. Keeps it for at least `for_ns` from now. DRIFTLOCK_NOT_HELD if it has ended. */
+int driftlock_extend_kept(driftlock_client* client, const char* handle, int64_t for_ns);
+/* Blocking. Ends the keeping. If the program that took the lock still holds it, it goes on. */
+int driftlock_release_kept(driftlock_client* client, const char* handle);
+/* Blocking. Sets what queries and watchers get as the lock's value, for as long as this hold lasts:
+ * a leader's address, for example. It has up to DRIFTLOCK_VALUE_MAX bytes. */
+int driftlock_set_value(const driftlock_lock* lock, const char* value, size_t value_length);
+
 /* Leader election: the lock's holder leads. Waits until this client does, then calls lead(), which
  * must return when driftlock_still_held(lock) is 0 or its work is done. In the first case the
  * client competes again; in the second, the result is DRIFTLOCK_OK. The library owns the lock. */
@@ -196,9 +232,12 @@ typedef struct driftlock_holder {
   const char* who;     /* as it describes itself; "" if it does not */
   const char* address; /* "192.0.2.7:40000" */
   int follows_gap;     /* 1: changes before this one may have been missed */
+  const char* value;   /* value_length bytes, and a zero byte behind them */
+  size_t value_length;
+  int64_t kept_until_ns; /* TAI; 0: the lock is not kept */
 } driftlock_holder;
-/* Calls told() at once, and for every change of holder in order, until it returns 0. The argument
- * is valid until told() returns. Needs the right to read in the namespace. */
+/* Calls told() at once, and for every change of holder or value in order, until it returns 0. The
+ * argument is valid until told() returns. Needs the right to read in the namespace. */
 int driftlock_watch(driftlock_client* client, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user);
 

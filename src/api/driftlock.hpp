@@ -5,6 +5,7 @@
 // that is passed last. A lease can end at any time: ask held(), and give token() to the resource.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <coroutine>
@@ -68,6 +69,28 @@ class held_lock {
     handles.reserve(locks.size());
     for (held_lock& each : locks) handles.push_back(std::exchange(each.lock_, nullptr));
     return api_detail::code(driftlock_release_each(handles.data(), handles.size()));
+  }
+
+  // As driftlock_keep(). Returns the handle for connection::extend_kept() and release_kept().
+  std::string keep(std::chrono::nanoseconds time, std::error_code& error) const {
+    std::array<char, DRIFTLOCK_HANDLE_SIZE> handle{};
+    error = api_detail::code(driftlock_keep(lock_, time.count(), handle.data()));
+    return handle.data();
+  }
+  std::string keep(std::chrono::nanoseconds time) const {
+    std::error_code error;
+    std::string handle = keep(time, error);
+    api_detail::check(error, "keep");
+    return handle;
+  }
+  // What queries and watchers get as the lock's value, for as long as this hold lasts.
+  void set_value(std::string_view value, std::error_code& error) const {
+    error = api_detail::code(driftlock_set_value(lock_, value.data(), value.size()));
+  }
+  void set_value(std::string_view value) const {
+    std::error_code error;
+    set_value(value, error);
+    api_detail::check(error, "set_value");
   }
 
   // An upgrade issues a new token. After a refusal the lock is held as before.
@@ -233,6 +256,42 @@ class connection {
     return locks;
   }
 
+  // Both return false if the kept lock has ended already.
+  bool extend_kept(const std::string& handle, std::chrono::nanoseconds time) const {
+    return was_kept(driftlock_extend_kept(owner_.get(), handle.c_str(), time.count()));
+  }
+  bool release_kept(const std::string& handle) const {
+    return was_kept(driftlock_release_kept(owner_.get(), handle.c_str()));
+  }
+
+  [[nodiscard]] lock_state query(std::string_view name) const {
+    lock_state state;
+    const auto told = [](void* user, const driftlock_holder* holder) noexcept {
+      *static_cast<lock_state*>(user) = {holder->holders, holder->waiters,
+                                         holder->token,   holder->kept_until_ns != 0,
+                                         holder->who,     {holder->value, holder->value_length}};
+    };
+    api_detail::check(
+        api_detail::code(driftlock_query(owner_.get(), name.data(), name.size(), told, &state)),
+        name);
+    return state;
+  }
+  // The locks in use whose names begin with `prefix`, sorted by name.
+  [[nodiscard]] std::vector<listed_lock> list(std::string_view prefix = {}) const {
+    std::vector<listed_lock> locks;
+    const auto visit = [](void* user, const driftlock_listed_lock* lock) noexcept {
+      static_cast<std::vector<listed_lock>*>(user)->push_back({{lock->key, lock->key_length},
+                                                               lock->holders,
+                                                               lock->waiters,
+                                                               lock->token,
+                                                               lock->is_kept != 0});
+    };
+    api_detail::check(
+        api_detail::code(driftlock_list(owner_.get(), prefix.data(), prefix.size(), visit, &locks)),
+        "list");
+    return locks;
+  }
+
   // The node's forecast of this connection's wait for the lock, or of a new one; 0 if it has none.
   [[nodiscard]] std::chrono::nanoseconds expected_wait(std::string_view name) const {
     std::int64_t wait_ns = 0;
@@ -253,6 +312,11 @@ class connection {
   lock_awaiter async_lock(std::string_view name) const { return {owner_, name, {}}; }
 
  private:
+  static bool was_kept(int outcome) {
+    if (outcome != DRIFTLOCK_NOT_HELD) api_detail::check(api_detail::code(outcome), "kept lock");
+    return outcome == DRIFTLOCK_OK;
+  }
+
   api_detail::client_ptr owner_;
 };
 

@@ -20,6 +20,7 @@ enum class errc {
   timeout = DRIFTLOCK_TIMEOUT,
   not_held = DRIFTLOCK_NOT_HELD,
   full = DRIFTLOCK_FULL,
+  bad_version = DRIFTLOCK_BAD_VERSION,  // the call needs a newer node
   clock_lost = DRIFTLOCK_CLOCK_LOST,
   cancelled = DRIFTLOCK_CANCELLED,
   denied = DRIFTLOCK_DENIED,
@@ -28,6 +29,8 @@ enum class errc {
   deadlock = DRIFTLOCK_DEADLOCK,
   quota = DRIFTLOCK_QUOTA,
   wrong_owner = DRIFTLOCK_WRONG_OWNER,
+  not_stored = DRIFTLOCK_NOT_STORED,
+  too_long = DRIFTLOCK_TOO_LONG,
   no_answer = DRIFTLOCK_NO_ANSWER,  // driftlock_last_error() explains this error and the next
   invalid = DRIFTLOCK_INVALID,
 };
@@ -104,6 +107,27 @@ struct lock_options {
   std::stop_token stop{};               // ends the wait with errc::cancelled
   std::chrono::nanoseconds hold_max{};  // longest hold without held_lock::extend(); 0: no limit
   bool stands_by = false;  // as a candidate in an election: a long wait raises no alert
+  std::chrono::nanoseconds hold_min{};  // the lock stays taken so long after its grant
+  bool resizes = false;  // a semaphore that is in use with another size gets permits_max
+};
+
+// Who has a lock. All but `holders` and `waiters` is of the newest holder.
+struct lock_state {
+  std::uint32_t holders = 0;
+  std::uint32_t waiters = 0;
+  std::uint64_t token = 0;
+  bool is_kept = false;
+  std::string who{};
+  std::string value{};
+};
+
+// A lock that somebody holds or waits for.
+struct listed_lock {
+  std::string name;
+  std::uint32_t holders = 0;
+  std::uint32_t waiters = 0;
+  std::uint64_t token = 0;
+  bool is_kept = false;
 };
 
 struct group_member {
@@ -121,7 +145,8 @@ inline std::error_code code(int outcome) {
 
 inline const char* cause_of(const std::error_code& error) {
   if (error.value() < 0) return driftlock_last_error();
-  return error.value() >= DRIFTLOCK_DENIED ? driftlock_last_refusal() : "";
+  const bool is_explained = error.value() >= DRIFTLOCK_DENIED || error == errc::bad_version;
+  return is_explained ? driftlock_last_refusal() : "";
 }
 
 inline void check(const std::error_code& error, std::string_view subject,
@@ -149,6 +174,8 @@ inline driftlock_lock_options to_c(const lock_options& given) {
   options.exclude_own = 1;
   options.hold_max_ns = given.hold_max.count();
   options.stands_by = given.stands_by;
+  options.hold_min_ns = given.hold_min.count();
+  options.resizes = given.resizes;
   return options;
 }
 

@@ -8,6 +8,7 @@
 
 #include "hw/client/connect.hpp"
 #include "hw/client/udp_transport.hpp"
+#include "src/client/session/request_records.hpp"
 
 namespace driftlock::python {
 
@@ -30,7 +31,15 @@ struct [[gnu::packed]] Question {
 // Follows the name of an acquire whose `hold_index` is 1.
 struct [[gnu::packed]] AcquireTerms {
   std::int64_t hold_max_ns;
-  bool stands_by;
+  std::uint8_t flags;  // 1: it stands by; 2: it resizes
+};
+
+// Follows the name of a wire::TextRequest, and is followed by its text.
+struct [[gnu::packed]] TextTerms {
+  std::uint64_t token;
+  std::uint64_t argument;
+  std::uint16_t namespace_id;
+  std::uint16_t text_length;
 };
 
 struct PythonSettings {
@@ -153,7 +162,15 @@ void read_question(const Question& asked, const PythonConnection& connection,
     const auto terms =
         wire::load<AcquireTerms>(reinterpret_cast<const std::uint8_t*>(name.data() + name.size()));
     operation.hold_max_ns = terms.hold_max_ns;
-    operation.stands_by = terms.stands_by;
+    operation.stands_by = (terms.flags & 1) != 0;
+    operation.resizes = (terms.flags & 2) != 0;
+  } else if (client::is_text_request(asked.op)) {
+    const char* const end = name.data() + name.size();
+    const auto terms = wire::load<TextTerms>(reinterpret_cast<const std::uint8_t*>(end));
+    operation.token = terms.token;
+    operation.page_from = terms.argument;
+    operation.text.assign(end + sizeof(terms), terms.text_length);
+    return operation.name_lock(terms.namespace_id, name);
   }
   if (!group && !name.empty()) operation.name_lock(space, name);
   while (group && !name.empty()) {
@@ -267,6 +284,27 @@ int driftlock_python1_held(PythonConnection* connection, Handle* handle) {
         each.key.size()};
     call.text.append(reinterpret_cast<const char*>(numbers.data()), sizeof(numbers))
         .append(each.key);
+  }
+  return call.outcome = 0;
+}
+
+// Its text has a wire::ListedLock and the name for each lock.
+int driftlock_python1_list(PythonConnection* connection, Handle* handle, const char* prefix,
+                           std::size_t prefix_length) {
+  Call& call = begin(*handle, *connection);
+  const Result<std::vector<LockInUse>> locks = connection->client->list({prefix, prefix_length});
+  if (!locks.ok()) {
+    call.fail(kNoAnswer, locks.error());
+    return kNoAnswer;
+  }
+  for (const LockInUse& each : locks.value()) {
+    const wire::ListedLock entry{static_cast<std::uint16_t>(each.name.size()),
+                                 each.mode,
+                                 each.is_kept,
+                                 each.holders,
+                                 each.waiters,
+                                 each.token};
+    call.text.append(reinterpret_cast<const char*>(&entry), sizeof(entry)).append(each.name);
   }
   return call.outcome = 0;
 }

@@ -88,11 +88,12 @@ struct Operation {
   wire::ProbeReport report;        // probe report; the library numbers it
   std::vector<GroupMember> group;  // acquire group: 1 to wire::kGroupKeysMax locks
   Nanoseconds hold_ns = 0;         // acquire: how long the lock will be held; 0 = as predicted
-  // Paged answers: where this page begins, and which node is asked (port 0: any).
+  // Paged answers: where this page begins, and which node is asked (port 0: any). For a
+  // wire::TextRequest, `page_from` is its argument.
   std::uint64_t page_from = 0;
   Endpoint at;
   bool asks_who = false;  // query: also list holders and waiters, in Completion::page
-  std::string text;       // describe: of the client, or the full name of the lock
+  std::string text;       // describe, and a wire::TextRequest: its text
   // Slot map: an owner that does not answer (wire::endpoint_word()), 0 = none.
   std::uint64_t unreachable = 0;
   // After this long beyond wait_ns without an answer the operation ends as kUnreachable. An acquire
@@ -104,6 +105,8 @@ struct Operation {
   std::uint32_t map_version = 0;  // reclaim complete: the map under which the locks moved
   bool stands_by = false;         // acquire: as a candidate in an election; a long wait is expected
   Nanoseconds hold_max_ns = 0;    // acquire, group: see HoldLimits; 0 = only the namespace's limit
+  bool resizes = false;           // acquire: a semaphore in use with another size gets this one
+  Nanoseconds hold_min_ns = 0;    // Client::acquire(): the lock is kept so long from its grant
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "src/base/time.hpp"
 #include "src/wire/lock_key.hpp"
 #include "src/wire/wire.hpp"
 
@@ -13,6 +14,19 @@ inline std::string explain_mode_conflict(std::uint32_t size) {
   if (size == 0) return "the lock is in use in another mode or size";
   if (size == kRwPermits) return "others use this name as a lock, not as a semaphore";
   return "others use this name as a semaphore of size " + std::to_string(size);
+}
+
+inline std::string explain_obstacle(wire::Obstacle obstacle) {
+  switch (obstacle) {
+    case wire::Obstacle::kDisk:
+      return "the node cannot write to its state directory";
+    case wire::Obstacle::kEtcd:
+      return "the node cannot write to etcd";
+    case wire::Obstacle::kOlderNode:
+      return "the cluster has a node that is too old for kept locks";
+    default:
+      return "the node has not stored it in time";
+  }
 }
 
 inline std::string explain_refusal(const wire::Reply& reply) {
@@ -40,6 +54,14 @@ inline std::string explain_refusal(const wire::Reply& reply) {
       return "the quota of this client or namespace is used up";
     case kWrongOwner:
       return "no single node is known to serve it";
+    case kBadVersion:
+      return "this call needs a newer node";
+    case kNotStored:
+      return explain_obstacle(wire::as<wire::StoreReply>(reply).obstacle);
+    case kTooLong:
+      return "a lock can be kept for " +
+             std::to_string(wire::as<wire::StoreReply>(reply).longest_ns / kMillisecond) +
+             " ms at most: 30 days, or the namespace's hold_max_ms";
     default:
       return wire::to_string(reply.status);
   }

@@ -51,6 +51,33 @@ TEST_F(Api, ScopedLocksInEitherOrderExcludeThreads) {
   for (std::size_t i = 1; i < tokens.size(); ++i) EXPECT_LT(tokens[i - 1], tokens[i]);
 }
 
+TEST_F(Api, AKeptLockOutlivesItsConnection) {
+  std::string handle;
+  {
+    const held_lock lock = driftlock::connect().lock("kept/a", {.hold_min = 1h});
+    lock.set_value("why");
+    EXPECT_TRUE(throws("1024", [&] { lock.set_value(std::string(1025, 'x')); }));
+    handle = lock.keep(1s);
+  }
+  EXPECT_EQ(try_lock("kept/a"), errc::busy);
+  EXPECT_EQ(other.query("kept/a").value, "why");
+  EXPECT_TRUE(other.list("kept/").at(0).is_kept);
+  EXPECT_TRUE(other.extend_kept(handle, 2h));
+  EXPECT_TRUE(other.release_kept(handle));
+  EXPECT_FALSE(other.release_kept(handle));
+  EXPECT_FALSE(try_lock("kept/a"));
+}
+
+TEST_F(Api, ALeastHoldIsStoredBeforeTheCallback) {
+  std::atomic<bool> is_done = false;
+  service.async_lock("least", {.hold_min = 1h}, [&](std::error_code outcome, held_lock) {
+    EXPECT_FALSE(outcome);
+    is_done = true;
+  });
+  while (!is_done) std::this_thread::yield();
+  EXPECT_TRUE(other.query("least").is_kept);
+}
+
 // The C library gives a new thread the stack, and so the id, of the one that was just joined.
 TEST_F(Api, ALaterThreadHasNoneOfAFinishedThreadsGrants) {
   driftlock::mutex table(service, "table");

@@ -25,6 +25,26 @@ void read_held(const std::vector<std::uint8_t>& page, std::vector<OwnLock>& lock
   }
 }
 
+void read_listed(const std::vector<std::uint8_t>& page, std::vector<LockInUse>& locks) {
+  for (std::size_t at = 0; at + sizeof(wire::ListedLock) <= page.size();) {
+    const auto entry = wire::load<wire::ListedLock>(page.data() + at);
+    at += sizeof(entry);
+    if (entry.name_bytes == 0 || at + entry.name_bytes > page.size()) return;
+    locks.push_back({{reinterpret_cast<const char*>(page.data()) + at, entry.name_bytes},
+                     entry.mode,
+                     entry.is_kept != 0,
+                     entry.holders,
+                     entry.waiters,
+                     entry.newest_token});
+    at += entry.name_bytes;
+  }
+}
+
+std::string value_in(const client::Completion& answer) {
+  const std::size_t length = wire::as<wire::ValueReply>(answer.reply).text_bytes;
+  return {reinterpret_cast<const char*>(answer.page.data()), std::min(length, answer.page.size())};
+}
+
 LockClaims claims_in(const client::Completion& query) {
   const auto& state = wire::as<wire::QueryReply>(query.reply);
   LockClaims found;
@@ -33,6 +53,7 @@ LockClaims claims_in(const client::Completion& query) {
   found.waiters = state.waiters;
   found.expected_wait_ns = state.wait_forecast_us * kMicrosecond;
   found.token = state.newest_token;
+  found.kept_until_ns = state.kept_until_ns;
   const std::vector<std::uint8_t>& page = query.page;
   for (std::size_t at = 0; at + sizeof(wire::ClaimantRecord) <= page.size();) {
     const auto entry = wire::load<wire::ClaimantRecord>(page.data() + at);

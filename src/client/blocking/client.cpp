@@ -160,6 +160,7 @@ Result<Completion> Client::acquire(Operation operation, bool reentrant,
 
 Result<Completion> Client::acquire(Held& held, Operation& operation, bool reentrant,
                                    const std::stop_token& stop) {
+  if (operation.hold_min_ns != 0) return acquire_and_keep(held, operation, reentrant, stop);
   const client::ThreadNumber thread = client::this_thread_number();
   if (reentrant && !stopping_) {
     if (auto again = holds_.take_again(thread, operation)) return *std::move(again);
@@ -173,6 +174,8 @@ Result<Completion> Client::acquire(Held& held, Operation& operation, bool reentr
 }
 
 client::OperationId Client::start_acquire(Operation operation, bool reentrant, Callback done) {
+  if (operation.hold_min_ns != 0)
+    return start_acquire_and_keep(std::move(operation), reentrant, std::move(done));
   if (!reentrant) {
     set_apart(operation);
     return start(operation, std::move(done));
@@ -254,6 +257,8 @@ Result<LockAnswer> Client::lock(std::string_view key, const LockOptions& options
   operation.hold_ns = options.hold_ns;
   operation.hold_max_ns = options.hold_max_ns;
   operation.stands_by = options.stands_by;
+  operation.hold_min_ns = options.hold_min_ns;
+  operation.resizes = options.resizes;
   Held held(mutex_);
   const Result<Completion> completion = acquire(held, operation, options.reentrant, options.stop);
   if (!completion.ok()) return completion.error();
@@ -329,7 +334,22 @@ Result<LockClaims> Client::who(std::string_view key) {
     return Error{options_.node_name + " does not say who has " + printable(key) + ": " +
                  wire::to_string(completion->reply.status)};
   }
-  return claims_in(*completion);
+  return claims_with_value(key, *completion);
+}
+
+Result<LockClaims> Client::claims_with_value(std::string_view key, const Completion& query) {
+  LockClaims claims = claims_in(query);
+  if (wire::as<wire::QueryReply>(query.reply).value_serial == 0) return claims;
+  Operation operation = named(wire::Op::kGetValue, key);
+  operation.token = claims.token;
+  const Result<Completion> answer = call(operation);
+  if (!answer.ok()) return answer.error();
+  if (answer->reply.status != wire::Status::kOk) {
+    return Error{options_.node_name + " does not tell the value of " + printable(key) + ": " +
+                 wire::to_string(answer->reply.status)};
+  }
+  claims.value = value_in(answer.value());
+  return claims;
 }
 
 Result<Completion> Client::next_change(std::string_view key, std::uint64_t after,
@@ -340,42 +360,6 @@ Result<Completion> Client::next_change(std::string_view key, std::uint64_t after
   operation.page_from = after;
   operation.wait_ns = kSecond;  // then the caller asks again, in case a push was lost
   return call(operation, stop);
-}
-
-Result<std::vector<OwnLock>> Client::held() {
-  Operation operation;
-  operation.op = wire::Op::kHeld;
-  operation.patience_ns = options_.patience_ns;
-  // Whoever answers tells whether there is a map of owners. Then each of them is asked.
-  const Result<Completion> first = call(operation);
-  if (!first.ok()) return first.error();
-  std::vector<Endpoint> owners;
-  {
-    std::unique_lock lock(mutex_);
-    const Nanoseconds deadline = clock_->local_ns() + options_.patience_ns;
-    changed_.wait(lock, [&] {
-      return core_.map_version() >= first->reply.map_version || clock_->local_ns() >= deadline ||
-             stopping_;
-    });
-    owners = core_.owners();
-  }
-  std::vector<OwnLock> locks;
-  for (const Endpoint& owner : owners) {
-    operation.at = owner;
-    operation.page_from = 0;
-    do {
-      const Result<Completion> answer = call(operation);
-      if (!answer.ok()) return answer.error();
-      if (answer->reply.status != wire::Status::kOk) {
-        const bool older = answer->reply.status == wire::Status::kBadRequest;
-        return Error{options_.node_name + " does not list locks: " +
-                     (older ? "its version cannot" : wire::to_string(answer->reply.status))};
-      }
-      read_held(answer->page, locks);
-      operation.page_from = wire::as<wire::HeldReply>(answer->reply).next_page;
-    } while (operation.page_from != 0);
-  }
-  return locks;
 }
 
 Result<wire::Reply> Client::time() {

@@ -62,6 +62,8 @@ struct LockOptions {
   std::stop_token stop = {};    // ends the wait: kCancelled
   Nanoseconds hold_max_ns = 0;  // the longest hold without Lock::extend(); 0 = no limit
   bool stands_by = false;       // as a candidate in an election: a long wait is no finding
+  Nanoseconds hold_min_ns = 0;  // the lock stays taken so long after its grant; see kept.hpp
+  bool resizes = false;         // a semaphore that is in use with another size gets this one
 };
 
 // A lock held. Released when destroyed. Movable; not to be used by two threads at once, except for
@@ -152,6 +154,18 @@ struct LockClaims {
   std::vector<Claimant> claimants;
   bool follows_gap = false;          // in a watch: changes before this one may have been missed
   Nanoseconds expected_wait_ns = 0;  // of this client's wait, or of a new one; 0: unknown
+  std::string value;                 // the newest holder's; empty if it has none
+  Nanoseconds kept_until_ns = 0;     // TAI; 0 if the newest holder's lock is not kept
+};
+
+// A lock that somebody holds or waits for.
+struct LockInUse {
+  std::string name;
+  wire::Mode mode = wire::Mode::kExclusive;
+  bool is_kept = false;
+  std::uint32_t holders = 0;
+  std::uint32_t waiters = 0;
+  std::uint64_t token = 0;  // the newest holder's
 };
 
 struct PingAnswer {
@@ -195,11 +209,15 @@ class Client {
   [[nodiscard]] Result<wire::Reply> query(std::string_view key);
   // Who holds the lock and who waits for it. Takes the right to read in the namespace.
   [[nodiscard]] Result<LockClaims> who(std::string_view key);
-  // Waits up to a second for the lock's change after number `after`; see watch() in election.hpp.
+  // Waits up to a second for the lock's change after number `after`; see hw/client/election.hpp.
   [[nodiscard]] Result<Completion> next_change(std::string_view key, std::uint64_t after,
                                                const std::stop_token& stop);
   // All locks held under this client's key, by any program, at every node of a cluster.
   [[nodiscard]] Result<std::vector<OwnLock>> held();
+  // The locks in this client's namespace whose names begin with `prefix`, sorted by name.
+  [[nodiscard]] Result<std::vector<LockInUse>> list(std::string_view prefix);
+  // What the answer to a query with `asks_who` says. If the holder has a value, it is fetched.
+  [[nodiscard]] Result<LockClaims> claims_with_value(std::string_view key, const Completion& query);
   [[nodiscard]] Result<wire::Reply> time();
   [[nodiscard]] Result<PingAnswer> ping();
 
@@ -250,6 +268,7 @@ class Client {
   [[nodiscard]] client::HolderState session_state() const;
   [[nodiscard]] client::SessionCounters counters() const;
   [[nodiscard]] std::uint16_t namespace_id() const { return options_.namespace_id; }
+  [[nodiscard]] Nanoseconds patience_ns() const { return options_.patience_ns; }
   [[nodiscard]] Nanoseconds local_ns() const { return clock_->local_ns(); }
 
  private:
@@ -314,6 +333,16 @@ class Client {
                                            const std::stop_token& stop);
   [[nodiscard]] Lock adopt(Held& held, const client::Operation& operation,
                            const Completion& granted);
+  // client_hold_min.cpp: an acquire, and then the request that keeps its lock.
+  [[nodiscard]] Result<Completion> acquire_and_keep(Held& held, client::Operation operation,
+                                                    bool reentrant, const std::stop_token& stop);
+  client::OperationId start_acquire_and_keep(client::Operation operation, bool reentrant,
+                                             Callback done);
+  [[nodiscard]] Result<Completion> if_kept(Held& held, const client::LockName& name,
+                                           Completion granted, Result<Completion> kept);
+  // client_lists.cpp: passes each page of each owner's answer to `read`.
+  [[nodiscard]] Status ask_owners(client::Operation operation,
+                                  const std::function<void(const Completion&)>& read);
   [[nodiscard]] Status wait_until_open();
   [[nodiscard]] Error unanswered(const Completion& completion) const;
   [[nodiscard]] Result<Completion> resolve(Completion&& completion) const;

@@ -8,6 +8,8 @@ namespace driftlock::client {
 namespace {
 
 constexpr std::uint32_t kRedirectsAtOnce = 3;
+constexpr Nanoseconds kStorePauseMinNs = kMillisecond;
+constexpr Nanoseconds kStorePauseMaxNs = 50 * kMillisecond;
 constexpr Nanoseconds kLastAnswerNs = 250 * kMillisecond;
 
 const LockName& first_lock_of(const Operation& operation) {
@@ -26,7 +28,8 @@ bool is_in_the_way(wire::Status status) {
          status == kModeConflict;
 }
 
-OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending sending) {
+OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending sending,
+                                  double drift_bound) {
   SessionCore& session = routed.link->touch();
   const Nanoseconds spent_ns = now.local_ns - routed.submitted_ns;
   const Nanoseconds wait_ns = routed.operation().wait_ns;
@@ -41,7 +44,14 @@ OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending 
   if (spent_ns > wait_ns && changes_nothing_held(operation.op))
     operation.patience_ns =
         std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
+  const std::uint64_t argument = operation.page_from;
+  if (operation.op == wire::Op::kKeepFor) {
+    const auto passed_ns =
+        static_cast<Nanoseconds>(static_cast<double>(spent_ns) * (1 - drift_bound));
+    operation.page_from = std::max<Nanoseconds>(static_cast<Nanoseconds>(argument) - passed_ns, 1);
+  }
   const OperationId id = session.submit(operation, now, sending);
+  operation.page_from = argument;
   operation.wait_ns = wait_ns;  // the session has what is left of both
   operation.patience_ns = patience_ns;
   return id;
@@ -181,7 +191,7 @@ void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {
     return;
   }
   routed->sessions_lost = routed->link->core().counters().sessions_lost;
-  routed->there = submit_with_time_left(*routed, now, sending);
+  routed->there = submit_with_time_left(*routed, now, sending, options_.drift_bound);
   routed->link->ours.set(routed->there, routed);
   routed->link->ours.prefetch(routed->there + 1);
   if (wire::may_wait(routed->operation().op)) routed->link->was_asked_for_locks = true;
@@ -211,6 +221,12 @@ bool Operations::settle(Link& link, Completion& completion, const LocalTime& now
   link.ours.erase(completion.id);
   link.ours.prefetch(completion.id + 2);
   if (try_again(routed, completion, now)) return false;
+  if (completion.reply.status == wire::Status::kNotStored && await_store(routed, completion, now))
+    return false;
+  if (routed->was_not_stored && completion.op == wire::Op::kEndKept &&
+      completion.reply.status == wire::Status::kNotHeld) {
+    completion.reply.status = wire::Status::kOk;
+  }
   // Its lock moved meanwhile, and was not taken up where it went.
   const bool moved = routed->operation().op == wire::Op::kRelease && routed->tries > 1;
   if (moved && completion.reply.status == wire::Status::kNotHeld) {
@@ -305,6 +321,31 @@ bool Operations::try_again(Route routed, const Completion& completion, const Loc
                    now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
   router_.fetch().want_by(now.local_ns + kMovingNs);
   return true;
+}
+
+// Asks again until the node has stored the change. True if it does.
+bool Operations::await_store(Route routed, const Completion& completion, const LocalTime& now) {
+  const auto& reply = wire::as<wire::StoreReply>(completion.reply);
+  const Nanoseconds pause_ns =
+      std::clamp((now.local_ns - routed->submitted_ns) / 4, kStorePauseMinNs, kStorePauseMaxNs);
+  routed->was_not_stored = true;
+  if (router_.is_closing()) return false;
+  if (now.local_ns + pause_ns < routed->give_up_ns() && !routed->is_cancelled &&
+      reply.obstacle != wire::Obstacle::kOlderNode) {
+    routed->link = nullptr;
+    routed_.retry_at(*routed, now.local_ns + pause_ns);
+    return true;
+  }
+  if (completion.op != wire::Op::kKeepFor) return false;
+  // The program is told that the lock is not kept, so nobody would have its handle.
+  Operation undo;
+  undo.op = wire::Op::kEndKept;
+  undo.name = routed->operation().name;
+  undo.token = routed->operation().token;
+  undo.page_from = reply.secret;
+  dispatch_deferred(now);
+  dispatch(routed_.add(++last_id_, undo, now.local_ns), now);
+  return false;
 }
 
 // A conversion is sent again. Takes back the acquires behind it, which would otherwise go first.

@@ -41,6 +41,7 @@ class Routed {
   std::uint32_t asked_anew = 0;
   std::uint32_t tries = 1;
   bool is_cancelled = false;
+  bool was_not_stored = false;  // it has been answered so
 
  private:
   const Operation* operation_;

@@ -91,6 +91,7 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
       acquire.wait_ns = static_cast<std::uint64_t>(operation.wait_ns);
       acquire.stands_by = operation.stands_by ? 1 : 0;
       if (operation.take_over) acquire.flags = wire::kTakeOver;
+      if (operation.resizes) acquire.flags |= wire::kResizes;
       break;
     }
     case wire::Op::kAcquireGroup:
@@ -128,9 +129,22 @@ void fill_text(const std::string& text, Flight& flight) {
   for (std::size_t i = 0; i < bytes; ++i) {
     flight.more[i / kBody].body[i % kBody] = static_cast<std::uint8_t>(text[i]);
   }
-  auto& record = wire::as<wire::DescribeRequest>(flight.record);
-  record.text_bytes = bytes;
-  record.more_count = static_cast<std::uint8_t>(flight.more.size());
+  wire::as<wire::ContinuedRequest>(flight.record).more_count =
+      static_cast<std::uint8_t>(flight.more.size());
+  if (flight.record.op == wire::Op::kDescribe) {
+    wire::as<wire::DescribeRequest>(flight.record).text_bytes = bytes;
+  } else {
+    wire::as<wire::TextRequest>(flight.record).text_bytes = static_cast<std::uint16_t>(bytes);
+  }
+}
+
+void fill_text_request(const Operation& operation, Flight& flight) {
+  fill_text(operation.text, flight);
+  auto& record = wire::as<wire::TextRequest>(flight.record);
+  record.token = operation.token;
+  record.argument = operation.page_from;
+  if (operation.op == wire::Op::kGetValue || operation.op == wire::Op::kList)
+    record.more_count = wire::kOpsSentMax - 1;
 }
 
 bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight) {

@@ -21,6 +21,12 @@ namespace driftlock::client {
 // Puts a text into the records that follow the request.
 void fill_text(const std::string& text, Flight& flight);
 
+// For the operations that a node offers with wire::kKeepsLocks.
+void fill_text_request(const Operation& operation, Flight& flight);
+inline bool is_text_request(wire::Op op) {
+  return op >= wire::Op::kKeepFor && op <= wire::Op::kList;
+}
+
 // Builds locally the reply that a node would send.
 [[nodiscard]] wire::Reply answer_to(const wire::Request& record, wire::Status status);
 

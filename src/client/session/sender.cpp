@@ -56,6 +56,8 @@ bool place_beside(const Operation& operation, std::uint32_t features, Flight& fl
   if (operation.op == wire::Op::kDescribe) {
     if (!names_clients) return true;
     fill_text(operation.text, flight);
+  } else if (is_text_request(operation.op)) {
+    fill_text_request(operation, flight);
   } else if (operation.op == wire::Op::kQuery && !names_clients) {
     wire::as<wire::QueryRequest>(flight.record).more_count = 0;
   }
@@ -137,19 +139,21 @@ bool Sender::assign(const Submission& asked, const Operation& operation,
   } else if (!fill_record(operation, asked.cancels, held_, flights_, flight.record)) {
     return true;
   }
+  const auto answer_here = [&](wire::Status status) {
+    locking_.finish(flight, Verdict::kAnswered, answer_to(flight.record, status), now);
+    return true;
+  };
   if (operation.op == wire::Op::kAcquireGroup &&
       !fill_group(operation.group, session_.offers(wire::kPacksGroups), flight)) {
-    const wire::Reply refusal = answer_to(flight.record, wire::Status::kBadRequest);
-    locking_.finish(flight, Verdict::kAnswered, refusal, now);
-    return true;
+    return answer_here(wire::Status::kBadRequest);
   }
-  if (operation.op == wire::Op::kRelease && held_.release_here(operation)) {
-    const wire::Reply released = answer_to(flight.record, wire::Status::kOk);
-    locking_.finish(flight, Verdict::kAnswered, released, now);
-    return true;
-  }
-  if (!wire::uses_slot(operation.op))
+  if (operation.op == wire::Op::kRelease && held_.release_here(operation))
+    return answer_here(wire::Status::kOk);
+  if (!wire::uses_slot(operation.op)) {
+    if (is_text_request(operation.op) && !session_.offers(wire::kKeepsLocks))
+      return answer_here(wire::Status::kBadVersion);
     return place_beside(operation, session_.features, flight, flights_);
+  }
   if (operation.own_hold && session_.offers(wire::kSeparateHolds)) {
     flight.record.flags |= wire::kOwnHold;
   }
