@@ -7,6 +7,7 @@
 #define DRIFTLOCK_COMMANDS(ROW) \
   ROW(lock)                     \
   ROW(unlock)                   \
+  ROW(keep)                     \
   ROW(run)                      \
   ROW(lead)                     \
   ROW(extend)                   \
@@ -14,6 +15,8 @@
   ROW(status)                   \
   ROW(holders)                  \
   ROW(watch)                    \
+  ROW(value)                    \
+  ROW(list)                     \
   ROW(top)                      \
   ROW(clients)                  \
   ROW(history)                  \

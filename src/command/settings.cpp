@@ -31,9 +31,11 @@ Result<Nanoseconds> parse_duration(const std::string& text) {
   if (unit == "us") scale = 1e3;
   if (unit == "m") scale = 60e9;
   if (unit == "h") scale = 3600e9;
+  if (unit == "d") scale = 86400e9;
   constexpr double kLongest = 1e9 * 86400 * 366;
   if (end == text.c_str() || scale == 0 || !(number >= 0) || number * scale > kLongest) {
-    return Error{"\"" + text + "\" is not a duration such as 2.5, 500ms, 10s, 5m, 1h or forever"};
+    return Error{"\"" + text +
+                 "\" is not a duration such as 2.5, 500ms, 10s, 5m, 1h, 7d or forever"};
   }
   return static_cast<Nanoseconds>(std::llround(number * scale));
 }

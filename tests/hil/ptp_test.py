@@ -40,7 +40,7 @@ def start_clocks(master, node):
 
 
 def grant(node):
-    said = node.run(f"{CLIENT} --json lock a --detach --term 2s")
+    said = node.run(f"{CLIENT} --json lock a --detach --as-lease --term 2s")
     ahead_s = lease_end_ns(said) / 1e9 - clock(node)["estimate_ns"] / 1e9
     assert json.loads(said)["locked"] == "a" and -60 < ahead_s <= 2, (said, ahead_s)
     print(said.strip(), flush=True)
@@ -68,7 +68,7 @@ def lose_grandmaster(master, node, pid):
 def step(node, ptp4l):
     """Another process steps the PHC while a lock is held that somebody else wants: the end of the first
     lease, and the ticks when the second was granted."""
-    held = node.run(f"{CLIENT} --json lock b --detach --term 3s")
+    held = node.run(f"{CLIENT} --json lock b --detach --as-lease --term 3s")
     before = clock(node)
     node.run(f"phc_ctl {PHC} adj {STEP_S}")
     now = stepped = clock(node)

@@ -32,11 +32,12 @@ struct WatchSettings : Settings {
 using nlohmann::json;
 
 std::string describe_holder(const json& holder) {
-  std::string line =
-      "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") + "  token " +
-      text(holder, "token") + (holder.contains("may_be_older") ? "  held at least " : "  held ") +
-      format_duration(number(holder, "since_ms") * kMillisecond) + "  lease ends in " +
-      format_duration(number(holder, "remaining_ms") * kMillisecond);
+  std::string line = "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") +
+                     "  token " + text(holder, "token") +
+                     (holder.contains("may_be_older") ? "  held at least " : "  held ") +
+                     format_duration(number(holder, "since_ms") * kMillisecond) +
+                     (holder.contains("kept_until_ns") ? "  kept for " : "  lease ends in ") +
+                     format_duration(number(holder, "remaining_ms") * kMillisecond);
   if (text(holder, "kept_for") == "group") line += "  kept for a group that waits for other locks";
   if (text(holder, "kept_for") == "early grant") line += "  granted early, not known to be used";
   return line;
@@ -185,6 +186,8 @@ json change_of(const std::string& key, const Result<LockClaims>& claims) {
   change["holders"] = claims->holders;
   change["waiters"] = claims->waiters;
   change["token"] = claims->token;
+  change["value"] = claims->value;
+  if (claims->kept_until_ns != 0) change["kept_until_ns"] = claims->kept_until_ns;
   for (const Claimant& each : claims->claimants) {
     if (each.kind == wire::ClaimantKind::kWaits || each.token != claims->token) continue;
     change["client_id"] = each.client_id;
@@ -198,12 +201,15 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
   const std::string name = printable(key);
   if (!claims.ok()) return name + ": " + claims.error().message;
   if (claims->holders == 0) return name + " is free";
+  std::string hold = "  token " + std::to_string(claims->token);
+  if (claims->kept_until_ns != 0)
+    hold += "  kept until " + format_until(claims->kept_until_ns - SystemClock().read().tai_ns);
+  if (!claims->value.empty()) hold += "  value " + printable(claims->value);
   for (const Claimant& each : claims->claimants) {
     if (each.kind == wire::ClaimantKind::kWaits || each.token != claims->token) continue;
-    return name + " is held by " + describe_claimant(each) + "  token " +
-           std::to_string(claims->token);
+    return name + " is held by " + describe_claimant(each) + hold;
   }
-  return name + " is held  token " + std::to_string(claims->token);
+  return name + " is held" + hold;
 }
 
 }  // namespace

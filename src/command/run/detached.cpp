@@ -121,6 +121,8 @@ Result<DetachedLock> read_state(const std::string& path, std::uint16_t namespace
     lock.namespace_id = namespace_id;
     lock.key = key;
     lock.token = object.at("token");
+    lock.handle = object.value("handle", "");
+    if (!lock.handle.empty()) return lock;
     lock.session.session_id = object.at("session_id");
     lock.session.owner.ipv4 = object.value("owner_ipv4", std::uint32_t{0});
     lock.session.owner.ipv6 = object.value("owner_ipv6", kNoIpv6);
@@ -138,6 +140,19 @@ Result<DetachedLock> read_state(const std::string& path, std::uint16_t namespace
   } catch (const json::exception& error) {
     return Error{path + ": " + error.what()};
   }
+}
+
+json session_fields(const client::SavedSession& session) {
+  return {{"owner_ipv4", session.owner.ipv4},
+          {"owner_ipv6", session.owner.ipv6},
+          {"owner_port", session.owner.udp_port},
+          {"session_id", session.session_id},
+          {"session_key", format_key(session.key)},
+          {"encrypted", session.encrypted},
+          {"epoch", session.epoch},
+          {"term_ns", session.term_ns},
+          {"lease_end_ns", session.lease_end_ns},
+          {"sequences", session.sequences}};
 }
 
 // Without a usable home there is no copy.
@@ -169,20 +184,11 @@ Result<std::string> save_detached(const DetachedLock& lock) {
   if (!place.ok()) return place;
   forget_detached(lock.namespace_id, lock.key);  // wherever one of before may lie
   const std::string path = place.value() + "/" + file_name(lock.namespace_id, lock.key);
-  const json object{{"server", lock.server},
-                    {"namespace", lock.namespace_id},
-                    {"key", lock.key},
-                    {"token", lock.token},
-                    {"owner_ipv4", lock.session.owner.ipv4},
-                    {"owner_ipv6", lock.session.owner.ipv6},
-                    {"owner_port", lock.session.owner.udp_port},
-                    {"session_id", lock.session.session_id},
-                    {"session_key", format_key(lock.session.key)},
-                    {"encrypted", lock.session.encrypted},
-                    {"epoch", lock.session.epoch},
-                    {"term_ns", lock.session.term_ns},
-                    {"lease_end_ns", lock.session.lease_end_ns},
-                    {"sequences", lock.session.sequences}};
+  json object{{"server", lock.server},
+              {"namespace", lock.namespace_id},
+              {"key", lock.key},
+              {"token", lock.token}};
+  object.update(lock.handle.empty() ? session_fields(lock.session) : json{{"handle", lock.handle}});
   const std::string text = object.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
   if (const Status written = write_state(path, text); !written.ok()) return written.error();
   write_lasting_copy(file_name(lock.namespace_id, lock.key), text);

@@ -1,7 +1,6 @@
-// Locks held beyond the life of the command that took them. The session's key is in a file that
+// What `driftlock unlock NAME` needs to know of a lock that was detached here. It is in a file that
 // only its user can read, $XDG_RUNTIME_DIR/driftlock/NAMESPACE-KEY.json, or in another private
 // directory if that one does not exist. A copy in the user's state directory survives a reboot.
-// Nobody renews the session, so the lock ends with the lease or with `driftlock unlock`.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +16,12 @@ struct DetachedLock {
   std::uint16_t namespace_id = 0;
   std::string key;
   std::uint64_t token = 0;
-  client::SavedSession session;
+  std::string handle;            // of the kept lock; empty if the lock is a lease
+  client::SavedSession session;  // of that lease
 };
 
-// Whether a lock of this name can be detached here: a place to write to, and none there already.
+// Whether a lock of this name can be detached here: a place to write to, and no lease there
+// already.
 [[nodiscard]] Status check_detachable(std::uint16_t namespace_id, const std::string& key);
 // Returns the file's path.
 [[nodiscard]] Result<std::string> save_detached(const DetachedLock& lock);

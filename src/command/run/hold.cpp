@@ -5,17 +5,19 @@
 #include <algorithm>
 #include <mutex>
 #include <nlohmann/json.hpp>
-#include <thread>
 
 #include "hw/client/connect.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
+#include "src/client/blocking/kept.hpp"
 #include "src/client/refusal.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/run/detached.hpp"
 #include "src/command/run/enclosing.hpp"
+#include "src/command/run/kept_commands.hpp"
+#include "src/command/run/left_lease.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -41,6 +43,7 @@ client::Operation acquire_of(const HoldSettings& settings) {
   operation.hold_max_ns =
       saturating_add(settings.hold_max_ns, std::min(settings.grace_ns, settings.hold_max_ns / 9));
   operation.stands_by = settings.lead;
+  operation.resizes = settings.resizes;
   operation.patience_ns = settings.timeout_ns;
   return operation;
 }
@@ -112,14 +115,16 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   if (!key.ok()) return {nullptr, kExitUsage, key.error().message};
   ClientOptions options;
   use_key(key.value(), settings.key_file, options.session);
-  options.session.term_ns = settings.term_ns;
-  options.session.fixed_term = settings.detach;  // nobody stays to renew
+  options.session.term_ns = settings.detach && !settings.as_lease ? 0 : settings.term_ns;
+  options.session.fixed_term = settings.as_lease;  // nobody stays to renew
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
-  options.session.description = describe_process({.what = settings.tell,
-                                                  .text = settings.description,
-                                                  .program = settings.program,
-                                                  .process = settings.process})
-                                    .lines();
+  const ClientDescription description = describe_process({.what = settings.tell,
+                                                          .text = settings.description,
+                                                          .program = settings.program,
+                                                          .process = settings.process});
+  if (const Status fits = check_description(description); !fits.ok())
+    return {nullptr, kExitUsage, fits.error().message};
+  options.session.description = description.lines();
   options.namespace_id = settings.namespace_id;
   options.patience_ns = settings.timeout_ns;
   options.agent = std::move(agent);
@@ -133,6 +138,22 @@ Connection connect(const HoldSettings& settings, Signals& signals,
 }
 
 namespace {
+
+// The value and the least hold are stored before the lock is used.
+Taken with_terms(Client& client, Lock lock, const HoldSettings& settings) {
+  const std::string key = printable(settings.key);
+  if (!settings.value.empty()) {
+    const Result<wire::Reply> set = set_value(client, settings.key, lock.token(), settings.value);
+    if (!is_stored(set)) return not_stored(key + " cannot get its --value", set);
+  }
+  if (settings.hold_min_ns != 0) {
+    const Result<wire::Reply> kept = keep_lock(client, lock, settings.hold_min_ns);
+    if (!is_stored(kept)) return not_stored(key + " cannot be kept for --hold-min", kept);
+  }
+  Taken taken;
+  taken.lock = std::move(lock);
+  return taken;
+}
 
 // Whoever looks on wants to know what takes so long. Asked once, while the request waits on.
 void tell_who_holds(Client& client, const HoldSettings& settings, const Report& report) {
@@ -196,79 +217,23 @@ Taken take(Client& client, const HoldSettings& settings, Signals& signals, const
                 "started this command, so a wait for it would never end"};
   }
   if (status != wire::Status::kOk) return refused(client, answer->reply, settings);
-  Taken taken;
-  taken.lock = client.adopt(operation, answer.value());
-  return taken;
+  return with_terms(client, client.adopt(operation, answer.value()), settings);
+}
+
+Taken not_stored(const std::string& what, const Result<wire::Reply>& answer) {
+  if (!answer.ok())
+    return {std::nullopt, kExitUnreachable, "no_answer", what + ": " + answer.error().message};
+  const wire::Status status = answer->status;
+  const bool may_pass = status == wire::Status::kNotStored || status == wire::Status::kClockLost ||
+                        status == wire::Status::kMoving || status == wire::Status::kWrongOwner;
+  std::string why = client::explain_refusal(answer.value());
+  if (status == wire::Status::kNotHeld) why = "it is not held any more";
+  if (status == wire::Status::kFull) why += " (limits.kept_max)";
+  return {std::nullopt, may_pass ? kExitUnreachable : kExitRefused, wire::to_string(status),
+          what + ": " + why};
 }
 
 namespace {
-
-bool await_whole_term(Client& client, const Lock& lock, Nanoseconds timeout_ns) {
-  constexpr Nanoseconds kPauseMaxNs = 50 * kMillisecond;
-  const Nanoseconds began_ns = client.local_ns();
-  for (Nanoseconds pause_ns = kMillisecond; lock.still_held();
-       pause_ns = std::min(2 * pause_ns, kPauseMaxNs)) {
-    if (client.renew_for_whole_term(lock, began_ns)) return true;
-    if (client.local_ns() - began_ns >= timeout_ns) break;
-    std::this_thread::sleep_for(std::chrono::nanoseconds(pause_ns));
-  }
-  return false;
-}
-
-int detach(Client& client, Lock& lock, const HoldSettings& settings, const Report& report) {
-  if (!await_whole_term(client, lock, settings.timeout_ns)) {
-    const std::string left = format_duration(lock.remaining_ns());
-    static_cast<void>(client.unlock(lock));
-    return report.fail(kExitRefused, "short_lease",
-                       printable(settings.key) + " is released again: the node promised only " +
-                           left + " of its term within --timeout; `driftlock status` shows " +
-                           "whether the node can write to its disk and to etcd");
-  }
-  const std::string until = format_until(lock.remaining_ns());
-  DetachedLock detached;
-  detached.server = settings.server;
-  detached.namespace_id = settings.namespace_id;
-  detached.key = settings.key;
-  detached.token = lock.token();
-  lock.leave_held();
-  detached.session = client.detach();
-  const Result<std::string> path = save_detached(detached);
-  if (!path.ok()) {
-    return report.fail(
-        kExitUsage, "state_file",
-        path.error().message + "; " + printable(settings.key) + " stays held until " + until);
-  }
-  if (detached.session.term_ns < settings.term_ns) {
-    report.note("the node gives " + format_duration(detached.session.term_ns) +
-                " at most (lease.term_max_ms)");
-  }
-  const nlohmann::json object{{"locked", settings.key},
-                              {"namespace", settings.namespace_id},
-                              {"token", detached.token},
-                              {"lease_end_ns", detached.session.lease_end_ns},
-                              {"term_ns", detached.session.term_ns},
-                              {"detached", true},
-                              {"state_file", path.value()}};
-  report.result(object, "locked " + printable(settings.key) + "  token " +
-                            std::to_string(detached.token) + "  until " + until +
-                            "\ndetached: `driftlock unlock " + printable(settings.key) +
-                            "` releases it; nothing renews it");
-  return kExitOk;
-}
-
-// After a planned restart or a move, the lock is kept for any session of this client's key.
-bool release_in_new_session(const DetachedLock& lock, HoldSettings settings, Signals& signals) {
-  settings.server = lock.server;
-  const Connection connection = connect(settings, signals);
-  if (!connection.client) return false;
-  client::Operation release;
-  release.op = wire::Op::kRelease;
-  release.name_lock(lock.namespace_id, lock.key);
-  release.token = lock.token;
-  release.patience_ns = settings.timeout_ns;
-  const Result<client::Completion> answer = connection.client->call(release);
-  return answer.ok() && answer->reply.status == wire::Status::kOk && !answer->unheard;
-}
 
 int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   bool warned = false;
@@ -296,21 +261,15 @@ int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   return kExitOk;
 }
 
-}  // namespace
-
-int lock_command(const HoldSettings& settings, const Report& report) {
-  if (const Status checked = check_lock_options(settings); !checked.ok())
-    return report.fail(kExitUsage, "usage", checked.error().message);
-  if (settings.detach) {
-    const Status possible = check_detachable(settings.namespace_id, settings.key);
-    if (!possible.ok()) return report.fail(kExitUsage, "state_file", possible.error().message);
-  }
-  Signals signals;
+int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& report) {
   Connection connection = connect(settings, signals);
   if (!connection.client) {
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
   Client& client = *connection.client;
+  if (const Status vacant = settings.detach ? check_not_kept_here(client, settings) : done();
+      !vacant.ok())
+    return report.fail(kExitUsage, "state_file", vacant.error().message);
   Taken taken = take(client, settings, signals, report);
   if (!taken.lock) {
     const int code = report.fail(taken.exit_code, taken.reason, taken.message);
@@ -318,7 +277,15 @@ int lock_command(const HoldSettings& settings, const Report& report) {
     if (taken.from_terminal) die_of(code - kExitSignal);
     return code;
   }
-  if (settings.detach) return detach(client, *taken.lock, settings, report);
+  if (settings.as_lease) return leave_lease(client, *taken.lock, settings, report);
+  if (settings.detach) {
+    if (const std::optional<int> code = leave_kept(client, *taken.lock, settings, report))
+      return *code;
+    client.close();
+    HoldSettings for_older_node = settings;
+    for_older_node.as_lease = true;
+    return take_and_hold(for_older_node, signals, report);
+  }
   const Lock& lock = *taken.lock;
   const nlohmann::json object{{"locked", settings.key},      {"namespace", settings.namespace_id},
                               {"token", lock.token()},       {"lease_end_ns", lock.lease_end_ns()},
@@ -331,52 +298,17 @@ int lock_command(const HoldSettings& settings, const Report& report) {
   return hold(client, *taken.lock, report, signals);
 }
 
-int unlock_command(const HoldSettings& settings, const Report& report) {
-  Result<DetachedLock> detached =
-      load_detached(settings.namespace_id, settings.key, settings.server);
-  if (!detached.ok()) return report.fail(kExitUsage, "state_file", detached.error().message);
-  Result<std::unique_ptr<UdpTransport>> transport = UdpTransport::open(detached->server);
-  if (!transport.ok()) return report.fail(kExitUsage, "server", transport.error().message);
-  ClientOptions options;
-  options.namespace_id = settings.namespace_id;
-  options.patience_ns = settings.timeout_ns;
-  options.seed = random_seed();
-  options.node_name = detached->server;
-  Result<std::unique_ptr<Client>> client =
-      Client::resume(std::move(options), detached->session, std::move(transport).value(),
-                     std::make_unique<SystemClock>());
-  if (!client.ok()) return report.fail(kExitUnreachable, "no_session", client.error().message);
-  Result<wire::Status> answer = (*client)->unlock(settings.key, detached->token);
-  const Nanoseconds left_ns = detached->session.lease_end_ns - SystemClock().read().tai_ns;
-  const bool was_refused =
-      answer.ok() ? answer.value() != wire::Status::kOk
-                  : (*client)->counters().received + (*client)->counters().sessions_lost > 0;
-  if (was_refused && left_ns > 0) {
-    Signals signals;
-    if (release_in_new_session(*detached, settings, signals)) answer = wire::Status::kOk;
+}  // namespace
+
+int lock_command(const HoldSettings& settings, const Report& report) {
+  if (const Status checked = check_lock_options(settings); !checked.ok())
+    return report.fail(kExitUsage, "usage", checked.error().message);
+  if (settings.detach) {
+    const Status possible = check_detachable(settings.namespace_id, settings.key);
+    if (!possible.ok()) return report.fail(kExitUsage, "state_file", possible.error().message);
   }
-  const bool session_gone = !answer.ok() && (*client)->counters().sessions_lost > 0;
-  if (!answer.ok() && !session_gone) {
-    detached->session = (*client)->detach();
-    static_cast<void>(save_detached(*detached));
-    return report.fail(kExitUnreachable, "no_answer", answer.error().message);
-  }
-  forget_detached(settings.namespace_id, settings.key);
-  if (session_gone && left_ns > 0) {
-    return report.fail(kExitRefused, "no_session",
-                       printable(settings.key) +
-                           " cannot be released: the node no longer knows its holder, as after a "
-                           "crash; its lease ends " +
-                           format_until(left_ns));
-  }
-  if (session_gone || answer.value() != wire::Status::kOk) {
-    return report.fail(kExitRefused, session_gone ? "no_session" : wire::to_string(answer.value()),
-                       printable(settings.key) + " was not held any more: its lease had ended");
-  }
-  report.result(
-      {{"unlocked", settings.key}, {"token", detached->token}},
-      "unlocked " + printable(settings.key) + "  token " + std::to_string(detached->token));
-  return kExitOk;
+  Signals signals;
+  return take_and_hold(settings, signals, report);
 }
 
 void add_lock_command(CommandSyntax& parent) {
@@ -384,12 +316,10 @@ void add_lock_command(CommandSyntax& parent) {
   auto& own = line.runs_with(lock_command);
   add_lock_options(line, own);
   line.flag("--detach,-d", own.detach,
-            "leave it held until `driftlock unlock` or the end of --term");
-}
-
-void add_unlock_command(CommandSyntax& parent) {
-  CommandSyntax& line = parent.command("unlock", "release a lock that was detached");
-  line.lock_name(line.runs_with(unlock_command).key, "the lock's name");
+            "leave it held until `driftlock unlock` or the end of --term, which may be up to 30d");
+  line.flag("--as-lease", own.as_lease,
+            "with --detach: leave a lease that nobody renews, as at a node that is too old for "
+            "kept locks");
 }
 
 }  // namespace driftlock::cli

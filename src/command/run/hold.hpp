@@ -39,6 +39,13 @@ struct Taken {
 [[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
                          const Report& report);
 
+// For the answers of kept.hpp.
+[[nodiscard]] inline bool is_stored(const Result<wire::Reply>& answer) {
+  return answer.ok() && answer->status == wire::Status::kOk;
+}
+// The exit code and the message for such an answer that is not stored. `what` begins the message.
+[[nodiscard]] Taken not_stored(const std::string& what, const Result<wire::Reply>& answer);
+
 // Describes a holder or waiter in words.
 [[nodiscard]] std::string describe_claimant(const Claimant& claimant);
 

@@ -1,5 +1,8 @@
 #include "src/command/run/hold_settings.hpp"
 
+#include "hw/client/process_description.hpp"
+#include "src/client/blocking/kept.hpp"
+
 namespace driftlock::cli {
 
 void add_lock_options(CommandSyntax& line, HoldSettings& own) {
@@ -11,6 +14,12 @@ void add_lock_options(CommandSyntax& line, HoldSettings& own) {
   line.option("--permits-max", own.permits_max,
               "take permits of a semaphore of this size instead of a lock");
   line.option("--permits", own.permits, "number of permits to take [1]");
+  line.flag("--resize", own.resizes,
+            "if the semaphore is in use with another size, give it this one");
+  line.duration("--hold-min", own.hold_min_ns,
+                "keep the lock taken for at least this long after its grant, even if this program "
+                "ends or dies; 30d at most");
+  line.option("--value", own.value, "the lock's value for `watch` and `value`, up to 1024 bytes");
   line.duration("--term", own.term_ns, "lease term wanted [the node's default]");
   line.duration("--lock-delay", own.lock_delay_ns,
                 "extra time for which the lock stays taken if the lease runs out, 60s at most [0]");
@@ -24,7 +33,18 @@ Status check_lock_options(const HoldSettings& settings) {
   if (settings.permits_max > 0 &&
       (settings.permits == 0 || settings.permits > settings.permits_max))
     return Error{"--permits is 1 to --permits-max"};
-  return done();
+  if (settings.resizes && settings.permits_max == 0)
+    return Error{"--resize is of a semaphore: say its size with --permits-max"};
+  if (settings.hold_min_ns > wire::kKeptSMax * kSecond) return Error{"--hold-min is 30d at most"};
+  if (settings.detach && settings.term_ns > wire::kKeptSMax * kSecond && settings.term_ns != kNever)
+    return Error{"with --detach, --term is 30d at most"};
+  if (settings.detach && settings.hold_min_ns != 0)
+    return Error{"--hold-min does not go with --detach, whose lock lasts for --term"};
+  if (settings.as_lease && !settings.detach) return Error{"--as-lease goes with --detach"};
+  ClientDescription description;
+  description.text = settings.description;
+  if (const Status fits = check_description(description); !fits.ok()) return fits;
+  return check_value(settings.value);
 }
 
 }  // namespace driftlock::cli

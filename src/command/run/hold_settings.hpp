@@ -17,7 +17,11 @@ struct HoldSettings : Settings {
   bool shared = false;
   std::uint16_t permits_max = 0;  // a semaphore of that size
   std::uint16_t permits = 1;
+  bool resizes = false;
+  Nanoseconds hold_min_ns = 0;
+  std::string value;
   bool detach = false;
+  bool as_lease = false;  // the detached lock is a lease that nobody renews
 
   // For a job.
   bool lead = false;  // compete for the lock again after losing the lease

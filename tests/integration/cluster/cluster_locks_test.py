@@ -84,12 +84,12 @@ def case_group(service):
 def case_a_detached_lock_has_its_term_or_fails(service):
     first, second = names_at_two_nodes(service, cluster__grace_ms=30_000)
     before = service.ask(1, "clock")["earliest_ns"]
-    taken = service.ask(1, "lock", first, "--detach", "--term", "20s")
+    taken = service.ask(1, "lock", first, "--detach", "--as-lease", "--term", "20s")
     lock, = service.ask(1, "holders", first)["locks"]
     assert lock["holders"][0]["lease_end_ns"] >= taken["lease_end_ns"] >= before + 20_000_000_000, (taken, lock)
     # Without etcd, a horizon rises by more than cluster.grace_ms only after half of that time.
     service.etcd.send_signal(signal.SIGSTOP)
-    code, said = service.command(2, "--timeout", "1s", "lock", second, "--detach", "--term", "60s")
+    code, said = service.command(2, "--timeout", "1s", "lock", second, "--detach", "--as-lease", "--term", "60s")
     service.etcd.send_signal(signal.SIGCONT)
     assert code != 0 and not list(service.folder.glob(f"driftlock*/0-{second.encode().hex()}.json")), said
 
@@ -134,7 +134,7 @@ def case_a_long_list_comes_in_pages(service):
 def case_dead_holder_moves_with_its_own_lease(service):
     name, _ = names_at_two_nodes(service)
     service.client(term=60).lock(driftlock.name_beside("long", name), wait=10).release()
-    end_ns = service.ask(1, "lock", name, "--detach", "--term", "10s")["lease_end_ns"]
+    end_ns = service.ask(1, "lock", name, "--detach", "--as-lease", "--term", "10s")["lease_end_ns"]
     slot = service.ask(1, "cluster", "where", name)["slot"]
     service.ask(1, "cluster", "drain")
     service.settled()

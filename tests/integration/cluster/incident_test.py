@@ -57,8 +57,8 @@ def case_any_node_answers(service):
     service.nodes[3].wait_for(r"event=order .*uid 0 .* at node 1")
     until("the holder is told", lambda: not held[far].still_held())
 
-    # Nobody reclaims a detached lock, so its holder is unknown before and after the failover.
-    service.ask(1, "lock", far, "--detach", "--term", "60s")
+    # Nobody reclaims this lock, so its holder is unknown before and after the failover.
+    service.ask(1, "lock", far, "--detach", "--as-lease", "--term", "60s")
     service.nodes[3].send_signal(signal.SIGSTOP)
 
     def is_taken_over():

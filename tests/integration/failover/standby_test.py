@@ -90,7 +90,7 @@ def case_a_dead_holder_is_waited_for_by_its_own_lease(service):
     names = cluster_with_standbys(service)
     service.client(SERVERS, term=TERM_S).lock(next(names), wait=WAIT_S).release()
     name = next(names)
-    subprocess.run(service.command_line(1, "lock", name, "--detach", "--term", "3s"), check=True,
+    subprocess.run(service.command_line(1, "lock", name, "--detach", "--as-lease", "--term", "3s"), check=True,
                    env={"XDG_RUNTIME_DIR": str(service.folder)})
     service.kill(1)
     service.client("127.0.0.2:4780").lock(name, wait=WAIT_S).release()

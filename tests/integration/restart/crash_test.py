@@ -15,7 +15,7 @@ def case_restart(site):
     site.configure("[clock]\nsource = \"simulated\"\n[lease]\nterm_default_ms = 2000\n")
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
-        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--term", "3s")
+        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--as-lease", "--term", "3s")
         assert code == 0, said
         first_token = token_of(said)
         lease_end = site.ask("holders")["locks"][0]["holders"][0]["lease_end_ns"]
@@ -30,7 +30,7 @@ def case_restart(site):
         assert code != 0 and "not_ready" in said, (code, said)
         site.forget_detached()
         # Long enough to be alive still when the daemon ends, which takes a second or two.
-        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--wait", "60s",
+        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--as-lease", "--wait", "60s",
                                      "--term", "8s")
         assert code == 0, said
         assert token_of(said) > first_token, said
@@ -52,7 +52,7 @@ def case_restart(site):
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
         site.forget_detached()
-        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--wait", "60s")
+        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--as-lease", "--wait", "60s")
         assert code == 0 and token_of(said) > second_token, said
         assert daemon.stop() == 0, daemon.output
 

@@ -8,7 +8,7 @@ from service import driftlock, run_cases
 
 
 def detach(service, name="deploy"):
-    return service.ask(1, "lock", name, "--detach", "--term", "60s")["token"]
+    return service.ask(1, "lock", name, "--detach", "--as-lease", "--term", "60s")["token"]
 
 
 def try_lock(service, name):
@@ -44,7 +44,7 @@ def case_a_running_holder_keeps_its_lock(service):
 
 def case_the_lease_still_ends(service):
     service.start(lease__term_default_ms=1000)
-    end_ns = service.ask(1, "lock", "deploy", "--detach", "--term", "8s")["lease_end_ns"]
+    end_ns = service.ask(1, "lock", "deploy", "--detach", "--as-lease", "--term", "8s")["lease_end_ns"]
     service.restart()
     service.ask(1, "run", "deploy", "--wait", "40s", "--", "true")
     assert service.ask(1, "clock")["latest_ns"] > end_ns

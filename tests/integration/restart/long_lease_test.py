@@ -35,7 +35,7 @@ def main():
         bench = Site.on_loopback(directory)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            bench.call("lock", "maintenance", "--detach", "--term", "60s")
+            bench.call("lock", "maintenance", "--detach", "--as-lease", "--term", "60s")
             end(node, signal.SIGKILL)
         with bench.daemon() as node:
             node.wait_for("ready:")

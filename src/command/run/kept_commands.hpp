@@ -1,0 +1,16 @@
+// Kept locks at the command line: the end of `lock --detach`, and the commands `keep` and `unlock`.
+#pragma once
+
+#include <optional>
+
+#include "src/command/run/hold.hpp"
+
+namespace driftlock::cli {
+
+// An Error if a lock of this name was detached here and is still kept: its handle would be lost.
+[[nodiscard]] Status check_not_kept_here(Client& client, const HoldSettings& settings);
+// Keeps the lock for --term. Returns the exit code, or nothing if a node is too old for that.
+[[nodiscard]] std::optional<int> leave_kept(Client& client, Lock& lock,
+                                            const HoldSettings& settings, const Report& report);
+
+}  // namespace driftlock::cli
