@@ -71,15 +71,16 @@ class LockRequest(NamedTuple):
     hold_ns: int | None
     hold_max_ns: int  # 0: no limit
     stands_by: bool
+    resizes: bool
 
 
 def lock_request(key: str | bytes, wait: float | None, mode: Any, wanted: Any, of_all: Any,
-                 hold: float | None, hold_max: float | None, stands_by: bool) -> LockRequest:
+                 hold: float | None, hold_max: float | None, stands_by: bool, resizes: bool = False) -> LockRequest:
     name, kind = name_bytes(key), lock_mode(mode)
     counts = permits(wanted, of_all, kind) if kind is Mode.SEMAPHORE or wanted or of_all else (0, 0)
     return LockRequest(key, name, kind, duration_ns(wait, "wait"), *counts,
                        None if hold is None else duration_ns(hold, "hold"),
-                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by)
+                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by, resizes)
 
 
 def text_name(key: str) -> str:

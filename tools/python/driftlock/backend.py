@@ -5,10 +5,11 @@ from typing import Any, NamedTuple, Protocol
 
 from .arguments import LockRequest
 from .grants import Grant
+from .kept import TextQuestion
 from .keys import ClientKey
 from .locks import Lock, Locks, Residuals
-from .state import LockState
-from .wire import HeldLock, Mode
+from .state import LockInUse, LockState
+from .wire import HeldLock, Mode, Reply
 
 Wrap = Callable[[Grant, str | bytes], Lock]  # makes the first Lock of a grant
 
@@ -41,3 +42,6 @@ class Backend(Protocol):
     def next_change(self, key: str, after: int, wait_ns: int) -> LockState: ...
     async def query_async(self, key: str | bytes) -> LockState: ...
     def held(self) -> list[HeldLock]: ...
+    def ask(self, asked: TextQuestion) -> tuple[Reply, bytes]: ...
+    async def ask_async(self, asked: TextQuestion) -> tuple[Reply, bytes]: ...
+    def list_locks(self, prefix: bytes) -> list[LockInUse]: ...

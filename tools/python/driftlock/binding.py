@@ -47,6 +47,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "disconnect": (None, c_void_p),
     "ask": (c_int, c_void_p, _CALL, c_char_p, _CALL),
     "held": (c_int, c_void_p, _CALL),
+    "list": (c_int, c_void_p, _CALL, c_char_p, c_size_t),
     "outcome": (c_int, _CALL),
     "text": (c_void_p, _CALL, POINTER(c_size_t)),
     "token": (c_uint64, _CALL, c_int),

@@ -11,8 +11,8 @@ import weakref
 from collections.abc import Iterator
 from typing import Any
 
-from . import election, green, split_group, wire
-from .arguments import duration_ns, lock_mode, lock_request, name_bytes, number, text_name
+from . import election, green, kept, split_group, wire
+from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
@@ -24,8 +24,8 @@ from .locked import Locked
 from .locks import Lock, Locks, Residuals  # noqa: F401
 from .pure import PureBackend
 from .settings import host_settings
-from .state import LockState
-from .wire import Mode, Status
+from .state import LockInUse, LockState
+from .wire import Mode, Op, Status
 
 _AT_EXIT_S = 0.5
 _PAUSE_S = 0.25
@@ -91,6 +91,7 @@ class Client:
             servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
             delay_ms, bool(early_grants), b"")
         self._description = description
+        describe_program(description)  # refuses one that is too long
         if not lazy:
             self._open()
 
@@ -136,16 +137,30 @@ class Client:
 
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
              permits_max: int = 0, hold: float | None = None, reentrant: bool = True, hold_max: float | None = None,
-             stands_by: bool = False) -> Lock:
+             stands_by: bool = False, hold_min: float | None = None, resize: bool = False) -> Lock:
         """A Lock. `wait`: seconds, 0 tries, None or float("inf") waits for as long as it takes. `hold`: seconds for
         which it will be held, as far as known; else as learnt from earlier holds of this key. The thread, task or
         request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too. After
         `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
-        election does, its long wait raises no alert."""
-        request = lock_request(key, self._open_within(wait), mode, permits, permits_max, hold, hold_max, stands_by)
+        election does, its long wait raises no alert. It stays taken for `hold_min` seconds after its grant, as by
+        Lock.keep(). With `resize`, a semaphore that is in use with another size gets `permits_max`."""
+        request = lock_request(key, self._open_within(wait), mode, permits, permits_max, hold, hold_max, stands_by,
+                               resize)
+        if hold_min is None:
+            return self._take(request, reentrant)
+        kept.kept_ns(hold_min, "hold_min")
+        lock = self._take(request, reentrant)
+        try:
+            lock.keep(hold_min)
+            return lock
+        except BaseException:
+            lock._give_up()
+            raise
+
+    def _take(self, request: LockRequest, reentrant: bool) -> Lock:
         runner = current_runner() if reentrant else None
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
-            again = Lock(self, own, key)
+            again = Lock(self, own, request.key)
             if self._grants.join(own, again, request.mode):
                 if request.hold_max_ns:
                     own.hold.limit(request.hold_max_ns)
@@ -155,32 +170,52 @@ class Client:
 
     def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
                    permits: int = 0, permits_max: int = 0, hold: float | None = None, hold_max: float | None = None,
-                   stands_by: bool = False) -> AsyncRequest:
+                   stands_by: bool = False, hold_min: float | None = None, resize: bool = False) -> AsyncRequest:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
         async def take() -> Lock:
             left = await self._open_within_async(wait)
-            request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by)
-            return await self._backend.lock_async(request, functools.partial(self._new_lock, None))
+            request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by, resize)
+            if hold_min is not None:
+                kept.kept_ns(hold_min, "hold_min")
+            lock = await self._backend.lock_async(request, functools.partial(self._new_lock, None))
+            try:
+                if hold_min is not None:
+                    await lock.keep_async(hold_min)
+                return lock
+            except BaseException:
+                lock._give_up()
+                raise
         return AsyncRequest(take)
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
         """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it."""
         return Locked(self.lock, self.lock_async, text_name(key), wait, options)
 
-    def lead(self, key: str) -> Iterator[Lock]:
+    def lead(self, key: str, *, value: str | bytes = "") -> Iterator[Lock]:
         """Leader election: `for lead in client.lead("leader"):` runs its body each time this client leads. The body is
-        to end when lead.still_held() is false. The loop ends where the body has ended by itself."""
-        return election.lead(self.lock, text_name(key))
+        to end when lead.still_held() is false. The loop ends where the body has ended by itself. While this client
+        leads, the lock has `value`, such as its address."""
+        return election.lead(self.lock, text_name(key), kept.value_bytes(value))
 
     def watch(self, key: str) -> Iterator[LockState]:
-        """Who has a lock, at once and whenever that changes, without standing for it. `status` is not OK while no node
-        can say it. Every change comes in order; `follows_gap` says if some may have been missed."""
+        """Who has a lock and with which value, at once and whenever that changes, without standing for it. `status` is
+        not OK while no node can say it. Every change of holder comes in order; `follows_gap` says if some may have
+        been missed."""
         return election.watch(self._next_change, text_name(key))
 
     def _next_change(self, key: str, after: int, wait_ns: int) -> LockState:
         self._check_usable()
-        return self._backend.next_change(key, after, wait_ns)
+        return self._with_value(key, self._backend.next_change(key, after, wait_ns))
+
+    def _value_question(self, key: str | bytes, state: LockState) -> kept.TextQuestion:
+        return kept.TextQuestion(Op.GET_VALUE, kept.HoldName(self._options.namespace, key_bytes(key), state.token))
+
+    def _with_value(self, key: str | bytes, state: LockState) -> LockState:
+        if not state.has_value:
+            return state
+        asked = self._value_question(key, state)
+        return state._replace(value=kept.value_in(asked, *self._backend.ask(asked)))
 
     def _new_lock(self, runner: Runner | None, grant: Grant, key: str | bytes) -> Lock:
         lock = Lock(self, grant, key)
@@ -216,7 +251,7 @@ class Client:
     def query(self, key: str | bytes) -> LockState:
         """Who has the lock and who waits for it."""
         self._check_usable()
-        return self._backend.query(key)
+        return self._with_value(key, self._backend.query(key))
 
     def expected_wait(self, key: str | bytes) -> float:
         """The node's forecast, in seconds, of this client's wait for the lock, or of a new one. 0 if the lock is free,
@@ -226,7 +261,29 @@ class Client:
     async def query_async(self, key: str | bytes) -> LockState:
         """The same, for an event loop."""
         await self._open_within_async(0)
-        return await self._backend.query_async(key)
+        state = await self._backend.query_async(key)
+        if not state.has_value:
+            return state
+        asked = self._value_question(key, state)
+        return state._replace(value=kept.value_in(asked, *await self._backend.ask_async(asked)))
+
+    def extend_kept(self, handle: str, seconds: float) -> None:
+        """Keeps a kept lock for at least that long from now. Raises LockLost if it has ended."""
+        self._store(kept.extension(handle, seconds))
+
+    def release_kept(self, handle: str) -> None:
+        """Ends a kept lock. Raises LockLost if it has ended already. If the program that took the lock still holds it,
+        it goes on holding it."""
+        self._store(kept.ending(handle))
+
+    def _store(self, asked: kept.TextQuestion) -> None:
+        self._check_usable()
+        kept.stored(asked, self._backend.ask(asked)[0])
+
+    def list_locks(self, prefix: str | bytes = "") -> list[LockInUse]:
+        """The locks in this client's namespace that anybody holds or waits for, sorted by name."""
+        self._check_usable()
+        return self._backend.list_locks(name_bytes(prefix) if prefix not in ("", b"") else b"")
 
     def held(self):
         """wire.HeldLock of every lock that this client's key holds, by whatever program: of all nodes in a

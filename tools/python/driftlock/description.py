@@ -5,7 +5,9 @@ import os
 import socket
 import sys
 
-_LINE_BYTES_MAX = 120
+from .errors import WrongArgument
+
+_TEXT_BYTES_MAX = 200
 _BYTES_MAX = 240
 
 
@@ -18,6 +20,8 @@ def describe_program(text: str = "") -> bytes:
     for name, value in said.items():
         if not value or (told and name not in told):
             continue
+        if name == "text" and len(value.encode(errors="replace")) > _TEXT_BYTES_MAX:
+            raise WrongArgument(f"a description has {_TEXT_BYTES_MAX} bytes at most; a lock's value may have 1024")
         line = f"{name}={value}".replace("\n", " ").encode(errors="replace")
-        lines += (b"\n" if lines else b"") + line[:_LINE_BYTES_MAX]
+        lines += (b"\n" if lines else b"") + line
     return lines[:_BYTES_MAX]

@@ -4,21 +4,32 @@ import math
 import time
 from collections.abc import Callable, Iterator
 
-from .errors import DriftlockError, NodeSilent, Refused
+from .errors import DriftlockError, LockLost, NodeSilent, Refused
 from .locks import Lock
 from .state import LockState, lock_state
 from .wire import Mode, Op, Reply, Status
 
 _PAUSE_S = 0.25
 _WATCH_NS = 1_000_000_000  # then a watch asks again, in case a push was lost
-_FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST
+_FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST, Status.BAD_VERSION
 
 
-def lead(take: Callable[..., Lock], key: str) -> Iterator[Lock]:
+def _win(take: Callable[..., Lock], key: str, value: bytes) -> Lock:
+    lock = take(key, wait=math.inf, reentrant=False, stands_by=True)
+    try:
+        if value:
+            lock.set_value(value)
+        return lock
+    except BaseException as error:
+        lock.__exit__(type(error), error, None)
+        raise
+
+
+def lead(take: Callable[..., Lock], key: str, value: bytes = b"") -> Iterator[Lock]:
     while True:
         try:
-            lock = take(key, wait=math.inf, reentrant=False, stands_by=True)
-        except (NodeSilent, Refused) as error:
+            lock = _win(take, key, value)
+        except (LockLost, NodeSilent, Refused) as error:
             if isinstance(error, Refused) and error.status in _FINAL:
                 raise
             time.sleep(_PAUSE_S)
@@ -46,7 +57,7 @@ def watch(next_change: Callable[[str, int, int], LockState], key: str) -> Iterat
             state = last._replace(sigma_ns=last.ticket)
         if state.status == Status.OK:
             follows_gap = last is not None and _has_gap(last, state, unknown is not None)
-            if last is None or unknown or follows_gap or not _is_same(last, state):
+            if last is None or unknown or follows_gap or not _is_same(last, state) or last.value != state.value:
                 yield state._replace(follows_gap=follows_gap)
             last, unknown = state, None
         elif state.status != unknown:

@@ -7,6 +7,7 @@ _MEANINGS = {
     Status.TIMEOUT: "it was not free in time",
     Status.FULL: "a table of the node is full",
     Status.BAD_REQUEST: "a group or a conversion cannot be a semaphore, and a group has no name twice",
+    Status.BAD_VERSION: "this call needs a newer node",
     Status.CLOCK_LOST: "the node does not know what time it is, and grants nothing new",
     Status.DENIED: "this client may not; its entry in the node's auth.keys_file says what it may",
     Status.MODE_CONFLICT: "it is in use in a mode or size that does not fit",

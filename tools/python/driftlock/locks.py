@@ -6,11 +6,11 @@ import logging
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from . import clocks
-from .arguments import duration_ns, lock_mode
+from . import clocks, kept
+from .arguments import duration_ns, key_bytes, lock_mode
 from .errors import DriftlockError, LockLost, Refused
 from .grants import Grant
-from .wire import Mode
+from .wire import Mode, Op
 
 _LOG = logging.getLogger("driftlock")
 
@@ -74,6 +74,30 @@ class Lock:
         """Whether a node expects this program to fail soon, and another waits. Then finish, and release the lock."""
         grant = self._grant
         return grant is not None and grant.hold.should_step_down()
+
+    def keep(self, seconds: float) -> str:
+        """Keeps the lock taken for at least that long from now, up to 30 days, although it is released, this program
+        dies, or all nodes restart. Returns once that is stored, with a handle for Client.extend_kept() and
+        release_kept() in any program."""
+        asked = kept.TextQuestion(Op.KEEP_FOR, self._hold_name(), kept.kept_ns(seconds, "the time"))
+        return kept.handle_of(asked.hold, kept.stored(asked, self._client._backend.ask(asked)[0]))
+
+    async def keep_async(self, seconds: float) -> str:
+        asked = kept.TextQuestion(Op.KEEP_FOR, self._hold_name(), kept.kept_ns(seconds, "the time"))
+        return kept.handle_of(asked.hold, kept.stored(asked, (await self._client._backend.ask_async(asked))[0]))
+
+    def set_value(self, value: str | bytes) -> None:
+        """Sets what query() and watch() tell as the lock's value, for as long as this hold lasts: a leader's address,
+        for example. It has up to 1,024 bytes."""
+        asked = kept.setting(self._hold_name(), value)
+        kept.stored(asked, self._client._backend.ask(asked)[0])
+
+    async def set_value_async(self, value: str | bytes) -> None:
+        asked = kept.setting(self._hold_name(), value)
+        kept.stored(asked, (await self._client._backend.ask_async(asked))[0])
+
+    def _hold_name(self) -> kept.HoldName:
+        return kept.HoldName(self._client._options.namespace, key_bytes(self.key), self._usable_grant().hold.token)
 
     def _lost(self) -> LockLost:
         return LockLost(f"{self.key!r} is not held any more")

@@ -10,11 +10,13 @@ from .backend import Options, Wrap
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
 from .errors import DriftlockError, LockLost, NodeSilent, refusal
 from .grants import Grant
+from .kept import TextQuestion
 from .locks import Lock, Locks, Residuals
-from .state import LockState, lock_state
-from .wire import Mode, Op, Status
+from .state import LockInUse, LockState, lock_state, parse_listed
+from .wire import Mode, Op, Reply, Status
 
-_TERMS = struct.Struct("=q?")
+_TERMS = struct.Struct("=qB")
+_TEXT_TERMS = struct.Struct("=QQHH")
 _HELD = struct.Struct("=QQqQQQQ")
 
 
@@ -69,7 +71,20 @@ class _Member(_Hold):
 def _acquire(request: LockRequest, blocks: bool) -> bytes:
     head = question(Op.ACQUIRE, request.mode, blocks, 1, request.permits, request.permits_max, request.wait_ns,
                     min(request.hold_ns or 0, 1 << 62), len(request.name))
-    return head + request.name + _TERMS.pack(request.hold_max_ns, request.stands_by)
+    return head + request.name + _TERMS.pack(request.hold_max_ns, bool(request.stands_by) + 2 * bool(request.resizes))
+
+
+def _text_question(asked: TextQuestion, blocks: bool) -> bytes:
+    hold = asked.hold
+    return (question(asked.op, 0, blocks, 0, 0, 0, 0, 0, len(hold.key)) + hold.key +
+            _TEXT_TERMS.pack(hold.token, asked.argument, hold.namespace, len(asked.text)) + asked.text)
+
+
+def _answer(call: Call, outcome: int) -> tuple[Reply, bytes]:
+    if outcome == NO_ANSWER:
+        raise _error(call, outcome, "")
+    text = call.text()
+    return wire.parse_reply(text[:wire.RECORD_BYTES]), text[wire.RECORD_BYTES:]
 
 
 def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
@@ -174,6 +189,20 @@ class NativeBackend:
         name = key_bytes(key)
         return question(Op.QUERY, 0, blocks, 0, 0, 0, 0, 0, len(name)) + name
 
+    def ask(self, asked: TextQuestion) -> tuple[Reply, bytes]:
+        call = Call()
+        return _answer(call, self._ask(call, _text_question(asked, True)))
+
+    async def ask_async(self, asked: TextQuestion) -> tuple[Reply, bytes]:
+        call = Call()
+        return _answer(call, await self._ask_async(call, _text_question(asked, False)))
+
+    def list_locks(self, prefix: bytes) -> list[LockInUse]:
+        call = Call()
+        if outcome := library.list(self._connection.pointer, call, prefix, len(prefix)):
+            raise _error(call, outcome, "list")
+        return parse_listed(call.text())
+
     def held(self) -> list[wire.HeldLock]:
         call = Call()
         if outcome := library.held(self._connection.pointer, call):
@@ -189,5 +218,4 @@ class NativeBackend:
 def _state(key: str | bytes, call: Call, outcome: int) -> LockState:
     if outcome in (NO_ANSWER, Status.WRONG_OWNER, Status.MOVING):
         raise _error(call, outcome, repr(key))
-    text = call.text()
-    return lock_state(wire.parse_reply(text[:wire.RECORD_BYTES]), text[wire.RECORD_BYTES:])
+    return lock_state(*_answer(call, outcome))

@@ -1,7 +1,7 @@
 """The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
 
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import clocks, protocol, wire
@@ -14,15 +14,22 @@ from .core.operation import Operation
 from .driver import Driver
 from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
 from .grants import Grant
+from .kept import TextQuestion
 from .locks import Lock, Locks, Residuals
 from .names import key_of_name
 from .seal import KeyShare
 from .slots import slot_of
-from .state import LockState, lock_state
+from .state import LockInUse, LockState, lock_state, parse_listed
 from .wire import Mode, Op, Reply, Status
 
 _LEARN = 0.25
 _HOLDS_KNOWN = 4096
+
+
+def _operation_of(asked: TextQuestion) -> Operation:
+    namespace, key, token = asked.hold
+    claim = Claim((namespace, key), slot_of(namespace, key), Mode.EXCLUSIVE, 0, 0)
+    return Operation(asked.op, (claim,), token=token, argument=asked.argument, text=asked.text)
 
 
 class PureBackend:
@@ -113,16 +120,35 @@ class PureBackend:
         await self._start(operation).wait_async()
         return self._state(operation, key)
 
+    def ask(self, asked: TextQuestion) -> tuple[Reply, bytes]:
+        operation = _operation_of(asked)
+        self._start(operation).wait()
+        return self._reply(operation), wire.bodies(operation.more)
+
+    async def ask_async(self, asked: TextQuestion) -> tuple[Reply, bytes]:
+        operation = _operation_of(asked)
+        await self._start(operation).wait_async()
+        return self._reply(operation), wire.bodies(operation.more)
+
     def held(self) -> list[wire.HeldLock]:
-        locks = []
+        return [lock for page in self._pages(Op.HELD) for lock in wire.parse_held(page)]
+
+    def list_locks(self, prefix: bytes) -> list[LockInUse]:
+        claim = Claim((self._namespace, prefix[:wire.KEY_BYTES_MAX]), 0, Mode.EXCLUSIVE, 0, 0)
+        # A lock that moves meanwhile may come from two owners.
+        by_name = {lock.name.encode(errors="surrogateescape"): lock
+                   for page in self._pages(Op.LIST, claim) for lock in parse_listed(wire.bodies(page))}
+        return [by_name[name] for name in sorted(by_name) if name.startswith(prefix)]
+
+    def _pages(self, op: Op, *claims: Claim) -> Iterator[bytes]:
+        """The More records of each page, of each owner."""
         for node in self._driver.core.router.map.serving:
             start = None
             while start != 0:
-                operation = Operation(Op.HELD, argument=start or 0, node=node)
+                operation = Operation(op, claims, argument=start or 0, node=node)
                 self._start(operation).wait()
-                start = protocol.HeldReply.unpack(self._check(operation, "held").pack()).next_page
-                locks += wire.parse_held(operation.more)
-        return locks
+                start = protocol.HeldReply.unpack(self._check(operation, op.name.lower()).pack()).next_page
+                yield operation.more
 
     def _claim(self, key: bytes, mode: Mode = Mode.EXCLUSIVE, permits: int = 0, permits_max: int = 0) -> Claim:
         return Claim((self._namespace, key), slot_of(self._namespace, key), mode, permits, permits_max)
@@ -137,7 +163,7 @@ class PureBackend:
         operation = Operation(Op.ACQUIRE, (self._claim(key, request.mode, request.permits, request.permits_max),),
                               wait_ns=request.wait_ns, full_name=b"" if key == request.name else request.name,
                               hold_ns=self._holds_ns.get(key, 0) if request.hold_ns is None else request.hold_ns,
-                              stands_by=request.stands_by)
+                              stands_by=request.stands_by, resizes=request.resizes)
         return operation, self._grant(request.name, operation, 0, request.hold_max_ns)
 
     def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None,

@@ -4,8 +4,8 @@ from typing import NamedTuple
 
 from . import wire
 from .addresses import ipv6_endpoint, text_of
-from .protocol import CLAIMANT_RECORD_LAYOUT, ClaimantKind, ClaimantRecord
-from .wire import Status
+from .protocol import CLAIMANT_RECORD_LAYOUT, LISTED_LOCK_LAYOUT, ClaimantKind, ClaimantRecord, ListedLock, QueryReply
+from .wire import Mode, Status
 
 _KINDS = {1: "holds", 2: "waits", 3: "kept for a group", 4: "granted early"}
 
@@ -57,15 +57,36 @@ class LockState(NamedTuple):
     address: str = ""
     claimants: tuple[Claimant, ...] = ()
     follows_gap: bool = False  # in a watch: changes before this one may have been missed
+    value: str = ""  # the newest holder's
+    has_value: bool = False
+    kept_until_ns: int = 0  # TAI; 0 if the newest holder's lock is not kept
+
+
+class LockInUse(NamedTuple):
+    """A lock that somebody holds or waits for. `mode`, `token` and `is_kept` are of its newest holder."""
+    name: str
+    mode: Mode
+    holders: int
+    waiters: int
+    token: int
+    is_kept: bool
 
 
 def lock_state(reply: wire.Reply, page: bytes) -> LockState:
     claimants = parse_claimants(page)
+    told = QueryReply.unpack(reply.pack())
+    state = LockState(*reply, claimants=claimants, has_value=told.value_serial != 0, kept_until_ns=told.kept_until_ns)
     newest = next((each for each in claimants if each.token == reply.token != 0), None)
-    if newest is None:
-        return LockState(*reply, claimants=claimants)
-    return LockState(*reply, client_id=newest.client_id, who=newest.who, address=newest.address,
-                     claimants=claimants)
+    return state._replace(client_id=newest.client_id, who=newest.who, address=newest.address) if newest else state
+
+
+def parse_listed(page: bytes) -> list[LockInUse]:
+    found, at = [], 0
+    while at + LISTED_LOCK_LAYOUT.size <= len(page) and (entry := ListedLock.unpack(page, at)).name_bytes:
+        at += LISTED_LOCK_LAYOUT.size + entry.name_bytes
+        found.append(LockInUse(page[at - entry.name_bytes:at].decode(errors="surrogateescape"), Mode(entry.mode),
+                               entry.holders, entry.waiters, entry.newest_token, entry.is_kept != 0))
+    return found
 
 
 def parse_claimants(text: bytes) -> tuple[Claimant, ...]:

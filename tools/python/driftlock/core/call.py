@@ -12,8 +12,9 @@ Fields = dict[str, Any]  # of the operation's record in protocol.py, or `text` o
 
 ACQUIRES = Op.ACQUIRE, Op.ACQUIRE_GROUP
 MAY_WAIT = *ACQUIRES, Op.CONVERT
-UNNUMBERED = Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED  # these need no request slot
-NEW_WORK = *ACQUIRES, Op.QUERY, Op.TIME, Op.DESCRIBE, *wire.PAGED  # an overloaded node drops these first
+TEXT_REQUESTS = Op.KEEP_FOR, Op.END_KEPT, Op.SET_VALUE, Op.GET_VALUE, Op.LIST
+UNNUMBERED = Op.QUERY, Op.DESCRIBE, Op.RECLAIM_COMPLETE, *wire.PAGED, *TEXT_REQUESTS  # these need no request slot
+NEW_WORK = *ACQUIRES, Op.QUERY, Op.TIME, Op.DESCRIBE, *wire.PAGED, *TEXT_REQUESTS  # dropped first under overload
 ASK_AGAIN = Status.WRONG_OWNER, Status.MOVING, Status.SESSION_ENDED
 PAGE_RECORDS = protocol.OPS_SENT_MAX - 1  # the More records of a request for a page
 
@@ -24,6 +25,7 @@ _RECORDS: dict[Op, Any] = {
     Op.RECALL: protocol.GiveBackRequest, Op.RECLAIM: protocol.ReclaimRequest,
     Op.RECLAIM_COMPLETE: protocol.ReclaimCompleteRequest, Op.RELEASE: protocol.ReleaseRequest,
     Op.RENEW: protocol.RenewRequest, Op.SLOT_MAP: protocol.SlotMapRequest,
+    **dict.fromkeys(TEXT_REQUESTS, protocol.TextRequest),
 }
 
 

@@ -4,7 +4,8 @@ Invariant: every token that a node reveals belongs to a Hold, or is being releas
 
 from .. import protocol, wire
 from ..wire import Mode, Op, Reply, Status
-from .call import ACQUIRES, PAGE_RECORDS, Call, Fields, local_reply, named
+from . import storing
+from .call import ACQUIRES, PAGE_RECORDS, TEXT_REQUESTS, Call, Fields, local_reply, named
 from .context import NEVER, Context
 from .early_grants import EarlyGrants
 from .hold import Hold
@@ -100,6 +101,8 @@ class Locking:
             return {"map_version": operation.argument}
         if op in ACQUIRES:
             return self._acquire_fields(operation, wait_ns)
+        if op in TEXT_REQUESTS:
+            return storing.fields(operation, link, self._context)
         claim = operation.claims[0]
         if op == Op.QUERY:
             lists_clients = link.session and link.session.features & protocol.NAMES_CLIENTS
@@ -125,12 +128,17 @@ class Locking:
             fields.update(flags=protocol.OWN_HOLD | protocol.WAITED_BEFORE, waiting_since_ns=operation.queued_ns)
         elif operation.hold_ns:
             fields.update(predicted_release_ns=min(self._context.tai_ns + operation.hold_ns, NEVER))
+        if operation.resizes:
+            fields["flags"] |= protocol.RESIZES
         return fields
 
     def answered(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
         op, hold, is_ok = operation.op, operation.hold, reply.status == Status.OK
         if op in ACQUIRES and is_ok:
             return self._take_grants(operation, link, call, reply)
+        if op in TEXT_REQUESTS:
+            outcome = storing.outcome(operation, link, reply)
+            return None if outcome is None else self.operations.finish(operation, outcome)
         if op in _CHANGES and hold:
             if reply.status in (Status.NOT_HELD, Status.STALE_TOKEN):
                 # Under a newer map the slot may have been away and back: then a reclaim follows.
@@ -181,3 +189,5 @@ class Locking:
                 del self._changing[operation.hold]
         elif operation.hold:
             self._recalls.pop(operation.hold.token, None)
+        elif undo := storing.undo(operation):
+            self.submit(undo)

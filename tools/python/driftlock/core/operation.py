@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ..addresses import Endpoint
+from ..protocol import StoreReply
 from ..wire import Op, Reply
 from .call import Call
 from .context import NEVER
@@ -23,6 +24,9 @@ class Operation:
     argument: int = 0  # a token without a hold, the start of a page, or the last change that a watch has seen
     node: Endpoint | None = None  # whom to ask, if no lock is named
     stands_by: bool = False  # acquire: as a candidate in an election
+    resizes: bool = False  # acquire: a semaphore in use with another size gets this one
+    token: int = 0  # with `argument` and `text`, the fields of a protocol.TextRequest
+    text: bytes = b""
     on_done: Callable[["Operation"], None] | None = None
 
     # The outcome.
@@ -39,6 +43,7 @@ class Operation:
     due_ns: int = NEVER
     pause_ns: int = 0
     queued_ns: int = 0  # since when it has waited, by a node's clock
+    unstored: StoreReply | None = None  # its last answer `not_stored`
 
     def tell(self, reply: Reply | None) -> None:
         """Tells the program the outcome, once."""

@@ -1,0 +1,48 @@
+"""The operations on kept locks and values, and the list of locks: docs/protocol.md, "Kept locks and values"."""
+
+from .. import protocol
+from ..wire import Op, Reply, Status
+from .call import PAGE_RECORDS, Fields, local_reply, named
+from .context import Context
+from .link import Link
+from .operation import Operation
+
+
+def _is_offered(link: Link) -> bool:
+    return link.session is not None and link.session.features & protocol.KEEPS_LOCKS != 0
+
+
+def fields(operation: Operation, link: Link, context: Context) -> Fields:
+    """An older node gets no More records, which it would take for requests. It answers `bad_request`."""
+    if not _is_offered(link):
+        return {}
+    argument = operation.argument
+    if operation.op == Op.KEEP_FOR:
+        passed_ns = int((context.now_ns - operation.wait_until_ns) * (1 - context.settings.drift))
+        argument = max(argument - passed_ns, 1)
+    return {**named(operation.claims[0].name), "token": operation.token, "argument": argument,
+            "text": operation.text, "text_bytes": len(operation.text),
+            "more_count": PAGE_RECORDS if operation.op in (Op.GET_VALUE, Op.LIST) else 0}
+
+
+def outcome(operation: Operation, link: Link, reply: Reply) -> Reply | None:
+    """None if the operation is to be asked again."""
+    if not _is_offered(link):
+        return local_reply(Status.BAD_VERSION)
+    if reply.status == Status.NOT_STORED:
+        operation.reply = reply
+        operation.unstored = protocol.StoreReply.unpack(reply.pack())
+        return reply if operation.unstored.obstacle == protocol.Obstacle.OLDER_NODE else None
+    if operation.op == Op.END_KEPT and reply.status == Status.NOT_HELD and operation.unstored:
+        return local_reply(Status.OK)
+    if reply.status == Status.OK:
+        operation.unstored = None
+    return reply
+
+
+def undo(ended: Operation) -> Operation | None:
+    """If the program is told that its lock is not kept, nobody would have its handle."""
+    if ended.op != Op.KEEP_FOR or ended.unstored is None:
+        return None
+    return Operation(Op.END_KEPT, ended.claims, token=ended.token, argument=ended.unstored.secret,
+                     patience_ns=ended.patience_ns)
