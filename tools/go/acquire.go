@@ -15,6 +15,9 @@ type wish struct {
 	claim
 	holdMaxNs int64
 	standsBy  bool
+	resizes   bool
+	holdMin   time.Duration
+	value     string
 }
 
 // HoldMax sets a longest hold: after so long without Extend, the lock is lost, and released.
@@ -43,13 +46,21 @@ func Shared() Option {
 	}
 }
 
-// Permits asks for some permits of a semaphore. All its users must state the same size.
+// Permits asks for some permits of a semaphore. All its users must state the same size, unless one has Resize.
 func Permits(wanted, size int) Option {
 	return func(c *wish) error {
 		if wanted < 1 || wanted > size || size >= math.MaxUint16 {
 			return fmt.Errorf("%d of %d permits: a semaphore needs 1 <= wanted <= size <= 65534", wanted, size)
 		}
 		c.mode, c.permits, c.permitsMax = modeSemaphore, uint16(wanted), uint16(size)
+		return nil
+	}
+}
+
+// Resize gives a semaphore that is in use with another size the size that Permits states.
+func Resize() Option {
+	return func(w *wish) error {
+		w.resizes = true
 		return nil
 	}
 }
@@ -108,28 +119,33 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 	if len(names) < 1 || len(names) > groupKeysMax {
 		return nil, fmt.Errorf("a group has 1 to %d locks, not %d", groupKeysMax, len(names))
 	}
-	var holdMaxNs int64
+	var wanted wish
+	var err error
 	for _, name := range names {
-		wanted, err := c.wishOf(name, options)
-		switch {
+		switch wanted, err = c.wishOf(name, options); {
 		case err != nil:
 			return nil, err
 		case among(wanted.claim, o.claims...):
 			return nil, fmt.Errorf("%q is in the group twice", name)
 		case wanted.mode == modeSemaphore && o.op == opAcquireGroup:
 			return nil, fmt.Errorf("%q: a group cannot take permits of a semaphore", name)
+		case (wanted.holdMin != 0 || wanted.value != "") && o.op == opAcquireGroup:
+			return nil, errors.New("a group has no HoldMin or Value: call Keep or SetValue for each of its locks")
 		}
-		o.claims, o.standsBy, holdMaxNs = append(o.claims, wanted.claim), wanted.standsBy, wanted.holdMaxNs
+		o.claims, o.standsBy, o.resizes = append(o.claims, wanted.claim), wanted.standsBy, wanted.resizes
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	var locks []*Lock
-	err := c.run(ctx, o, func() {
+	err = c.run(ctx, o, func() {
 		for i, h := range o.holds {
-			locks = append(locks, newLock(c, names[i], h, holdMaxNs))
+			locks = append(locks, newLock(c, names[i], h, wanted.holdMaxNs))
 		}
 	})
+	if err == nil && o.op == opAcquire {
+		err = locks[0].storeTerms(ctx, wanted)
+	}
 	return locks, err
 }
 

@@ -30,7 +30,7 @@ type Config struct {
 	Timeout time.Duration
 	// LockDelay keeps locks taken so much longer if the lease runs out; a minute at most.
 	LockDelay time.Duration
-	// Description is shown to people who ask who holds a lock.
+	// Description is shown to people who ask who holds a lock. It has up to 200 bytes.
 	Description string
 	// EarlyGrants lets a lock that this client takes again and again stay with it, so that Lock needs no round trip.
 	// If the program dies, others wait for its lease as if it had held the lock.
@@ -67,6 +67,9 @@ func (c *Config) complete() (err error) {
 	if c.Term < 0 || c.Timeout < 0 || c.LockDelay < 0 || c.LockDelay > time.Minute {
 		return fmt.Errorf("out of range: Term %v, Timeout %v, LockDelay %v (a minute at most)",
 			c.Term, c.Timeout, c.LockDelay)
+	}
+	if length := len(firstOf(c.Description, os.Getenv("DRIFTLOCK_DESCRIPTION"))); length > 200 {
+		return fmt.Errorf("a description has 200 bytes at most, this one %d; a lock's value may have 1024", length)
 	}
 	if c.Timeout == 0 {
 		c.Timeout = 5 * time.Second
@@ -132,7 +135,7 @@ func (c *Config) describe() string {
 		{"process", strconv.Itoa(os.Getpid())}, {"host", host}, {"program", filepath.Base(os.Args[0])},
 	} {
 		if fact[1] != "" && (allowed == "" || strings.Contains(allowed, fact[0])) {
-			lines = append(lines, cut(fact[0]+"="+strings.ReplaceAll(fact[1], "\n", " "), 120))
+			lines = append(lines, fact[0]+"="+strings.ReplaceAll(fact[1], "\n", " "))
 		}
 	}
 	return cut(strings.Join(lines, "\n"), 240)

@@ -1,12 +1,15 @@
 package driftlock
 
-func acquires(op uint8) bool     { return op == opAcquire || op == opAcquireGroup }
-func mayWait(op uint8) bool      { return acquires(op) || op == opConvert }
-func isUnnumbered(op uint8) bool { return among(op, opQuery, opSlotMap, opDescribe, opReclaimComplete) }
+func acquires(op uint8) bool { return op == opAcquire || op == opAcquireGroup }
+func mayWait(op uint8) bool  { return acquires(op) || op == opConvert }
+
+func isUnnumbered(op uint8) bool {
+	return among(op, opQuery, opSlotMap, opDescribe, opReclaimComplete) || isTextRequest(op)
+}
 
 // isNewWork reports whether an overloaded node drops the operation before renewals and releases.
 func isNewWork(op uint8) bool {
-	return acquires(op) || among(op, opQuery, opSlotMap, opHeld, opDescribe)
+	return acquires(op) || among(op, opQuery, opSlotMap, opHeld, opDescribe) || isTextRequest(op)
 }
 
 // A call is one request in one session.
@@ -62,7 +65,7 @@ func (c *call) noteGrants(r reply) {
 // excludes tells whether a later call must wait for this one's answer. Datagrams overtake each other: a late reclaim
 // would bring a released hold back, and an early try would meet the client's own former hold.
 func (c *call) excludes(later *call) bool {
-	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || c.op == opQuery || c.queuedNs != 0)
+	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || isUnnumbered(c.op) || c.queuedNs != 0)
 	for _, name := range later.names {
 		if changesAHold && later.op != opPlace && among(name, c.names...) {
 			return true

@@ -93,6 +93,8 @@ func (k *locking) maySend(o *operation) bool {
 func (k *locking) request(o *operation, waitNs int64) *request {
 	if acquires(o.op) {
 		return newAcquire(o, waitNs)
+	} else if isTextRequest(o.op) {
+		return newTextRequest(o, k.operations.env)
 	}
 	r := &request{}
 	if o.claims != nil {
@@ -137,7 +139,9 @@ func newAcquire(o *operation, waitNs int64) *request {
 		if o.standsBy {
 			fields.standsBy = 1
 		}
-		r.add(fields)
+		if r.add(fields); o.resizes {
+			r.flags |= flagResizes
+		}
 	}
 	if r.flags |= flagOwnHold; waitNs != 0 && o.queuedNs != 0 {
 		r.flags |= flagWaitedBefore
@@ -152,6 +156,11 @@ func (k *locking) answered(o *operation, l *link, r reply) {
 	switch {
 	case acquires(o.op) && r.status == statusOK:
 		k.takeGrants(o, l, r)
+		return
+	case isTextRequest(o.op):
+		if outcome := textOutcome(o, l, r); outcome != nil {
+			k.operations.finish(o, outcome)
+		}
 		return
 	case changesHold(o.op) && (r.status == statusNotHeld || r.status == statusStaleToken):
 		if knowsMap { // else the slot may have been away and back, and a reclaim follows
@@ -219,5 +228,7 @@ func (k *locking) finished(o *operation) {
 		}
 	} else if o.hold != nil {
 		delete(k.recalls, o.hold.token)
+	} else if undo := undoOf(o); undo != nil {
+		k.submit(undo)
 	}
 }

@@ -22,6 +22,9 @@ type operation struct {
 	asksWho    bool           // query: list the holders and waiters
 	node       netip.AddrPort // whom to ask, if no lock is named
 	standsBy   bool           // acquire: as a candidate in an election
+	resizes    bool           // acquire: a semaphore in use with another size gets this one
+	token      uint64         // with argument and text, the fields of a textRequest
+	text       string
 	onDone     func()
 
 	// The outcome.
@@ -32,7 +35,8 @@ type operation struct {
 	// Its progress.
 	attempt                               attempt
 	waitUntilNs, giveUpNs, dueNs, pauseNs int64
-	queuedNs                              int64 // since when it has waited, by a node's clock
+	queuedNs                              int64  // since when it has waited, by a node's clock
+	unstored                              *reply // its last answer not_stored
 	number                                uint64
 	timer                                 int // its index in timers
 }
@@ -121,7 +125,11 @@ func (s *operations) wakeNs() int64 {
 func (s *operations) check(o *operation) {
 	if s.env.nowNs >= o.giveUpNs {
 		if o.op != opRelease {
-			s.finish(o, nil)
+			if o.attempt.call != nil && !o.attempt.link.answers() {
+				s.finish(o, nil)
+			} else {
+				s.finish(o, o.unstored)
+			}
 			return
 		}
 		o.giveUpNs = never

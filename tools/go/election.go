@@ -14,14 +14,16 @@ type LeaderCallbacks struct {
 	OnStartedLeading func(ctx context.Context, token uint64)
 	// OnStoppedLeading is called at the end of each leadership, after OnStartedLeading has returned.
 	OnStoppedLeading func()
-	// OnNewLeader is called for each leader that this client observes, itself included. It needs the right to watch.
+	// OnNewLeader is called for each leader that this client observes, itself included, and again when that leader's
+	// Value is set or changes. It needs the right to watch.
 	OnNewLeader func(leader Claimant)
 }
 
 // Elect takes part in the election of the lock's holder until ctx is done, and then returns ctx.Err().
 // If the lease is lost, or a node asks this client to step down, it competes again.
 // It returns earlier only for an error that will not pass, such as ErrDenied.
-func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbacks) error {
+// With the option Value, the others learn this client's address when it leads.
+func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbacks, options ...Option) error {
 	if callbacks.OnStartedLeading == nil {
 		return errors.New("driftlock: an election needs OnStartedLeading")
 	}
@@ -37,7 +39,7 @@ func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbac
 		}()
 	}
 	for {
-		lock, err := c.insist(ctx, name, []Option{StandBy()})
+		lock, err := c.insist(ctx, name, append([]Option{StandBy()}, options...))
 		if ctx.Err() == nil && err != nil {
 			return err
 		} else if err != nil {
@@ -48,11 +50,11 @@ func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbac
 }
 
 func (c *Client) observe(ctx context.Context, name string, onNewLeader func(Claimant)) {
-	var token uint64
+	var last Claimant
 	for state := range c.Watch(ctx, name) {
-		if state.Holder.Token != 0 && state.Holder.Token != token {
-			token = state.Holder.Token
-			onNewLeader(state.Holder)
+		if state.Holder.Token != 0 && (state.Holder.Token != last.Token || state.Holder.Value != last.Value) {
+			last = state.Holder
+			onNewLeader(last)
 		}
 	}
 }

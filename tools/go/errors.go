@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 )
 
 // A Status is a node's answer. Test for one with errors.Is.
@@ -19,6 +20,9 @@ const (
 	ErrNotReady     Status = statusNotReady
 	ErrDeadlock     Status = statusDeadlock
 	ErrQuota        Status = statusQuota
+	ErrOldNode      Status = statusBadVersion
+	ErrNotStored    Status = statusNotStored
+	ErrTooLong      Status = statusTooLong
 )
 
 var (
@@ -43,6 +47,15 @@ var meanings = map[Status]string{
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
 	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",
 	ErrQuota:        "the quota of this client or namespace is used up",
+	ErrOldNode:      "this call needs a newer node",
+	ErrNotStored:    "the node has not stored it",
+	ErrTooLong:      "the lock cannot be kept for so long",
+}
+
+var obstacles = map[uint8]string{
+	obstacleDisk:      ": it cannot write to its state directory",
+	obstacleEtcd:      ": it cannot write to etcd",
+	obstacleOlderNode: ": the cluster has a node that is too old for kept locks",
 }
 
 func (s Status) Error() string {
@@ -67,9 +80,16 @@ func (s Status) asError() error {
 	return s
 }
 
-// detailOf says after a mode conflict how the others use the name.
+// detailOf returns what a refusal says beyond its status.
 func detailOf(r *reply) string {
-	if r == nil || r.status != ErrModeConflict {
+	switch {
+	case r == nil:
+		return ""
+	case r.status == ErrNotStored:
+		return obstacles[decodeStoreReply(r.record[:]).obstacle]
+	case r.status == ErrTooLong:
+		return fmt.Sprintf(": its namespace allows %v", time.Duration(decodeStoreReply(r.record[:]).longestNs))
+	case r.status != ErrModeConflict:
 		return ""
 	}
 	switch size := decodeConflictReply(r.record[:]).lockSize; size {
@@ -86,9 +106,9 @@ func detailOf(r *reply) string {
 func mayPass(err error) bool {
 	var status Status
 	if errors.As(err, &status) {
-		return !among(status, ErrDenied, ErrModeConflict, statusBadRequest, statusBadVersion)
+		return !among(status, ErrDenied, ErrModeConflict, statusBadRequest, ErrOldNode, ErrTooLong)
 	}
-	return errors.Is(err, ErrNoAnswer)
+	return errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrLost)
 }
 
 // askAgain tells whether the request belongs in another session.

@@ -68,12 +68,22 @@ func (p *program) submit(n []int64, claims []string) {
 	if o.hold == nil && !acquires(o.op) {
 		o.hold = &hold{hasEnded: true}
 	}
+	p.start(n[0], o, claims)
+}
+
+func (p *program) store(n []int64, words []string) {
+	text := must(hex.DecodeString(strings.Join(words[1:], "")))
+	p.start(n[0], &operation{op: uint8(n[1]), patienceNs: n[2], token: uint64(n[3]), argument: uint64(n[4]),
+		text: string(text)}, words[:1])
+}
+
+func (p *program) start(number int64, o *operation, claims []string) {
 	for _, text := range claims {
 		parts := strings.Split(text, ",")
 		key, c := string(must(hex.DecodeString(parts[0]))), numbers(parts[1:])
 		o.claims = append(o.claims, claim{uint16(c[0]), key, uint8(c[1]), uint16(c[2]), uint16(c[3])})
 	}
-	o.onDone, p.operations[n[0]] = func() { p.done(n[0], o) }, o
+	o.onDone, p.operations[number] = func() { p.done(number, o) }, o
 	p.core.submit(o)
 }
 
@@ -89,7 +99,9 @@ func (p *program) done(number int64, o *operation) {
 	if o.hold != nil {
 		words = append(words, o.hold.token)
 	}
-	fmt.Fprintln(toSimulator, words...)
+	if fmt.Fprintln(toSimulator, words...); isTextRequest(o.op) && o.reply != nil && o.reply.op != 0 {
+		fmt.Fprintf(toSimulator, "told %x %x\n", o.reply.record, o.reply.body)
+	}
 }
 
 func (p *program) turn(nowNs int64, verb string, words []string) {
@@ -97,6 +109,8 @@ func (p *program) turn(nowNs int64, verb string, words []string) {
 	switch c.setTime(nowNs); verb {
 	case "submit":
 		p.submit(numbers(words[:5]), words[5:])
+	case "store":
+		p.store(numbers(words[:5]), words[5:])
 	case "receive":
 		c.receive(must(hex.DecodeString(strings.Join(words, ""))))
 	case "cancel":

@@ -19,6 +19,8 @@ type Claimant struct {
 	Host, Process, Program string
 	// Description is the claimant's Config.Description.
 	Description string
+	// Value is set for the newest holder alone: see Lock.SetValue.
+	Value string
 }
 
 // A State says who has a lock.
@@ -28,6 +30,8 @@ type State struct {
 	Holder Claimant
 	// Claimants are the holders, then the waiters in order, as many as fit one datagram.
 	Claimants []Claimant
+	// IsKept says that the newest holder's lock is kept: see Lock.Keep.
+	IsKept bool
 	// FollowsGap says in a watch that changes before this one may have been missed.
 	FollowsGap bool
 	// Err says in a watch that no node can tell the state now. The other fields are then zero.
@@ -55,12 +59,23 @@ func (c *Client) query(ctx context.Context, name string, o *operation) (State, e
 	if err := c.run(ctx, o, nil); err != nil {
 		return State{}, err
 	}
-	return stateOf(o.reply), nil
+	state := stateOf(o.reply)
+	if decodeQueryReply(o.reply.record[:]).valueSerial == 0 {
+		return state, nil
+	}
+	o = &operation{op: opGetValue, claims: o.claims, token: state.Holder.Token}
+	if err := c.run(ctx, o, nil); err != nil {
+		return State{}, err
+	}
+	length := least(int64(decodeValueReply(o.reply.record[:]).textBytes), int64(len(o.reply.body)))
+	state.Holder.Value = string(o.reply.body[:length])
+	return state, nil
 }
 
 func stateOf(r *reply) State {
 	told := decodeQueryReply(r.record[:])
 	state := State{Holders: int(told.holders), Waiters: int(told.waiters), Holder: Claimant{Token: told.newestToken},
+		IsKept:      told.keptUntilNs != 0,
 		isExclusive: decodeAnyReply(r.record[:]).mode == modeExclusive, change: told.change, previousChange: told.previousChange}
 	for rest := r.body; len(rest) >= claimantRecordBytes; {
 		record := decodeClaimantRecord(rest)

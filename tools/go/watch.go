@@ -14,7 +14,8 @@ const (
 	retryPause = 250 * time.Millisecond
 )
 
-// Watch sends the lock's state at once, and again after every change of holder, in order. It outlasts outages.
+// Watch sends the lock's state at once, and again after every change of holder or value, in order.
+// It outlasts outages.
 // The channel is closed when ctx is done, or after a State whose Err will not pass, such as ErrDenied or ErrClosed.
 func (c *Client) Watch(ctx context.Context, name string) <-chan State {
 	states := make(chan State)
@@ -69,7 +70,7 @@ func (f *changeFilter) take(state State, err error) (told State, isNews bool) {
 	}
 	wasKept := isSame && state.Holders > 0 && state.isExclusive
 	state.FollowsGap = f.hasLast && skips && !wasKept
-	isNews = !isSame || f.trouble != nil || state.FollowsGap
+	isNews = !isSame || state.Holder.Value != f.last.Holder.Value || f.trouble != nil || state.FollowsGap
 	f.last, f.hasLast, f.trouble = state, true, nil
 	return state, isNews
 }

@@ -22,7 +22,7 @@ pub struct Config {
     pub timeout: Duration,
     /// Extra time for which locks stay taken if the lease expires; a minute at most.
     pub lock_delay: Duration,
-    /// Shown to people who ask who holds a lock.
+    /// Shown to people who ask who holds a lock; up to 200 bytes.
     pub description: String,
     /// Lets the node grant a lock before it is asked for.
     pub early_grants: bool,
@@ -48,7 +48,9 @@ impl Drop for Handle {
 pub struct Client {
     handle: Arc<Handle>,
     hold_max: Duration,
+    hold_min: Duration,
     stands_by: bool,
+    resizes: bool,
 }
 
 fn c_string(field: &str, bytes: &[u8]) -> Result<CString> {
@@ -102,7 +104,9 @@ impl Client {
         Ok(Self {
             handle: Arc::new(Handle(raw)),
             hold_max: Duration::ZERO,
+            hold_min: Duration::ZERO,
             stands_by: false,
+            resizes: false,
         })
     }
 
@@ -114,6 +118,8 @@ impl Client {
         sys::LockOptions {
             hold_max_ns: nanoseconds(self.hold_max),
             stands_by: self.stands_by.into(),
+            hold_min_ns: nanoseconds(self.hold_min),
+            resizes: self.resizes.into(),
             ..mode.options(wait)
         }
     }
@@ -122,6 +128,23 @@ impl Client {
     pub fn with_hold_max(&self, hold_max: Duration) -> Self {
         Self {
             hold_max,
+            ..self.clone()
+        }
+    }
+
+    /// A clone whose single locks stay taken for at least so long after their grant, as by
+    /// [`Lock::keep`]. So a job that several hosts start at one time runs once.
+    pub fn with_hold_min(&self, hold_min: Duration) -> Self {
+        Self {
+            hold_min,
+            ..self.clone()
+        }
+    }
+
+    /// A clone that gives a semaphore in use with another size the size that it states.
+    pub fn resizing(&self) -> Self {
+        Self {
+            resizes: true,
             ..self.clone()
         }
     }

@@ -5,7 +5,7 @@ use crate::{
 };
 use std::os::raw::{c_int, c_void};
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
-use std::{any::Any, mem::ManuallyDrop, ops::ControlFlow};
+use std::{any::Any, mem::ManuallyDrop, ops::ControlFlow, slice};
 
 /// Who has a lock.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,6 +23,10 @@ pub struct State {
     pub who: String,
     /// Where its requests come from, such as `192.0.2.7:40000`.
     pub address: String,
+    /// The newest holder's value; see [`Lock::set_value`].
+    pub value: Vec<u8>,
+    /// Whether the newest holder's lock is kept; see [`Lock::keep`].
+    pub is_kept: bool,
     /// In a watch: changes before this one may have been missed.
     pub follows_gap: bool,
 }
@@ -35,6 +39,8 @@ unsafe fn state_of(holder: &sys::Holder) -> Option<State> {
         client_id: holder.client_id,
         who: text(holder.who),
         address: text(holder.address),
+        value: slice::from_raw_parts(holder.value, holder.value_length).to_vec(),
+        is_kept: holder.kept_until_ns != 0,
         follows_gap: holder.follows_gap != 0,
     })
 }
@@ -95,8 +101,8 @@ impl Client {
         Ok(state)
     }
 
-    /// Calls `told` with the lock's state at once, and after every change of holder in order, until
-    /// it breaks. `None` says that no node can tell the state now.
+    /// Calls `told` with the lock's state at once, and after every change of holder or value in
+    /// order, until it breaks. `None` says that no node can tell the state now.
     pub fn watch(
         &self,
         name: impl AsRef<[u8]>,

@@ -17,7 +17,7 @@ pub enum Mode {
     Semaphore {
         /// How many are wanted.
         permits: u16,
-        /// How many there are; the same for all its users.
+        /// How many there are; the same for all its users, except with [`Client::resizing`].
         size: u16,
     },
 }
@@ -95,6 +95,10 @@ impl Lock {
             raw,
             _client: client.clone(),
         }
+    }
+
+    pub(crate) fn raw(&self) -> *const sys::Lock {
+        self.raw
     }
 
     /// Ends this value without a release.

@@ -35,6 +35,20 @@ pub struct Holder {
     pub who: *const c_char,
     pub address: *const c_char,
     pub follows_gap: c_int,
+    pub value: *const u8,
+    pub value_length: usize,
+    pub kept_until_ns: i64,
+}
+
+#[repr(C)]
+pub struct ListedLock {
+    pub key: *const u8,
+    pub key_length: usize,
+    pub mode: c_int,
+    pub is_kept: c_int,
+    pub holders: u32,
+    pub waiters: u32,
+    pub token: u64,
 }
 
 #[repr(C)]
@@ -51,6 +65,8 @@ pub struct LockOptions {
     pub interruptible: c_int,
     pub hold_max_ns: i64,
     pub stands_by: i64,
+    pub hold_min_ns: i64,
+    pub resizes: i64,
 }
 
 #[repr(C)]
@@ -60,6 +76,7 @@ pub struct GroupMember {
     pub mode: c_int,
 }
 
+pub const HANDLE_SIZE: usize = 256;
 pub const INVALID: c_int = -2;
 pub type Callback = unsafe extern "C" fn(*const c_void, u64, c_int, *mut Lock);
 
@@ -128,6 +145,17 @@ extern "C" {
         callback: unsafe extern "C" fn(*mut c_void, *mut Lock),
         user: *mut c_void,
     ) -> c_int;
+    pub fn driftlock_list(
+        client: *mut Client,
+        prefix: *const u8,
+        length: usize,
+        visit: unsafe extern "C" fn(*mut c_void, &ListedLock),
+        user: *mut c_void,
+    ) -> c_int;
+    pub fn driftlock_keep(lock: *const Lock, for_ns: i64, handle: *mut c_char) -> c_int;
+    pub fn driftlock_extend_kept(client: *mut Client, handle: *const c_char, for_ns: i64) -> c_int;
+    pub fn driftlock_release_kept(client: *mut Client, handle: *const c_char) -> c_int;
+    pub fn driftlock_set_value(lock: *const Lock, value: *const u8, length: usize) -> c_int;
     pub fn driftlock_set_log(
         write: unsafe extern "C" fn(*mut c_void, *const c_char),
         user: *mut c_void,

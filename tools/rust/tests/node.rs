@@ -184,3 +184,20 @@ fn transfers_between_any_accounts() -> Result<()> {
     assert_eq!(client.lock_all(&group, Wait::No).err(), Some(Error::Busy));
     client.lock("account/0")?.unlock()
 }
+
+#[test]
+fn a_kept_lock_outlives_its_client() -> Result<()> {
+    let (hour, other) = (Duration::from_secs(3600), Client::from_env()?);
+    let lock = Client::from_env()?.with_hold_min(hour).lock("kept/a")?;
+    lock.set_value("why")?;
+    assert!(lock.set_value([0; 1025]).is_err());
+    let handle = lock.keep(Duration::from_secs(1))?;
+    drop(lock);
+    assert_eq!(other.try_lock("kept/a").err(), Some(Error::Busy));
+    assert_eq!(other.query("kept/a")?.value, b"why");
+    assert!(matches!(&other.list("kept/")?[..], [one] if one.is_kept && one.name == b"kept/a"));
+    other.extend_kept(&handle, 2 * hour)?;
+    other.release_kept(&handle)?;
+    assert_eq!(other.extend_kept(&handle, hour).err(), Some(Error::Lost));
+    other.lock("kept/a").map(drop)
+}

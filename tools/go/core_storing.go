@@ -1,0 +1,50 @@
+package driftlock
+
+// The operations on kept locks and values, and the list of locks: docs/protocol.md, "Kept locks and values".
+
+func isTextRequest(op uint8) bool { return op >= opKeepFor && op <= opList }
+
+// newTextRequest gives an older node no More records, which it would take for requests. It answers bad_request.
+func newTextRequest(o *operation, env *environment) *request {
+	if o.attempt.link.session.features&featureKeepsLocks == 0 {
+		return &request{}
+	}
+	fields := textRequest{textBytes: uint16(len(o.text)), token: o.token, argument: o.argument}
+	if o.op == opKeepFor {
+		passedNs := int64(float64(env.nowNs-o.waitUntilNs) * (1 - env.drift))
+		fields.argument = uint64(greater(int64(o.argument)-passedNs, 1))
+	}
+	r := &request{claim: o.claims[0].name().claim(), fields: []layout{fields}, body: []byte(o.text)}
+	if o.op == opGetValue || o.op == opList {
+		r.body = make([]byte, pageBytes)
+	}
+	return r
+}
+
+// textOutcome returns nil if the operation is to be asked again.
+func textOutcome(o *operation, l *link, r reply) *reply {
+	switch {
+	case l.session != nil && l.session.features&featureKeepsLocks == 0:
+		return &reply{status: ErrOldNode}
+	case r.status == ErrNotStored:
+		if o.unstored = &r; decodeStoreReply(r.record[:]).obstacle != obstacleOlderNode {
+			return nil
+		}
+	case r.status == statusNotHeld && o.op == opEndKept && o.unstored != nil:
+		return &reply{status: statusOK}
+	case r.status == statusOK:
+		o.unstored = nil
+	}
+	return &r
+}
+
+// undoOf returns nil if nothing is to be undone. If the program is told that its lock is not kept, nobody would have
+// its handle.
+func undoOf(ended *operation) *operation {
+	if ended.op != opKeepFor || ended.unstored == nil {
+		return nil
+	}
+	told := decodeStoreReply(ended.unstored.record[:])
+	return &operation{op: opEndKept, claims: ended.claims, token: ended.token, argument: told.secret,
+		patienceNs: ended.patienceNs}
+}
