@@ -21,11 +21,17 @@ test('sim_many_moves', driftlock_sim,
 test('sim_moved_grants', driftlock_sim,
   args: ['--nodes', '2', '--seeds', '100', '--faults', 'grant-moved', '--often', '5', '--keys', '3', '-j', '2'],
   suite: 'sim', timeout: 900)
+foreach nodes, seeds : {'1': '300', '3': '100'}
+  test('sim_kept_locks_' + nodes, driftlock_sim,
+    args: ['--nodes', nodes, '--seeds', seeds, '--faults', 'all', '--kept-locks', '--advances', '-j', '2'],
+    suite: 'sim', timeout: 900)
+endforeach
 foreach language, seeds : {'python': '10', 'go': '30'}
   cores = [files('cores.py'), driftlock_sim, language]
   foreach nodes : ['1', '3']
     test('sim_@0@_@1@'.format(language, nodes), find_program('python3'),
-      args: cores + ['--nodes', nodes, '--seeds', seeds, '--faults', 'all', '--advances'], suite: 'sim', timeout: 900)
+      args: cores + ['--nodes', nodes, '--seeds', seeds, '--faults', 'all', '--advances', '--kept-locks'],
+      suite: 'sim', timeout: 900)
   endforeach
   test('sim_@0@_mutations'.format(language), find_program('python3'), args: cores + ['--mutations'],
     suite: 'mutations', timeout: 900)

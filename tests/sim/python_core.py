@@ -37,6 +37,13 @@ class Program:
         else:
             self.core.submit(operation)
 
+    def store(self, *words):
+        number, op, patience_ns, token, argument = map(int, words[:5])
+        self.operations[number] = Operation(
+            wire.Op(op), (claim_of(words[5]),), patience_ns=patience_ns, token=token, argument=argument % 2**64,
+            text=bytes.fromhex("".join(words[6:])), on_done=lambda done: self.done(number, done))
+        self.core.submit(self.operations[number])
+
     def done(self, number, operation):
         del self.operations[number]
         self.holds.update((hold.token, (operation, hold)) for hold in operation.holds)
@@ -44,12 +51,16 @@ class Program:
         tokens = " ".join(str(hold.token) for hold in operation.holds or [operation.hold] if hold)
         outcome = f"{reply.status:d} {reply.op == 0:d}" if reply else "-1 1"
         self.lines.append(f"done {number} {outcome} {operation.sendings} {tokens}")
+        if operation.token and reply and reply.op:
+            self.lines.append(f"told {reply.pack().hex()} {operation.more.hex()}")
 
     def turn(self, now_ns, tai_ns, verb, words):
         core = self.core
         core.set_time(now_ns, tai_ns)
         if verb == "submit":
             self.submit(*words)
+        elif verb == "store":
+            self.store(*words)
         elif verb == "receive":
             core.receive(bytes.fromhex("".join(words)))
         elif verb == "cancel" and int(words[0]) in self.operations:

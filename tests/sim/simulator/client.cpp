@@ -55,6 +55,7 @@ std::string SimClient::describe() const {
             : task.doing == Doing::kAcquiring  ? " acquiring"
             : task.doing == Doing::kHolding    ? " holding"
             : task.doing == Doing::kConverting ? " converting"
+            : task.doing == Doing::kStoring    ? " storing"
                                                : " releasing";
   }
   return text;

@@ -2,10 +2,12 @@
 // that take locks, alone or in groups, hold them for a while, convert some and give them back. It
 // dies and comes back, is stopped and goes on; its clocks are its own. One thread.
 //
-// client.cpp has its life, clocks and socket, client_tasks.cpp what its tasks do.
+// client.cpp has its life, clocks and socket, client_tasks.cpp what its tasks do, and
+// client_kept.cpp what they do with kept locks and values.
 #pragma once
 
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "tests/sim/history/history.hpp"
@@ -31,6 +33,7 @@ struct ClientPlan {
   std::uint32_t tasks = 2;
   double groups = 0.1;             // chance that a task asks for several locks at once
   double converts = 0.2;           // ... that a look at a lock becomes a conversion
+  double keeps = 0;                // ... that a task does something with a kept lock or a value
   bool node_clock_is_set = false;  // in this run: then it may be found stepped
   // The check of availability, if not 0. Each task has a lock to itself: every second task keeps
   // it, and the others take it again and again, and must get it within this time.
@@ -67,10 +70,18 @@ class SimClient {
   [[nodiscard]] bool probed() const { return probed_; }
   [[nodiscard]] bool closed() const { return core_ == nullptr || core_->is_closed(); }
   [[nodiscard]] std::uint64_t sessions_lost() const { return sessions_lost_; }
+  [[nodiscard]] std::uint64_t split_groups() const { return split_groups_; }
   [[nodiscard]] std::string describe() const;
 
  private:
-  enum class Doing : std::uint8_t { kThinking, kAcquiring, kHolding, kConverting, kReleasing };
+  enum class Doing : std::uint8_t {
+    kThinking,
+    kAcquiring,
+    kHolding,
+    kConverting,
+    kStoring,
+    kReleasing
+  };
   struct Task {
     Doing doing = Doing::kThinking;
     client::OperationId id = 0;
@@ -78,9 +89,12 @@ class SimClient {
     client::Operation operation;
     std::vector<Hold*> holds;  // of a group several, released one by one
     Nanoseconds called_ns = 0;
-    std::vector<std::uint64_t> recorded;  // what is under way, by its numbers in the history
-    std::uint64_t named_token = 0;        // by what it has asked last
-    bool fenced = false;                  // and is released: another may have taken that over
+    std::vector<std::uint64_t> recorded;    // what is under way, by its numbers in the history
+    std::uint64_t named_token = 0;          // by what it has asked last
+    bool fenced = false;                    // and is released: another may have taken that over
+    std::vector<client::GroupMember> rest;  // of a group over several nodes; the next one is last
+    KeptPromise subject;                    // while storing; without a secret: its own hold
+    std::uint64_t argument = 0;             // while storing
   };
 
   [[nodiscard]] client::LocalTime read();
@@ -104,6 +118,13 @@ class SimClient {
   [[nodiscard]] bool may_convert(const Task& task) const;
   void convert(Task& task, std::size_t index);
   void converted(Task& task, std::size_t index, const client::Completion& completion);
+  [[nodiscard]] bool store_own(Task& task);
+  [[nodiscard]] bool use_handle(Task& task);
+  void ask_store(Task& task, wire::Op op);
+  void stored(std::size_t index, const client::Completion& completion);
+  void check_stored(const Task& task, const client::Completion& completion);
+  void split_group(Task& task);
+  void take_next_of_group(Task& task);
   void release(Task& task);
   void drop(Task& task);
   void drop(Hold& hold);
@@ -127,7 +148,8 @@ class SimClient {
   std::unique_ptr<ClientCore> core_;
   std::uint64_t life_ = 0;
   std::vector<Task> tasks_;
-  std::vector<Packet> socket_;  // arrived while it was stopped
+  std::set<std::uint64_t> stored_tokens_;  // of holds that may be kept or have a value
+  std::vector<Packet> socket_;             // arrived while it was stopped
   std::vector<std::function<void()>> missed_;
   Nanoseconds paused_until_ns_ = kLongAgo;
   Nanoseconds wake_ns_ = kNever;
@@ -142,6 +164,7 @@ class SimClient {
   bool probed_ = false;
   bool closing_ = false;
   std::uint64_t sessions_lost_ = 0;
+  std::uint64_t split_groups_ = 0;  // that it got
 };
 
 }  // namespace driftlock::sim

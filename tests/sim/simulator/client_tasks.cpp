@@ -31,6 +31,7 @@ void SimClient::begin_task(std::size_t index) {
   Task& task = tasks_[index];
   task.doing = Doing::kThinking;
   task.id = 0;
+  task.rest.clear();
   plan_act(index, random_.exponential(plan_.think_ns));
 }
 
@@ -65,6 +66,7 @@ void SimClient::act(std::size_t index) {
     case Doing::kHolding:
       plan_.wait_max_ns != 0 ? look_at_own(task, index) : look(index);
       break;
+    case Doing::kStoring:
     case Doing::kReleasing:
       break;
   }
@@ -122,6 +124,7 @@ void SimClient::close_session() {
   trace("closes its session");
   for (std::size_t i = 0; i < tasks_.size(); ++i) {
     drop(tasks_[i]);
+    tasks_[i].rest.clear();
     if (tasks_[i].doing == Doing::kHolding) begin_task(i);
   }
   core_->close(read());
@@ -132,6 +135,7 @@ void SimClient::acquire(Task& task, std::size_t index) {
     close_session();
     return begin_task(index);
   }
+  if (use_handle(task)) return;
   task.operation = choose();
   // The tasks of every second client exclude each other, as the threads of a program do.
   task.operation.own_hold = task.operation.passes_release =
@@ -144,7 +148,7 @@ void SimClient::acquire(Task& task, std::size_t index) {
 void SimClient::submit(Task& task, const Operation& operation) {
   task.called_ns = events_.now_ns();
   task.named_token = operation.token;
-  record(task, operation, task.called_ns);
+  if (task.doing != Doing::kStoring) record(task, operation, task.called_ns);
   task.id = core_->submit(
       operation, read(), plan_.index % 3 == 0 ? client::Sending::kLater : client::Sending::kAtOnce);
   if (!events_.tracing()) return;
@@ -189,6 +193,12 @@ void SimClient::record_answer(Task& task, const Completion& completion) {
     task.recorded = answered_one;
   }
   if (completion.verdict != client::Verdict::kAnswered) return;
+  // A kept lock ends at a time that the program does not see.
+  if (completion.op == Op::kRelease && stored_tokens_.contains(task.named_token)) return;
+  // A restored coordinator brings back kept locks that had ended.
+  if (completion.reply.status == Status::kBusy && plan_.keeps != 0 &&
+      oracle_.kept().has_lost_stored())
+    return;
   // Nobody says that it was held until then: another may have taken it over, or its new owner did
   // not find it held any more.
   if (completion.unheard && (task.fenced || completion.tries > 1)) return;
@@ -231,6 +241,7 @@ void SimClient::complete(const Completion& completion) {
           ": " + (has_answer ? wire::to_string(completion.reply.status) : "no answer") + " token " +
           std::to_string(std::uint64_t{completion.reply.token}) +
           (completion.asked_anew > 0 ? ", asked anew" : ""));
+    if (tasks_[i].doing == Doing::kStoring) return stored(i, completion);
     record_answer(tasks_[i], completion);
     return settle(i, completion);
   }
@@ -244,7 +255,14 @@ void SimClient::settle(std::size_t index, const Completion& completion) {
   if (acquires && !probing_ && plan_.wait_max_ns != 0) check_wait(task, completion);
   if (acquires && answered(completion, Status::kOk)) {
     granted(task, completion);
+    if (!task.rest.empty()) return take_next_of_group(task);
+    if (completion.op == Op::kAcquire && task.holds.size() > 1) ++split_groups_;
     if (!probing_) plan_act(index, random_.exponential(plan_.hold_ns) / 3);
+  } else if (plan_.keeps != 0 && completion.op == Op::kAcquireGroup &&
+             answered(completion, Status::kWrongOwner)) {
+    split_group(task);
+  } else if (acquires && !task.holds.empty()) {
+    release(task);
   } else if (probing_ && acquires) {
     events_.after(kMillisecond, [this, life = life_, index] {  // until the run gives up on it
       if (life != life_) return;
@@ -290,6 +308,7 @@ void SimClient::look(std::size_t index) {
   Task& task = tasks_[index];
   bool held = true;
   for (const Hold* hold : task.holds) held = hold->believed() && held;
+  if (held && working_ && store_own(task)) return;
   if (held && working_ && random_.chance(0.6)) {
     if (random_.chance(plan_.converts) && may_convert(task)) return convert(task, index);
     const bool long_hold = random_.chance(0.1);
@@ -318,10 +337,13 @@ void SimClient::look(std::size_t index) {
 // know. (A program's threads would have to tell each other, too.)
 bool SimClient::may_convert(const Task& task) const {
   if (task.holds.size() != 1 || oracle_.plan_of(task.holds.front()->key).permits != 0) return false;
+  if (stored_tokens_.contains(task.holds.front()->token)) return false;
   const std::string key = key_name(task.holds.front()->key);
   return std::all_of(tasks_.begin(), tasks_.end(), [&](const Task& other) {
     if (&other == &task || other.doing == Doing::kThinking) return true;
     const auto names = [&](const GroupMember& member) { return member.name.key() == key; };
+    const auto is_it = [&](const Hold* hold) { return hold->key == task.holds.front()->key; };
+    if (plan_.keeps != 0 && std::ranges::any_of(other.holds, is_it)) return false;
     return other.operation.name.key() != key &&
            std::none_of(other.operation.group.begin(), other.operation.group.end(), names);
   });

@@ -192,7 +192,7 @@ void Cluster::start_again(std::uint32_t node) {
     places_[node].node->crash();
     crashed(node);
   }
-  places_[node].node->start();
+  places_[node].node->start(false);
   started(node);
 }
 

@@ -109,7 +109,7 @@ void SimMember::send(const Endpoint& to, std::vector<std::uint8_t> datagram) {
 }
 
 void SimMember::ask_coordinator(const cluster::CoordinatorRequest& request) {
-  last_request_ = request.id;
+  if (request.id < cluster::KeptLoader::kIdBit) last_request_ = request.id;
   store_.begin(plan_.index, thread_.life(), request);
 }
 
@@ -139,7 +139,8 @@ void SimMember::receive(Packet packet) {
 }
 
 void SimMember::lcore_turned() {
-  const std::uint64_t told = node_.engine()->roster().news_told();
+  const std::uint64_t told =
+      node_.engine()->roster().news_told() + node_.engine()->kept().changes();
   if (!cluster_node_ || std::exchange(news_seen_, told) == told) return;
   plan_turn(events_.now_ns() + random_.between(kMicrosecond, kMillisecond));
 }

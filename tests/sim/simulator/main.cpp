@@ -86,6 +86,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (!options.core.empty()) line += " --core '" + options.core + "'";
   if (options.survive) line += options.compare ? " --compare" : " --survive";
   if (!options.has_safeguards) line += " --no-safeguards";
+  if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
   if (options.predict == PredictionMode::kAct) line += " --predict act";
@@ -115,6 +116,11 @@ void print_totals(const SimTotals& totals, double wall_s) {
                 static_cast<unsigned long long>(totals.advances),
                 static_cast<unsigned long long>(totals.advances_used),
                 static_cast<unsigned long long>(totals.orders));
+  }
+  if (totals.kept > 0) {
+    std::printf("locks kept or extended %llu, groups over several nodes %llu\n",
+                static_cast<unsigned long long>(totals.kept),
+                static_cast<unsigned long long>(totals.split_groups));
   }
   if (totals.harmed_anyway > 0) {
     std::printf("runs that lose availability without the safeguards too: %llu\n",
@@ -178,9 +184,11 @@ int run_many(const Arguments& arguments) {
   print_totals(result.totals, stopwatch.seconds());
   // What was asked for has to have happened, or nothing was shown.
   const bool idle = (arguments.options.advances && result.totals.advances_used == 0) ||
+                    (arguments.options.keeps_locks && result.totals.kept == 0) ||
                     (arguments.options.predict == PredictionMode::kAct &&
                      !arguments.options.compare && result.totals.orders == 0);
-  if (idle) std::fprintf(stderr, "nothing was granted in advance, or no order was obeyed\n");
+  if (idle)
+    std::fprintf(stderr, "nothing was granted in advance or kept, or no order was obeyed\n");
   const bool is_decided =
       result.totals.undecided <= kUndecidedFree + result.run / kSeedsPerUndecided;
   if (!is_decided) std::fprintf(stderr, "too many searches for linearizability were given up\n");
@@ -275,6 +283,8 @@ int main(int argc, char** argv) {
                "without gossip, client reach and the disk watch");
   app.add_option("--core", options.core, "a command that runs the core of every second client");
   app.add_flag("--trace", options.trace, "print what happens");
+  app.add_flag("--kept-locks", options.keeps_locks,
+               "programs also use kept locks, values and groups over several nodes");
   app.add_flag("--advances", options.advances,
                "grant free locks in advance, to whoever takes that, wantonly");
   const std::map<std::string, PredictionMode> modes = {{"off", PredictionMode::kOff},

@@ -2,6 +2,7 @@
 sim_sources = files(
   'client.cpp',
   'client_availability.cpp',
+  'client_kept.cpp',
   'client_tasks.cpp',
   'cluster.cpp',
   'cluster_clocks.cpp',
@@ -9,6 +10,7 @@ sim_sources = files(
   'cluster_ownership.cpp',
   'cluster_store.cpp',
   'faults.cpp',
+  'kept_oracle.cpp',
   'monitor.cpp',
   'monitor_checks.cpp',
   'network.cpp',

@@ -188,6 +188,10 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
     ++totals_.operations;
     if (asks.op == Op::kReclaimComplete)
       reclaimed_all_.insert(lives_[header.session_id].client_life);
+    if (asks.op == Op::kKeepFor || asks.op == Op::kSetValue) {
+      auto& unspoken = key_of(asks.key_bytes(), asks.namespace_id).unspoken;
+      if (unspoken.second == wire::as<wire::TextRequest>(asks).token) unspoken = {};
+    }
     if (asks.slot == wire::kNoSlot) continue;
     Asked& asked = asked_[{header.session_id, asks.sequence, asks.slot}];
     if (asked.arrival == 0) {

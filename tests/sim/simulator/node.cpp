@@ -85,7 +85,7 @@ void SimNode::trace(const std::string& line) const {
 }
 
 // As the daemon does: the epoch and a first horizon are on disk before anything is promised.
-void SimNode::start() {
+void SimNode::start(bool awaits_kept) {
   ++life_;
   ++epoch_;
   leases_before_ = horizon_.on_disk();
@@ -100,6 +100,7 @@ void SimNode::start() {
   options.horizon_only_rises = plan_.clustered;
   options.ready_after_tai_ns = plan_.clustered ? leases_before_.last() : leases_before_.of_all();
   options.clock_in_doubt = clock_in_doubt_;
+  options.awaits_kept = awaits_kept;
   options.slots_ready_after.assign(leases_before_.longer().begin(), leases_before_.longer().end());
   counters_ = std::make_unique<FastPathCounters>();
   engine_ = std::make_unique<Engine>(options, plan_.keyring, std::pmr::new_delete_resource());
@@ -266,7 +267,7 @@ void SimNode::note_held_until(const SessionTable& sessions) {
     const Session& session = sessions.at(i);
     const bool over =
         session.state == SessionState::kFree || session.state == SessionState::kLingering;
-    if (over || session.claims.empty()) continue;
+    if (over || session.state == SessionState::kKeeper || session.claims.empty()) continue;
     const LockTable& locks = engine_->locks();
     for (std::uint32_t claim = locks.last_of_session(session.claims); claim != kNil;
          claim = locks.next_of_session(claim)) {

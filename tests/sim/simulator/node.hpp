@@ -75,7 +75,8 @@ class SimNode {
   SimNode(Events& events, Network& network, Monitor& monitor, const NodePlan& plan, Random random);
   ~SimNode();
 
-  void start();
+  // `awaits_kept`: see EngineOptions.
+  void start(bool awaits_kept);
   void crash();
   void arrive(Packet packet);
   void publish_clock();

@@ -100,7 +100,8 @@ struct SimOptions {
   // counts only if the same seed has none without the safeguards.
   bool compare = false;
   bool has_safeguards = true;
-  bool advances = false;  // locks are granted in advance, to anyone who takes that
+  bool advances = false;     // locks are granted in advance, to anyone who takes that
+  bool keeps_locks = false;  // programs also use kept locks, values and groups over several nodes
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
   // Of the seed's faults, only those at these places are injected.
@@ -122,6 +123,8 @@ struct SimTotals {
   std::uint64_t advances = 0;       // grants in advance
   std::uint64_t advances_used = 0;  // of these, without a question
   std::uint64_t orders = 0;         // of the predictor's
+  std::uint64_t kept = 0;           // confirmations of kept locks
+  std::uint64_t split_groups = 0;   // granted by several nodes
   std::uint64_t harmed_anyway = 0;  // compared runs that lose availability without safeguards too
   Nanoseconds simulated_ns = 0;
   std::array<std::uint64_t, kFaultKinds> injected{};
@@ -136,6 +139,8 @@ struct SimTotals {
     advances += other.advances;
     advances_used += other.advances_used;
     orders += other.orders;
+    kept += other.kept;
+    split_groups += other.split_groups;
     harmed_anyway += other.harmed_anyway;
     simulated_ns += other.simulated_ns;
     for (std::size_t i = 0; i < kFaultKinds; ++i) injected[i] += other.injected[i];

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/wire/lock_key.hpp"
+
 namespace driftlock::sim {
 namespace {
 
@@ -68,12 +70,35 @@ void Oracle::check_permits(std::uint32_t index, const std::vector<const Hold*>& 
   }
 }
 
+void Oracle::check_kept(std::uint32_t index, const std::vector<const Hold*>& believed) {
+  const std::uint32_t size = plan_[index].permits != 0 ? plan_[index].permits : kRwPermits;
+  const auto permits_of = [](const auto& hold) -> std::uint32_t {
+    return hold.mode == wire::Mode::kExclusive ? kRwPermits : hold.permits;
+  };
+  std::map<std::uint64_t, std::uint32_t> permits;  // by token
+  for (const KeptPromise& promise : kept_.promises()) {
+    if (promise.key == index && kept_.is_in_force(promise))
+      permits[promise.token] = permits_of(promise);
+  }
+  if (permits.empty()) return;
+  std::string text = "k" + std::to_string(index) + " is kept under token";
+  for (const auto& [token, count] : permits) text += " " + std::to_string(token);
+  for (const Hold* hold : believed) {
+    if (permits.try_emplace(hold->token, permits_of(*hold)).second)
+      text += ", and held by " + describe(*hold);
+  }
+  std::uint32_t used = 0;
+  for (const auto& [token, count] : permits) used += count;
+  if (used > size) events_.violate("kept", text);
+}
+
 void Oracle::check(std::uint32_t index) {
   const Key& key = keys_[index];
   std::vector<const Hold*> believed;
   for (const Hold& hold : key.holds) {
     if (hold.believed() && !key.lost(hold)) believed.push_back(&hold);
   }
+  if (!kept_.promises().empty()) check_kept(index, believed);
   if (believed.size() < 2) return;
   if (plan_[index].permits != 0) return check_permits(index, believed);
   for (const Hold* a : believed) {

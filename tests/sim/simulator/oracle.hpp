@@ -1,7 +1,7 @@
 // Oracle: what the holders believe, at one true instant. A holder believes from the moment at which
 // its program is told of the grant until it asks for the release, or its own rule says stop. Two
 // that exclude each other must never believe at once; and of two that do, the later has the higher
-// token. One thread.
+// token. A kept lock counts as a holder until its time. One thread.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,7 @@
 #include "src/client/lease_view.hpp"
 #include "src/wire/wire.hpp"
 #include "tests/sim/simulator/events.hpp"
+#include "tests/sim/simulator/kept_oracle.hpp"
 #include "tests/sim/simulator/keys.hpp"
 
 namespace driftlock::sim {
@@ -46,6 +47,7 @@ class Oracle {
 
   [[nodiscard]] const KeyPlan& plan_of(std::uint32_t key) const { return plan_[key]; }
   [[nodiscard]] std::uint32_t keys() const { return static_cast<std::uint32_t>(plan_.size()); }
+  [[nodiscard]] KeptOracle& kept() { return kept_; }
 
   // The hold stays the oracle's until it is over.
   Hold& begin(const Hold& hold);
@@ -83,11 +85,13 @@ class Oracle {
     }
   };
   void check_token(Key& key, const Hold& hold);
+  void check_kept(std::uint32_t index, const std::vector<const Hold*>& believed);
   void check_permits(std::uint32_t index, const std::vector<const Hold*>& believed);
 
   Events& events_;
   std::vector<KeyPlan> plan_;
   std::vector<Key> keys_;
+  KeptOracle kept_{events_};
 };
 
 }  // namespace driftlock::sim

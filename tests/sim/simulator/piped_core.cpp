@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdio>
@@ -58,6 +59,17 @@ std::string hex_of(std::span<const std::uint8_t> bytes) {
   return text;
 }
 
+std::vector<std::uint8_t> bytes_of(std::string_view hex) {
+  std::vector<std::uint8_t> bytes(hex.size() / 2);
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    std::from_chars(&hex[2 * i], &hex[2 * i] + 2, bytes[i], 16);
+  return bytes;
+}
+
+bool stores(wire::Op op) {
+  return op >= wire::Op::kKeepFor && op <= wire::Op::kGetValue;
+}
+
 }  // namespace
 
 void PipedCore::open(Time now) {
@@ -77,14 +89,23 @@ client::OperationId PipedCore::submit(const client::Operation& operation, Time n
                                       client::Sending /*sending*/) {
   const Asked asked = asked_[++last_id_] = {operation.op, handles_[operation.token]};
   std::ostringstream line;
-  line << "submit " << last_id_ << ' ' << static_cast<int>(asked.op) << ' ' << operation.wait_ns
-       << ' ' << operation.patience_ns << ' ' << asked.handle;
+  if (stores(asked.op)) {
+    line << "store " << last_id_ << ' ' << static_cast<int>(asked.op) << ' '
+         << operation.patience_ns << ' ' << operation.token << ' '
+         << static_cast<std::int64_t>(operation.page_from);
+  } else {
+    line << "submit " << last_id_ << ' ' << static_cast<int>(asked.op) << ' ' << operation.wait_ns
+         << ' ' << operation.patience_ns << ' ' << asked.handle;
+  }
   std::vector<client::GroupMember> members = operation.group;
   if (members.empty()) members.push_back({operation.name, operation.mode});
   for (const auto& [name, mode] : members) {
     line << ' ' << hex_of({name.bytes.data(), name.length}) << ',' << name.namespace_id << ','
          << static_cast<int>(mode) << ',' << operation.permits << ',' << operation.permits_max;
   }
+  line << ' '
+       << hex_of({reinterpret_cast<const std::uint8_t*>(operation.text.data()),
+                  operation.text.size()});
   ask(now, line.str());
   return last_id_;
 }
@@ -104,8 +125,7 @@ std::size_t PipedCore::next_datagram(Time now, std::span<std::uint8_t> out, Endp
   const auto [word, hex] = std::move(datagrams_.front());
   datagrams_.pop_front();
   to = {static_cast<std::uint32_t>(word >> 16), static_cast<std::uint16_t>(word), {}};
-  for (std::size_t i = 0; i < hex.size() / 2; ++i)
-    std::from_chars(&hex[2 * i], &hex[2 * i + 2], out[i], 16);
+  std::ranges::copy(bytes_of(hex), out.begin());
   return hex.size() / 2;
 }
 
@@ -133,6 +153,7 @@ void PipedCore::ask(Time now, const std::string& request) {
     std::string verb;
     words >> verb;
     if (verb == "done") take_completion(words);
+    if (verb == "told") take_answer(words);
     if (verb == "hold") take_hold(words);
     if (verb == "send") {
       auto& [word, hex] = datagrams_.emplace_back();
@@ -167,6 +188,14 @@ void PipedCore::take_completion(std::istream& words) {
     done.lock = std::make_shared<client::LockView>(leases_[token]);
     done.group.push_back({token, done.lock});
   }
+}
+
+void PipedCore::take_answer(std::istream& words) {
+  std::string record;
+  std::string text;
+  words >> record >> text;
+  completions_.back().reply = wire::load<wire::Reply>(bytes_of(record).data());
+  completions_.back().page = bytes_of(text);
 }
 
 void PipedCore::take_hold(std::istream& words) {

@@ -6,11 +6,13 @@
 //
 //   open KEY ID SEED SLOTS TERM_NS LOCK_DELAY_MS EARLY_GRANTS DRIFT_PPM ENDPOINT...
 //   submit NUMBER OP WAIT_NS PATIENCE_NS HANDLE KEY,NAMESPACE,MODE,PERMITS,PERMITS_MAX...
+//   store NUMBER OP PATIENCE_NS TOKEN ARGUMENT KEY,NAMESPACE,0,0,0 [TEXT]
 //   cancel NUMBER | receive BYTES | step | close
 //
-// The answer has any number of the first three lines, and ends with the fourth.
+// The answer has any number of the first four lines, and ends with the fifth.
 //
 //   done NUMBER STATUS IS_LOCAL SENDINGS TOKEN...   STATUS -1: no answer
+//   told RECORD [TEXT]                              the answer to the `store` that is done
 //   send ENDPOINT BYTES
 //   hold HANDLE UNTIL_NS                            0: it has ended
 //   wake LOCAL_NS IS_OPEN IS_CLOSED IS_IDLE
@@ -60,6 +62,7 @@ class PipedCore final : public ClientCore {
 
   void ask(Time now, const std::string& request);
   void take_completion(std::istream& words);
+  void take_answer(std::istream& words);
   void take_hold(std::istream& words);
 
   client::SessionOptions options_;

@@ -110,6 +110,8 @@ void World::make_nodes() {
     });
     place.node = std::make_unique<SimNode>(events_, network_, *place.monitor, plan,
                                            Random(options_.seed, 5 + 1000ULL * i));
+    if (options_.keeps_locks && options_.nodes == 1)
+      place.kept = std::make_unique<SimKeptStore>(events_, *place.node, Random(options_.seed, 79));
   }
 }
 
@@ -128,12 +130,14 @@ void World::make_cluster() {
 }
 
 void World::start(Place& place) {
-  place.node->start();
+  place.node->start(place.kept != nullptr && place.kept->has_records());
+  if (place.kept != nullptr) place.kept->started();
   if (cluster_ != nullptr) cluster_->started(place.index);
 }
 
 void World::crash(Place& place) {
   place.node->crash();
+  if (place.kept != nullptr) place.kept->crashed();
   if (cluster_ != nullptr) cluster_->crashed(place.index);
 }
 
@@ -149,6 +153,7 @@ NodePlan World::node_plan() {
   plan.engine.locks.long_keys_max = 16;
   plan.engine.locks.hash_seed = random_.next();
   plan.engine.groups_max = 32;
+  if (options_.keeps_locks) plan.engine.kept_max = 256;
   plan.engine.namespaces = {{.id = kFenceNamespace, .fence = true}};
   if (options_.advances) {
     plan.engine.lock_events_max = 256;
@@ -177,6 +182,7 @@ void World::make_clients() {
   const Nanoseconds hold_ns = random_.spread(kMillisecond, 200 * kMillisecond);
   const double groups = random_.chance(0.5) ? 0.0 : 0.4 * random_.uniform();
   const double converts = random_.chance(0.3) ? 0.0 : 0.6 * random_.uniform();
+  const double keeps = options_.keeps_locks ? 0.02 + 0.2 * random_.uniform() : 0;
   for (std::uint32_t i = 0; i < client_count_; ++i) {
     ClientPlan plan;
     plan.index = i;
@@ -208,6 +214,7 @@ void World::make_clients() {
     plan.tasks = static_cast<std::uint32_t>(1 + random_.below(3));
     plan.groups = groups;
     plan.converts = converts;
+    plan.keeps = keeps;
     if (random_.chance(0.3)) {
       plan.session.lock_delay_ms = static_cast<std::uint32_t>(random_.between(1, 1500));
     }
@@ -276,6 +283,8 @@ void World::check_empty(const Place& place, bool closed) {
   if (engine.locks().claims_in_use() != 0) {
     left += " " + std::to_string(engine.locks().claims_in_use()) + " claims";
   }
+  if (engine.gauges().kept.read() != 0)
+    left += " " + std::to_string(engine.gauges().kept.read()) + " records of kept locks or values";
   if (closed && engine.sessions().active() != 0) {
     left += " " + std::to_string(engine.sessions().active()) + " sessions";
   }
@@ -304,7 +313,10 @@ void World::recover() {
   expect_all("a grant to each", kRecoveryNs,
              [](const SimClient& client) { return client.probed(); });
   expect_all("rest", kRecoveryNs, [](const SimClient& client) { return client.settled(); });
-  if (!events_.broken()) events_.run_until(events_.now_ns() + kQuietNs);
+  // Nodes find a restore late, and then load the kept locks that it has brought back.
+  const bool may_reload = options_.keeps_locks && oracle_.kept().has_lost_stored();
+  if (!events_.broken())
+    events_.run_until(events_.now_ns() + (may_reload ? kRecoveryNs : kQuietNs));
   check_empty(false);
 }
 
@@ -354,7 +366,11 @@ Verdict World::run() {
   verdict.message = events_.message();
   verdict.at_ns = events_.now_ns();
   verdict.faults_planned = static_cast<std::uint32_t>(faults_.size());
-  for (const auto& client : clients_) totals_.sessions_lost += client->sessions_lost();
+  for (const auto& client : clients_) {
+    totals_.sessions_lost += client->sessions_lost();
+    totals_.split_groups += client->split_groups();
+  }
+  totals_.kept = oracle_.kept().promises().size();
   totals_.simulated_ns = events_.now_ns();
   verdict.totals = totals_;
   if (!options_.history.empty() && !history_.write(options_.history)) {

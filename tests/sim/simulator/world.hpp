@@ -7,6 +7,7 @@
 
 #include "tests/sim/simulator/client.hpp"
 #include "tests/sim/simulator/cluster.hpp"
+#include "tests/sim/simulator/kept_store.hpp"
 #include "tests/sim/simulator/node.hpp"
 #include "tests/sim/simulator/stray_holds.hpp"
 
@@ -23,6 +24,7 @@ class World {
     std::uint32_t index = 0;
     std::unique_ptr<Monitor> monitor;
     std::unique_ptr<SimNode> node;
+    std::unique_ptr<SimKeptStore> kept;  // if the node is alone, and programs keep locks
     StrayHolds strays{};
     int suspects = 0;
     int holdovers = 0;

@@ -159,6 +159,9 @@ void World::end(const Fault& fault, Place& place) {
 
 void World::end(const Fault& fault) {
   switch (fault.kind) {
+    case FaultKind::kStorePutBack:
+      oracle_.kept().lose_stored(events_.now_ns());
+      return cluster_->end(fault);
     case FaultKind::kEavesdropper:
       network_.end(fault);
       return cluster_->end(fault);
