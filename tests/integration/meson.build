@@ -89,6 +89,11 @@ foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': [
     suite: plan[0], kwargs: alone, timeout: 900)
 endforeach
 
+foreach name, plan : {'scheduled_job': ['integration', '6'], 'scheduled_job_long': ['chaos', '30']}
+  test(name, python, args: [files('chaos/scheduled_job_test.py'), driftlockd, driftlock_exe],
+    env: {'TURNS': plan[1]}, suite: plan[0], priority: 1, timeout: 600)
+endforeach
+
 test('cluster_moves', python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm],
   suite: 'integration', kwargs: alone, timeout: 300)
 
@@ -186,6 +191,9 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
+  test('kept' + suffix, python, args: [files('restart/kept_test.py'), driftlockd, driftlock_exe] +
+    (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves']),
+    kwargs: over + {'timeout': 600}, priority: 1)
   test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
@@ -258,3 +266,6 @@ foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca'
            '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],
     suite: 'upgrade', kwargs: alone, timeout: 3600)
 endforeach
+test('kept_upgrade', python, args: [files('cluster/kept_upgrade_test.py'), driftlockd, driftlock_exe],
+  env: {'SOURCE': meson.project_source_root(), 'RELEASE': '718fb8ca', 'FOLDER': meson.project_build_root() + '-third'},
+  suite: 'upgrade', kwargs: alone, timeout: 3600)
