@@ -25,6 +25,7 @@ nav:
       - Clients: clients.md
       - Python client: tools/python/README.md
       - Running a command under a lock: run.md
+      - Kept locks and values: kept-locks.md
       - Deaths, step-downs and hangs: agent.md
       - Operations: operations.md
       - Running a cluster: cluster.md
