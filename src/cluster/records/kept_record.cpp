@@ -5,7 +5,7 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr std::uint32_t kKeptMagic = 0x31484C44;  // "DLH1"
+constexpr std::uint32_t kKeptMagic = 0x31534C44;  // "DLS1"
 constexpr std::size_t kBroughtAt = sizeof(kKeptMagic);
 
 }  // namespace

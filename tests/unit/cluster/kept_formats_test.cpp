@@ -10,7 +10,7 @@ using namespace std::string_literals;
 
 // As the first version writes it.
 const std::string kRecord =
-    "DLH1\0"
+    "DLS1\0"
     "\1\0\0\0\0\3\0\0"
     "\2\0\0\0\0\0\0\0"
     "secret!!"
