@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "src/base/time.hpp"
+#include "src/base/time_text.hpp"
 #include "src/wire/lock_key.hpp"
 #include "src/wire/wire.hpp"
 
@@ -59,9 +59,8 @@ inline std::string explain_refusal(const wire::Reply& reply) {
     case kNotStored:
       return explain_obstacle(wire::as<wire::StoreReply>(reply).obstacle);
     case kTooLong:
-      return "a lock can be kept for " +
-             std::to_string(wire::as<wire::StoreReply>(reply).longest_ns / kMillisecond) +
-             " ms at most: 30 days, or the namespace's hold_max_ms";
+      return "a lock of this namespace can be kept for " +
+             format_duration(wire::as<wire::StoreReply>(reply).longest_ns) + " at most";
     default:
       return wire::to_string(reply.status);
   }

@@ -31,7 +31,7 @@ Result<KeptContent> decode_kept_content(std::string_view bytes) {
   const std::string_view body =
       bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(std::uint64_t)));
   Reader reader(body);
-  if (reader.get<std::uint32_t>() != kKeptFileMagic) return Error{"this is no file of kept locks"};
+  if (reader.get<std::uint32_t>() != kKeptFileMagic) return Error{"it does not begin with DLF1"};
   if (Reader(bytes.substr(body.size())).get<std::uint64_t>() != TextHash().add(body).value())
     return Error{"its checksum is wrong"};
   KeptContent content;

@@ -8,6 +8,7 @@
 #include "src/base/assert.hpp"
 #include "src/cluster/inquiries.hpp"
 #include "src/cluster/records/identity.hpp"
+#include "src/cluster/records/kept_record.hpp"
 #include "src/cluster/records/node_record.hpp"
 #include "src/cluster/records/peer_message.hpp"
 #include "src/cluster/records/roster_message.hpp"
@@ -85,6 +86,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     default:
       if (const auto identity = cluster::decode_identity(text); identity.ok()) {
         DRIFTLOCK_ASSERT(cluster::encode(identity.value()) == text);
+      }
+      for (const std::string& bytes : {text, "DLS1" + text}) {
+        if (const auto hold = cluster::decode_stored_hold(bytes); hold.ok())
+          DRIFTLOCK_ASSERT(cluster::decode_stored_hold(cluster::encode(hold.value())).ok());
       }
       if (const auto record = cluster::decode_node_record(text); record.ok()) {
         DRIFTLOCK_ASSERT(cluster::decode_node_record(cluster::encode(record.value())).ok());

@@ -153,5 +153,5 @@ func operationOn(handle string) (*operation, error) {
 			return &operation{claims: []claim{{namespace: uint16(namespace), key: key}}, token: token, argument: secret}, nil
 		}
 	}
-	return nil, errors.New("this is no handle of a kept lock, which reads dlk1:NAMESPACE:TOKEN:SECRET:NAME")
+	return nil, errors.New("this is not the handle of a kept lock, which has the form dlk1:NAMESPACE:TOKEN:SECRET:NAME")
 }

@@ -66,7 +66,8 @@ Result<KeptHandle> KeptHandle::parse(std::string_view text) {
       take_field(rest, handle.secret, 16) && read_key(rest, handle.name)) {
     return handle;
   }
-  return Error{"this is no handle of a kept lock, which reads dlk1:NAMESPACE:TOKEN:SECRET:NAME"};
+  return Error{
+      "this is not the handle of a kept lock, which has the form dlk1:NAMESPACE:TOKEN:SECRET:NAME"};
 }
 
 std::string KeptHandle::text() const {

@@ -23,7 +23,8 @@ std::string encode(const StoredHold& hold) {
 // A later version may append fields.
 Result<StoredHold> decode_stored_hold(std::string_view bytes) {
   Reader reader(bytes);
-  if (reader.get<std::uint32_t>() != kKeptMagic) return Error{"this is no record of a kept lock"};
+  if (reader.get<std::uint32_t>() != kKeptMagic)
+    return Error{"it is not the record of a kept lock"};
   static_cast<void>(reader.get<std::uint8_t>());
   StoredHold hold;
   hold.token = reader.get<std::uint64_t>();

@@ -1,4 +1,5 @@
 #include "src/command/doctor/machine.hpp"
+#include "src/command/shell_word.hpp"
 
 #include <unistd.h>
 
@@ -75,14 +76,7 @@ bool is_root() {
 }
 
 std::string quoted(const std::string& text) {
-  if (text.find_first_not_of(
-          "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:") ==
-      std::string::npos) {
-    return text;
-  }
-  std::string result = "'";
-  for (const char c : text) result += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return result + "'";
+  return cli::shell_word(text);
 }
 
 }  // namespace driftlock::doctor

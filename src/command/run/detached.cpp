@@ -18,13 +18,17 @@
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/base/printable.hpp"
+#include "src/base/text_hash.hpp"
 #include "src/command/report.hpp"
+#include "src/command/shell_word.hpp"
 #include "src/wire/long_name.hpp"
 
 namespace driftlock::cli {
 namespace {
 
 using nlohmann::json;
+
+constexpr const char* kOwnPlaceVariable = "DRIFTLOCK_DETACHED";
 
 std::string environment(const char* name) {
   const char* value = std::getenv(name);
@@ -34,6 +38,7 @@ std::string environment(const char* name) {
 // Where states may lie, the best first. A cron job has no XDG_RUNTIME_DIR, a service perhaps no
 // home: what one of them has left is found by a terminal all the same.
 std::vector<std::string> places() {
+  if (const std::string own = environment(kOwnPlaceVariable); !own.empty()) return {own};
   const std::string user = std::to_string(geteuid());
   std::vector<std::string> found;
   const std::string runtime = environment("XDG_RUNTIME_DIR");
@@ -70,27 +75,38 @@ Result<std::string> place_to_write() {
   return Error{trouble + " (XDG_RUNTIME_DIR says where the state of detached locks may lie)"};
 }
 
-std::string file_name(std::uint16_t namespace_id, const std::string& key) {
+// If a lock of another service has the first name, the second one is used.
+std::array<std::string, 2> file_names(std::uint16_t namespace_id, const std::string& key,
+                                      const std::string& server) {
   std::string name = std::to_string(namespace_id) + "-";
   for (const char each : key_of_name(key)) {
     const auto byte = static_cast<unsigned char>(each);
     name.push_back("0123456789abcdef"[byte >> 4]);
     name.push_back("0123456789abcdef"[byte & 15]);
   }
-  return name + ".json";
+  return {name + ".json", name + "@" + std::to_string(TextHash().add(server).value()) + ".json"};
 }
 
-// Empty where no lock of that name has been left behind.
-std::string existing_path(std::uint16_t namespace_id, const std::string& key) {
-  for (const std::string& each : places()) {
-    const std::string path = each + "/" + file_name(namespace_id, key);
+// Empty if there is no such file.
+std::string existing_path(const std::vector<std::string>& directories, const std::string& name) {
+  for (const std::string& each : directories) {
+    const std::string path = each + "/" + name;
     if (check_place(each).ok() && access(path.c_str(), F_OK) == 0) return path;
   }
   return "";
 }
 
+// Prefers the file for that server.
+std::string existing_path(std::uint16_t namespace_id, const std::string& key,
+                          const std::string& server) {
+  const auto [first, second] = file_names(namespace_id, key, server);
+  const std::string path = existing_path(places(), second);
+  return path.empty() ? existing_path(places(), first) : path;
+}
+
 // The places above do not all survive a reboot, so a copy lies here. Hosts may share a home.
 std::string lasting_place() {
+  if (!environment(kOwnPlaceVariable).empty()) return "";
   std::string state = environment("XDG_STATE_HOME");
   if (const std::string home = environment("HOME"); state.empty() && !home.empty())
     state = home + "/.local/state";
@@ -155,35 +171,46 @@ json session_fields(const client::SavedSession& session) {
           {"sequences", session.sequences}};
 }
 
+// The name for that lock's file in one of those directories.
+std::string free_name(const std::vector<std::string>& directories, const DetachedLock& lock) {
+  const auto [first, second] = file_names(lock.namespace_id, lock.key, lock.server);
+  const std::string path = existing_path(directories, first);
+  if (path.empty()) return first;
+  const Result<DetachedLock> other = read_state(path, lock.namespace_id, lock.key);
+  return other.ok() && !other->handle.empty() ? second : first;
+}
+
 // Without a usable home there is no copy.
-void write_lasting_copy(const std::string& name, const std::string& text) {
+void write_lasting_copy(const DetachedLock& lock, const std::string& text) {
   const std::filesystem::path place = lasting_place();
   std::error_code ignored;
   std::filesystem::create_directories(place.parent_path(), ignored);
   mkdir(place.c_str(), S_IRWXU);
-  if (check_place(place).ok()) static_cast<void>(write_state(place / name, text));
+  if (check_place(place).ok())
+    static_cast<void>(write_state(place / free_name({place}, lock), text));
 }
 
 }  // namespace
 
-Status check_detachable(std::uint16_t namespace_id, const std::string& key) {
+Status check_detachable(std::uint16_t namespace_id, const std::string& key,
+                        const std::string& server) {
   const Result<std::string> place = place_to_write();
   if (!place.ok()) return place.error();
-  const std::string path = existing_path(namespace_id, key);
+  const std::string path = existing_path(namespace_id, key, server);
   if (path.empty()) return done();
   const Result<DetachedLock> before = read_state(path, namespace_id, key);
   if (!before.ok()) return before.error();
   const Nanoseconds left_ns = before->session.lease_end_ns - SystemClock().read().tai_ns;
   if (left_ns <= 0) return done();  // the node has the last word on whether it is free
   return Error{"a lock on " + printable(key) + " is detached already, until " +
-               format_until(left_ns) + ": `driftlock unlock " + printable(key) + "` releases it"};
+               format_until(left_ns) + ": " + unlock_line(namespace_id, key) + " releases it"};
 }
 
 Result<std::string> save_detached(const DetachedLock& lock) {
   const Result<std::string> place = place_to_write();
   if (!place.ok()) return place;
-  forget_detached(lock.namespace_id, lock.key);  // wherever one of before may lie
-  const std::string path = place.value() + "/" + file_name(lock.namespace_id, lock.key);
+  forget_detached(lock);  // wherever one of before may lie
+  const std::string path = place.value() + "/" + free_name(places(), lock);
   json object{{"server", lock.server},
               {"namespace", lock.namespace_id},
               {"key", lock.key},
@@ -191,28 +218,44 @@ Result<std::string> save_detached(const DetachedLock& lock) {
   object.update(lock.handle.empty() ? session_fields(lock.session) : json{{"handle", lock.handle}});
   const std::string text = object.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
   if (const Status written = write_state(path, text); !written.ok()) return written.error();
-  write_lasting_copy(file_name(lock.namespace_id, lock.key), text);
+  write_lasting_copy(lock, text);
   return path;
 }
 
 Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string& key,
                                    const std::string& server) {
-  if (const std::string path = existing_path(namespace_id, key); !path.empty())
-    return read_state(path, namespace_id, key);
-  if (const std::string place = lasting_place(); check_place(place).ok()) {
+  const std::string path = existing_path(namespace_id, key, server);
+  Result<DetachedLock> found =
+      path.empty()
+          ? Error{"no lock on " + printable(key) + " was detached here by this user (namespace " +
+                  std::to_string(namespace_id) +
+                  "); another lock needs its --handle, or `driftlock force-release`"}
+          : read_state(path, namespace_id, key);
+  if (found.ok() && found->server == server) return found;
+  for (const std::string& name : file_names(namespace_id, key, server)) {
     Result<DetachedLock> copy =
-        read_state(place + "/" + file_name(namespace_id, key), namespace_id, key);
+        read_state(existing_path({lasting_place()}, name), namespace_id, key);
     if (copy.ok() && copy->server == server) return copy;
   }
-  return Error{"no lock on " + printable(key) + " was detached here by this user (namespace " +
-               std::to_string(namespace_id) + ")"};
+  return found;
 }
 
-void forget_detached(std::uint16_t namespace_id, const std::string& key) {
-  const std::string path = existing_path(namespace_id, key);
-  if (!path.empty()) unlink(path.c_str());
-  if (const std::string place = lasting_place(); check_place(place).ok())
-    unlink((place + "/" + file_name(namespace_id, key)).c_str());
+void forget_detached(const DetachedLock& lock) {
+  std::vector<std::string> directories = places();
+  directories.push_back(lasting_place());
+  for (const std::string& directory : directories) {
+    for (const std::string& name : file_names(lock.namespace_id, lock.key, lock.server)) {
+      const std::string path = existing_path({directory}, name);
+      if (path.empty()) continue;
+      const Result<DetachedLock> known = read_state(path, lock.namespace_id, lock.key);
+      if (!known.ok() || known->server == lock.server) unlink(path.c_str());
+    }
+  }
+}
+
+std::string unlock_line(std::uint16_t namespace_id, const std::string& key) {
+  return "`driftlock " + (namespace_id == 0 ? "" : "-n " + std::to_string(namespace_id) + " ") +
+         "unlock " + (key.starts_with('-') ? "-- " : "") + shell_word(printable(key)) + "`";
 }
 
 }  // namespace driftlock::cli

@@ -1,6 +1,7 @@
 // What `driftlock unlock NAME` needs to know of a lock that was detached here. It is in a file that
 // only its user can read, $XDG_RUNTIME_DIR/driftlock/NAMESPACE-KEY.json, or in another private
 // directory if that one does not exist. A copy in the user's state directory survives a reboot.
+// DRIFTLOCK_DETACHED names a directory that replaces all of these.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +23,16 @@ struct DetachedLock {
 
 // Whether a lock of this name can be detached here: a place to write to, and no lease there
 // already.
-[[nodiscard]] Status check_detachable(std::uint16_t namespace_id, const std::string& key);
+[[nodiscard]] Status check_detachable(std::uint16_t namespace_id, const std::string& key,
+                                      const std::string& server);
 // Returns the file's path.
 [[nodiscard]] Result<std::string> save_detached(const DetachedLock& lock);
-// After a reboot, it finds only a lock that was taken at `server`.
+// Prefers a lock that was taken at `server`. After a reboot it finds no other.
 [[nodiscard]] Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string& key,
                                                  const std::string& server);
-void forget_detached(std::uint16_t namespace_id, const std::string& key);
+void forget_detached(const DetachedLock& lock);
+
+// The command that releases it, to be pasted.
+[[nodiscard]] std::string unlock_line(std::uint16_t namespace_id, const std::string& key);
 
 }  // namespace driftlock::cli

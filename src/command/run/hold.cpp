@@ -53,7 +53,11 @@ std::string holder_of(Client& client, const HoldSettings& settings) {
   const Result<LockClaims> claims = client.who(settings.key);
   if (!claims.ok() || claims->holders == 0 || claims->claimants.empty()) return "another";
   return describe_claimant(claims->claimants.front()) +
-         (claims->holders > 1 ? " and " + std::to_string(claims->holders - 1) + " more" : "");
+         (claims->holders > 1 ? " and " + std::to_string(claims->holders - 1) + " more" : "") +
+         (claims->kept_until_ns == 0
+              ? ""
+              : ", and is kept until " +
+                    format_until(claims->kept_until_ns - SystemClock().read().tai_ns));
 }
 
 Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& settings) {
@@ -94,6 +98,9 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
     case wire::Status::kQuota:
       taken.message =
           key + " is refused: " + taken.reason + " (" + client::explain_refusal(reply) + ")";
+      if (status == wire::Status::kModeConflict && settings.permits_max != 0 &&
+          wire::as<wire::ConflictReply>(reply).lock_size != kRwPermits)
+        taken.message += "; --resize changes its size";
       break;
     default:
       taken.message = key + " is refused: " + taken.reason;
@@ -228,6 +235,8 @@ Taken not_stored(const std::string& what, const Result<wire::Reply>& answer) {
                         status == wire::Status::kMoving || status == wire::Status::kWrongOwner;
   std::string why = client::explain_refusal(answer.value());
   if (status == wire::Status::kNotHeld) why = "it is not held any more";
+  if (status == wire::Status::kDenied)
+    why = "this client may not take such a lock in its namespace";
   if (status == wire::Status::kFull) why += " (limits.kept_max)";
   return {std::nullopt, may_pass ? kExitUnreachable : kExitRefused, wire::to_string(status),
           what + ": " + why};
@@ -304,7 +313,7 @@ int lock_command(const HoldSettings& settings, const Report& report) {
   if (const Status checked = check_lock_options(settings); !checked.ok())
     return report.fail(kExitUsage, "usage", checked.error().message);
   if (settings.detach) {
-    const Status possible = check_detachable(settings.namespace_id, settings.key);
+    const Status possible = check_detachable(settings.namespace_id, settings.key, settings.server);
     if (!possible.ok()) return report.fail(kExitUsage, "state_file", possible.error().message);
   }
   Signals signals;

@@ -34,7 +34,7 @@ Status check_lock_options(const HoldSettings& settings) {
       (settings.permits == 0 || settings.permits > settings.permits_max))
     return Error{"--permits is 1 to --permits-max"};
   if (settings.resizes && settings.permits_max == 0)
-    return Error{"--resize is of a semaphore: say its size with --permits-max"};
+    return Error{"--resize needs the semaphore's new size in --permits-max"};
   if (settings.hold_min_ns > wire::kKeptSMax * kSecond) return Error{"--hold-min is 30d at most"};
   if (settings.detach && settings.term_ns > wire::kKeptSMax * kSecond && settings.term_ns != kNever)
     return Error{"with --detach, --term is 30d at most"};

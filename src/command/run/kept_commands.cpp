@@ -32,6 +32,7 @@ Result<DetachedLock> named_lock(const KeptSettings& settings) {
   if (settings.key.empty() == settings.handle.empty())
     return Error{"name the lock either by its name or by --handle"};
   if (settings.handle.empty()) {
+    if (KeptHandle::parse(settings.key).ok()) return Error{"give a handle with --handle"};
     if (const Status name = check_lock_name(settings.key); !name.ok()) return name.error();
     return load_detached(settings.namespace_id, settings.key, settings.server);
   }
@@ -60,15 +61,14 @@ Result<wire::Reply> ask_about(const DetachedLock& lock, HoldSettings settings, i
 // Another hold of that name may have been detached here since.
 void forget_if_same(const DetachedLock& lock) {
   const Result<DetachedLock> here = load_detached(lock.namespace_id, lock.key, lock.server);
-  if (here.ok() && here->handle == lock.handle) forget_detached(lock.namespace_id, lock.key);
+  if (here.ok() && here->handle == lock.handle) forget_detached(here.value());
 }
 
 int has_ended(const DetachedLock& lock, const Report& report) {
   forget_if_same(lock);
-  return report.fail(kExitRefused, "not_held",
-                     printable(lock.key) +
-                         " is not kept under this handle: its time is over, or it was "
-                         "released, or this client may not lock in its namespace");
+  return report.fail(
+      kExitRefused, "not_held",
+      printable(lock.key) + " is not kept any more: its time is over, or it was released");
 }
 
 int unlock_command(const KeptSettings& settings, const Report& report) {
@@ -88,8 +88,10 @@ int unlock_command(const KeptSettings& settings, const Report& report) {
 }
 
 int keep_command(const KeptSettings& settings, const Report& report) {
-  if (settings.term_ns <= 0 || settings.term_ns > wire::kKeptSMax * kSecond)
-    return report.fail(kExitUsage, "usage", "say for how long with --term, up to 30d");
+  if (settings.term_ns <= 0)
+    return report.fail(kExitUsage, "usage", "say for how long with --term");
+  if (settings.term_ns > wire::kKeptSMax * kSecond)
+    return report.fail(kExitUsage, "usage", "--term is 30d at most");
   const Result<DetachedLock> lock = named_lock(settings);
   if (!lock.ok()) return report.fail(kExitUsage, "state_file", lock.error().message);
   if (lock->handle.empty()) {
@@ -104,7 +106,7 @@ int keep_command(const KeptSettings& settings, const Report& report) {
   if (code != kExitOk) return report.fail(code, "no_session", answer.error().message);
   if (has_status(answer, wire::Status::kNotHeld)) return has_ended(lock.value(), report);
   if (!is_stored(answer))
-    return fail(report, not_stored(printable(lock->key) + " is not extended", answer));
+    return fail(report, not_stored(printable(lock->key) + " may not be extended", answer));
   const Nanoseconds until_ns = store_reply(answer).kept_until_ns;
   report.result({{"kept", lock->key}, {"token", lock->token}, {"kept_until_ns", until_ns}},
                 "kept " + printable(lock->key) + "  token " + std::to_string(lock->token) +
@@ -128,9 +130,9 @@ Status check_not_kept_here(Client& client, const HoldSettings& settings) {
   const Result<wire::Reply> answer = extend_kept(client, handle.value(), 1);  // changes nothing
   if (!is_stored(answer)) return done();
   const Nanoseconds left_ns = store_reply(answer).kept_until_ns - SystemClock().read().tai_ns;
-  const std::string key = printable(settings.key);
-  return Error{"a lock on " + key + " is detached already, until " + format_until(left_ns) +
-               ": `driftlock unlock " + key + "` releases it"};
+  return Error{"a lock on " + printable(settings.key) + " is detached already, until " +
+               format_until(left_ns) + ": " + unlock_line(settings.namespace_id, settings.key) +
+               " releases it"};
 }
 
 std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& settings,
@@ -174,10 +176,10 @@ std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& se
       {"token", detached.token},   {"lease_end_ns", store_reply(kept).kept_until_ns - delay_ns},
       {"term_ns", term_ns},        {"detached", true},
       {"handle", detached.handle}, {"state_file", path.value()}};
-  report.result(object, "locked " + key + "  token " + std::to_string(detached.token) + "  until " +
-                            until + "\ndetached: `driftlock unlock " + key +
-                            "` releases it; on any host: `driftlock unlock --handle " +
-                            detached.handle + "`");
+  report.result(
+      object, "locked " + key + "  token " + std::to_string(detached.token) + "  until " + until +
+                  "\ndetached: " + unlock_line(settings.namespace_id, settings.key) +
+                  " releases it; on any host: `driftlock unlock --handle " + detached.handle + "`");
   return kExitOk;
 }
 

@@ -75,8 +75,8 @@ int leave_lease(Client& client, Lock& lock, const HoldSettings& settings, const 
                               {"state_file", path.value()}};
   report.result(object, "locked " + printable(settings.key) + "  token " +
                             std::to_string(detached.token) + "  until " + until +
-                            "\ndetached: `driftlock unlock " + printable(settings.key) +
-                            "` releases it; nothing renews it");
+                            "\ndetached: " + unlock_line(settings.namespace_id, settings.key) +
+                            " releases it; nothing renews it");
   return kExitOk;
 }
 
@@ -107,7 +107,7 @@ int release_lease(DetachedLock detached, const HoldSettings& settings, const Rep
     static_cast<void>(save_detached(detached));
     return report.fail(kExitUnreachable, "no_answer", answer.error().message);
   }
-  forget_detached(settings.namespace_id, settings.key);
+  forget_detached(detached);
   if (session_gone && left_ns > 0) {
     return report.fail(kExitRefused, "no_session",
                        printable(settings.key) +

@@ -1,6 +1,9 @@
 // `driftlock value`: prints a lock's value, or changes it from within the command that holds the
 // lock.
+#include <unistd.h>
+
 #include <charconv>
+#include <cstdio>
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
@@ -34,6 +37,11 @@ int print_value(Client& client, const std::string& key, const Report& report) {
   if (claims->value.empty()) {
     return report.fail(kExitRefused, "no_value",
                        printable(key) + (claims->holders == 0 ? " is free" : " has no value"));
+  }
+  if (!report.json() && isatty(STDOUT_FILENO) == 0) {  // a script gets the very bytes
+    const std::string line = claims->value + "\n";
+    std::fwrite(line.data(), 1, line.size(), stdout);
+    return kExitOk;
   }
   report.result({{"key", key}, {"token", claims->token}, {"value", claims->value}},
                 printable(claims->value));

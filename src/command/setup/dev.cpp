@@ -101,6 +101,7 @@ class PrivateNode {
     setenv("DRIFTLOCK_SERVER", address_.c_str(), 1);
     setenv("DRIFTLOCK_KEY_FILE", (folder_ / "client.key").c_str(), 1);
     setenv("DRIFTLOCK_CONFIG", (folder_ / "client.toml").c_str(), 1);
+    setenv("DRIFTLOCK_DETACHED", (folder_ / "detached").c_str(), 1);
     unsetenv("DRIFTLOCK_CLIENT_ID");
   }
 

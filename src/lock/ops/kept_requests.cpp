@@ -81,12 +81,14 @@ KeptRequests::Subject KeptRequests::find(std::uint32_t session, const wire::Text
   return subject;
 }
 
-bool KeptRequests::has_handle(const Subject& subject, std::uint64_t secret) const {
-  if (subject.hold == nullptr || !subject.hold->is_kept()) return false;
+Status KeptRequests::check_handle(const Subject& subject, std::uint64_t secret) const {
+  if (subject.hold == nullptr || !subject.hold->is_kept()) return Status::kNotHeld;
   const StoredHold& stored = subject.hold->stored;
   const bool is_shared = stored.permits_max == kRwPermits && stored.permits != kRwPermits;
-  return stored.secret == secret && rights_.may(subject.session, stored.namespace_id,
-                                                is_shared ? Access::kRead : Access::kWrite);
+  if (!rights_.may(subject.session, stored.namespace_id,
+                   is_shared ? Access::kRead : Access::kWrite))
+    return Status::kDenied;
+  return stored.secret == secret ? Status::kOk : Status::kNotHeld;
 }
 
 // For the holder. It may have no record yet.
@@ -134,8 +136,10 @@ Status KeptRequests::keep(Subject& subject, Nanoseconds for_ns, std::string_view
   if (for_ns > longest_ns(subject.name.namespace_id)) return Status::kTooLong;
   if (secret.size() == sizeof(std::uint64_t)) {
     const auto* const bytes = reinterpret_cast<const std::uint8_t*>(secret.data());
-    if (!has_handle(subject, wire::load<std::uint64_t>(bytes)) || subject.hold->is_ending)
-      return Status::kNotHeld;
+    if (const Status found = check_handle(subject, wire::load<std::uint64_t>(bytes));
+        found != Status::kOk)
+      return found;
+    if (subject.hold->is_ending) return Status::kNotHeld;
   } else {
     // An upgrade would change the token.
     const std::uint32_t head =
@@ -164,8 +168,10 @@ Status KeptRequests::keep(Subject& subject, Nanoseconds for_ns, std::string_view
 }
 
 Status KeptRequests::end(const Subject& subject, std::uint64_t secret, const ClockReading& now) {
-  const bool is_undo = has_handle(subject, provisional(secret)) && !subject.hold->is_confirmed;
-  if (!is_undo && !has_handle(subject, secret)) return Status::kNotHeld;
+  const bool is_undo =
+      check_handle(subject, provisional(secret)) == Status::kOk && !subject.hold->is_confirmed;
+  if (const Status found = check_handle(subject, secret); found != Status::kOk && !is_undo)
+    return found;
   KeptHold& hold = *subject.hold;
   // No client was told that it is kept, so a store that is away must not keep it taken.
   if (!hold.is_confirmed) {

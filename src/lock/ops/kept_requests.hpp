@@ -39,7 +39,7 @@ class KeptRequests {
     KeptHold* hold = nullptr;
   };
   [[nodiscard]] Subject find(std::uint32_t session, const wire::TextRequest& request);
-  [[nodiscard]] bool has_handle(const Subject& subject, std::uint64_t secret) const;
+  [[nodiscard]] wire::Status check_handle(const Subject& subject, std::uint64_t secret) const;
   [[nodiscard]] wire::Status open_record(Subject& subject, const ClockReading& now);
   [[nodiscard]] Nanoseconds longest_ns(std::uint16_t namespace_id) const;
 

@@ -27,7 +27,7 @@ Result<cluster::KeptContent> read_kept_file(const std::string& directory) {
   Result<cluster::KeptContent> content = cluster::decode_kept_content(bytes);
   if (content.ok()) return content;
   return Error{"node.state_directory: " + path + " is damaged: " + content.error().message +
-               ". It has the kept locks. Restore it, or remove it to release them all"};
+               ". Restore the file, or remove it to release all kept locks"};
 }
 
 Status write_kept_file(const std::string& directory, std::string_view content) {

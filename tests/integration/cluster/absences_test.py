@@ -30,7 +30,8 @@ def case_etcd_is_away(service):
     service.ask(1, "cluster", "drain")
     held += [client.lock(f"new/{i}", wait=30) for i in range(20)]
     before_ns = service.ask(1, "clock")["earliest_ns"]
-    assert service.ask(1, "lock", "long", "--detach", "--as-lease", "--term", "60s")["lease_end_ns"] >= before_ns + 60_000_000_000
+    taken = service.ask(1, "lock", "long", "--detach", "--as-lease", "--term", "60s")
+    assert taken["lease_end_ns"] >= before_ns + 60_000_000_000
     service.ask(1, "unlock", "long")
     assert (1, "etcd") in causes(service, 1)
     service.ask(1, "cluster", "undrain")

@@ -77,6 +77,8 @@ class LockRequest(NamedTuple):
 def lock_request(key: str | bytes, wait: float | None, mode: Any, wanted: Any, of_all: Any,
                  hold: float | None, hold_max: float | None, stands_by: bool, resizes: bool = False) -> LockRequest:
     name, kind = name_bytes(key), lock_mode(mode)
+    if resizes and kind is not Mode.SEMAPHORE:
+        raise WrongArgument("resize needs mode=\"semaphore\"")
     counts = permits(wanted, of_all, kind) if kind is Mode.SEMAPHORE or wanted or of_all else (0, 0)
     return LockRequest(key, name, kind, duration_ns(wait, "wait"), *counts,
                        None if hold is None else duration_ns(hold, "hold"),

@@ -29,7 +29,7 @@ unsafe extern "C" fn on_listed(user: *mut c_void, lock: &sys::ListedLock) {
 }
 
 fn c_handle(handle: &str) -> Result<CString> {
-    CString::new(handle).map_err(|_| Error::Invalid("this is no handle of a kept lock".into()))
+    CString::new(handle).map_err(|_| Error::Invalid("this is not the handle of a kept lock".into()))
 }
 
 impl Lock {
