@@ -11,36 +11,48 @@ static_assert(offsetof(wire::HeldReply, next_page) == offsetof(wire::ListReply, 
 
 Status Client::ask_owners(client::Operation operation,
                           const std::function<void(const Completion&)>& read) {
-  operation.patience_ns = options_.patience_ns;
-  // Whoever answers tells whether there is a map of owners. Then each of them is asked.
-  const Result<Completion> first = call(operation);
-  if (!first.ok()) return first.error();
-  std::vector<Endpoint> owners;
-  {
+  const Nanoseconds deadline = saturating_add(clock_->local_ns(), options_.patience_ns);
+  const auto ask_all = [&](client::Operation asked) -> Result<std::vector<Completion>> {
+    // Whoever answers tells whether there is a map of owners. Then each of them is asked.
+    const Result<Completion> first = call(asked);
+    if (!first.ok()) return first.error();
     std::unique_lock lock(mutex_);
-    const Nanoseconds deadline = clock_->local_ns() + options_.patience_ns;
     changed_.wait(lock, [&] {
       return core_.map_version() >= first->reply.map_version || clock_->local_ns() >= deadline ||
              stopping_;
     });
-    owners = core_.owners();
+    const std::vector<Endpoint> owners = core_.owners();
+    lock.unlock();
+    std::vector<Completion> pages;
+    for (const Endpoint& owner : owners) {
+      asked.at = owner;
+      asked.page_from = 0;
+      do {
+        Result<Completion> answer = call(asked);
+        if (!answer.ok()) return answer.error();
+        const wire::Reply& reply = pages.emplace_back(std::move(answer).value()).reply;
+        if (reply.status != wire::Status::kOk) return pages;
+        asked.page_from = wire::as<wire::HeldReply>(reply).next_page;
+      } while (asked.page_from != 0);
+    }
+    return pages;
+  };
+  // If an owner is silent, its slots may get another. Then all are asked again.
+  for (Nanoseconds patience_ns = kSecond;; patience_ns *= 2) {
+    const Nanoseconds left_ns = deadline - clock_->local_ns();
+    operation.patience_ns = std::max(std::min(patience_ns, left_ns), kMillisecond);
+    const Result<std::vector<Completion>> pages = ask_all(operation);
+    if (!pages.ok() && (patience_ns >= left_ns || patience_ns > kNever / 2)) return pages.error();
+    if (!pages.ok()) continue;
+    for (const Completion& page : pages.value()) {
+      if (page.reply.status == wire::Status::kOk) continue;
+      const bool is_older = page.reply.status == wire::Status::kBadRequest;
+      return Error{options_.node_name + " does not list locks: " +
+                   (is_older ? "its version cannot" : client::explain_refusal(page.reply))};
+    }
+    std::ranges::for_each(pages.value(), read);
+    return done();
   }
-  for (const Endpoint& owner : owners) {
-    operation.at = owner;
-    operation.page_from = 0;
-    do {
-      const Result<Completion> answer = call(operation);
-      if (!answer.ok()) return answer.error();
-      if (answer->reply.status != wire::Status::kOk) {
-        const bool older = answer->reply.status == wire::Status::kBadRequest;
-        return Error{options_.node_name + " does not list locks: " +
-                     (older ? "its version cannot" : client::explain_refusal(answer->reply))};
-      }
-      read(answer.value());
-      operation.page_from = wire::as<wire::HeldReply>(answer->reply).next_page;
-    } while (operation.page_from != 0);
-  }
-  return done();
 }
 
 Result<std::vector<OwnLock>> Client::held() {

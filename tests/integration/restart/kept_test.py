@@ -4,10 +4,11 @@ import concurrent.futures
 import itertools
 import shutil
 import signal
+import sys
 import time
 
-from harness import until
-from service import driftlock, run_cases
+from harness import key_entry, until
+from service import NEXT_KEY, driftlock, run_cases
 
 SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
 HOUR = 3600
@@ -75,7 +76,7 @@ def case_handles(service):
     assert end_ns > taken["lease_end_ns"] + 1_000_000_000, "a shorter time changes nothing"
     fields = handle.split(":")
     raises(driftlock.LockLost, "a b%", client.release_kept, ":".join([*fields[:3], "0" * 16, fields[4]]))
-    raises(ValueError, "no handle", client.release_kept, handle[:-1])
+    raises(ValueError, "not the handle", client.release_kept, handle[:-1])
     raises(ValueError, "30 days", client.extend_kept, handle, 31 * 24 * HOUR)
     client.lock("a b%", wait=30).release()
     assert service.ask(1, "clock")["latest_ns"] > end_ns
@@ -86,6 +87,30 @@ def case_handles(service):
     keep(client, "stuck")
     service.ask(1, "force-release", "stuck")
     assert try_lock(service, "stuck") == 0
+
+
+def case_a_refused_release_loses_no_handle(service):
+    service.write("keys", key_entry() + (watcher := key_entry(2, NEXT_KEY, watch="*")))
+    service.write("watcher", watcher)
+    service.start()
+    handle = service.ask(1, "lock", "job", "--detach", "--term", "1h")["handle"]
+    code, said = service.command(1, "unlock", "job", key="watcher")
+    assert code == 1 and "may not" in said, said
+    raises(driftlock.Refused, "job", service.client(key="watcher").release_kept, handle)
+    assert "kept until" in service.command(1, "run", "job", "--try", "true")[1]
+    service.ask(1, "unlock", "job")
+
+
+def case_one_name_at_two_services(service):
+    for number in 1, 2:
+        service.start(number)
+        said = service.command(number, "-n", 3, "lock", "my job", "--detach", "--term", "1h")[1]
+        assert "`driftlock -n 3 unlock 'my job'`" in said, said
+    assert service.site(1).run_client("dev", "--", sys.argv[2], "-n", 3, "unlock", "my job")[0] == 2
+    for number in 1, 2:
+        assert service.ask(number, "-n", 3, "list")["locks"]
+        service.ask(number, "-n", 3, "unlock", "my job")
+        assert not service.ask(number, "-n", 3, "list")["locks"]
 
 
 def case_a_least_hold_outlasts_a_killed_job(service):
@@ -186,6 +211,9 @@ def case_locks_are_listed_by_prefix(service):
         wanted = [(lock.key, lock.token) for lock in held[:-1] if lock.key.startswith(prefix)]
         assert [(lock.name, lock.token) for lock in client.list_locks(prefix)] == wanted, prefix
         assert [(lock["key"], lock["token"]) for lock in service.ask(2, "list", prefix)["locks"]] == wanted, prefix
+    patient = service.client(SERVERS, patience=60)
+    service.kill(3)
+    assert patient.list_locks("a/") and service.ask(1, "--timeout", "60s", "list")["locks"]
 
 
 def case_moves(service):
@@ -219,6 +247,7 @@ def case_etcd_is_away_and_then_emptied(service):
     assert code == 3 and "etcd" in said, said
     with client.lock("late", wait=30) as lock:
         lock.set_value("a leader goes on")
+    assert "not stored" in service.ask(1, "force-release", names.pop())["warning"]
     service.etcd.send_signal(signal.SIGCONT)
     service.settled()
     service.etcdctl("del", "--prefix", "/driftlock/")

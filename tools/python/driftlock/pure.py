@@ -1,5 +1,6 @@
 """The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
 
+import contextlib
 import functools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -140,13 +141,22 @@ class PureBackend:
                    for page in self._pages(Op.LIST, claim) for lock in parse_listed(wire.bodies(page))}
         return [by_name[name] for name in sorted(by_name) if name.startswith(prefix)]
 
-    def _pages(self, op: Op, *claims: Claim) -> Iterator[bytes]:
-        """The More records of each page, of each owner."""
+    def _pages(self, op: Op, *claims: Claim) -> list[bytes]:
+        """The More records of each page, of each owner. If an owner is silent, its slots may get another. Then all are
+        asked again."""
+        left_ns, patience_ns = self._patience_ns, 1_000_000_000
+        while patience_ns < left_ns:
+            with contextlib.suppress(NodeSilent):
+                return list(self._ask_owners(op, claims, patience_ns))
+            left_ns, patience_ns = left_ns - patience_ns, 2 * patience_ns
+        return list(self._ask_owners(op, claims, left_ns))
+
+    def _ask_owners(self, op: Op, claims: tuple[Claim, ...], patience_ns: int) -> Iterator[bytes]:
         for node in self._driver.core.router.map.serving:
             start = None
             while start != 0:
                 operation = Operation(op, claims, argument=start or 0, node=node)
-                self._start(operation).wait()
+                self._start(operation, patience_ns=patience_ns).wait()
                 start = protocol.HeldReply.unpack(self._check(operation, op.name.lower()).pack()).next_page
                 yield operation.more
 
@@ -167,7 +177,7 @@ class PureBackend:
         return operation, self._grant(request.name, operation, 0, request.hold_max_ns)
 
     def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None,
-               shares: Sequence[Any] = ()) -> Answered:
+               shares: Sequence[Any] = (), patience_ns: int = 0) -> Answered:
         done, driver = Answered(), self._driver
 
         def on_done(ended: Operation) -> None:
@@ -175,7 +185,7 @@ class PureBackend:
                 driver.start_limit(share)
             done.set()
 
-        operation.patience_ns, operation.on_done = self._patience_ns, on_done
+        operation.patience_ns, operation.on_done = patience_ns or self._patience_ns, on_done
         self._driver.post(functools.partial(submit or self._driver.core.submit, operation))
         if self._driver.has_ended:
             raise DriftlockError("this client is closed")
