@@ -14,6 +14,7 @@ namespace {
 
 struct HistorySettings : SearchSettings {
   std::string at;
+  std::string since;
 };
 
 using nlohmann::json;
@@ -32,9 +33,24 @@ std::optional<std::time_t> seconds_of(std::tm fields, const std::string& zone) {
   return utc_s - fields.tm_gmtoff;
 }
 
+// Replaces "yesterday" or "today" by the date, and gives a date alone its first minute.
+std::string with_date(std::string given, std::time_t now_s) {
+  for (const auto& [word, days_ago] : {std::pair<std::string, int>("today", 0), {"yesterday", 1}}) {
+    if (!given.starts_with(word)) continue;
+    std::tm fields{};
+    localtime_r(&now_s, &fields);
+    fields.tm_mday -= days_ago;
+    given.replace(0, word.size(), date_text(static_cast<double>(timegm(&fields)), "%F"));
+  }
+  std::tm fields{};
+  const char* const rest = strptime(given.c_str(), "%F", &fields);
+  return rest != nullptr && *rest == '\0' ? given + " 00:00" : given;
+}
+
 // The minute, second or millisecond that --at names, in UNIX nanoseconds.
-std::optional<Interval> parse_moment(const std::string& given) {
+std::optional<Interval> parse_moment(std::string given) {
   const std::time_t now_s = std::time(nullptr);
+  given = with_date(std::move(given), now_s);
   if (given.ends_with(" ago")) {
     const Result<Nanoseconds> ago_ns = parse_duration(given.substr(0, given.size() - 4));
     if (!ago_ns.ok()) return std::nullopt;
@@ -140,19 +156,21 @@ class HistoryText {
 
 int history_command(const HistorySettings& settings, const Report& report) {
   json question = question_for("history", settings);
-  if (!settings.at.empty()) {
-    const std::optional<Interval> at = parse_moment(settings.at);
+  if (!settings.at.empty() && !settings.since.empty())
+    return report.fail(kExitUsage, "usage", "give either --at or --since");
+  if (const std::string given = settings.at + settings.since; !given.empty()) {
+    const std::string option = settings.at.empty() ? "--since " : "--at ";
+    const std::optional<Interval> at = parse_moment(given);
     if (!at) {
       return report.fail(kExitUsage, "usage",
-                         "--at \"" + printable(settings.at) +
-                             "\" is no time such as 03:12, \"2026-03-02 03:12:45.5\", "
-                             "2026-03-02T03:12Z or \"10m ago\"");
+                         option + "\"" + printable(given) +
+                             "\" is no time such as 03:12, \"yesterday 03:12\", "
+                             "\"2026-03-02 03:12:45.5\", 2026-03-02T03:12Z or \"10m ago\"");
     }
     if (at->earliest / kSecond > std::time(nullptr))
-      return report.fail(kExitUsage, "usage",
-                         "--at " + printable(settings.at) + " is in the future");
-    question.update(
-        {{"from_unix_ms", at->earliest / kMillisecond}, {"to_unix_ms", at->latest / kMillisecond}});
+      return report.fail(kExitUsage, "usage", option + printable(given) + " is in the future");
+    question["from_unix_ms"] = at->earliest / kMillisecond;
+    if (settings.since.empty()) question["to_unix_ms"] = at->latest / kMillisecond;
   }
   const AdminAnswer answer = ask_about_lock(settings, question, "holds");
   if (!answer.ok()) return answer.fail(report);
@@ -182,7 +200,9 @@ void add_history_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("history", "who held a lock when, and how that ended");
   auto& own = line.runs_with(history_command);
   line.option("name", own.key, "the lock [all]");
-  line.option("--at", own.at, R"(holds at that time: 03:12, "2026-03-02 03:12:45", "10m ago")");
+  line.option("--at", own.at,
+              R"(holds at that time: 03:12, "yesterday 03:12", "2026-03-02 03:12:45", "10m ago")");
+  line.option("--since", own.since, "holds from that time on");
   line.option("--limit", own.limit, "the newest holds shown [100]").between(1, 10'000);
   add_search_options(line, own);
 }

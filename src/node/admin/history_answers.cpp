@@ -48,13 +48,15 @@ json hold_answer(const NodeView& view, const HoldStory::Whole& whole) {
 }
 
 json gap_answer(const HistoryGap& gap) {
-  constexpr std::array<std::pair<const char*, const char*>, 5> kCauses{
+  constexpr std::array<std::pair<const char*, const char*>, 6> kCauses{
       {{"start", "the history begins here"},
        {"silent", "the node has ended or is silent, and no other has its records of this time"},
        {"overload", "there were too many holds to record them all"},
        {"short_holds_dropped",
-        "holds that were released within a second are no longer kept (history.holds_max)"},
-       {"holds_dropped", "holds are no longer kept (history.holds_max)"}}};
+        "holds that were released within a second are no longer kept (history.holds_max, "
+        "history.disk_max_mb)"},
+       {"holds_dropped", "holds are no longer kept (history.holds_max)"},
+       {"not_written", "the node could not write the records of this time to its disk"}}};
   const auto& [cause, text] =
       kCauses[std::min(static_cast<std::size_t>(gap.cause), kCauses.size() - 1)];
   json answer = interval_answer(gap.time);

@@ -330,13 +330,16 @@ std::vector<OptionRow> operator_rows() {
       {"history.holds_max", DRIFTLOCK_NUMBER(history.holds_max, 20'000, 100, kMillion),
        "Records of each kind that are kept in memory for each node: current holds, short ones, and "
        "those that were long or not released. One takes 250 to 600 bytes."},
+      {"history.disk_max_mb", DRIFTLOCK_NUMBER(history.disk_max_mb, 32, 0, 1024),
+       "MiB that the history's files may take in the state directory; 0: it is only in memory. The "
+       "node reads them into memory when it starts."},
       {"metrics.address",
        DRIFTLOCK_TEXT(metrics.address, "127.0.0.1:9478", "ADDRESS:PORT, or nothing",
                       is_host_port_or_empty),
        "Where Prometheus scrapes `/metrics`; empty: nowhere. Port 0: the kernel chooses, and the "
        "ready line names it."},
       {"metrics.show_locks", Flag{DRIFTLOCK_FIELD(bool, metrics.show_locks), true},
-       "Whether the status page there names locks, tokens and clients."},
+       "Whether the status page and the metrics name locks, tokens and clients."},
       {"admin.socket",
        DRIFTLOCK_TEXT(admin.socket, "/run/driftlock/admin.sock",
                       "an absolute path of less than 108 bytes, or nothing", is_socket_path),

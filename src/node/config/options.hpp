@@ -166,6 +166,7 @@ struct Options {
   } predict;
   struct Holds {
     std::int64_t holds_max = 0;
+    std::int64_t disk_max_mb = 0;
   } history;
   struct Metrics {
     std::string address;

@@ -1,12 +1,11 @@
 #include "src/node/history/hold_history.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 
 #include "src/cluster/records/bytes.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/threads/repeat.hpp"
 
 namespace driftlock {
 namespace {
@@ -16,22 +15,15 @@ constexpr std::chrono::milliseconds kCopyEvery{250};
 constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
 constexpr std::ptrdiff_t kGoneBooksMax = 4;
-
-std::jthread repeat(const char* name, std::chrono::milliseconds pause, std::function<void()> work) {
-  return std::jthread([name, pause, work = std::move(work)](const std::stop_token& stopping) {
-    pthread_setname_np(pthread_self(), name);
-    std::mutex mutex;
-    std::condition_variable_any never;
-    for (std::unique_lock lock(mutex); !stopping.stop_requested();) {
-      work();
-      never.wait_for(lock, stopping, pause, [] { return false; });
-    }
-  });
-}
+constexpr std::chrono::milliseconds kWriteEvery{250};
+constexpr std::chrono::seconds kFilesAwaited{1};
 
 }  // namespace
 
-HoldHistory::HoldHistory(Setup setup) : setup_(std::move(setup)), own_(setup_.holds_max) {
+HoldHistory::HoldHistory(Setup setup)
+    : setup_(std::move(setup)),
+      journal_(setup_.directory, setup_.disk_bytes_max, setup_.node, setup_.start),
+      own_(setup_.holds_max) {
   for (const auto& lcore : setup_.lcores) readers_.emplace_back(*lcore);
 }
 
@@ -43,6 +35,11 @@ void HoldHistory::start() {
   });
   if (setup_.cluster != nullptr)
     copying_ = repeat("copies", kCopyEvery, [this] { fetch_copies(); });
+  if (setup_.disk_bytes_max == 0) return reading_files_.set_value();
+  writing_ = repeat("history-files", kWriteEvery, [this, has_read = false]() mutable {
+    if (!std::exchange(has_read, true)) read_files();
+    write_files(false);
+  });
 }
 
 void HoldHistory::stop() {
@@ -50,6 +47,44 @@ void HoldHistory::stop() {
   copying_ = {};
   reading_ = {};
   catch_up();
+  if (!writing_.joinable()) return;
+  writing_ = {};
+  write_files(true);
+}
+
+void HoldHistory::read_files() {
+  const HoldJournal::Content content = journal_.read();
+  std::list<PeerBook> books;
+  for (const HoldJournal::Written& written : content.incarnations) {
+    if (!books.empty()) books.back().gone_ns = written.first_ns;
+    PeerBook& each =
+        books.emplace_back(written.excerpt.node, written.excerpt.start, setup_.holds_max);
+    each.book.copy(written.excerpt);
+    each.is_whole = written.has_ended;
+  }
+  const std::lock_guard held(mutex_);
+  earlier_ = std::move(books);
+  files_since_ns_ = content.since_ns;
+  reading_files_.set_value();
+}
+
+// The disk may be slow, so no mutex is held while it is written.
+void HoldHistory::write_files(bool is_last) {
+  for (bool has_more = true; has_more;) {
+    HoldExcerpt changes;
+    {
+      const std::lock_guard held(mutex_);
+      changes = own_.changes_after(written_change_, kCopiedAtOnce);
+      if (changes.known_until_ns == kLongAgo) return;
+      for (HoldRecord& hold : changes.holds) hold.owner = std::make_shared<HoldOwner>(*hold.owner);
+    }
+    written_change_ = changes.last_change;
+    const std::string trouble = journal_.write(changes, is_last && !changes.is_truncated);
+    if (std::exchange(disk_trouble_, trouble).empty() && !trouble.empty())
+      log_line(LogLevel::kWarning, "the history is not written to the disk",
+               {{"trouble", trouble}});
+    has_more = changes.is_truncated;
+  }
 }
 
 void HoldHistory::catch_up() {
@@ -122,6 +157,7 @@ Nanoseconds HoldHistory::began_elsewhere(std::uint16_t namespace_id, std::string
 }
 
 std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRecord>& held) {
+  files_read_.wait_for(kFilesAwaited);
   const std::lock_guard guard(mutex_);
   read_trails();
   if (lossy_since_ns_ != kNever) end_vanished_holds();
@@ -129,19 +165,23 @@ std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRe
   HoldExcerpt& own = excerpts.front();
   own.node = setup_.node;
   own.start = setup_.start;
-  own.gaps.push_back({HistoryGap::Cause::kStart, {kLongAgo, complete_since_ns_}});
+  own.gaps.push_back(
+      {HistoryGap::Cause::kStart, {kLongAgo, std::min(files_since_ns_, complete_since_ns_)}});
   for (const HoldRecord& hold : held) {
     // A younger one may have become part of a run meanwhile.
     const bool is_old = hold.arrived_ns - instant_of(hold.began) >= HoldBook::kRunHoldNs;
     if (is_old && own_.find(hold) == nullptr && query.matches(hold)) own.holds.push_back(hold);
   }
-  for (const PeerBook& copy : copies_) {
+  const auto add = [&](const PeerBook& copy, Nanoseconds gone_ns) {
     HoldExcerpt& excerpt = excerpts.emplace_back(copy.book.select(query));
     excerpt.node = copy.node;
     excerpt.start = copy.start;
     excerpt.is_copy = true;
-    excerpt.gaps.push_back({HistoryGap::Cause::kSilent, {excerpt.known_until_ns, copy.gone_ns}});
-  }
+    if (!copy.is_whole)
+      excerpt.gaps.push_back({HistoryGap::Cause::kSilent, {excerpt.known_until_ns, gone_ns}});
+  };
+  for (const PeerBook& copy : copies_) add(copy, copy.gone_ns);
+  for (const PeerBook& each : earlier_) add(each, std::min(each.gone_ns, complete_since_ns_));
   return encode(excerpts);
 }
 
@@ -168,7 +208,8 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
     auto copy = std::ranges::find_if(copies_, [&node](const PeerBook& each) {
       return each.node == node.record.id && each.start == node.record.start;
     });
-    if (copy == copies_.end()) copy = copies_.emplace(copies_.end(), node.record, setup_.holds_max);
+    if (copy == copies_.end())
+      copy = copies_.emplace(copies_.end(), node.record.id, node.record.start, setup_.holds_max);
     copy->gone_ns = kNever;
     errands.push_back(
         {copy->node, node.alive, cluster::Writer().put(copy->start).put(copy->last_change).take()});

@@ -1,14 +1,17 @@
 // HoldHistory: who held which lock at this node, and copies of what the other nodes have recorded,
-// which outlive those nodes. One thread reads the lcores' trails, and one fetches the copies. Its
-// methods are for any control thread. It is stopped before the lcores.
+// which outlive those nodes. One thread reads the lcores' trails, one fetches the copies, and one
+// reads and writes the files. Its methods are for any control thread. It is stopped before the
+// lcores.
 #pragma once
 
 #include <functional>
+#include <future>
 #include <list>
 #include <mutex>
 #include <thread>
 
 #include "src/node/history/hold_book.hpp"
+#include "src/node/history/hold_journal.hpp"
 #include "src/node/history/trail_reader.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
@@ -23,7 +26,9 @@ class HoldHistory {
     std::function<void(const HoldRecord&)> log;  // of each beginning and end; may be empty
     ClusterThread* cluster = nullptr;            // null: the node is alone
     std::uint16_t node = 0;
-    std::uint64_t start = 0;  // names this incarnation
+    std::uint64_t start = 0;           // names this incarnation
+    std::string directory{};           // of the files
+    std::uint64_t disk_bytes_max = 0;  // 0: there are no files
   };
 
   explicit HoldHistory(Setup setup);
@@ -44,30 +49,43 @@ class HoldHistory {
 
  private:
   struct PeerBook {
-    PeerBook(const cluster::NodeRecord& record, std::size_t holds_max)
-        : node(record.id), start(record.start), book(holds_max) {}
+    PeerBook(std::uint16_t its_node, std::uint64_t its_start, std::size_t holds_max)
+        : node(its_node), start(its_start), book(holds_max) {}
     const std::uint16_t node;
     const std::uint64_t start;
     HoldBook book;
     std::uint64_t last_change = 0;
     Nanoseconds gone_ns = kNever;  // that incarnation has granted nothing since
+    bool is_whole = false;         // it has ended in order, and nothing is missing at the end
   };
 
   void read_trails();
   void end_vanished_holds();
   [[nodiscard]] std::vector<PeerDesk::Errand> follow_peers(const ClusterReport& report);
   void fetch_copies();
+  void read_files();
+  void write_files(bool is_last);
 
   const Setup setup_;
+  // Of the thread for the files.
+  HoldJournal journal_;
+  std::uint64_t written_change_ = 0;
+  std::string disk_trouble_;
+  std::promise<void> reading_files_;
+  const std::shared_future<void> files_read_ = reading_files_.get_future();
+
   mutable std::mutex mutex_;  // guards what follows, and every HoldOwner in it
   std::vector<TrailReader> readers_;
   HoldBook own_;
   std::list<PeerBook> copies_;
+  std::list<PeerBook> earlier_;  // this node's earlier incarnations, from the files
+  Nanoseconds files_since_ns_ = kNever;
   Nanoseconds complete_since_ns_ = kNever;
   Interval read_at_{kLongAgo, kLongAgo};
   Nanoseconds lossy_since_ns_ = kNever;  // own_ may lack the ends of holds since then
   std::jthread reading_;
   std::jthread copying_;
+  std::jthread writing_;
 };
 
 }  // namespace driftlock

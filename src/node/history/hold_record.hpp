@@ -46,6 +46,7 @@ struct HistoryGap {
     kOverload,   // more holds than can be recorded or copied
     kShortGone,  // newer holds have replaced the short ones
     kAllGone,
+    kNotWritten,  // the disk did not take the records
   };
   Cause cause = Cause::kStart;
   Interval time;

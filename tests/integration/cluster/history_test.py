@@ -3,6 +3,8 @@
 import collections
 import concurrent.futures
 import datetime
+import itertools
+import json
 import os
 import random
 import signal
@@ -98,6 +100,72 @@ def case_agrees_with_the_clients(service):
     held_ms = [lock["holders"][0]["since_ms"] for lock in service.ask(3, "holders")["locks"]]
     assert len(held_ms) == len(led) and min(held_ms) >= least_ms, held_ms
     assert "moved from node" in service.command(1, "history", "--client", 1)[1]
+
+
+def case_survives_the_end_of_all_nodes(service):
+    service.start_etcd()
+    service.three_nodes()
+    holds, stop = [], threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool, service.client(term=15) as client:
+        workers = [pool.submit(work, client, "test", holds, stop) for _ in range(3)]
+        until("they have worked", lambda: len(holds) > 300, 60)
+        stop.set()
+        assert not any(worker.result() for worker in workers)
+        for number in 1, 2, 3:
+            service.kill(number)
+    service.three_nodes()
+    answer = history(service, 2, "--since", "10m ago")
+    gaps = [each for each in answer["gaps"] if each["cause"] != "start"]
+    told = {(each["key"], each["token"]): each for each in answer["holds"] if each["state"] == "released"}
+    for hold in holds:
+        if entry := told.get((hold.key, hold.token)):
+            assert meets(entry["began"], answer, hold.asked, hold.got), (hold, entry)
+            assert meets(entry["ended"], answer, hold.releasing, hold.released), (hold, entry)
+        else:
+            assert any(meets(gap, answer, hold.asked, hold.released) for gap in gaps), (hold, gaps)
+    assert len(holds) / 2 < len(told) <= len(holds) and {gap["node"] for gap in gaps} == {1, 2, 3}, (len(told), gaps)
+    print(f"{len(holds)} holds: {len(told)} exact, the others in a gap")
+
+
+def case_one_node_remembers(service):
+    service.start(history__disk_max_mb=1)
+    folder, odd = service.folder / "n1/history", "odd \033\n\"name"
+    client = service.client(description="nightly")
+    lasting, forced = client.lock("lasting", wait=30), client.lock(odd)
+    until("it is long", lambda: history(service, 1, "lasting")["holds"] and (folder / "long.jsonl").exists()
+          and "lasting" in (folder / "long.jsonl").read_text())
+    service.ask(1, "force-release", odd)
+    for i in itertools.count():
+        client.lock(f"busy{i}").release()
+        if (folder / "short.1.jsonl").exists() and "busy0\"" not in (folder / "short.1.jsonl").read_text():
+            break
+    service.stop()
+    assert sum(file.stat().st_size for file in folder.iterdir()) <= 1 << 20
+    assert all(json.loads(line)["kind"] for file in folder.iterdir() for line in file.read_text().splitlines())
+    with (folder / "long.jsonl").open("a") as file:
+        file.write('{"kind": "of a later version"}\n{"at": "cut')
+    service.start()
+    until("it is reclaimed", lambda: [each["state"] for each in history(service, 1, "lasting")["holds"]] == ["held"])
+    lasting.release()
+    service.restart()
+    answer = history(service, 1, "--since", "yesterday 03:12")
+    ends = {each["token"]: each["state"] for each in answer["holds"] if "nightly" in each.get("who", "")}
+    assert (ends[lasting.token], ends[forced.token]) == ("released", "forced")
+    assert history(service, 1, odd)["holds"][0]["token"] == forced.token
+    assert {gap["cause"] for gap in answer["gaps"]} <= {"start", "short_holds_dropped", "overload"}, answer["gaps"]
+    assert "short_holds_dropped" in [gap["cause"] for gap in answer["gaps"]]
+
+
+def case_a_disk_that_fails_costs_only_history(service):
+    (service.folder / "n1").mkdir()
+    (service.folder / "n1/history").write_text("in the way")
+    node = service.start()
+    node.wait_for("the history is not written")
+    service.ask(1, "run", "job", "--wait", "30s", "--", "true")
+    assert history(service, 1, "job")["holds"]
+    (service.folder / "n1/history").unlink()
+    service.restart()
+    assert "not_written" in [gap["cause"] for gap in history(service, 1)["gaps"]]
 
 
 def case_endings_and_times(service):

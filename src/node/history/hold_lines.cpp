@@ -1,0 +1,131 @@
+#include "src/node/history/hold_lines.hpp"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "hw/os/socket_address.hpp"
+#include "src/base/printable.hpp"
+
+namespace driftlock {
+namespace {
+
+using nlohmann::json;
+
+// In the order of the enumerations.
+constexpr std::array<std::string_view, 5> kLineKinds{"begin", "hold", "gap", "mark", "end"};
+constexpr std::array<std::string_view, 3> kHoldModes{"exclusive", "shared", "semaphore"};
+constexpr std::array<std::string_view, 10> kHoldSteps{"granted", "resumed",  "reissued", "unknown",
+                                                      "moved",   "released", "died",     "expired",
+                                                      "forced",  "upgraded"};
+constexpr std::array<std::string_view, 6> kGapCauses{
+    "start", "silent", "overload", "short_holds_dropped", "holds_dropped", "not_written"};
+
+template <typename Names, typename Enum>
+std::string_view word_for(const Names& names, Enum value) {
+  return names.at(static_cast<std::size_t>(value));
+}
+
+template <typename Enum, typename Names>
+Enum value_for(const Names& names, const json& word) {
+  const auto found = std::ranges::find(names, word.get<std::string>());
+  if (found == names.end()) throw std::invalid_argument("an unknown word");
+  return static_cast<Enum>(found - names.begin());
+}
+
+// Ids are strings, because jq and JavaScript misread numbers above 2^53.
+std::uint64_t id_in(const json& text) {
+  return std::stoull(text.get<std::string>());
+}
+
+json bounds_of(const Interval& time) {
+  return json::array({time.earliest, time.latest});
+}
+Interval interval_in(const json& bounds) {
+  return {bounds.at(0).get<Nanoseconds>(), bounds.at(1).get<Nanoseconds>()};
+}
+
+void write_hold(const HoldRecord& hold, json& object) {
+  const HoldOwner& owner = *hold.owner;
+  const std::string shown = printable(hold.key);
+  object.update({{"namespace", hold.namespace_id},
+                 {"key", shown},
+                 {"mode", word_for(kHoldModes, hold.mode)},
+                 {"state", word_for(kHoldSteps, hold.step)},
+                 {"token", std::to_string(hold.token)},
+                 {"began", bounds_of(hold.began)},
+                 {"arrived_ns", hold.arrived_ns},
+                 {"client", std::to_string(owner.client_id)},
+                 {"session", std::to_string(owner.session_id)},
+                 {"who", owner.description}});
+  if (shown != hold.key)
+    object["key_bytes"] = std::vector<std::uint8_t>(hold.key.begin(), hold.key.end());
+  if (is_end(hold.step)) object["ended"] = bounds_of(hold.ended);
+  if (hold.has_grant) object["waited_us"] = hold.waited_us;
+  if (hold.count > 1)
+    object.update({{"count", hold.count}, {"last_token", std::to_string(hold.last_token)}});
+  if (owner.address.udp_port != 0) object["address"] = address_text(owner.address);
+}
+
+HoldRecord read_hold(const json& object) {
+  HoldRecord hold;
+  hold.namespace_id = object.at("namespace");
+  hold.key = object.at("key");
+  if (object.contains("key_bytes")) {
+    const auto bytes = object["key_bytes"].get<std::vector<std::uint8_t>>();
+    hold.key.assign(bytes.begin(), bytes.end());
+  }
+  if (hold.key.empty() || hold.key.size() > wire::kKeyBytesMax)
+    throw std::invalid_argument("no key");
+  hold.mode = value_for<wire::Mode>(kHoldModes, object.at("mode"));
+  hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
+  hold.token = id_in(object.at("token"));
+  hold.count = object.value("count", 1U);
+  hold.last_token = hold.count > 1 ? id_in(object.at("last_token")) : hold.token;
+  hold.began = interval_in(object.at("began"));
+  if (is_end(hold.step)) hold.ended = interval_in(object.at("ended"));
+  hold.arrived_ns = object.at("arrived_ns");
+  hold.has_grant = object.contains("waited_us");
+  hold.waited_us = object.value("waited_us", 0U);
+  hold.owner = std::make_shared<HoldOwner>(
+      HoldOwner{id_in(object.at("client")), id_in(object.at("session")), object.at("who"), {}});
+  if (const auto address = SocketAddress::parse(object.value("address", "")))
+    hold.owner->address = address->endpoint();
+  return hold;
+}
+
+}  // namespace
+
+std::string write_line(const HistoryLine& line, const std::string& utc) {
+  json object{{"at", utc},
+              {"kind", word_for(kLineKinds, line.kind)},
+              {"node", line.node},
+              {"start", std::to_string(line.start)},
+              {"time_ns", line.time_ns}};
+  if (line.kind == HistoryLine::Kind::kBegin) object["format"] = 1;
+  if (line.kind == HistoryLine::Kind::kHold) write_hold(line.hold, object);
+  if (line.kind == HistoryLine::Kind::kGap)
+    object.update(
+        {{"cause", word_for(kGapCauses, line.gap.cause)}, {"time", bounds_of(line.gap.time)}});
+  return object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+}
+
+std::optional<HistoryLine> read_line(std::string_view text) {
+  try {
+    const json object = json::parse(text);
+    HistoryLine line{.kind = value_for<HistoryLine::Kind>(kLineKinds, object.at("kind")),
+                     .node = object.at("node"),
+                     .start = id_in(object.at("start")),
+                     .time_ns = object.at("time_ns")};
+    if (line.kind == HistoryLine::Kind::kHold) line.hold = read_hold(object);
+    if (line.kind == HistoryLine::Kind::kGap) {
+      line.gap = {value_for<HistoryGap::Cause>(kGapCauses, object.at("cause")),
+                  interval_in(object.at("time"))};
+    }
+    return line;
+  } catch (const std::exception&) {
+    return std::nullopt;
+  }
+}
+
+}  // namespace driftlock
