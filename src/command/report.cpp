@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/json_ids.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/settings.hpp"
 
 namespace driftlock::cli {
@@ -18,6 +19,16 @@ namespace {
 std::string line_of(nlohmann::json object) {
   add_ids_as_text(object);
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+// Names come from clients and files. None may control the terminal, even if a caller forgets that.
+std::string for_terminal(std::string_view text) {
+  std::string shown;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    shown += printable(text.substr(0, end)) + '\n';
+    text.remove_prefix(end + 1);
+  }
+  return shown + printable(text);
 }
 
 }  // namespace
@@ -31,12 +42,12 @@ int after_output(int code) {
 }
 
 void Report::result(const nlohmann::json& object, const std::string& text) const {
-  std::printf("%s\n", json_ ? line_of(object).c_str() : text.c_str());
+  std::printf("%s\n", json_ ? line_of(object).c_str() : for_terminal(text).c_str());
   std::fflush(stdout);  // whoever waits at the other end of a pipe waits for this line
 }
 
 void Report::note(const std::string& text) const {
-  if (!json_) std::fprintf(stderr, "driftlock: %s\n", text.c_str());
+  if (!json_) std::fprintf(stderr, "driftlock: %s\n", for_terminal(text).c_str());
 }
 
 int Report::fail(int code, const std::string& reason, const std::string& message) const {
@@ -45,7 +56,7 @@ int Report::fail(int code, const std::string& reason, const std::string& message
     std::printf("%s\n", line_of(object).c_str());
     std::fflush(stdout);
   } else {
-    std::fprintf(stderr, "driftlock: %s\n", message.c_str());
+    std::fprintf(stderr, "driftlock: %s\n", for_terminal(message).c_str());
   }
   return code;
 }
@@ -74,6 +85,7 @@ std::string format_until(Nanoseconds left_ns) {
   std::array<char, 64> text{};
   std::strftime(text.data(), text.size(), same_day ? "%H:%M:%S %Z" : "%Y-%m-%d %H:%M:%S %Z",
                 &fields);
+  if (left_ns >= 600 * kSecond) return text.data() + (" (in " + format_duration(left_ns) + ")");
   std::array<char, 32> left{};
   std::snprintf(left.data(), left.size(), " (in %.1f s)", static_cast<double>(left_ns) / 1e9);
   return std::string(text.data()) + left.data();

@@ -291,6 +291,15 @@ void FastPath<P, C, O>::reject(std::size_t index) {
   const Pending& pending = pending_[index];
   counters_.rejected[static_cast<std::size_t>(pending.reject)].add();
   if constexpr (Tracer<O>) observer_.trace_reject(pending.reject, datagram.peer);
+  if constexpr (requires { &O::refused_open; }) {
+    const bool has_wrong_key =
+        pending.reject == wire::Reject::kBadMac && pending.session == kNil &&
+        static_cast<wire::Op>(*wire::record(datagram.payload, 0)) == wire::Op::kOpen;
+    if (has_wrong_key || pending.reject == wire::Reject::kUnknownClient) {
+      observer_.refused_open(wire::view<wire::Header>(datagram.payload).session_id, datagram.peer,
+                             has_wrong_key);
+    }
+  }
   const bool answered = pending.reject == wire::Reject::kBadVersion ||
                         pending.reject == wire::Reject::kUnknownSession;
   // Answer only requests, so that two nodes cannot answer each other forever.

@@ -93,6 +93,7 @@ End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
     pollfd waiting{signals, POLLIN, 0};
     const int ready = poll(&waiting, 1, timeout_ms);
     node.record_peers();
+    node.note_refused_clients();
     node.inherit_holds();
     signalfd_siginfo info{};
     if (ready > 0 && read(signals, &info, sizeof(info)) == sizeof(info)) {

@@ -83,6 +83,7 @@ Status Node::open_parts() {
   Result<std::vector<ClientKey>> keys = load_clients(options_);
   if (!keys.ok()) return keys.error();
   names_.learn(*keys);
+  agreement_.set_keys(*keys);
   for (std::int64_t i = 0; i < options_.port.lcores; ++i) {
     lcores_.push_back(std::make_unique<Lcore>(Keyring(*keys, kClientsToCome)));
   }
@@ -205,6 +206,7 @@ Status Node::reload_keys() {
     ended += lcore->engine->gauges().sessions_withdrawn.read() - before;
   }
   names_.learn(*keys);
+  agreement_.set_keys(*keys);
   audit_->note("keys_reloaded", {{"clients", std::to_string(keys->size())},
                                  {"sessions_ended", std::to_string(ended)},
                                  {"file", options_.auth.keys_file}});
@@ -298,7 +300,7 @@ Status Node::open_shards() {
   std::vector<ShardParts> parts;
   for (const auto& lcore : lcores_) {
     parts.push_back({*lcore->engine, clock_->published(), lcore->profiles.get(), lcore->counters,
-                     lcore->speculator.get()});
+                     lcore->speculator.get(), &lcore->refused});
   }
   Options::Port port = options_.port;
   if (port.stamps_phc.empty() && options_.clock.source == "phc") {
@@ -383,6 +385,8 @@ NodeView Node::view() {
           .port = *port_,
           .history = *history_,
           .names = names_,
+          .refused = refused_,
+          .agreement = agreement_,
           .reload_keys = [this] { return reload_keys(); },
           .edited_options = [this] { return edited_options(); },
           .disk_trouble = [this] { return horizon_->trouble(); },
@@ -398,6 +402,7 @@ Node::~Node() {
   // Who asks goes first, who is asked last; the lcore before what it reads.
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
   record_peers();
+  comparing_ = {};
   waits_.reset();
   runs_.reset();
   admins_.clear();

@@ -54,6 +54,8 @@ class Node {
   [[nodiscard]] Status check_past();
   // Once a second: updates the state directory with what the node has learned of its cluster.
   void record_peers();
+  // Once a second.
+  void note_refused_clients() { refused_.collect(lcores_, names_, *audit_); }
   // Takes in the holders that the previous incarnation has left. Call it once a second: it needs
   // the clock.
   void inherit_holds();
@@ -103,11 +105,14 @@ class Node {
   cluster::KeptContent kept_before_;       // until the kept thread or the cluster thread has it
   std::unique_ptr<KeptThread> kept_;       // null in a cluster
   std::vector<ClusterKeys> cluster_keys_;  // none: the node is alone
-  std::uint64_t start_ = 0;                // random: names this incarnation in a cluster
+  std::uint64_t start_ = 0;                // random: names this incarnation
   std::shared_ptr<GossipSocket> peer_socket_;
   std::unique_ptr<GossipThread> gossip_;
   std::unique_ptr<ClusterThread> cluster_;
   ClientNames names_;
+  RefusedClients refused_;
+  Agreement agreement_{options_};
+  std::jthread comparing_;  // keeps agreement_ up to date
   std::unique_ptr<HoldHistory> history_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;

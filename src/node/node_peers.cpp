@@ -1,10 +1,18 @@
 // Node: opens the parts that talk to other nodes.
 #include <sys/random.h>
 
+#include "src/node/admin/whole_cluster.hpp"
 #include "src/node/history/grant_log.hpp"
 #include "src/node/node.hpp"
+#include "src/node/state/drain_mark.hpp"
+#include "src/node/threads/repeat.hpp"
 
 namespace driftlock {
+namespace {
+
+constexpr std::chrono::seconds kComparedEvery{2};
+
+}  // namespace
 
 Status Node::open_gossip() {
   if (!cluster_keys_.empty()) {
@@ -37,9 +45,9 @@ Status Node::open_gossip() {
 }
 
 Status Node::open_cluster() {
-  if (cluster_keys_.empty()) return done();
   const ssize_t random = getrandom(&start_, sizeof(start_), 0);
   DRIFTLOCK_ASSERT(random == sizeof(start_));
+  if (cluster_keys_.empty()) return done();
   Result<std::unique_ptr<ClusterThread>> opened = ClusterThread::open(
       {.options = options_,
        .name = name_,
@@ -71,7 +79,9 @@ Status Node::open_history() {
       .log = nullptr,
       .cluster = cluster_.get(),
       .node = static_cast<std::uint16_t>(cluster_ ? options_.cluster.node_id : 0),
-      .start = start_};
+      .start = start_,
+      .directory = life_->directory() + "/history",
+      .disk_bytes_max = static_cast<std::uint64_t>(options_.history.disk_max_mb) << 20};
   if (options_.log.grants)
     setup.log = [this](const HoldRecord& hold) {
       log_hold(*audit_, hold, names_.of(hold.owner->client_id));
@@ -81,6 +91,10 @@ Status Node::open_history() {
 }
 
 void Node::start_cluster() {
+  if (is_left_drained(life_->directory())) {
+    log_line(LogLevel::kWarning, "this node stays drained until `driftlock cluster undrain`");
+    cluster_->drain(true);
+  }
   cluster_->start();
   cluster_->desk().start(
       [node = view()](cluster::NodeId from, PeerTopic topic, const std::string& question) {
@@ -88,6 +102,7 @@ void Node::start_cluster() {
         return topic == PeerTopic::kHistory ? node.history.changes_for(question)
                                             : answer_peer(question, node, from);
       });
+  comparing_ = repeat("agreement", kComparedEvery, [node = view()] { compare_with_peers(node); });
   waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
   if (predictor_->report().predicting)
     runs_ = std::make_unique<RunExchange>(*predictor_, *cluster_);

@@ -6,6 +6,8 @@
 #include <functional>
 #include <string>
 
+#include "src/node/admin/agreement.hpp"
+#include "src/node/admin/refused_clients.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/history/hold_history.hpp"
 #include "src/node/lcore/lcore.hpp"
@@ -31,6 +33,8 @@ struct NodeView {
   PortWatch& port;
   HoldHistory& history;
   const ClientNames& names;
+  const RefusedClients& refused;
+  Agreement& agreement;
   std::function<Status()> reload_keys;
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can

@@ -122,6 +122,9 @@ test('cluster_moves_lcores', python,
   args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, '--lcores', '2'],
   suite: 'integration', kwargs: alone, timeout: 300)
 
+test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
+  kwargs: long_test, timeout: 300)
+
 test('journal', python, args: [files('operations/journal_test.py'), driftlockd],
   suite: 'integration', timeout: 120)
 

@@ -1,5 +1,6 @@
 # Recording and alerting rules for Prometheus. `job="driftlock"` is the scrape job of the nodes. What to
-# do about each alert: docs/operations.md, under its name.
+# do about each alert: docs/operations.md, under its name. Prometheus evaluates rules once a minute by default, which is
+# longer than a lease, so the urgent groups state an interval.
 groups:
   - name: driftlock-recording
     rules:
@@ -23,6 +24,7 @@ groups:
         expr: histogram_quantile(0.99, sum by (le, instance, job) (rate(driftlock_residence_seconds_bucket[5m])))
 
   - name: driftlock-node
+    interval: 5s
     rules:
       - alert: DriftlockDown
         expr: up{job="driftlock"} == 0
@@ -81,6 +83,7 @@ groups:
           description: More comes than it serves. Renewals and releases go first; new locks wait for their clients' next try.
 
   - name: driftlock-cluster
+    interval: 5s
     rules:
       - alert: DriftlockFailover
         expr: increase(driftlock_cluster_slots_taken_over_total[10m]) > 0
@@ -149,6 +152,7 @@ groups:
           description: Too many nodes are silent, or too many clocks are wrong to tell which.
 
   - name: driftlock-clock
+    interval: 5s
     rules:
       - alert: DriftlockClockLost
         expr: driftlock_clock_state{state="LOST"} == 1
@@ -193,6 +197,7 @@ groups:
           description: Normalized innovation {{ $value | humanize }}; it should be near 1.
 
   - name: driftlock-clients
+    interval: 5s
     rules:
       - alert: DriftlockClientsFailing
         expr: sum without (cause) (driftlock_suspects) > 0 and on (instance) driftlock_self_suspect == 0

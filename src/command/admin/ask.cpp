@@ -25,6 +25,9 @@ struct ClockSettings : Settings {
   bool watch = false;
   Nanoseconds interval_ns = kSecond;
 };
+struct StatusSettings : SearchSettings {
+  bool checks = false;
+};
 struct PingSettings : Settings {
   std::uint32_t count = 5;
 };
@@ -129,19 +132,52 @@ std::string describe_lcores(const json& status) {
   return lines;
 }
 
+std::string describe_quotas(const json& status) {
+  constexpr std::size_t kShownMax = 10;
+  const json quotas = member(status, "quotas");
+  std::string lines;
+  for (std::size_t i = 0; i < std::min(quotas.size(), kShownMax); ++i) {
+    lines += "\nquota     " + shown(quotas[i], "of") + "  " + text(quotas[i], "quota") + " " +
+             text(quotas[i], "each") + " at each lcore, " + text(quotas[i], "total") + " in all";
+  }
+  return quotas.size() > kShownMax ? lines + "\nquota     ... --json lists all" : lines;
+}
+
+// The answer of `holders --waiting`; empty if fewer than two clients wait.
+json ask_waits(const StatusSettings& settings, const json& status) {
+  std::int64_t waiters = 0;
+  for (const json& node : member(status, "nodes")) waiters += number(node, "waiters");
+  if (std::max(waiters, number(status, "waiters")) < 2) return json::object();
+  json question = question_for("holders", settings);
+  question["waiting"] = true;
+  const AdminAnswer answer = ask_admin(settings, question);
+  return answer.ok() ? answer.value() : json::object();
+}
+
+// As monitors expect it of a plugin: 0 good, 1 warning, 2 critical.
+int check_status(const json& status) {
+  const json problems = member(status, "problems");
+  const auto stops_locks = [](const json& each) { return member(each, "stops_locks") == true; };
+  if (member(status, "ready") != true || std::any_of(problems.begin(), problems.end(), stops_locks))
+    return 2;
+  return problems.empty() && !status.contains("deadlocks") ? 0 : 1;
+}
+
 }  // namespace
 
-int status_command(const SearchSettings& settings, const Report& report) {
+int status_command(const StatusSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, question_for("status", settings));
   if (!answer.ok()) return answer.fail(report);
-  const json& status = answer.value();
+  json status = answer.value();
+  const json waits = ask_waits(settings, status);
+  if (!member(waits, "deadlocks").empty()) status["deadlocks"] = waits["deadlocks"];
+  const bool is_good = member(status, "problems") == json::array() && !status.contains("deadlocks");
   const json port = member(status, "port");
   report.result(
       status,
       "node      " + text(status, "node") + "  version " + text(status, "version") + "  epoch " +
           text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond) +
-          (member(status, "problems") == json::array() ? "\nhealth    good"
-                                                       : describe_problems(status)) +
+          (is_good ? "\nhealth    good" : describe_problems(status) + describe_deadlocks(waits)) +
           "\nsessions  " + text(status, "sessions") + " of " + text(status, "sessions_max") +
           "\nlocks     " + text(status, "locks") + " of " + text(status, "locks_max") +
           "\nwaiters   " + text(status, "waiters") + " of " + text(status, "waiters_max") + "\n" +
@@ -149,8 +185,8 @@ int status_command(const SearchSettings& settings, const Report& report) {
           describe_evidence(member(status, "clock")) + "\nport      " + text(port, "kind") + "  " +
           text(port, "device") + "  " + text(port, "address") + "  stamps " +
           text(port, "stamp_source") + describe_lcores(status) + "\nmetrics   " +
-          text(status, "metrics") + describe_members(status));
-  return kExitOk;
+          text(status, "metrics") + describe_quotas(status) + describe_members(status));
+  return settings.checks ? check_status(status) : kExitOk;
 }
 
 namespace {
@@ -248,7 +284,10 @@ int ping_command(const PingSettings& settings, const Report& report) {
 
 void add_status_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("status", "the health of the node and of its cluster");
-  line.flag("--local", line.runs_with(status_command).local, "this node alone");
+  auto& own = line.runs_with(status_command);
+  line.flag("--local", own.local, "this node alone");
+  line.flag("--check", own.checks,
+            "exit with 1 after a warning, 2 if locks are not served, 3 without an answer");
 }
 
 void add_predict_command(CommandSyntax& parent) {

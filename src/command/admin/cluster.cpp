@@ -137,11 +137,11 @@ std::optional<json> cluster_question(const ClusterSettings& settings) {
   const std::vector<std::string>& words = settings.words;
   const std::string action = words.empty() ? "nodes" : words[0];
   json question{{"command", "cluster"}};
-  if (action == "nodes" || action == "remove") question["scope"] = "cluster";
+  const bool drains = action == "drain" || action == "undrain";
+  if (action == "nodes" || action == "remove" || drains) question["scope"] = "cluster";
   if (action == "nodes" || action == "slots" || action == "epochs")
     return words.size() <= 1 ? std::optional(question) : std::nullopt;
   question["action"] = action;
-  const bool drains = action == "drain" || action == "undrain";
   if ((drains || action == "busiest") && words.size() == 1) return question;
   if (action == "where" && words.size() == 2) {
     question.update({{"key", words[1]}, {"namespace", settings.namespace_id}});
@@ -160,18 +160,19 @@ std::optional<json> cluster_question(const ClusterSettings& settings) {
   return question;
 }
 
-// A node drains only itself. One of an earlier release would ignore the question's `node`.
+// A node of an earlier release would ignore the question's `node`, and drain itself.
 int check_drained_node(const ClusterSettings& settings, const json& question,
                        const Report& report) {
   const std::string action = question.value("action", "");
   if ((action != "drain" && action != "undrain") || !question.contains("node")) return kExitOk;
   const AdminAnswer here = ask_admin(settings, {{"command", "cluster"}});
   if (!here.ok()) return here.fail(report);
-  if (member(here.value(), "self") == question["node"]) return kExitOk;
+  if (member(here.value(), "self") == question["node"] || here.value().contains("drained"))
+    return kExitOk;
   return report.fail(kExitRefused, "other_node",
                      "nothing was changed: this is node " + text(here.value(), "self") +
-                         "; run `driftlock cluster " + action + "` at node " +
-                         text(question, "node"));
+                         ", which is too old to pass the order on; run `driftlock cluster " +
+                         action + "` at node " + text(question, "node"));
 }
 
 int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
@@ -223,11 +224,14 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
   if (action == "nodes") lines = describe_nodes(answer.value());
   if (action == "slots") lines = describe_slots(answer.value());
   if (action == "remove") lines = "node " + text(answer.value(), "removing") + " is being removed";
-  if (action == "drain")
-    lines =
-        "this node hands its slots over, and takes none until `driftlock cluster undrain`.\n"
-        "That needs etcd: stop the node only after `driftlock cluster settled --wait 60s`";
-  if (action == "undrain") lines = "this node takes slots again";
+  const std::string node =
+      answer.value().contains("node") ? "node " + text(answer.value(), "node") : "this node";
+  if (action == "drain") {
+    lines = node +
+            " hands its slots over, and takes none until `driftlock cluster undrain`.\n"
+            "That needs etcd: stop the node only after `driftlock cluster settled --wait 60s`";
+  }
+  if (action == "undrain") lines = node + " takes slots again";
   if (action == "move")
     lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +
             text(answer.value(), "to");
@@ -252,8 +256,8 @@ void add_cluster_command(CommandSyntax& parent) {
               "where LOCK: name the node that serves a lock\n"
               "busiest: list the locks with the most waiters\n"
               "settled: wait until all nodes serve their shares\n"
-              "drain [NODE]: give this node's slots away; NODE must be its id\n"
-              "undrain [NODE]: let this node take slots again\n"
+              "drain [NODE]: give the slots of this node away, or of the one with that id\n"
+              "undrain [NODE]: let the node take slots again\n"
               "move FIRST[-LAST] NODE: give slots to the node with that id\n"
               "remove NODE: forget the stopped or dead node with that id");
   line.suggest({"nodes", "slots", "epochs", "where", "busiest", "settled", "drain", "undrain",

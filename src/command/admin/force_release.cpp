@@ -77,8 +77,10 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
   if (!answer.ok()) return answer.fail(report);
   nlohmann::json result = answer.value();
   result.update({{"namespace", lock.namespace_id}, {"key", lock.key}, {"held_by", lock.holders}});
-  report.result(result, "released " + lock.name() +
-                            (lock.holders.empty() ? "" : ", which was held by " + lock.holders));
+  report.result(result,
+                "released " + lock.name() +
+                    (lock.holders.empty() ? "" : ", which was held by " + lock.holders) +
+                    (result.contains("warning") ? "\nwarning: " + text(result, "warning") : ""));
   return kExitOk;
 }
 

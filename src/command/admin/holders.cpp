@@ -48,16 +48,6 @@ std::string describe_wait(const json& wait) {
          "  for " + format_duration(number(wait, "waited_ms") * kMillisecond);
 }
 
-std::string describe_deadlock(const json& cycle) {
-  std::string lines = "\nDEADLOCK, these clients wait for each other:";
-  for (const json& edge : cycle) {
-    lines += "\n  session " + text(edge, "session_id") + " waits for session " +
-             text(edge, "waits_for") + " on " + text(edge, "namespace") + ":" + shown(edge, "key") +
-             "  since " + format_duration(number(edge, "waited_ms") * kMillisecond);
-  }
-  return lines;
-}
-
 // Nodes list a client's locks by their keys, and the key of a long name keeps only its beginning.
 Status check_own_filters(const HoldersSettings& settings) {
   constexpr std::size_t kKeptBytes = 28;
@@ -240,7 +230,7 @@ int holders_command(const HoldersSettings& settings, const Report& report) {
     for (const json& wait : member(lock, "queue")) lines += describe_wait(wait);
   }
   lines = with_unknown(answer.value(), lines, nothing_found(settings));
-  for (const json& cycle : member(answer.value(), "deadlocks")) lines += describe_deadlock(cycle);
+  lines += describe_deadlocks(answer.value());
   if (text(answer.value(), "truncated") == "true") {
     lines +=
         "\n... there are more: --limit shows more, --skip shows later ones, and a name, "

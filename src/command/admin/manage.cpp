@@ -85,6 +85,8 @@ int reload_keys_command(const Settings& settings, const Report& report) {
              ", under a former key: " + text(answer.value(), "sessions_of_former_keys") +
              ", not encrypted: " + text(answer.value(), "sessions_in_clear");
   }
+  for (const json& node : member(answer.value(), "nodes_with_other_keys"))
+    lines += "\nnode " + node.dump() + " has other keys: copy the file, and run this command there";
   for (const json& edited : member(answer.value(), "edited_options")) {
     if (!edited.is_string()) continue;
     lines += "\nnot read again, waits for the next start: " + printable(edited.get<std::string>());

@@ -1,5 +1,6 @@
 #include "src/command/admin/phrases.hpp"
 
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/words.hpp"
 
@@ -20,7 +21,36 @@ std::string describe_member(const json& node) {
          format_duration(number(node, "uptime_s") * kSecond);
 }
 
+// The holder that a client in a deadlock waits for; empty if the answer does not list the lock.
+std::string name_blocker(const json& holders, const json& edge) {
+  for (const json& lock : member(holders, "locks")) {
+    if (member(lock, "key") != edge["key"] || member(lock, "namespace") != edge["namespace"])
+      continue;
+    const json all = member(lock, "holders");
+    for (const json& holder : all) {
+      if (all.size() == 1 || member(holder, "session_id") == edge["waits_for"])
+        return ", held by " + name_claimant(holder);
+    }
+  }
+  return "";
+}
+
 }  // namespace
+
+std::string describe_deadlocks(const json& holders) {
+  std::string lines;
+  for (const json& cycle : member(holders, "deadlocks")) {
+    lines += "\nDEADLOCK, these clients wait for each other:";
+    for (const json& edge : cycle) {
+      lines += "\n  session " + text(edge, "session_id") + " waits for session " +
+               text(edge, "waits_for") + " on " + text(edge, "namespace") + ":" +
+               shown(edge, "key") + "  since " +
+               format_duration(number(edge, "waited_ms") * kMillisecond) +
+               name_blocker(holders, edge);
+    }
+  }
+  return lines;
+}
 
 void add_search_options(CommandSyntax& line, SearchSettings& own) {
   line.option("--client", own.of_client, "only this client: its key's name or id");
@@ -67,6 +97,8 @@ std::string describe_problems(const json& answer) {
              : text(problem, "level") == "error" ? "\nerror     "
                                                  : "\nwarning   ";
     lines += shown(problem, "text");
+    for (const json& detail : member(problem, "details"))
+      lines += "\n          " + printable(detail.is_string() ? detail.get<std::string>() : "");
     if (problem.contains("remedy")) lines += "\n          remedy: " + shown(problem, "remedy");
   }
   return lines;

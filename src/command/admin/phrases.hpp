@@ -27,6 +27,7 @@ void add_search_options(CommandSyntax& line, SearchSettings& own);
 
 // Each line of these begins with a newline.
 [[nodiscard]] std::string describe_problems(const nlohmann::json& answer);
+[[nodiscard]] std::string describe_deadlocks(const nlohmann::json& holders);
 [[nodiscard]] std::string describe_members(const nlohmann::json& status);
 
 // `lines`, and why the answer may be incomplete. `nothing` stands only for a complete, empty one.

@@ -6,6 +6,7 @@
 #include "src/node/admin/admin.hpp"
 #include "src/node/admin/admin_orders.hpp"
 #include "src/node/admin/client_answers.hpp"
+#include "src/node/admin/client_problems.hpp"
 #include "src/node/admin/clock_answers.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/history_answers.hpp"
@@ -76,18 +77,20 @@ json lcore_answers(const Lcores& lcores) {
   return answers;
 }
 
-json status_answer(const NodeView& view, const std::string& metrics_url) {
+json status_answer(const NodeView& view, const json& question, const std::string& metrics_url) {
+  const bool has_names = question.value("names", true);
   const Options& options = view.options;
   const Lcores& lcores = view.lcores;
   const auto count = static_cast<std::int64_t>(lcores.size());
-  const Problems problems = judge_health(view);
+  Problems problems = judge_health(view);
+  std::ranges::move(judge_clients(view), std::back_inserter(problems));
   const Problem* trouble = why_not_ready(problems);
   json answer{{"node", view.name},
               {"version", version()},
               {"epoch", view.epoch},
               {"uptime_s", (unix_now_ns() - view.started_unix_ns) / kSecond},
               {"ready", trouble == nullptr},
-              {"problems", problem_answers(view, problems)},
+              {"problems", problem_answers(view, problems, has_names)},
               {"ready_in_ms", ready_in(view) / kMillisecond},
               {"sessions", sum_of(lcores, &EngineGauges::sessions_active)},
               {"sessions_max", options.limits.sessions_max * count},
@@ -104,6 +107,7 @@ json status_answer(const NodeView& view, const std::string& metrics_url) {
               {"lcores", lcore_answers(lcores)},
               {"totals", totals_answer(view)},
               {"metrics", metrics_url}};
+  if (has_names) answer["quotas"] = quota_answers(view);
   if (trouble != nullptr) answer["not_ready_because"] = trouble->text;
   const PredictorReport predictor = view.predictor.report();
   if (predictor.predicting) answer["clients"] = clients_answer(predictor.predictor);
@@ -266,7 +270,7 @@ bool only_asks_about_cluster(const json& question) {
 constexpr AdminCommand kAdminCommands[] = {
     {"status", always,
      [](const Asked& a) {
-       return join_status(a.view, a.question, status_answer(a.view, a.metrics_url));
+       return join_status(a.view, a.question, status_answer(a.view, a.question, a.metrics_url));
      }},
     {"holders", always, [](const Asked& a) { return holders_answer(a.view, a.question); }},
     {"history", always, [](const Asked& a) { return history_answer(a.view, a.question); }},
@@ -337,16 +341,18 @@ void audit_order(const NodeView& view, const json& question, const json& answer,
 json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   question.erase("scope");
   const std::string command = question.value("command", "");
-  if (command == "status") return status_answer(view, "");
+  if (command == "status") return status_answer(view, question, "");
+  if (command == "digests") return view.agreement.digests();
   if (command == "holders") return holders_part(view, question);
   if (command == "history") return history_part(view, question);
   if (command == "clients") return clients_list_answer(view, question);
-  const bool removes = command == "cluster" && question.value("action", "") == "remove";
-  if (command != "force_release" && !removes)
+  const std::string action = command == "cluster" ? question.value("action", "") : "";
+  const bool is_about_node = action == "remove" || action == "drain" || action == "undrain";
+  if (command != "force_release" && !is_about_node)
     return {{"error", "it does not know the command " + command}};
   const std::string asker = question.value("by", "") + " at node " + std::to_string(from);
-  json answer =
-      removes ? cluster_answer(view, question, asker) : force_release_answer(view, question, asker);
+  json answer = is_about_node ? cluster_answer(view, question, asker)
+                              : force_release_answer(view, question, asker);
   audit_order(view, question, answer, asker);
   return answer;
 }

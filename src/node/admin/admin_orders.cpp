@@ -17,10 +17,13 @@ class ForceReleaseTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
     knows_holders_ =
         knows_holders_ || engine.ownership().may_grant(now, name_) == wire::Status::kOk;
+    const std::uint64_t changes = engine.kept().changes();
     released_ += engine.force_release(name_, token_, now);
+    was_kept_ = was_kept_ || engine.kept().changes() != changes;
     return true;
   }
   [[nodiscard]] std::uint32_t released() const { return released_; }
+  [[nodiscard]] bool was_kept() const { return was_kept_; }
   [[nodiscard]] bool knows_holders() const { return knows_holders_; }
 
  private:
@@ -28,6 +31,7 @@ class ForceReleaseTask final : public EngineTask {
   const std::uint64_t token_;
   std::uint32_t released_ = 0;
   bool knows_holders_ = false;
+  bool was_kept_ = false;
 };
 
 json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
@@ -67,7 +71,15 @@ json force_release_answer(const NodeView& view, const json& question, const std:
                             "serve the lock now, or the holder has not reclaimed it yet"},
             {"reason", "not_held"}};
   }
-  return {{"released", task.released()}};
+  json answer{{"released", task.released()}};
+  const std::string trouble =
+      view.cluster != nullptr ? view.cluster->report().trouble : view.disk_trouble();
+  if (task.was_kept() && !trouble.empty()) {
+    answer["warning"] =
+        "the release is not stored yet, so the kept lock returns if its node fails first: " +
+        trouble;
+  }
+  return answer;
 }
 
 json log_level_answer(const json& question) {
@@ -82,7 +94,13 @@ json reload_keys_answer(const NodeView& view) {
   const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
   const Status reloaded = view.reload_keys();
   if (!reloaded.ok()) return {{"error", reloaded.error().message}};
+  if (view.cluster != nullptr) compare_with_peers(view);
+  json others = json::array();
+  for (const auto& [node, options] : view.agreement.differences()) {
+    if (std::ranges::count(options, "auth.keys_file") != 0) others.push_back(node);
+  }
   return {{"reloaded", view.options.auth.keys_file},
+          {"nodes_with_other_keys", std::move(others)},
           {"sessions_of_former_keys", sum_of(view.lcores, &EngineGauges::sessions_of_former_keys)},
           {"sessions_ended", sum_of(view.lcores, &EngineGauges::sessions_withdrawn) - ended_before},
           {"sessions_in_clear", sum_of(view.lcores, &EngineGauges::sessions_in_clear)},

@@ -4,6 +4,7 @@
 
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
+#include "src/node/state/drain_mark.hpp"
 
 namespace driftlock {
 namespace {
@@ -60,6 +61,7 @@ json show(const NodeView& view, const json& question) {
   }
   json answer{{"self", report.self},
               {"serving", report.serving},
+              {"drained", report.is_drained},
               {"map_version", report.map.version},
               {"etcd", report.etcd},
               {"nodes", std::move(nodes)},
@@ -145,10 +147,24 @@ json remove_everywhere(const NodeView& view, json order, const std::string& aske
 
 json drain(const NodeView& view, bool draining) {
   view.cluster->drain(draining);
-  json answer{{"draining", draining}};
+  json answer{{"draining", draining}, {"node", view.node_id()}};
   if (const std::optional<Problem> lack = lack_of_room(view); lack && draining)
     answer["warning"] = lack->text;
+  // A node with a broken disk must be drained all the same.
+  if (const Status marked = mark_drained(view.options.node.state_directory, draining); !marked.ok())
+    answer["warning"] = "a restart undoes this: " + marked.error().message;
   return answer;
+}
+
+json drain_other(const NodeView& view, json order, const std::string& asker) {
+  const auto id = order["node"].get<std::int64_t>();
+  const auto node = static_cast<cluster::NodeId>(id);
+  order["by"] = asker;
+  const NodeAnswers answers =
+      node == id && node != 0 ? ask_peers(view, order, node) : NodeAnswers();
+  if (answers.empty()) return {{"error", "there is no node " + std::to_string(id)}};
+  if (answers.front().ok()) return answers.front().answer;
+  return {{"error", answers.front().failure() + "; give the order at that node"}};
 }
 
 }  // namespace
@@ -182,6 +198,7 @@ json cluster_answer(const NodeView& view, const json& question, const std::strin
   if (action == "remove") return remove_everywhere(view, question, asker);
   if (action == "drain" || action == "undrain") {
     if (question.contains("node") && question["node"] != view.node_id()) {
+      if (is_for_cluster(view, question)) return drain_other(view, question, asker);
       return {{"error",
                "a node drains only itself, and this is node " + std::to_string(view.node_id())}};
     }

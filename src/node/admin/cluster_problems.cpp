@@ -132,7 +132,7 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
   if (report.is_drained) {
     problems.push_back({"drained", Weight::kWarning,
                         "an operator has drained this node: it takes no slots",
-                        "`driftlock cluster undrain` at that node"});
+                        "`driftlock cluster undrain " + std::to_string(report.self) + "`"});
   }
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (!node.alive || node.record.gossip_port != 0) continue;

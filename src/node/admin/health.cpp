@@ -86,6 +86,27 @@ void judge_tables(const NodeView& view, Problems& problems) {
         limits.sessions_max);
   judge("locks_full", "locks", &EngineGauges::locks_in_use, "limits.locks_max", limits.locks_max);
   judge("waiters_full", "waiters", &EngineGauges::waiters, "limits.claims_max", limits.claims_max);
+  const std::int64_t slots =
+      view.cluster == nullptr ? kSlotCount : view.cluster->report().map.count_of(view.node_id());
+  const std::int64_t owners = view.cluster == nullptr ? 1 : std::ssize(view.lcores);
+  if (const std::int64_t share = limits.kept_max * slots / kSlotCount / owners; share != 0)
+    judge("kept_full", "kept locks", &EngineGauges::kept, "limits.kept_max", share);
+}
+
+void judge_agreement(const NodeView& view, Problems& problems) {
+  for (const auto& [node, options] : view.agreement.differences()) {
+    std::string what;
+    for (const std::string& option : options) {
+      what += what.empty() ? "" : ", ";
+      what += option == "auth.keys_file" ? "the clients' keys (" + option + ")" : option;
+    }
+    problems.push_back({"settings_differ", Weight::kWarning,
+                        "node " + std::to_string(view.node_id()) + " differs from node " +
+                            std::to_string(node) + " in " + what,
+                        "give all nodes the same; then run `driftlock reload-keys` at each, or "
+                        "restart it for an option",
+                        node});
+  }
 }
 
 Problem earlier_leases(const NodeView& view) {
@@ -143,6 +164,7 @@ Problems judge_health(const NodeView& view) {
     problems.push_back(earlier_leases(view));
   }
   judge_tables(view, problems);
+  judge_agreement(view, problems);
   if (std::optional<Problem> lack = lack_of_room(view)) problems.push_back(*std::move(lack));
   if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {
     problems.push_back({"deadlock", Weight::kWarning, "clients wait for each other's locks",

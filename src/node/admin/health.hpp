@@ -18,8 +18,9 @@ struct Problem {
   const char* cause = "";  // one word; docs/health.md lists them
   Weight weight = Weight::kWarning;
   std::string text;
-  std::string remedy;        // has no changing figures, since it is a metric's label
-  cluster::NodeId peer = 0;  // the other node that it is about; 0: this one
+  std::string remedy;                  // has no changing figures, since it is a metric's label
+  cluster::NodeId peer = 0;            // the other node that it is about; 0: this one
+  std::vector<std::string> details{};  // these may name locks and clients
 
   [[nodiscard]] const char* level() const {
     return weight == Weight::kWarning ? "warning" : "error";

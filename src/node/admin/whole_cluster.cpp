@@ -21,6 +21,7 @@ void add_peer_problems(const NodeAnswer& peer, json& problems) {
              (is_common || known.at("node") == problem["node"]);
     };
     if (std::any_of(problems.begin(), problems.end(), is_same)) continue;
+    if (problem["cause"] == "settings_differ") continue;  // this node compares itself with all
     problem["text"] = "node " + std::to_string(peer.node) + " (" + peer.name +
                       ") says: " + problem.value("text", "");
     problem["level"] = "warning";
@@ -87,6 +88,16 @@ NodeAnswers gather(const NodeView& view, const json& question, json own) {
   return answers;
 }
 
+void compare_with_peers(const NodeView& view) {
+  std::map<cluster::NodeId, Agreement::Digests> others;
+  for (const NodeAnswer& each : ask_peers(view, {{"command", "digests"}})) {
+    for (const auto& [option, digest] : each.answer.items()) {
+      if (each.ok() && digest.is_string()) others[each.node][option] = digest.get<std::string>();
+    }
+  }
+  view.agreement.compare(others);
+}
+
 void note_incomplete(json& answer, const std::string& why) {
   const std::string before = answer.value("incomplete", "");
   answer["incomplete"] = before.empty() ? why : before + "; " + why;
@@ -110,7 +121,7 @@ ClaimSearch search_of(const NodeView& view, const json& question) {
   return search;
 }
 
-json problem_answers(const NodeView& view, const Problems& problems) {
+json problem_answers(const NodeView& view, const Problems& problems, bool has_names) {
   json answers = json::array();
   for (const Problem& each : problems) {
     answers.push_back({{"cause", each.cause},
@@ -119,6 +130,7 @@ json problem_answers(const NodeView& view, const Problems& problems) {
                        {"node", each.peer != 0 ? each.peer : view.node_id()},
                        {"text", each.text},
                        {"remedy", each.remedy}});
+    if (has_names && !each.details.empty()) answers.back()["details"] = each.details;
   }
   return answers;
 }

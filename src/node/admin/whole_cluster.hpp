@@ -31,12 +31,16 @@ using NodeAnswers = std::vector<NodeAnswer>;
 void note_incomplete(nlohmann::json& answer, const std::string& why);
 // By the question's "client", "client_id", "host" and "search".
 [[nodiscard]] ClaimSearch search_of(const NodeView& view, const nlohmann::json& question);
-[[nodiscard]] nlohmann::json problem_answers(const NodeView& view, const Problems& problems);
+[[nodiscard]] nlohmann::json problem_answers(const NodeView& view, const Problems& problems,
+                                             bool has_names = false);
 
 // Each completes this node's answer to the command of its name.
 [[nodiscard]] nlohmann::json join_status(const NodeView& view, const nlohmann::json& question,
                                          nlohmann::json own);
 [[nodiscard]] nlohmann::json join_clients(const NodeView& view, const nlohmann::json& question,
                                           nlohmann::json own);
+
+// Asks the other nodes for their keys and rules, and updates the Agreement.
+void compare_with_peers(const NodeView& view);
 
 }  // namespace driftlock

@@ -26,6 +26,7 @@ struct Lcore {
   std::unique_ptr<Duties> duties;          // null: it serves every lock
   std::unique_ptr<ProfileTable> profiles;  // null: profiling is off
   FastPathCounters counters;
+  RefusedOpens refused{64};  // shared with the main thread
   std::unique_ptr<Shard> shard;
 };
 

@@ -116,6 +116,7 @@ Overlong overlong_now(const Engine& engine, const Session& session, Nanoseconds 
 }  // namespace
 
 void copy_name(const Engine& engine, std::uint32_t claim, ShortText& name) {
+  name.namespace_id = engine.locks().namespace_of(engine.locks().lock_of(claim));
   std::array<std::uint8_t, wire::kKeyBytesMax> key{};
   const std::size_t length = engine.locks().copy_key(engine.locks().lock_of(claim), key);
   name.assign(engine.descriptions().name_of({reinterpret_cast<const char*>(key.data()), length}));

@@ -20,6 +20,8 @@ class ShortText {
   }
   [[nodiscard]] std::string_view view() const { return {bytes_.data(), length_}; }
 
+  std::uint16_t namespace_id = 0;  // if it is a lock's name
+
  private:
   std::array<char, 256> bytes_{};
   std::size_t length_ = 0;

@@ -14,6 +14,7 @@
 #include "src/datapath/fast_path.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/lcore/port_watch.hpp"
+#include "src/node/lcore/refused_open.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
 
@@ -44,6 +45,7 @@ struct ShardParts {
   ProfileTable* profiles;  // null: profiling is off
   FastPathCounters& counters;
   Speculator* speculator;  // null: contention is not predicted
+  RefusedOpens* refused = nullptr;
 };
 
 class Shard {

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "src/node/lcore/refused_open.hpp"
 #include "src/node/log/trace_points.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
@@ -13,7 +14,8 @@ namespace driftlock {
 // The fast path's observer. Profiling and contention prediction each cost one branch when off.
 class ShardObserver {
  public:
-  ShardObserver(ProfileTable* table, Speculator* speculator) : speculator_(speculator) {
+  ShardObserver(ProfileTable* table, Speculator* speculator, RefusedOpens* refused = nullptr)
+      : speculator_(speculator), refused_(refused) {
     if (table != nullptr) recorder_.emplace(*table);
   }
   void observe(const Activity& activity) {
@@ -31,6 +33,9 @@ class ShardObserver {
   void trace_reject(wire::Reject reason, const Endpoint& peer) {
     trace::rejected(reason, peer.ipv4);
   }
+  void refused_open(std::uint64_t client_id, const Endpoint& from, bool is_id_known) {
+    if (refused_ != nullptr) static_cast<void>(refused_->push({client_id, from, is_id_known}));
+  }
 
   void turn(Engine& engine, const ClockReading& now) {
     if (speculator_ != nullptr) speculator_->turn(engine, now);
@@ -46,6 +51,7 @@ class ShardObserver {
  private:
   std::optional<ProfileRecorder> recorder_;
   Speculator* const speculator_;
+  RefusedOpens* refused_;
 };
 
 }  // namespace driftlock

@@ -28,7 +28,7 @@ class ShardThread {
   ShardThread(P& port, std::size_t buffers, const ShardParts& parts, std::int64_t cpu)
       : engine_(parts.engine),
         clock_(parts.clock),
-        observer_(parts.profiles, parts.speculator),
+        observer_(parts.profiles, parts.speculator, parts.refused),
         backlog_(port, backlog_options(buffers)),
         path_(backlog_, clock_, parts.engine, observer_, parts.counters),
         cpu_(cpu) {}

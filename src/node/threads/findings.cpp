@@ -10,6 +10,12 @@
 namespace driftlock {
 namespace {
 
+// As `holders` and `force-release` take it.
+std::string pasteable_name(const ShortText& lock) {
+  return (lock.namespace_id == 0 ? "" : std::to_string(lock.namespace_id) + ":") +
+         printable(lock.view());
+}
+
 constexpr const char* kBacksOff = "the node backs off: an earlier run has stepped down already";
 
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
@@ -42,7 +48,7 @@ ClientFinding about(const SessionFacts& facts, ClientFinding::Kind kind, std::st
   finding.holds = facts.holds;
   finding.waiters = facts.waiters;
   for (std::size_t i = 0; i < std::min<std::size_t>(facts.holds, facts.locks.size()); ++i) {
-    finding.locks.push_back(printable(facts.locks[i].view()));
+    finding.locks.push_back(pasteable_name(facts.locks[i]));
   }
   return finding;
 }
@@ -103,8 +109,9 @@ ClientFinding overlong_finding(const SessionFacts& facts) {
       (facts.predicted_ns > 0 ? " (predicted " + duration_words(facts.predicted_ns) + ")" : "");
   if (facts.ended_ns == 0) {
     finding.for_ns = facts.held_ns;
+    finding.predicted_ns = facts.predicted_ns;
     if (facts.is_long_awaited) finding.cause = "long_wait";
-    finding.what = "has held " + printable(facts.overlong_lock.view()) + lengths;
+    finding.what = "has held " + pasteable_name(facts.overlong_lock) + lengths;
   } else {
     finding.for_ns = std::max<Nanoseconds>(facts.now_ns - facts.ended_ns, 0);
     finding.what = "held a lock" + lengths + " until " + duration_words(finding.for_ns) + " ago";

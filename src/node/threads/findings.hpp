@@ -31,6 +31,7 @@ struct ClientFinding {
   std::string cause;               // one word: a feature, "clock", "overlong_hold" or "long_wait"
   std::string what;                // "silent for 2.1 s"
   Nanoseconds for_ns = 0;          // how long it has lasted; 0: unknown
+  Nanoseconds predicted_ns = 0;    // the length that was expected of a hold; 0: none
   Nanoseconds clock_off_ns = 0;    // its clock minus the node's
   std::vector<std::string> locks;  // the first few that it holds, those with waiters first
   std::uint32_t holds = 0;

@@ -410,18 +410,19 @@ void write_forecasts(MetricWriter& out, const PredictorSummary& summary) {
 }
 
 // Bounded, because each is a series of its own; those with most waiters come first.
-void write_findings(MetricWriter& out, const std::vector<ClientFinding>& findings) {
+void write_findings(MetricWriter& out, const std::vector<ClientFinding>& findings,
+                    bool shows_names) {
   constexpr std::size_t kSeriesMax = 32;
   out.gauge("driftlock_client_finding_waiters",
             "Waiters behind a client that is suspect, or has another finding.");
   for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {
     const ClientFinding& finding = findings[i];
     out.value(finding.waiters,
-              {{"client", finding.name},
-               {"program", finding.program},
+              {{"client", shows_names ? finding.name : ""},
+               {"program", shows_names ? finding.program : ""},
                {"session", std::to_string(finding.session_id)},
                {"cause", finding.cause},
-               {"lock", finding.locks.empty() ? "" : finding.locks.front()},
+               {"lock", shows_names && !finding.locks.empty() ? finding.locks.front() : ""},
                {"suspect", finding.kind == ClientFinding::Kind::kSuspect ? "true" : "false"}});
   }
 }
@@ -490,7 +491,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   if (report.predicting) {
     write_predictor(out, report.predictor);
     write_forecasts(out, report.predictor);
-    write_findings(out, report.findings);
+    write_findings(out, report.findings, view.options.metrics.show_locks);
     write_renewal(out, report);
   }
   return out.take();

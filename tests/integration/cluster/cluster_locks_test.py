@@ -96,7 +96,7 @@ def case_a_detached_lock_has_its_term_or_fails(service):
 
 def case_no_word_of_an_order_is_ignored(service):
     names_at_two_nodes(service)
-    for words, code in (("drain 2", 1), ("undrain 2", 1), ("drain two", 2), ("drain 1 2", 2), ("nodes 2", 2),
+    for words, code in (("drain 9", 1), ("undrain 9", 1), ("drain two", 2), ("drain 1 2", 2), ("nodes 2", 2),
                         ("remove 2x", 2), ("move 1-5x 2", 2), ("--clocks drain", 2)):
         assert service.command(1, "cluster", *words.split())[0] == code, words
     assert "error" in service.site(1).ask("cluster", action="drain", node=2)

@@ -1,0 +1,106 @@
+#include "src/node/admin/agreement.hpp"
+
+#include <sodium.h>
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+
+#include "hw/client/key_file.hpp"
+#include "src/node/config/namespace_rules.hpp"
+
+namespace driftlock {
+namespace {
+
+std::string digest_text(const std::string& text) {
+  std::array<unsigned char, crypto_generichash_BYTES_MIN> digest{};
+  crypto_generichash(digest.data(), digest.size(),
+                     reinterpret_cast<const unsigned char*>(text.data()), text.size(), nullptr, 0);
+  std::array<char, 2 * digest.size() + 1> hex{};
+  return sodium_bin2hex(hex.data(), hex.size(), digest.data(), digest.size());
+}
+
+// Writes where the right changes, so that equal rights give equal texts however they were stated.
+void write_rights(std::ostream& out, const AccessRules& rules) {
+  if (!rules.restricted()) return;
+  int before = -1;
+  for (std::uint32_t id = 0; id <= UINT16_MAX; ++id) {
+    const auto allows = [&](Access access) {
+      return rules.allow(static_cast<std::uint16_t>(id), access);
+    };
+    const int right =
+        allows(Access::kWatch) ? 1 + allows(Access::kRead) + allows(Access::kWrite) : 0;
+    if (std::exchange(before, right) != right) out << ' ' << id << '=' << right;
+  }
+}
+
+std::string digest_of_keys(std::vector<ClientKey> keys) {
+  std::ranges::sort(keys, {}, &ClientKey::id);
+  std::ostringstream text;
+  for (const ClientKey& key : keys) {
+    text << '\n' << key.id << ' ' << format_key(key.key) << ' ' << key.encrypt;
+    for (const SecretKey& former : key.former_keys) text << ' ' << format_key(former);
+    text << ' ' << key.quotas.sessions_max << ' ' << key.quotas.locks_max << ' '
+         << key.quotas.acquires_per_second_max;
+    write_rights(text, key.access);
+  }
+  return digest_text(text.str());
+}
+
+std::string digest_of_rules(const std::string& rules) {
+  std::vector<NamespaceOptions> spaces = parse_namespace_rules(rules).value();
+  std::ranges::sort(spaces, {}, &NamespaceOptions::id);
+  std::ostringstream text;
+  for (const NamespaceOptions& each : spaces) {
+    text << '\n'
+         << each.id << ' ' << each.fence << ' ' << each.locks_max << ' ' << each.sessions_max << ' '
+         << each.acquires_per_second_max << ' ' << each.hold_max_ms << ' ' << each.spares_silent
+         << ' ' << static_cast<int>(each.prediction);
+  }
+  return digest_text(text.str());
+}
+
+}  // namespace
+
+void Agreement::set_keys(std::vector<ClientKey> keys) {
+  const std::lock_guard held(mutex_);
+  keys_ = std::move(keys);
+  keys_digest_.clear();
+}
+
+std::vector<ClientKey> Agreement::keys_with_quotas() const {
+  std::vector<ClientKey> found;
+  const std::lock_guard held(mutex_);
+  std::ranges::copy_if(keys_, std::back_inserter(found),
+                       [](const ClientKey& key) { return key.quotas != ClientQuotas(); });
+  return found;
+}
+
+Agreement::Digests Agreement::digests() const {
+  const std::lock_guard held(mutex_);
+  if (keys_digest_.empty()) keys_digest_ = digest_of_keys(keys_);
+  return {{"auth.keys_file", keys_digest_},
+          {"namespaces.rules", digest_of_rules(options_.namespaces.rules)},
+          {"limits.kept_max", std::to_string(options_.limits.kept_max)},
+          {"metrics.show_locks", options_.metrics.show_locks ? "true" : "false"}};
+}
+
+void Agreement::compare(const std::map<cluster::NodeId, Digests>& others) {
+  const Digests own = digests();
+  Differences found;
+  for (const auto& [node, theirs] : others) {
+    for (const auto& [option, digest] : own) {
+      const auto other = theirs.find(option);
+      if (other != theirs.end() && other->second != digest) found[node].push_back(option);
+    }
+  }
+  const std::lock_guard held(mutex_);
+  differences_ = std::move(found);
+}
+
+Agreement::Differences Agreement::differences() const {
+  const std::lock_guard held(mutex_);
+  return differences_;
+}
+
+}  // namespace driftlock

@@ -1,0 +1,70 @@
+#include "src/node/admin/client_problems.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "src/node/config/namespace_rules.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::size_t kHungHoldersNamed = 8;
+
+// A job of some minutes that others wait for is no problem, unless it is usually much quicker.
+bool seems_stuck(const ClientFinding& finding) {
+  constexpr Nanoseconds kLongHoldNs = 300 * kSecond;
+  if (finding.cause != "long_wait") return finding.kind == ClientFinding::Kind::kSuspect;
+  return finding.predicted_ns > 0 ? finding.for_ns / 10 >= finding.predicted_ns
+                                  : finding.for_ns >= kLongHoldNs;
+}
+
+std::uint64_t serving_lcores(const NodeView& view) {
+  if (view.cluster == nullptr) return view.lcores.size();
+  std::uint64_t lcores = 0;
+  for (const ClusterReport::NodeLine& node : view.cluster->report().nodes) {
+    if (node.slots != 0) lcores += node.record.shards;
+  }
+  return lcores;
+}
+
+}  // namespace
+
+Problems judge_clients(const NodeView& view) {
+  Problems problems;
+  std::vector<std::string> hung;
+  for (const ClientFinding& finding : view.predictor.report().findings) {
+    if (seems_stuck(finding) && finding.waiters != 0 && hung.size() < kHungHoldersNamed)
+      hung.push_back(finding.sentence());
+  }
+  if (!hung.empty()) {
+    problems.push_back({"holder_hangs", Problem::Weight::kWarning,
+                        "clients wait for a holder that seems to hang or to fail",
+                        "check that program; `driftlock clients` has more", 0, std::move(hung)});
+  }
+  if (std::vector<std::string> refused = view.refused.describe(view.names); !refused.empty()) {
+    problems.push_back({"client_refused", Problem::Weight::kWarning,
+                        "a client was refused for its key in the last five minutes",
+                        "give that program its current key", 0, std::move(refused)});
+  }
+  return problems;
+}
+
+nlohmann::json quota_answers(const NodeView& view) {
+  nlohmann::json answers = nlohmann::json::array();
+  const std::uint64_t lcores = serving_lcores(view);
+  const auto add = [&](const std::string& whose, const auto& quotas) {
+    for (const auto& [name, each] :
+         {std::pair("locks_max", quotas.locks_max), std::pair("sessions_max", quotas.sessions_max),
+          std::pair("acquires_per_second_max", quotas.acquires_per_second_max)}) {
+      if (each == 0 || lcores < 2) continue;
+      answers.push_back({{"of", whose}, {"quota", name}, {"each", each}, {"total", each * lcores}});
+    }
+  };
+  const auto spaces = parse_namespace_rules(view.options.namespaces.rules);
+  for (const NamespaceOptions& space : spaces.value())
+    add("namespace " + std::to_string(space.id), space);
+  for (const ClientKey& key : view.agreement.keys_with_quotas())
+    add("key " + view.names.of(key.id), key.quotas);
+  return answers;
+}
+
+}  // namespace driftlock
