@@ -1,6 +1,7 @@
 #include "src/node/web/status_page.hpp"
 
 #include <array>
+#include <charconv>
 
 #include <nlohmann/json.hpp>
 #include "src/node/admin/admin.hpp"
@@ -16,7 +17,6 @@ struct PageSection {
   bool names = false;    // locks or clients
 };
 constexpr std::array kSections{
-    PageSection{"status", R"({"command": "status", "scope": "cluster"})"},
     PageSection{"clock", R"({"command": "clock"})"},
     PageSection{"locks", R"({"command": "holders", "scope": "cluster", "limit": 50})", true},
     PageSection{"waiting",
@@ -51,37 +51,51 @@ std::string StatusPage::state_json() {
 
 std::string StatusPage::make_state() const {
   std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
+  const auto ask = [&](const char* name, const std::string& question) {
+    std::string answer =
+        answer_admin(question, view_, "/metrics", "status page", AdminRole::kWatcher);
+    answer.pop_back();  // its newline
+    append(out, name, answer);
+  };
+  const nlohmann::json status{
+      {"command", "status"}, {"scope", "cluster"}, {"names", view_.options.metrics.show_locks}};
+  ask("status", status.dump());
   for (const PageSection& section : kSections) {
     if (section.names && !view_.options.metrics.show_locks) {
       append(out, section.name,
              R"({"error":"metrics.show_locks = false","locks":[],"deadlocks":[],"clients":[]})");
       continue;
     }
-    std::string answer =
-        answer_admin(section.question, view_, "/metrics", "status page", AdminRole::kWatcher);
-    answer.pop_back();  // its newline
-    append(out, section.name, answer);
+    ask(section.name, section.question);
   }
   return out + "}\n";
 }
 
-std::string StatusPage::search_json(const std::string& word, std::int64_t from_unix_ms,
-                                    std::int64_t to_unix_ms) {
+std::string StatusPage::search_json(const std::string& word, const std::string& space,
+                                    std::int64_t from_unix_ms, std::int64_t to_unix_ms) {
   using nlohmann::json;
   if (!view_.options.metrics.show_locks) return R"({"error":"metrics.show_locks = false"})";
   const std::unique_lock lock(search_mutex_, std::try_to_lock);
   const Nanoseconds now_ns =
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
   if (!lock.owns_lock() || !searches_.take(now_ns, 5.0, 10.0)) return "";
+  const bool is_filtered = !word.empty() || !space.empty();
   json question{
-      {"scope", "cluster"}, {"search", word}, {"limit", word.empty() && to_unix_ms == 0 ? 5 : 50}};
+      {"scope", "cluster"}, {"search", word}, {"limit", is_filtered || to_unix_ms != 0 ? 50 : 5}};
+  if (!space.empty()) {
+    std::uint16_t id = 0;
+    const auto [end, error] = std::from_chars(space.data(), space.data() + space.size(), id);
+    if (error != std::errc() || *end != '\0')
+      return R"({"error":"a namespace is a number from 0 to 65535"})";
+    question["namespace"] = id;
+  }
   if (to_unix_ms != 0)
     question.update({{"from_unix_ms", from_unix_ms}, {"to_unix_ms", to_unix_ms}});
   std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
   for (const auto& [name, command] :
        {std::pair("locks", "holders"), std::pair("clients", "clients"),
         std::pair("history", "history")}) {
-    if (word.empty() && command != std::string_view("history")) continue;  // the state has them
+    if (!is_filtered && command != std::string_view("history")) continue;  // the state has them
     question["command"] = command;
     append(out, name,
            answer_admin(question.dump(-1, ' ', false, json::error_handler_t::replace), view_,

@@ -30,10 +30,11 @@ class StatusPage {
   [[nodiscard]] std::string state_json();
   // {"fields": [...], "samples": [[...], ...]}, oldest first; `since_unix_ms`: later ones only.
   [[nodiscard]] std::string history_json(std::int64_t since_unix_ms) const;
-  // `locks`, `clients` and `history` that match `word`; the last between two times, unless they are
-  // 0. Empty if another search runs, or if there were more than five a second.
-  [[nodiscard]] std::string search_json(const std::string& word, std::int64_t from_unix_ms,
-                                        std::int64_t to_unix_ms);
+  // `locks`, `clients` and `history` that match `word`, in the namespace `space` unless that is
+  // empty; the last between two times, unless they are 0. Empty if another search runs, or if there
+  // were more than five a second.
+  [[nodiscard]] std::string search_json(const std::string& word, const std::string& space,
+                                        std::int64_t from_unix_ms, std::int64_t to_unix_ms);
 
  private:
   [[nodiscard]] std::string make_state() const;

@@ -56,8 +56,8 @@ struct WebServer::Server {
               .status = 503};
     }
     if (path.ends_with("/api/search")) {
-      std::string found = page.search_json(request.parameter("q"), number_of(request, "from"),
-                                           number_of(request, "to"));
+      std::string found = page.search_json(request.parameter("q"), request.parameter("namespace"),
+                                           number_of(request, "from"), number_of(request, "to"));
       if (found.empty()) return {.body = "too many searches at once\n", .status = 429};
       return {std::move(found), "application/json"};
     }

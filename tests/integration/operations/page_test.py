@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 from netns import Namespace, need_namespaces, run
-from harness import Site, until
+from harness import Site, key_entry, until
 from webdriver import Browser, need_chromium
 
 URL = "http://127.0.0.1:9478"
@@ -32,6 +32,8 @@ def check_shows(browser, site, screenshots):
         until("a waiter is shown", lambda: "0:orders" in text_of(browser, "#hot"))
         assert "test (" in text_of(browser, "#hot"), text_of(browser, "#hot")
         until("the client is shown", lambda: "\ntest\t" in text_of(browser, "#clients"))
+        assert "no problem" in text_of(browser, "#badges") and "hard bound" not in text_of(browser, "main")
+        browser.script("document.querySelector('summary').click()")
         until("the clocks are shown", lambda: "1 (this)" in text_of(browser, "#clocks"))
         assert "SYNC" in text_of(browser, "#badges")
         assert "test-node" in text_of(browser, "h1")
@@ -55,7 +57,7 @@ def check_prediction(browser, site):
         until("the page shows it", lambda: re.search(r"0:crowded.*rising", text_of(browser, "#hot")))
         opinion = r"([-+\d.e]+|learning)"
         until("each detector", lambda: re.search(f"forest {opinion}, svm {opinion}, trend ", site.call("clients")))
-        until("the page shows them", lambda: re.search(f"(\t{opinion}){{4}}\t", text_of(browser, "#clients")))
+        until("the page shows them", lambda: re.search(f"(\t{opinion}){{4}}", text_of(browser, "#scores")))
 
 
 def type_into(browser, field, text):
@@ -85,6 +87,26 @@ def check_search_and_history(browser, site):
         until("only a gap", lambda: token not in (text := text_of(browser, "#history")) and "\tgap" in text)
         type_into(browser, "at", f"{began[1]}T{began[2]}")
         until("the hold of that second", lambda: token in text_of(browser, "#history"))
+
+
+def check_teams(browser, site):
+    """One namespace can be chosen, a long name leaves room for its holder, and a refused client gets a banner."""
+    with site.client("-n", 10, "lock", "x" * 64) as long_name, site.client("lock", "short") as short:
+        long_name.wait_for("token")
+        short.wait_for("token")
+        type_into(browser, "at", "")
+        type_into(browser, "word", "")
+        type_into(browser, "namespace", "10")
+        until("one namespace", lambda: "10:xxx" in (text := text_of(browser, "#holders")) and "short" not in text)
+        for width in 390, 1280:
+            browser.resize(width, 1500)
+            until("the holder has room", lambda: browser.script(
+                "return document.querySelector('#holders td.who').offsetWidth / innerWidth") > 0.2)
+    (wrong := site.folder / "wrong.toml").write_text(key_entry(key="5a" * 32))
+    wrong.chmod(0o600)
+    site.call("--key-file", wrong, "--timeout", "500ms", "ping", code=3)
+    until("a banner", lambda: "test (id 1) at 127.0.0.1" in text_of(browser, "#problems"))
+    assert "1 warning" in text_of(browser, "#badges")
 
 
 def check_phone(browser, screenshots):
@@ -150,6 +172,7 @@ def main():
         check_shows(browser, site, screenshots)
         check_prediction(browser, site)
         check_search_and_history(browser, site)
+        check_teams(browser, site)
         check_clock_loss(browser, site)
         check_reads_only(site)
         check_proxy(site)

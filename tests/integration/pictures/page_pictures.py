@@ -40,9 +40,11 @@ def one_node(driftlockd, driftlock, lock_storm, folder):
             time.sleep(20)
             assert load.running(), load.output
             browser.screenshot(folder / "status-page.png")
+        browser.script("document.querySelector('summary').click()")
         site.ask("rehearse", unreadable=True)
         until("HOLDOVER", lambda: "HOLDOVER" in browser.script("return document.body.innerText"))
         time.sleep(20)
+        browser.show_whole_page()
         browser.screenshot(folder / "status-page-holdover.png")
 
 

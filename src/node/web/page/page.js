@@ -5,6 +5,7 @@ const HISTORY_MAX = 900;
 const SIGMAS = 4.5; // of the statistical bound, docs/timekeeping.md
 
 const by_id = (id) => document.getElementById(id);
+const is_filtered = () => Boolean(by_id("word").value || by_id("namespace").value);
 
 export function duration(ns) {
   const size = Math.abs(ns);
@@ -108,7 +109,7 @@ function table(target, columns, rows, empty) {
 // Describes a holder or waiter by its own description, if it gave one.
 function who(claimant) {
   const known = [claimant.who, claimant.address].filter(Boolean).join(", ");
-  const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : "";
+  const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : claimant.kept_until_ns ? ", kept" : "";
   return `${claimant.name}${known ? ` (${known})` : ""}${kept}`;
 }
 
@@ -126,16 +127,28 @@ function listing(id, answer, columns, rows, empty) {
   if (notes.some(Boolean)) by_id(id).append(element("caption", { text: notes.filter(Boolean).join(" ") }));
 }
 
-function show_head({ status, clock }) {
+// The state of the whole service, as text and class.
+function verdict(status, deadlocks) {
+  if (!status.ready || status.problems.some((problem) => problem.stops_locks)) return ["some locks are not served", "LOST"];
+  const warnings = status.problems.length + deadlocks.length;
+  return warnings ? [`${warnings} warning${warnings > 1 ? "s" : ""}`, "HOLDOVER"] : ["no problem", "ok"];
+}
+
+function readiness({ ready, nodes }) {
+  if (!nodes) return ready ? ["ready", "ok"] : ["not ready", "warning"];
+  const serving = nodes.filter((node) => node.ready).length;
+  return [`${serving} of ${nodes.length} nodes ready`, serving === nodes.length ? "ok" : "warning"];
+}
+
+function show_head({ status, clock, waiting }) {
   by_id("node").textContent = status.node;
-  document.title = `${status.node}: ${clock.state}`;
-  const ready = status.ready ? ["ready", "ok"] : ["not ready", "warning"];
-  by_id("badges").replaceChildren(
-    element("span", { text: clock.state, className: `badge ${clock.state}` }),
-    element("span", { text: ready[0], className: `badge ${ready[1]}` }));
+  const badges = [verdict(status, waiting.deadlocks ?? []), readiness(status), [`clock ${clock.state}`, clock.state]];
+  document.title = `${status.node}: ${badges[0][0]}`;
+  by_id("badges").replaceChildren(...badges.map(([text, look]) => element("span", { text, className: `badge ${look}` })));
   by_id("problems").replaceChildren(...status.problems.map((problem) => {
     const item = element("li", { text: problem.text, className: problem.level === "error" ? "LOST" : "HOLDOVER" });
-    item.append(element("small", { text: `Remedy: ${problem.remedy}` }));
+    item.append(...(problem.details ?? []).map((text) => element("strong", { text })),
+      element("small", { text: `Remedy: ${problem.remedy}` }));
     return item;
   }));
   by_id("facts").textContent =
@@ -191,8 +204,8 @@ function show_holders(answer) {
     ["mode", (row) => row.lock.mode, "wide-only"],
     ["token", (row) => row.token, "number wide-only"],
     ["held for", (row) => (row.may_be_older ? "at least " : "") + duration(row.since_ms * 1e6), "number"],
-    ["lease ends in", (row) => (row.remaining_ms === undefined ? "no clock" : duration(row.remaining_ms * 1e6)), "number"],
-  ], rows.slice(0, 50), by_id("word").value ? "No such lock is held." : "Nothing is held.");
+    ["ends in", (row) => (row.remaining_ms === undefined ? "no clock" : duration(row.remaining_ms * 1e6)), "number"],
+  ], rows.slice(0, 50), is_filtered() ? "No such lock is held." : "Nothing is held.");
 }
 
 // A section that the node has something to say about is shown; returns whether it has.
@@ -285,6 +298,7 @@ function show_holds(answer) {
 
 function search_query() {
   const query = new URLSearchParams({ q: by_id("word").value });
+  if (by_id("namespace").value) query.set("namespace", by_id("namespace").value);
   const at = by_id("at").value;
   if (at) { // the whole minute, if no seconds are given
     query.set("from", Date.parse(at));
@@ -296,8 +310,8 @@ function search_query() {
 async function refresh_search(state) {
   const query = search_query();
   const found = await ask(`api/search?${query}`);
-  if (query !== search_query() || (!found && by_id("word").value)) return;
-  show_holders(found?.locks ?? state.locks);
+  if (query !== search_query() || (!found && is_filtered())) return;
+  show_holders(found?.error ? { ...found, locks: [] } : found?.locks ?? state.locks);
   show_clients(found?.clients ?? state.clients);
   if (found) show_holds(found.history ?? found);
 }
@@ -311,11 +325,15 @@ function show_clients(answer) {
     ["operations", (row) => count(row.operations), "number"],
     ["silent for", (row) => (row.silent_ms === undefined ? "no clock" : duration(row.silent_ms * 1e6)), "number"],
     ["clock off by", (row) => (row.clock_off_ns ? duration(Math.abs(row.clock_off_ns)) : ""), "number wide-only"],
-    ["score", (row) => row.score.toFixed(2), "number"],
-    ...["trend", "forest", "svm"].map((name) =>
-      [name, (row) => row.detectors && (row.detectors[name]?.toFixed(2) ?? "learning"), "number wide-only"]),
     ["cause", (row) => element("span", { text: row.cause ?? "", className: row.suspect ? "SUSPECT" : "" })],
   ], answer.clients, by_id("word").value ? "No such client has a session." : "No client has a session.");
+  unhide("scores", answer);
+  table(by_id("scores"), [
+    ["client", (row) => row.name],
+    ["score", (row) => row.score.toFixed(2), "number"],
+    ...["trend", "forest", "svm"].map((name) =>
+      [name, (row) => row.detectors && (row.detectors[name]?.toFixed(2) ?? "learning"), "number"]),
+  ], answer.clients, "No client has a session.");
   const findings = answer.clients.flatMap((row) => row.findings ?? []);
   by_id("findings").replaceChildren(...findings.map((each) => element("li", {
     text: `${each.suspect ? "suspect: " : ""}${each.text}`, className: each.suspect ? "suspect" : "",
@@ -357,6 +375,7 @@ function follow_link() {
   by_id("word").value = new URLSearchParams(location.hash.slice(1)).get("q") ?? "";
   wake();
 }
+by_id("more").addEventListener("toggle", () => clock_plot.draw(samples));
 addEventListener("hashchange", follow_link);
 by_id("search").addEventListener("submit", (event) => event.preventDefault());
 by_id("search").addEventListener("input", () => {
