@@ -156,6 +156,23 @@ def case_one_node_remembers(service):
     assert "short_holds_dropped" in [gap["cause"] for gap in answer["gaps"]]
 
 
+def case_files_of_format_1(service):
+    (service.folder / "n1/history").mkdir(parents=True)
+    began_ns, line = 1_700_000_000 * 10**9, {"at": "", "node": 0, "start": "18446744073709551615"}
+    hold = {"namespace": 7, "key": "a\\xff", "key_bytes": [97, 255], "mode": "shared", "state": "died",
+            "token": "9007199254740993", "began": [began_ns, began_ns + 2], "ended": [began_ns + 9, began_ns + 11],
+            "arrived_ns": began_ns + 1, "client": "1", "session": "5", "who": "", "waited_us": 3,
+            "address": "192.0.2.7:40000"}
+    service.write("n1/history/long.jsonl", "".join(json.dumps(line | each) + "\n" for each in (
+        {"kind": "begin", "format": 1, "time_ns": began_ns}, {"kind": "hold", "time_ns": began_ns + 20, **hold},
+        {"kind": "end", "time_ns": began_ns + 30})))
+    service.start()
+    told, = history(service, 1)["holds"]
+    assert (told["namespace"], told["token"], told["mode"], told["state"], told["address"], told["waited_us"]) == (
+        7, 2**53 + 1, "shared", "died", "192.0.2.7:40000", 3), told
+    assert told["ended"] == {"earliest_ns": began_ns + 9, "latest_ns": began_ns + 11}
+
+
 def case_a_disk_that_fails_costs_only_history(service):
     (service.folder / "n1").mkdir()
     (service.folder / "n1/history").write_text("in the way")
