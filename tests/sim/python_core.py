@@ -52,7 +52,7 @@ class Program:
         outcome = f"{reply.status:d} {reply.op == 0:d}" if reply else "-1 1"
         self.lines.append(f"done {number} {outcome} {operation.sendings} {tokens}")
         if operation.token and reply and reply.op:
-            self.lines.append(f"told {reply.pack().hex()} {operation.more.hex()}")
+            self.lines.append(f"told {reply.pack().hex()} {wire.bodies(operation.more).hex()}")
 
     def turn(self, now_ns, tai_ns, verb, words):
         core = self.core

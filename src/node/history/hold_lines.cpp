@@ -45,6 +45,14 @@ Interval interval_in(const json& bounds) {
   return {bounds.at(0).get<Nanoseconds>(), bounds.at(1).get<Nanoseconds>()};
 }
 
+// The reverse of address_text(). Port 0 if the text is no address.
+Endpoint endpoint_in(const std::string& text) {
+  const std::size_t colon = text.rfind(':');
+  const std::optional<SocketAddress> host = SocketAddress::parse(text.substr(0, colon));
+  if (!host || colon == std::string::npos) return {};
+  return host->with_port(static_cast<std::uint16_t>(std::stoul(text.substr(colon + 1)))).endpoint();
+}
+
 void write_hold(const HoldRecord& hold, json& object) {
   const HoldOwner& owner = *hold.owner;
   const std::string shown = printable(hold.key);
@@ -89,8 +97,7 @@ HoldRecord read_hold(const json& object) {
   hold.waited_us = object.value("waited_us", 0U);
   hold.owner = std::make_shared<HoldOwner>(
       HoldOwner{id_in(object.at("client")), id_in(object.at("session")), object.at("who"), {}});
-  if (const auto address = SocketAddress::parse(object.value("address", "")))
-    hold.owner->address = address->endpoint();
+  hold.owner->address = endpoint_in(object.value("address", ""));
   return hold;
 }
 
