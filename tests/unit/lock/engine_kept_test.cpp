@@ -135,7 +135,7 @@ TEST_F(EngineKept, NothingIsGrantedBeforeTheLoad) {
   keep(kMinute);
   next_incarnation();
   pass(10 * kSecond);
-  EXPECT_EQ(try_as_another(), Status::kNotReady);
+  EXPECT_EQ(try_as_another(), Status::kMoving);
   load();
   EXPECT_EQ(try_as_another(), Status::kBusy);
 }
