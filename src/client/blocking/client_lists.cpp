@@ -78,7 +78,8 @@ Result<std::vector<LockInUse>> Client::list(std::string_view prefix) {
   std::erase_if(locks, [prefix](const LockInUse& lock) { return !lock.name.starts_with(prefix); });
   std::ranges::sort(locks, {}, &LockInUse::name);
   // A lock that moved meanwhile may have come from two owners.
-  locks.erase(std::ranges::unique(locks, {}, &LockInUse::name).begin(), locks.end());
+  const auto is_same = [](const LockInUse& a, const LockInUse& b) { return a.name == b.name; };
+  locks.erase(std::unique(locks.begin(), locks.end(), is_same), locks.end());
   return locks;
 }
 

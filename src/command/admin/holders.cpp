@@ -197,7 +197,7 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
   if (!claims->value.empty()) hold += "  value " + printable(claims->value);
   for (const Claimant& each : claims->claimants) {
     if (each.kind == wire::ClaimantKind::kWaits || each.token != claims->token) continue;
-    return name + " is held by " + describe_claimant(each) + hold;
+    return (name + " is held by ").append(describe_claimant(each)).append(hold);
   }
   return name + " is held" + hold;
 }

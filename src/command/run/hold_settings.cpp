@@ -43,7 +43,7 @@ Status check_lock_options(const HoldSettings& settings) {
   if (settings.as_lease && !settings.detach) return Error{"--as-lease goes with --detach"};
   ClientDescription description;
   description.text = settings.description;
-  if (const Status fits = check_description(description); !fits.ok()) return fits;
+  if (Status fits = check_description(description); !fits.ok()) return fits;
   return check_value(settings.value);
 }
 

@@ -52,6 +52,7 @@ class HoldBook {
 
   // For a copy: up to `count_max` changed records, and as many short holds.
   [[nodiscard]] HoldExcerpt changes_after(std::uint64_t change, std::size_t count_max);
+  [[nodiscard]] std::uint64_t last_change() const { return changes_; }
   void copy(const HoldExcerpt& changes);
 
  private:

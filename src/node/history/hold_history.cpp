@@ -16,6 +16,9 @@ constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
 constexpr std::ptrdiff_t kGoneBooksMax = 4;
 constexpr std::chrono::milliseconds kWriteEvery{250};
+// Beyond one batch for each write. They limit the processor time that the files take.
+constexpr double kBatchesPerSecond = 4.0;
+constexpr double kBatchesAtOnce = 200.0;
 constexpr std::chrono::seconds kFilesAwaited{1};
 
 }  // namespace
@@ -76,6 +79,16 @@ void HoldHistory::write_files(bool is_last) {
       const std::lock_guard held(mutex_);
       changes = own_.changes_after(written_change_, kCopiedAtOnce);
       if (changes.known_until_ns == kLongAgo) return;
+      const Nanoseconds steady_ns =
+          std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
+      if (changes.is_truncated &&
+          !further_batches_.take(steady_ns, kBatchesPerSecond, kBatchesAtOnce)) {
+        changes = {.last_change = own_.last_change(),
+                   .known_until_ns = changes.known_until_ns,
+                   .gaps = {},
+                   .holds = {}};
+        journal_.note_loss();
+      }
       for (HoldRecord& hold : changes.holds) hold.owner = std::make_shared<HoldOwner>(*hold.owner);
     }
     written_change_ = changes.last_change;

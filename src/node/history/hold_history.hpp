@@ -10,6 +10,7 @@
 #include <mutex>
 #include <thread>
 
+#include "src/base/token_bucket.hpp"
 #include "src/node/history/hold_book.hpp"
 #include "src/node/history/hold_journal.hpp"
 #include "src/node/history/trail_reader.hpp"
@@ -70,6 +71,7 @@ class HoldHistory {
   // Of the thread for the files.
   HoldJournal journal_;
   std::uint64_t written_change_ = 0;
+  TokenBucket further_batches_;
   std::string disk_trouble_;
   std::promise<void> reading_files_;
   const std::shared_future<void> files_read_ = reading_files_.get_future();

@@ -57,7 +57,14 @@ class JournalReader {
   std::vector<HoldJournal::Written> finish() {
     std::vector<HoldJournal::Written> all;
     for (auto& [start, each] : incarnations_) {
-      for (auto& [token, hold] : each.holds) each.written.excerpt.holds.push_back(std::move(hold));
+      for (auto& [token, line] : each.holds) {
+        // Its end may be among the records that were lost.
+        if (!is_end(line.hold.step) && line.time_ns < each.lost_until_ns) {
+          line.hold.step = HoldStep::kUnknown;
+          line.hold.ended = {std::max(line.time_ns, line.hold.began.earliest), kNever};
+        }
+        each.written.excerpt.holds.push_back(std::move(line.hold));
+      }
       all.push_back(std::move(each.written));
     }
     std::ranges::sort(all, {}, &HoldJournal::Written::first_ns);
@@ -67,20 +74,23 @@ class JournalReader {
  private:
   struct Gathered {
     HoldJournal::Written written;
-    std::map<std::uint64_t, HoldRecord> holds;  // by token
+    std::map<std::uint64_t, HistoryLine> holds;  // by token
+    Nanoseconds lost_until_ns = kLongAgo;
   };
 
   void take(const HistoryLine& line) {
-    auto& [written, holds] = incarnations_[line.start];
+    auto& [written, holds, lost_until_ns] = incarnations_[line.start];
     written.excerpt.node = line.node;
     written.excerpt.start = line.start;
     written.excerpt.known_until_ns = std::max(written.excerpt.known_until_ns, line.time_ns);
     written.first_ns = std::min(written.first_ns, line.time_ns);
     written.has_ended = written.has_ended || line.kind == LineKind::kEnd;
     if (line.kind == LineKind::kGap) written.excerpt.gaps.push_back(line.gap);
+    if (line.kind == LineKind::kGap && line.gap.cause == HistoryGap::Cause::kNotWritten)
+      lost_until_ns = line.gap.time.latest;
     if (line.kind != LineKind::kHold) return;
     // The short series is read first, and has no line that is later than one in the long series.
-    holds.insert_or_assign(line.hold.token, line.hold);
+    holds.insert_or_assign(line.hold.token, line);
   }
 
   std::map<std::uint64_t, Gathered> incarnations_;  // by start
@@ -131,12 +141,12 @@ void HoldJournal::add_holds(const HoldExcerpt& changes, Lines& lines) {
 
 std::string HoldJournal::write(const HoldExcerpt& changes, bool is_last) {
   if (changes.known_until_ns == kLongAgo) return "";
-  now_ns_ = changes.known_until_ns;
+  if (!changes.is_truncated || now_ns_ == kLongAgo) now_ns_ = changes.known_until_ns;
   now_utc_ = utc_now();
   if (began_ns_ == kLongAgo) began_ns_ = now_ns_;
   Lines lines;
   if (marked_ns_ == kLongAgo) lines.of_long = lines.of_short = text_of({.kind = LineKind::kMark});
-  if (has_lost_) {
+  if (has_lost_ && !changes.is_truncated) {
     const HistoryGap lost{HistoryGap::Cause::kNotWritten,
                           {std::max(marked_ns_, began_ns_), now_ns_}};
     lines.of_long += text_of({.kind = LineKind::kGap, .gap = lost});
@@ -156,9 +166,14 @@ std::string HoldJournal::write(const HoldExcerpt& changes, bool is_last) {
   }
   std::string trouble = append("long", lines.of_long);
   if (trouble.empty()) trouble = append("short", lines.of_short);
-  has_lost_ = !trouble.empty();
+  has_lost_ = !trouble.empty() || (has_lost_ && changes.is_truncated);
   if (!has_lost_) marked_ns_ = now_ns_;
   return trouble;
+}
+
+void HoldJournal::note_loss() {
+  has_lost_ = true;
+  lasting_.clear();
 }
 
 std::string HoldJournal::append(const std::string& series, const std::string& lines) {

@@ -36,6 +36,8 @@ class HoldJournal {
   [[nodiscard]] Content read() const;
   // Returns why the changes are lost; empty if they are written.
   std::string write(const HoldExcerpt& changes, bool is_last);
+  // Some changes since the last write will not be given to it.
+  void note_loss();
 
  private:
   struct Lasting {
@@ -56,7 +58,7 @@ class HoldJournal {
   const std::uint16_t node_;
   const std::uint64_t start_;
   std::map<std::uint64_t, Lasting> lasting_;  // by token
-  Nanoseconds now_ns_ = kLongAgo;
+  Nanoseconds now_ns_ = kLongAgo;             // all changes before it have been given to write()
   std::string now_utc_;
   Nanoseconds began_ns_ = kLongAgo;   // of the first write
   Nanoseconds marked_ns_ = kLongAgo;  // of the last write that succeeded
