@@ -109,7 +109,8 @@ def case_a_lost_lock_is_logged_once(service):
     service.start()
     os.environ.update(DRIFTLOCK_SERVER="127.0.0.1:4780", DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
     program = """if True:
-        import driftlock, time
+        import driftlock, logging, time
+        logging.basicConfig()
         with driftlock.Client() as client:
             client.lock("released", wait=30).release()
             kept, lock = client.lock("kept", wait=30), client.lock("job", wait=30)

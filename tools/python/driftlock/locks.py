@@ -12,7 +12,9 @@ from .errors import DriftlockError, LockLost, Refused
 from .grants import Grant
 from .wire import Mode, Op
 
-_LOG = logging.getLogger("driftlock")
+# A program that has not configured logging prints nothing about its locks.
+_LOG = logging.getLogger("driftlock.locks")
+_LOG.addHandler(logging.NullHandler())
 
 
 class Residuals(NamedTuple):
