@@ -24,7 +24,7 @@ class Descriptions {
   Descriptions(std::uint32_t clients_max, std::uint32_t locks_max,
                std::pmr::memory_resource* memory)
       : clients_(std::max(clients_max, 1U), memory),
-        names_(std::clamp(locks_max / 16, 16U, 4096U) + kNamesPerBucket, memory) {}
+        names_(std::clamp(locks_max / 16, 16U, 4096U), memory) {}
 
   void describe(std::uint32_t session, std::uint64_t session_id, std::string_view text) {
     ClientText& client = clients_[session % clients_.size()];
