@@ -67,6 +67,12 @@ void SimClient::ask_store(Task& task, Op op) {
 void SimClient::stored(std::size_t index, const client::Completion& completion) {
   Task& task = tasks_[index];
   if (completion.verdict == client::Verdict::kAnswered) check_stored(task, completion);
+  const bool is_done =
+      completion.verdict == client::Verdict::kAnswered && completion.reply.status == Status::kOk;
+  // Its record may reach the store, and its node may fail before it has stored the undo. The next
+  // owner then takes the lock, as after an acquire without an answer.
+  if (completion.op == Op::kKeepFor && task.subject.secret == 0 && !is_done)
+    record(task, operation_on(task.subject.key), task.called_ns);
   if (task.holds.empty()) return begin_task(index);
   task.doing = Doing::kHolding;
   plan_act(index, random_.exponential(plan_.hold_ns) / 3);
