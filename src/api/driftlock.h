@@ -111,7 +111,7 @@ typedef struct driftlock_lock_options {
                            DRIFTLOCK_INTERRUPTED. For driftlock_acquire() */
   int64_t hold_max_ns;  /* lost after so long without driftlock_extend(); 0 = never */
   int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
-  int64_t hold_min_ns;  /* the lock stays taken so long after its grant; see driftlock_keep() */
+  int64_t hold_min_ns;  /* least time from the grant until the lock is free; see driftlock_keep() */
   int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
 } driftlock_lock_options;
 

@@ -83,7 +83,7 @@ class held_lock {
     api_detail::check(error, "keep");
     return handle;
   }
-  // What queries and watchers get as the lock's value, for as long as this hold lasts.
+  // Sets the lock's value. Queries and watchers get it until this hold ends.
   void set_value(std::string_view value, std::error_code& error) const {
     error = api_detail::code(driftlock_set_value(lock_, value.data(), value.size()));
   }

@@ -107,11 +107,11 @@ struct lock_options {
   std::stop_token stop{};               // ends the wait with errc::cancelled
   std::chrono::nanoseconds hold_max{};  // longest hold without held_lock::extend(); 0: no limit
   bool stands_by = false;  // as a candidate in an election: a long wait raises no alert
-  std::chrono::nanoseconds hold_min{};  // the lock stays taken so long after its grant
+  std::chrono::nanoseconds hold_min{};  // least time from the grant until the lock is free
   bool resizes = false;  // a semaphore that is in use with another size gets permits_max
 };
 
-// Who has a lock. All but `holders` and `waiters` is of the newest holder.
+// The state of a lock. The fields after `holders` and `waiters` describe the newest holder.
 struct lock_state {
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;

@@ -106,7 +106,7 @@ struct Operation {
   bool stands_by = false;         // acquire: as a candidate in an election; a long wait is expected
   Nanoseconds hold_max_ns = 0;    // acquire, group: see HoldLimits; 0 = only the namespace's limit
   bool resizes = false;           // acquire: a semaphore in use with another size gets this one
-  Nanoseconds hold_min_ns = 0;    // Client::acquire(): the lock is kept so long from its grant
+  Nanoseconds hold_min_ns = 0;    // Client::acquire(): keep the lock for this time
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);

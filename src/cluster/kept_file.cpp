@@ -12,7 +12,7 @@ namespace {
 
 // The file has the magic, the time of writing, the records, and a hash of all that.
 constexpr std::uint32_t kKeptFileMagic = 0x31464C44;  // "DLF1"
-constexpr Nanoseconds kSlowestUptime = 1000;          // the uptime may lose one part in so many
+constexpr Nanoseconds kSlowestUptime = 1000;          // the uptime may run slow by 1 part in 1,000
 // A restart prolongs each lock by that part of the file's age, so the file is kept young.
 constexpr Nanoseconds kRewrittenAfterNs = 600 * kSecond;
 

@@ -1,5 +1,5 @@
-// Tasks that an lcore runs for whoever stores its kept locks: KeptStore in a cluster, KeptFile at a
-// single node. The caller provides all memory, because an lcore never allocates.
+// Tasks that an lcore runs for whoever stores its kept locks: KeptWriter in a cluster, KeptFile at
+// a single node. The caller provides all memory, because an lcore never allocates.
 #pragma once
 
 #include <bitset>

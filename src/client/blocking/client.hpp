@@ -62,7 +62,7 @@ struct LockOptions {
   std::stop_token stop = {};    // ends the wait: kCancelled
   Nanoseconds hold_max_ns = 0;  // the longest hold without Lock::extend(); 0 = no limit
   bool stands_by = false;       // as a candidate in an election: a long wait is no finding
-  Nanoseconds hold_min_ns = 0;  // the lock stays taken so long after its grant; see kept.hpp
+  Nanoseconds hold_min_ns = 0;  // least time from the grant until the lock is free; see kept.hpp
   bool resizes = false;         // a semaphore that is in use with another size gets this one
 };
 
@@ -216,7 +216,7 @@ class Client {
   [[nodiscard]] Result<std::vector<OwnLock>> held();
   // The locks in this client's namespace whose names begin with `prefix`, sorted by name.
   [[nodiscard]] Result<std::vector<LockInUse>> list(std::string_view prefix);
-  // What the answer to a query with `asks_who` says. If the holder has a value, it is fetched.
+  // Decodes the answer to a query with `asks_who`, and fetches the holder's value if it has one.
   [[nodiscard]] Result<LockClaims> claims_with_value(std::string_view key, const Completion& query);
   [[nodiscard]] Result<wire::Reply> time();
   [[nodiscard]] Result<PingAnswer> ping();

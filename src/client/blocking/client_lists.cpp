@@ -13,7 +13,7 @@ Status Client::ask_owners(client::Operation operation,
                           const std::function<void(const Completion&)>& read) {
   const Nanoseconds deadline = saturating_add(clock_->local_ns(), options_.patience_ns);
   const auto ask_all = [&](client::Operation asked) -> Result<std::vector<Completion>> {
-    // Whoever answers tells whether there is a map of owners. Then each of them is asked.
+    // The first answer has the version of the slot map. Each owner in that map is then asked.
     const Result<Completion> first = call(asked);
     if (!first.ok()) return first.error();
     std::unique_lock lock(mutex_);
