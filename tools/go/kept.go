@@ -82,8 +82,7 @@ func (c *Client) ExtendKept(ctx context.Context, handle string, duration time.Du
 		err = checkKeptTime(duration)
 	}
 	if err == nil {
-		o.op, o.text, o.argument = opKeepFor, string(le.AppendUint64(nil, o.argument)), uint64(duration)
-		err = c.store(ctx, o)
+		err = c.store(ctx, extensionOf(*o, duration))
 	}
 	if err != nil {
 		return fmt.Errorf("driftlock: extend a kept lock: %w", err)
@@ -96,13 +95,30 @@ func (c *Client) ExtendKept(ctx context.Context, handle string, duration time.Du
 func (c *Client) ReleaseKept(ctx context.Context, handle string) error {
 	o, err := operationOn(handle)
 	if err == nil {
-		o.op = opEndKept
-		err = c.store(ctx, o)
+		err = c.endKept(ctx, *o)
 	}
 	if err != nil {
 		return fmt.Errorf("driftlock: release a kept lock: %w", err)
 	}
 	return nil
+}
+
+// endKept first asks whether the lock is kept, because a repeat after a lost answer finds the lock gone.
+func (c *Client) endKept(ctx context.Context, o operation) error {
+	before := c.store(ctx, extensionOf(o, time.Nanosecond))
+	if errors.Is(before, ErrNoAnswer) {
+		return before
+	}
+	o.op = opEndKept
+	if err := c.store(ctx, &o); before != nil || !errors.Is(err, ErrLost) {
+		return err
+	}
+	return nil
+}
+
+func extensionOf(o operation, duration time.Duration) *operation {
+	o.op, o.text, o.argument = opKeepFor, string(le.AppendUint64(nil, o.argument)), uint64(duration)
+	return &o
 }
 
 // storeTerms stores what the options Value and HoldMin ask for. If that fails, it releases the lock.

@@ -33,6 +33,18 @@ func TestAKeptLockOutlivesItsClient(t *testing.T) {
 	must(other.Lock(background, "kept/a b"))
 }
 
+// The path loses datagrams, and so some of the first answers.
+func TestAReleaseTellsWhetherTheLockWasKept(t *testing.T) {
+	c := connect(t)
+	for i := 0; i < 50; i++ {
+		lock := must(c.Lock(background, "kept/again"))
+		handle := must(lock.Keep(background, time.Hour))
+		equal(t, lock.Unlock(), nil)
+		equal(t, c.ReleaseKept(background, handle), nil)
+		equal(t, errors.Is(c.ReleaseKept(background, handle), ErrLost), true)
+	}
+}
+
 func TestALeastHoldOutlastsTheUnlock(t *testing.T) {
 	c := connect(t)
 	equal(t, must(c.Lock(background, "least", HoldMin(time.Hour))).Unlock(), nil)

@@ -108,8 +108,16 @@ Result<wire::Reply> extend_kept(Client& client, const KeptHandle& handle, Nanose
                       {reinterpret_cast<const char*>(&handle.secret), sizeof(handle.secret)});
 }
 
+// If an answer is lost, the repeat finds the lock gone. So the client first asks whether it is
+// kept.
 Result<wire::Reply> release_kept(Client& client, const KeptHandle& handle) {
-  return ask_to_store(client, wire::Op::kEndKept, handle.name, handle.token, handle.secret);
+  Result<wire::Reply> before = extend_kept(client, handle, 1);
+  if (!before.ok()) return before;
+  Result<wire::Reply> after =
+      ask_to_store(client, wire::Op::kEndKept, handle.name, handle.token, handle.secret);
+  if (after.ok() && after->status == wire::Status::kNotHeld && before->status == wire::Status::kOk)
+    after->status = wire::Status::kOk;
+  return after;
 }
 
 Status check_value(std::string_view value) {

@@ -8,6 +8,7 @@ import sys
 import time
 
 from harness import key_entry, until
+from netns import run
 from service import NEXT_KEY, driftlock, run_cases
 
 SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
@@ -87,6 +88,19 @@ def case_handles(service):
     keep(client, "stuck")
     service.ask(1, "force-release", "stuck")
     assert try_lock(service, "stuck") == 0
+
+
+def case_a_release_whose_answer_is_lost(service):
+    service.start()
+    client = service.client()
+    handles = [keep(client, f"job {number}") for number in range(20)]
+    run(["nft", "add table ip lossy; add chain ip lossy out { type filter hook input priority 0; };"
+                "add rule ip lossy out udp sport 4780 numgen random mod 2 == 0 drop"])
+    service.callback(run, ["nft", "delete table ip lossy"])
+    patient = service.client(patience=60)
+    for handle in handles:
+        patient.release_kept(handle)
+        raises(driftlock.LockLost, "job", patient.release_kept, handle)
 
 
 def case_a_refused_release_loses_no_handle(service):

@@ -274,7 +274,13 @@ class Client:
     def release_kept(self, handle: str) -> None:
         """Ends a kept lock. Raises LockLost if it has ended already. If the program that took the lock still holds it,
         it goes on holding it."""
-        self._store(kept.ending(handle))
+        self._check_usable()
+        # If an answer is lost, the repeat finds the lock gone. So the client first asks whether it is kept.
+        was_kept = self._backend.ask(kept.extension(handle, 1e-6))[0].status == Status.OK
+        asked = kept.ending(handle)
+        reply = self._backend.ask(asked)[0]
+        if not was_kept or reply.status != Status.NOT_HELD:
+            kept.stored(asked, reply)
 
     def _store(self, asked: kept.TextQuestion) -> None:
         self._check_usable()
