@@ -140,6 +140,12 @@ class LockView {
            limit_.move_to(saturating_add(local_ns, hold_max_ns_));
   }
 
+  // For a program that has lifted the limit, and finds it passed.
+  void mark_overlong() { is_overlong_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_overlong() const {
+    return limit_.was_seen_passed() || is_overlong_.load(std::memory_order_relaxed);
+  }
+
   // True at the first request.
   [[nodiscard]] bool ask_to_step_down() { return !should_step_down_.exchange(true); }
   [[nodiscard]] bool should_step_down() const { return should_step_down_.load(); }
@@ -161,6 +167,7 @@ class LockView {
     limit_.reset(kNever);
     hold_max_ns_ = kNever;
     should_step_down_.store(false, std::memory_order_relaxed);
+    is_overlong_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
   // Set once, under the client's mutex.
@@ -184,6 +191,7 @@ class LockView {
   std::atomic<LeaseView*> lease_;
   std::atomic<bool> lost_{false};
   std::atomic<bool> should_step_down_{false};
+  std::atomic<bool> is_overlong_{false};
   FinalDeadline early_end_;
   FinalDeadline limit_;
   Nanoseconds hold_max_ns_ = kNever;

@@ -14,8 +14,12 @@ constexpr std::uint32_t kClaimsPerTurn = 256;  // given back of ended sessions i
 
 // How the holds of an ended session end. Only a failed hand-over ends a session without a client
 // before its lease is over.
-HoldStep end_of_holds(const Session& session, const ClockReading& now) {
-  if (session.lease_end_ns < now.tai.earliest) return HoldStep::kExpired;
+HoldStep end_of_holds(const Session& session, const SessionTable::Origin& origin, bool can_renew,
+                      const ClockReading& now) {
+  if (origin.has_died) return HoldStep::kDied;
+  if (origin.is_withdrawn) return HoldStep::kWithdrawn;
+  if (session.lease_end_ns < now.tai.earliest)
+    return can_renew ? HoldStep::kExpired : HoldStep::kNotServed;
   return session.has_client() ? HoldStep::kReleased : HoldStep::kMoved;
 }
 
@@ -260,8 +264,8 @@ void Sessions::give_back_claims(const ClockReading& now) {
   while (ending_ != kNil) {
     const std::uint32_t index = ending_;
     const Session& session = ledger_.sessions.at(index);
-    const HoldStep how =
-        ledger_.sessions.origin(session).has_died ? HoldStep::kDied : end_of_holds(session, now);
+    const bool can_renew = now.state != ClockState::kLost && authority_.ownership.can_promise(now);
+    const HoldStep how = end_of_holds(session, ledger_.sessions.origin(session), can_renew, now);
     while (!session.claims.empty()) {
       if (budget-- == 0) return;
       const std::uint32_t claim = locks.last_of_session(session.claims);

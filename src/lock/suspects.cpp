@@ -133,6 +133,7 @@ OrderResult Suspects::ask_to_step_down(const SessionOrder& order) {
       out_.pushes.add({.what = PushRef::What::kStepDown,
                        .session = order.session,
                        .token = locks.claim(i).token});
+      ledger_.note_step(i, HoldStep::kAskedToStepDown);
       result = OrderResult::kDone;
     } else if (result != OrderResult::kDone) {
       result = OrderResult::kRehearsed;

@@ -260,6 +260,7 @@ def case_step_down(service):
         assert state(holder).held and client.query(name).waiters
     assert not state(unwanted).asked
     leader.wait_for("stands for it again")
+    assert service.ask(1, "history", "lead")["holds"][0].get("reason") == "stepped_down"
 
 
 def case_frozen(service):
@@ -286,6 +287,7 @@ def case_longest_hold(service):
         for name, holder in limited.items():
             service.client(namespace=namespace).lock(name, wait=60)
             assert not state(holder, "extend").held, name
+            assert service.ask(1, "-n", namespace, "history", name)["holds"][0].get("reason") == "longest_hold", name
     assert service.command(1, "-n", 7, "lock", "detached", "--detach", "--term", "10m")[0] == 0
     service.client(namespace=7).lock("detached", wait=60)
     assert runner.wait() == 123 and "held for too long" in runner.output, runner.output

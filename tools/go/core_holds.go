@@ -19,6 +19,7 @@ type hold struct {
 	reclaim    *batch      // may be nil
 	wasShown   bool        // a reclaim was sent, so a node other than that of place may have it
 	isUsed     bool        // the program has got it
+	isOverlong bool        // its longest hold is over
 	hasEnded   bool
 	onStepDown func() // may be nil
 	onEnd      func() // may be nil

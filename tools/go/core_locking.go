@@ -126,6 +126,9 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 		if r.flags = flagHeldNoMore; o.onDone != nil && k.early.expect(o.hold) {
 			r.flags |= flagGrantAgain
 		}
+		if o.hold != nil && o.hold.isOverlong {
+			r.flags |= flagOverlong
+		}
 	}
 	return r
 }

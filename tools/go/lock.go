@@ -47,6 +47,7 @@ func (l *Lock) logLoss(cause string) {
 func (l *Lock) checkLimit() {
 	leftNs := l.limitNs - l.client.core.env.nowNs
 	if leftNs <= 0 {
+		l.hold.isOverlong = true
 		if l.cancel(); !l.hold.hasEnded {
 			l.logLoss("its longest hold is over")
 		}

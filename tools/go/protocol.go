@@ -152,6 +152,7 @@ const (
 
 // The flags of a release. A keep has `used_in_advance`.
 const (
+	flagOverlong      = 1 << 0
 	flagUsedInAdvance = 1 << 1
 	flagHeldNoMore    = 1 << 2
 	flagGrantAgain    = 1 << 6

@@ -93,6 +93,10 @@ class Lock {
   // For a program that enforces the longest hold by itself, because it must stop something before
   // the release. Returns the length of the hold, or kNever.
   [[nodiscard]] Nanoseconds lift_longest_hold() { return valid() ? view_->lift_limit() : kNever; }
+  // Such a program calls this before it releases, so that the history tells why the hold ended.
+  void mark_overlong() const {
+    if (valid()) view_->mark_overlong();
+  }
   // Whether a node expects this program to fail soon, and asks it to release the lock.
   [[nodiscard]] bool should_step_down() const { return valid() && view_->should_step_down(); }
   [[nodiscard]] bool valid() const { return client_ != nullptr; }

@@ -18,6 +18,8 @@ void fill_release(std::uint64_t token, const HeldLocks& held, wire::ReleaseReque
     record.flags = wire::kUsedInAdvance;
     record.used_after_us = lock->used_after_us;
   }
+  if (lock != nullptr && lock->view != nullptr && lock->view->is_overlong())
+    record.flags |= wire::kOverlong;
 }
 
 void fill_page(const Operation& operation, wire::Request& record) {

@@ -147,6 +147,7 @@ void Supervisor::step_down_if_asked() {
 void Supervisor::check_lease() {
   if (!lost_lease_ && local_now_ns() >= hold_ends_at_ns_ - grace_ns_) {
     was_overlong_ = true;
+    lock_.mark_overlong();
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
   }
   const Nanoseconds left_ns = lock_.remaining_ns();

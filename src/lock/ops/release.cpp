@@ -54,7 +54,9 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   if (holder.depth > 1) {
     --holder.depth;
   } else {
-    claims_.holds.give_back(claim, now, key_hash, was_early);
+    const bool is_overlong = (request.flags & wire::kOverlong) != 0;
+    claims_.holds.give_back(claim, now, key_hash, was_early,
+                            is_overlong ? HoldStep::kOverlong : HoldStep::kReleased);
   }
 }
 

@@ -31,10 +31,16 @@ enum class HoldStep : std::uint8_t {
   kExpired = 7,
   kForced = 8,
   kUpgraded = 9,
+  kSteppedDown = 10,  // released after the node had asked for that
+  kOverlong = 11,     // released at the end of its longest hold
+  kWithdrawn = 12,    // expired because its key was no longer accepted
+  kNotServed = 13,    // expired at a node that could not renew leases
+  // No end, and only in the trail: its reader turns the next release into kSteppedDown.
+  kAskedToStepDown = 255,
 };
 
 [[nodiscard]] constexpr bool is_end(HoldStep step) {
-  return step >= HoldStep::kUnknown;
+  return step >= HoldStep::kUnknown && step != HoldStep::kAskedToStepDown;
 }
 
 struct HoldEvent {

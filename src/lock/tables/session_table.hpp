@@ -134,9 +134,10 @@ class SessionTable {
     std::uint64_t client_life = 0;  // the same in all sessions of one running client
     std::uint32_t key_fingerprint = 0;
     std::uint32_t next_in_bucket : 25 = kLastInBucket;
-    bool is_failing : 1 = false;  // by the predictor's order
-    bool stands_by : 1 = false;   // it has waited as a candidate in an election
-    bool has_died : 1 = false;    // by its agent's report
+    bool is_failing : 1 = false;    // by the predictor's order
+    bool stands_by : 1 = false;     // it has waited as a candidate in an election
+    bool has_died : 1 = false;      // by its agent's report
+    bool is_withdrawn : 1 = false;  // its key is no longer accepted
   };
   // Lets visit_incarnation() find the session until it lingers. Its client_life must be set.
   void index_by_life(std::uint32_t session);

@@ -41,6 +41,7 @@ json hold_answer(const NodeView& view, const HoldStory::Whole& whole) {
                  {"state", to_string(hold.step)},
                  {"began", interval_answer(hold.began)}});
   if (is_end(hold.step)) answer["ended"] = interval_answer(hold.ended);
+  if (!reason_of(hold.step).empty()) answer["reason"] = reason_of(hold.step);
   if (hold.has_grant) answer["waited_us"] = hold.waited_us;
   if (!hold.has_grant) answer["may_be_older"] = true;
   if (view.cluster != nullptr) answer["nodes"] = whole.nodes;

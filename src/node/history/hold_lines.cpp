@@ -15,9 +15,9 @@ using nlohmann::json;
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 5> kLineKinds{"begin", "hold", "gap", "mark", "end"};
 constexpr std::array<std::string_view, 3> kHoldModes{"exclusive", "shared", "semaphore"};
-constexpr std::array<std::string_view, 10> kHoldSteps{"granted", "resumed",  "reissued", "unknown",
-                                                      "moved",   "released", "died",     "expired",
-                                                      "forced",  "upgraded"};
+constexpr std::array<std::string_view, 14> kHoldSteps{
+    "granted", "resumed", "reissued", "unknown",  "moved",    "released", "died",
+    "expired", "forced",  "upgraded", "released", "released", "expired",  "expired"};
 constexpr std::array<std::string_view, 6> kGapCauses{
     "start", "silent", "overload", "short_holds_dropped", "holds_dropped", "not_written"};
 
@@ -68,6 +68,7 @@ void write_hold(const HoldRecord& hold, json& object) {
                  {"who", owner.description}});
   if (shown != hold.key)
     object["key_bytes"] = std::vector<std::uint8_t>(hold.key.begin(), hold.key.end());
+  if (!reason_of(hold.step).empty()) object["reason"] = reason_of(hold.step);
   if (is_end(hold.step)) object["ended"] = bounds_of(hold.ended);
   if (hold.has_grant) object["waited_us"] = hold.waited_us;
   if (hold.count > 1)
@@ -87,6 +88,10 @@ HoldRecord read_hold(const json& object) {
     throw std::invalid_argument("no key");
   hold.mode = value_for<wire::Mode>(kHoldModes, object.at("mode"));
   hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
+  for (const HoldStep step :
+       {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn, HoldStep::kNotServed}) {
+    if (object.value("reason", "") == reason_of(step)) hold.step = step;
+  }
   hold.token = id_in(object.at("token"));
   hold.count = object.value("count", 1U);
   hold.last_token = hold.count > 1 ? id_in(object.at("last_token")) : hold.token;

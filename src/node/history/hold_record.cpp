@@ -109,10 +109,26 @@ Nanoseconds instant_of(const Interval& time) {
 }
 
 const char* to_string(HoldStep step) {
-  constexpr std::array kNames{"held",     "held", "held",    "unknown", "moved",
-                              "released", "died", "expired", "forced",  "upgraded"};
+  constexpr std::array kNames{"held",     "held",     "held",    "unknown", "moved",
+                              "released", "died",     "expired", "forced",  "upgraded",
+                              "released", "released", "expired", "expired"};
   const auto index = static_cast<std::size_t>(step);
   return index < kNames.size() ? kNames[index] : "unknown";
+}
+
+std::string_view reason_of(HoldStep step) {
+  switch (step) {
+    case HoldStep::kSteppedDown:
+      return "stepped_down";
+    case HoldStep::kOverlong:
+      return "longest_hold";
+    case HoldStep::kWithdrawn:
+      return "key_revoked";
+    case HoldStep::kNotServed:
+      return "node_stopped_serving";
+    default:
+      return "";
+  }
 }
 
 std::string encode(const std::vector<HoldExcerpt>& excerpts) {

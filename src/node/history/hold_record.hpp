@@ -71,6 +71,8 @@ struct HoldExcerpt {
 [[nodiscard]] Nanoseconds instant_of(const Interval& time);
 // "held", or how the hold ended.
 [[nodiscard]] const char* to_string(HoldStep step);
+// Why the hold was released or has expired; empty if there is no special reason.
+[[nodiscard]] std::string_view reason_of(HoldStep step);
 
 [[nodiscard]] std::string encode(const std::vector<HoldExcerpt>& excerpts);
 // Empty if the bytes are damaged.

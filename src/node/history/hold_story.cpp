@@ -12,10 +12,12 @@ struct HoldStage {
   std::uint16_t node = 0;
 };
 
-// A real end counts most, then a hold that lasts, then the stage that began last.
+// A real end counts most, then a hold that lasts, then the stage that began last. A node that has
+// stopped serving does not know whether the holder has reclaimed its lock elsewhere.
 HoldStory::Whole join_stages(std::vector<HoldStage>& stages) {
   std::ranges::stable_sort(stages, {}, [](const HoldStage& stage) {
-    return std::tuple(stage.hold.step > HoldStep::kMoved, !is_end(stage.hold.step),
+    const HoldStep step = stage.hold.step;
+    return std::tuple(step > HoldStep::kMoved && step != HoldStep::kNotServed, !is_end(step),
                       stage.hold.arrived_ns);
   });
   HoldStory::Whole whole{stages.back().hold, {}};

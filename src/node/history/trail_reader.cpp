@@ -39,6 +39,7 @@ std::span<const HoldEvent> TrailReader::read() {
   }
   events_.clear();
   lcore_.engine->trail().take(events_);
+  find_step_downs();
   for (const HoldEvent& event : events_) {
     KnownOwner& known = owners_[event.session_id];
     if (!known.owner) {
@@ -52,6 +53,25 @@ std::span<const HoldEvent> TrailReader::read() {
     return !known.owner->description.empty() || reads_ - known.first_read >= kDescribeReads;
   });
   return events_;
+}
+
+// The node repeats its request once a second. A much later release has another reason.
+void TrailReader::find_step_downs() {
+  constexpr Nanoseconds kRecentNs = 10 * kSecond;
+  if (events_.empty()) return;
+  for (HoldEvent& event : events_) {
+    if (event.step == HoldStep::kAskedToStepDown) {
+      asked_to_step_down_[event.token] = event.at.earliest;
+    } else if (event.step == HoldStep::kReleased && !asked_to_step_down_.empty()) {
+      const auto asked = asked_to_step_down_.find(event.token);
+      if (asked != asked_to_step_down_.end() && event.at.earliest - asked->second < kRecentNs)
+        event.step = HoldStep::kSteppedDown;
+    }
+  }
+  if (asked_to_step_down_.empty()) return;
+  const Nanoseconds old_ns = events_.back().at.earliest - kRecentNs;
+  std::erase_if(events_, [](const auto& each) { return each.step == HoldStep::kAskedToStepDown; });
+  std::erase_if(asked_to_step_down_, [old_ns](const auto& each) { return each.second < old_ns; });
 }
 
 void TrailReader::describe(const std::vector<std::uint64_t>& session_ids) {

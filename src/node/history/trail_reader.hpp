@@ -28,12 +28,14 @@ class TrailReader {
     std::shared_ptr<HoldOwner> owner;
     std::uint64_t first_read = 0;
   };
+  void find_step_downs();
   void describe(const std::vector<std::uint64_t>& session_ids);
 
   Lcore& lcore_;
   std::vector<HoldEvent> events_;
   std::unordered_map<std::uint64_t, KnownOwner> owners_;  // by session id
   std::vector<std::uint64_t> undescribed_;  // a description may arrive after the first grant
+  std::unordered_map<std::uint64_t, Nanoseconds> asked_to_step_down_;  // by token: when last
   std::uint64_t reads_ = 0;
   std::uint64_t dropped_ = 0;
 };

@@ -272,6 +272,8 @@ inline constexpr std::uint8_t kNamesInKey = 1U << 5;
 inline constexpr std::uint8_t kMayPark = 1U << 7;
 
 // The flags of a release. A keep has `used_in_advance`.
+// the longest hold is over. Only the history uses this
+inline constexpr std::uint8_t kOverlong = 1U << 0;
 // the hold is an early grant that was taken without asking
 inline constexpr std::uint8_t kUsedInAdvance = 1U << 1;
 // the client holds nothing of the lock any more. Only this flag ends a hold that was handed over

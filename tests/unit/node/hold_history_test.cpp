@@ -103,6 +103,19 @@ TEST(HoldExcerpt, DamagedBytesAreRefused) {
     EXPECT_TRUE(decode_excerpts(bytes.substr(0, size)).empty());
 }
 
+TEST(HoldStory, AHoldOutlastsItsEndAtANodeThatWasCutOff) {
+  HoldBook cut_off(10);
+  HoldBook heir(10);
+  note(cut_off, step("job", 1, HoldStep::kGranted, 100));
+  note(cut_off, step("job", 1, HoldStep::kNotServed, 600));
+  note(heir, step("job", 1, HoldStep::kResumed, 500));
+  HoldExcerpt first = cut_off.select({});
+  first.node = 3;
+  const HoldStory story = join_excerpts({first, heir.select({})}, {});
+  ASSERT_EQ(story.holds.size(), 1U);
+  EXPECT_STREQ(to_string(story.holds[0].hold.step), "held");
+}
+
 class HoldTrailTest : public EngineFixture {};
 
 TEST_F(HoldTrailTest, AFloodLeavesRoomForAHoldThatExpires) {

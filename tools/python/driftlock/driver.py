@@ -69,6 +69,8 @@ class Share(weakref.ref[Any]):
 
     def give_up(self) -> None:
         self.is_over = True
+        if self.limit_ns != NEVER and self.limit_ns <= clocks.local_ns():
+            self.acquire.holds[self.index].is_overlong = True
         self.driver.post(self)
 
 

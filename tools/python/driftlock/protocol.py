@@ -60,6 +60,7 @@ NAMES_IN_KEY = 1 << 5
 MAY_PARK = 1 << 7
 
 # The flags of a release. A keep has `used_in_advance`.
+OVERLONG = 1 << 0
 USED_IN_ADVANCE = 1 << 1
 HELD_NO_MORE = 1 << 2
 GRANT_AGAIN = 1 << 6
