@@ -130,6 +130,14 @@ class Engine {
     return rights_.follow_keyring(cursor, records, now);
   }
 
+  // Applies new namespace rules in slices, from `cursor` 0 on. The first call exchanges the
+  // engine's table with `other`. Returns the next cursor, or nothing when done.
+  [[nodiscard]] std::optional<std::uint32_t> follow_rules(NamespaceTable& other,
+                                                          std::uint32_t cursor,
+                                                          std::uint32_t records) {
+    return rights_.follow_rules(other, cursor, records);
+  }
+
   // For the admin's questions, in slices: see Ledger::visit_locks().
   template <typename Visit>
   std::uint32_t visit_locks(std::uint32_t cursor, std::uint32_t records, Visit&& visit) const {

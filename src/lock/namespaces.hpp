@@ -34,8 +34,8 @@ struct NamespaceOptions {
 class NamespaceTable {
  public:
   NamespaceTable(const std::vector<NamespaceOptions>& configured, std::uint32_t sessions_max,
-                 std::pmr::memory_resource* memory)
-      : index_(1U << 16, memory), entries_(1, memory), users_(memory) {
+                 std::pmr::memory_resource* /*unused*/ = nullptr)
+      : index_(1U << 16), entries_(1) {
     DRIFTLOCK_ASSERT(configured.size() < kConfiguredMax + 1);
     for (const NamespaceOptions& options : configured) {
       index_[options.id] = static_cast<std::uint8_t>(entries_.size());
@@ -57,21 +57,33 @@ class NamespaceTable {
     const Entry& found = entry(id);
     return found.options.locks_max == 0 || found.locks < found.options.locks_max;
   }
-  void created(std::uint16_t id) { ++entry(id).locks; }
-  void erased(std::uint16_t id) { --entry(id).locks; }
+  // `lock`: the lock's index in its table.
+  void created(std::uint16_t id, std::uint32_t lock = 0) {
+    if (lock < counted_) ++entry(id).locks;
+  }
+  void erased(std::uint16_t id, std::uint32_t lock = 0) {
+    if (lock < counted_) --entry(id).locks;
+  }
+
+  // A table that replaces another counts the existing locks in slices. It ignores the locks from
+  // index `end` on.
+  void count_locks_below(std::uint32_t end) { counted_ = end; }
+  // The session counts in the namespaces in which it counted in `former`, even beyond a new quota.
+  void inherit_session(const NamespaceTable& former, std::uint32_t session) {
+    for (std::size_t i = 0; i < former.words_; ++i) {
+      for (std::uint64_t users = former.users_[session * former.words_ + i]; users != 0;
+           users &= users - 1) {
+        const std::size_t at = i * kWordBits + static_cast<std::size_t>(std::countr_zero(users));
+        const std::uint16_t id = former.entries_[at].options.id;
+        if (options(id).sessions_max != 0) static_cast<void>(add_user(id, session, UINT32_MAX));
+      }
+    }
+  }
 
   // Whether the session may ask for locks there. It counts from now until it ends.
   [[nodiscard]] bool admit_session(std::uint16_t id, std::uint32_t session) {
-    const std::size_t at = index_[id];
-    Entry& found = entries_[at];
-    if (found.options.sessions_max == 0) return true;
-    std::uint64_t& users = users_[session * words_ + at / kWordBits];
-    const std::uint64_t bit = std::uint64_t{1} << (at % kWordBits);
-    if ((users & bit) != 0) return true;
-    if (found.sessions >= found.options.sessions_max) return false;
-    users |= bit;
-    ++found.sessions;
-    return true;
+    const std::uint32_t sessions_max = options(id).sessions_max;
+    return sessions_max == 0 || add_user(id, session, sessions_max);
   }
   void session_ended(std::uint32_t session) {
     for (std::size_t i = 0; i < words_; ++i) {
@@ -98,13 +110,24 @@ class NamespaceTable {
   };
   [[nodiscard]] Entry& entry(std::uint16_t id) { return entries_[index_[id]]; }
   [[nodiscard]] const Entry& entry(std::uint16_t id) const { return entries_[index_[id]]; }
+  [[nodiscard]] bool add_user(std::uint16_t id, std::uint32_t session, std::uint32_t sessions_max) {
+    const std::size_t at = index_[id];
+    std::uint64_t& users = users_[session * words_ + at / kWordBits];
+    const std::uint64_t bit = std::uint64_t{1} << (at % kWordBits);
+    if ((users & bit) != 0) return true;
+    if (entries_[at].sessions >= sessions_max) return false;
+    users |= bit;
+    ++entries_[at].sessions;
+    return true;
+  }
 
-  std::pmr::vector<std::uint8_t>
-      index_;  // by namespace id; 0: the entry of all that are not configured
-  std::pmr::vector<Entry> entries_;
+  // On the heap, so that a control thread can build a table and free the former one.
+  std::vector<std::uint8_t> index_;  // by namespace id; 0: the entry of all that are not configured
+  std::vector<Entry> entries_;
+  std::uint32_t counted_ = UINT32_MAX;
   static constexpr std::size_t kWordBits = 64;
-  std::size_t words_ = 0;                  // of each session: one bit for each entry; 0: no quotas
-  std::pmr::vector<std::uint64_t> users_;  // the namespaces in which each session counts
+  std::size_t words_ = 0;             // of each session: one bit for each entry; 0: no quotas
+  std::vector<std::uint64_t> users_;  // the namespaces in which each session counts
 };
 
 }  // namespace driftlock

@@ -41,12 +41,31 @@ std::uint32_t Rights::follow_keyring(std::uint32_t cursor, std::uint32_t records
     } else {
       audit_end(ledger_.options.audit, AuditEvent::Kind::kWithdrawn, ledger_, cursor);
       out_.gauges.sessions_withdrawn.add();
+      ledger_.sessions.origin(session).is_withdrawn = true;
       sessions_.leave_to_lease(cursor);
       if (session.claims.empty()) sessions_.end(cursor);
     }
     queues_.serve(now);
   }
   return cursor;
+}
+
+// The cursor runs over the indices of sessions and of locks at once.
+std::optional<std::uint32_t> Rights::follow_rules(NamespaceTable& other, std::uint32_t cursor,
+                                                  std::uint32_t records) {
+  NamespaceTable& rules = ledger_.namespaces;
+  if (cursor == 0) std::swap(rules, other);
+  const std::uint32_t last = std::max(ledger_.sessions.capacity(), ledger_.locks.locks_end());
+  const std::uint32_t end = std::min(cursor + records, std::max(cursor, last));
+  rules.count_locks_below(end < last ? end : UINT32_MAX);
+  for (; cursor < end; ++cursor) {
+    if (cursor < ledger_.locks.locks_end() && ledger_.locks.in_use(cursor))
+      rules.created(ledger_.locks.namespace_of(cursor), cursor);
+    if (cursor < ledger_.sessions.capacity() &&
+        ledger_.sessions.at(cursor).state == SessionState::kActive)
+      rules.inherit_session(other, cursor);
+  }
+  return end < last ? std::optional(end) : std::nullopt;
 }
 
 bool Rights::may_go_on_waiting(std::uint32_t claim) const {

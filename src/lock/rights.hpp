@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "src/lock/groups.hpp"
 #include "src/lock/queues.hpp"
@@ -28,6 +29,10 @@ class Rights {
   // See Engine::follow_keyring().
   std::uint32_t follow_keyring(std::uint32_t cursor, std::uint32_t records,
                                const ClockReading& now);
+  // See Engine::follow_rules().
+  [[nodiscard]] std::optional<std::uint32_t> follow_rules(NamespaceTable& other,
+                                                          std::uint32_t cursor,
+                                                          std::uint32_t records);
 
  private:
   [[nodiscard]] bool allows(std::uint32_t session, const wire::Request& request) const;

@@ -44,7 +44,7 @@ class Ledger {
         keyring(keys),
         sessions(options.sessions, options.epoch, memory),
         locks(options.locks, options.sessions.sessions_max, memory),
-        namespaces(options.namespaces, options.sessions.sessions_max, memory),
+        namespaces(options.namespaces, options.sessions.sessions_max),
         clients(keyring, options.sessions.sessions_max, memory),
         descriptions(std::min(options.described_max, options.sessions.sessions_max),
                      options.locks.locks_max, memory),
@@ -90,7 +90,7 @@ class Ledger {
   // key_hash: 0 if it is not available.
   void forget_if_idle(std::uint32_t lock, std::uint64_t key_hash = 0) {
     if (!locks.idle(lock)) return;
-    namespaces.erased(locks.namespace_of(lock));
+    namespaces.erased(locks.namespace_of(lock), lock);
     locks.erase(lock, key_hash != 0 ? key_hash : locks.hash_of(lock));
   }
 
@@ -230,7 +230,7 @@ class Ledger {
     if (created == kNil) {
       why_not = wire::Status::kFull;
     } else {
-      namespaces.created(name.namespace_id);
+      namespaces.created(name.namespace_id, created);
     }
     return created;
   }

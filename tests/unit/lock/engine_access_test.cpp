@@ -52,6 +52,37 @@ TEST_F(EngineAccess, AnotherNamespaceIsClosedWhole) {
   EXPECT_EQ(renew(client).status, Status::kOk);
 }
 
+TEST_F(EngineAccess, ANewQuotaCountsTheLocksThatComeAndGoWhileItIsInstalled) {
+  Client client = open();
+  const std::uint64_t counted = acquire(client, "counted").token;
+  EXPECT_EQ(acquire(client, "stays").status, Status::kOk);
+  const std::uint64_t uncounted = acquire(client, "uncounted").token;
+  NamespaceTable rules({{.id = 0, .locks_max = 3}}, node_->sessions().capacity());
+  std::optional<std::uint32_t> cursor = node_->follow_rules(rules, 0, 1);
+  EXPECT_EQ(release(client, "uncounted", uncounted).status, Status::kOk);
+  EXPECT_EQ(release(client, "counted", counted).status, Status::kOk);
+  EXPECT_EQ(acquire(client, "second").status, Status::kOk);
+  while (cursor) cursor = node_->follow_rules(rules, *cursor, 1);
+  EXPECT_EQ(acquire(client, "third").status, Status::kOk);
+  EXPECT_EQ(acquire(client, "fourth").status, Status::kQuota);
+}
+
+TEST_F(EngineAccess, ASessionKeepsItsPlaceInANamespaceWhenRulesChange) {
+  const auto install = [this](const std::vector<NamespaceOptions>& spaces) {
+    NamespaceTable rules(spaces, node_->sessions().capacity());
+    for (std::optional<std::uint32_t> at = 0; at;) at = node_->follow_rules(rules, *at, 3);
+  };
+  Client first = open();
+  Client late = open();
+  install({{.id = 0, .sessions_max = 1}});
+  EXPECT_EQ(acquire(first, "a").status, Status::kOk);
+  install({{.id = 5, .sessions_max = 9}, {.id = 0, .sessions_max = 1}});
+  EXPECT_EQ(acquire(late, "b").status, Status::kQuota);
+  EXPECT_EQ(acquire(first, "c").status, Status::kOk);
+  install({});
+  EXPECT_EQ(acquire(late, "b").status, Status::kOk);
+}
+
 TEST_F(EngineAccess, ARefusalIsRepeatedAsItWas) {
   restrict(may(7, Access::kWrite));
   Client client = open();
