@@ -69,6 +69,18 @@ void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram) {
     host_.send(*address, channel_.protect(std::move(datagram)));
 }
 
+std::vector<std::uint32_t> fingerprints_of(const std::vector<SecretKey>& keys) {
+  std::vector<std::uint32_t> prints;
+  prints.reserve(keys.size());
+  for (const SecretKey& key : keys) prints.push_back(static_cast<std::uint32_t>(fingerprint(key)));
+  return prints;
+}
+
+void ClusterNode::set_keys(const std::vector<SecretKey>& keys) {
+  channel_.set_keys(keys);
+  member_.set_keys(fingerprints_of(keys));
+}
+
 void ClusterNode::move(std::uint16_t slot, NodeId to) {
   const auto peer = member_.peers().find(to);
   const bool is_known = peer != member_.peers().end();

@@ -59,6 +59,9 @@ struct ClusterNodeOptions {
   std::vector<std::string> kept_alone{};  // records of the kept locks from the node's time alone
 };
 
+// For NodeRecord::keys.
+[[nodiscard]] std::vector<std::uint32_t> fingerprints_of(const std::vector<SecretKey>& keys);
+
 class ClusterNode {
  public:
   static constexpr Nanoseconds kLongestWaitNs = 20 * kMillisecond;  // between two turns
@@ -74,6 +77,8 @@ class ClusterNode {
   void drain(bool draining) { member_.drain(draining); }
   void remove(NodeId node) { member_.remove(node); }
   void move(std::uint16_t slot, NodeId to);
+  // Replaces ClusterNodeOptions::keys.
+  void set_keys(const std::vector<SecretKey>& keys);
   // Begins an orderly end: the slots are handed over, and the record is deleted.
   void stop() { stops_ = true; }
 

@@ -119,6 +119,8 @@ class Member {
 
   // The operator's order. To undrain ends a yield, too.
   void drain(bool draining);
+  // The fingerprints for NodeRecord::keys. The next renewal writes them.
+  void set_keys(std::vector<std::uint32_t> keys) { self_.keys = std::move(keys); }
   // The gossip's verdict on this node's clock.
   void judge_clock(bool may_take_over, bool hands_over);
   // While its disk is behind, the node hands its slots over and takes none.

@@ -12,7 +12,8 @@ void Member::consider_join(const ClockReading& now) {
   const bool due = now.tai.middle() >= due_.request_ns;
   if (const auto other = peer_with_another_key(peers_, self_, now)) {
     notes_.kept_out("the key in cluster.key_file is not that of node " + std::to_string(*other) +
-                        ": this node does not join. Copy the file from there, and restart",
+                        ": this node does not join. Copy the file from there, and restart. If "
+                        "that node's state directory has the file cluster-keys, copy that too",
                     true);
     if (now.tai.middle() >= saturating_add(due_.request_ns, kSecond)) begin_read(now);
     return;

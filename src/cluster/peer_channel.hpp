@@ -38,6 +38,7 @@ class PeerChannel {
  public:
   // Sends under the first key and accepts any of `keys`. Encrypted datagrams are always accepted.
   PeerChannel(const Member& member, std::vector<SecretKey> keys, bool encrypts);
+  void set_keys(std::vector<SecretKey> keys) { keys_ = std::move(keys); }
 
   // Numbers the output of write(), and signs or encrypts it.
   [[nodiscard]] std::vector<std::uint8_t> protect(std::vector<std::uint8_t> datagram);

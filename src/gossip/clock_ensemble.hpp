@@ -72,6 +72,7 @@ class ClockEnsemble {
   const Look& look(const LocalNow& now, const ClientClocks& clients, bool owns,
                    const Gossip::Send& send);
   void set_peers(const PeerList& peers) { gossip_.set_peers(peers); }
+  void set_keys(const std::vector<SecretKey>& keys) { gossip_.set_keys(keys); }
 
   // The consequences for this node's bound and for its ownership.
   [[nodiscard]] const ClockMargin& margin() const { return margin_; }

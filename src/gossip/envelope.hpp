@@ -21,9 +21,9 @@ class GossipEnvelope {
   [[nodiscard]] std::vector<std::uint8_t> open(std::span<const std::uint8_t> datagram) const;
 
  private:
-  const std::vector<SecretKey> keys_;
-  const std::uint64_t series_;
-  const SecretKey sealing_key_;
+  std::vector<SecretKey> keys_;
+  std::uint64_t series_;
+  SecretKey sealing_key_;
   std::uint64_t sealed_ = 0;
 };
 

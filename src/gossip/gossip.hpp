@@ -112,6 +112,11 @@ class Gossip {
   Gossip(const GossipOptions& options, const PeerList& peers);
 
   void set_peers(const PeerList& peers);
+  // Replaces GossipOptions::key with the first, and other_keys with the rest.
+  void set_keys(const std::vector<SecretKey>& keys) {
+    options_.key = keys.front();
+    options_.other_keys.assign(keys.begin() + 1, keys.end());
+  }
   // Begins a round if one is due, gives up on what was not answered.
   void step(const LocalNow& now, const Send& send);
   [[nodiscard]] Nanoseconds due_local_ns() const;
@@ -186,7 +191,7 @@ class Gossip {
   [[nodiscard]] bool speaks_before(NodeId id, std::uint32_t epoch, Nanoseconds local_ns) const;
   [[nodiscard]] Question* find_question(std::uint64_t nonce);
 
-  const GossipOptions options_;
+  GossipOptions options_;
   PeerList peers_;
   Random chance_;
   Membership membership_;

@@ -29,6 +29,8 @@ struct StoreKeys {
   [[nodiscard]] std::string kept(std::uint16_t slot, std::uint64_t token) const {
     return kept_near(slot) + std::to_string(token);
   }
+  // The keys and rules that operators have set, encrypted.
+  [[nodiscard]] std::string settings() const { return prefix + "settings"; }
   // Rewritten by each of the node's batches of kept locks.
   [[nodiscard]] std::string kept_mark(NodeId id) const {
     return prefix + "batches/" + std::to_string(id);

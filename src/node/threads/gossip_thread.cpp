@@ -19,7 +19,7 @@
 namespace driftlock {
 namespace {
 
-constexpr std::uint64_t kGossipPurpose = 4;  // 1 to 3: load_cluster_keys
+constexpr std::uint64_t kGossipPurpose = 4;  // 1 to 3: derive_cluster_keys
 
 Result<Peer> parse_peer(const std::string& text) {
   const Error wrong{"\"" + text + "\" is not ID@ADDRESS:PORT"};
@@ -112,9 +112,10 @@ GossipThread::GossipThread(const Parts& parts, const ClockEnsembleOptions& optio
       wake_(wake),
       ensemble_(options, peers, {read_ticks(), nominal_ns_per_tick()}),
       envelope_(all_keys(options.gossip), random_seed_word()),
-      send_([this, encrypts = parts.encrypts, key = options.gossip.key](Outgoing& out) {
+      signing_key_(options.gossip.key),
+      send_([this, encrypts = parts.encrypts](Outgoing& out) {
         const std::span<const std::uint8_t> bytes =
-            out.finish(key, ensemble_.scale().at(read_ticks()));
+            out.finish(signing_key_, ensemble_.scale().at(read_ticks()));
         if (encrypts) return socket_->send(envelope_.seal(bytes), out.to.endpoint());
         socket_->send(bytes, out.to.endpoint());
       }) {}
@@ -150,18 +151,30 @@ void GossipThread::set_peers(const PeerList& peers) {
   eventfd_write(wake_, 1);
 }
 
-void GossipThread::take_new_peers() {
+void GossipThread::set_keys(std::vector<SecretKey> keys) {
+  const std::lock_guard lock(mutex_);
+  new_keys_ = std::move(keys);
+  eventfd_write(wake_, 1);
+}
+
+void GossipThread::take_changes() {
   std::unique_ptr<PeerList> peers;
+  std::vector<SecretKey> keys;
   {
     const std::lock_guard lock(mutex_);
     peers = std::move(new_peers_);
+    keys.swap(new_keys_);
   }
   if (peers) ensemble_.set_peers(*peers);
+  if (keys.empty()) return;
+  ensemble_.set_keys(keys);
+  signing_key_ = keys.front();
+  envelope_ = GossipEnvelope(std::move(keys), random_seed_word());  // a new series of nonces
 }
 
 void GossipThread::run(const std::stop_token& stopping) {
   while (!stopping.stop_requested()) {
-    take_new_peers();
+    take_changes();
     ensemble_.step(now_at(read_ticks()), send_);
     wait();
     if (reads_socket_) drain_socket();

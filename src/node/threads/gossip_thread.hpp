@@ -92,6 +92,8 @@ class GossipThread {
   void tell_owned(bool owns) { owns_.store(owns); }
   // The members changed; any thread.
   void set_peers(const PeerList& peers);
+  // Replaces Parts::cluster_keys; any thread.
+  void set_keys(std::vector<SecretKey> keys);
   // Takes a datagram that came to the cluster's socket. False if it is no gossip.
   bool deliver(std::span<const std::uint8_t> datagram, std::uint64_t ticks);
 
@@ -99,7 +101,7 @@ class GossipThread {
   GossipThread(const Parts& parts, const ClockEnsembleOptions& options, const PeerList& peers,
                std::shared_ptr<GossipSocket> socket, int wake);
   void run(const std::stop_token& stopping);
-  void take_new_peers();
+  void take_changes();
   void wait() const;
   void drain_socket();
   void drain_inbox();
@@ -118,6 +120,7 @@ class GossipThread {
   const int wake_;          // eventfd: stop, or new peers
   ClockEnsemble ensemble_;  // gossip thread, as all that follows
   GossipEnvelope envelope_;
+  SecretKey signing_key_;
   Gossip::Send send_;
   Nanoseconds clients_looked_ns_ = kLongAgo;
   ClientClocks clients_;
@@ -128,6 +131,7 @@ class GossipThread {
   mutable std::mutex mutex_;
   GossipReport report_;                  // guarded by mutex_
   std::unique_ptr<PeerList> new_peers_;  // guarded by mutex_
+  std::vector<SecretKey> new_keys_;      // guarded by mutex_
   // Datagrams and the ticks of their arrival; guarded by mutex_.
   std::vector<std::pair<std::vector<std::uint8_t>, std::uint64_t>> inbox_;
   std::jthread thread_;
