@@ -19,6 +19,7 @@ curl_dep = dependency('libcurl', required: wanted, kwargs: system)
 json_dep = dependency('nlohmann_json', required: wanted, kwargs: system)
 prometheus_dep = dependency('prometheus-cpp-core', required: wanted, kwargs: system)
 microhttpd_dep = dependency('libmicrohttpd', required: wanted, kwargs: system)
+gnutls_dep = dependency('gnutls', version: '>=3.6.5', required: wanted, kwargs: system)
 eigen_dep = dependency('eigen3', version: '>=3.4', required: wanted, kwargs: system)
 zlib_dep = dependency('zlib', required: wanted)
 stb_dep = dependency('stb', required: false, kwargs: system)
@@ -28,7 +29,7 @@ endif
 with_daemon = (cpp.has_header('protozero/pbf_reader.hpp', required: wanted)
   and cpp.has_header('sys/sdt.h', required: wanted))
 foreach each : [cli11_dep, spdlog_dep, systemd_dep, curl_dep, json_dep, prometheus_dep, microhttpd_dep,
-                zlib_dep, stb_dep, eigen_dep]
+                gnutls_dep, zlib_dep, stb_dep, eigen_dep]
   with_daemon = with_daemon and each.found()
 endforeach
 

@@ -21,7 +21,7 @@ BuildRequires:  gcc-c++ >= 12
 BuildRequires:  meson >= 0.63 pkgconfig(libsodium) pkgconfig(libxxhash) pkgconfig(tomlplusplus)
 %if %{with daemon}
 BuildRequires:  pkgconfig(CLI11) pkgconfig(spdlog) pkgconfig(libsystemd) pkgconfig(libcurl) pkgconfig(zlib)
-BuildRequires:  pkgconfig(nlohmann_json) pkgconfig(prometheus-cpp-core) pkgconfig(libmicrohttpd) pkgconfig(eigen3) >= 3.4
+BuildRequires:  pkgconfig(nlohmann_json) pkgconfig(prometheus-cpp-core) pkgconfig(libmicrohttpd) pkgconfig(gnutls) pkgconfig(eigen3) >= 3.4
 BuildRequires:  protozero-devel stb-devel systemtap-sdt-devel systemd-rpm-macros
 %if %{with dpdk}
 BuildRequires:  pkgconfig(libdpdk) >= 22.11 pkgconfig(libbpf) >= 1.0 pkgconfig(libmnl) clang bpftool
