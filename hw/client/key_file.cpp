@@ -43,11 +43,15 @@ bool read_range(std::string_view text, AccessRules::Range& range) {
          read_namespace(text.substr(dash + 1), range.last) && range.first <= range.last;
 }
 
-Status read_ranges(const toml::node& node, Access access, std::vector<AccessRules::Range>& ranges) {
-  constexpr const char* kAllowed = " is no list of namespaces such as \"7, 100-199\" or \"*\"";
-  const std::optional<std::string> text = node.value<std::string>();
-  if (!text) return Error{"what it says" + std::string(kAllowed)};
-  std::string_view rest = *text;
+constexpr const char* kNoRanges = " is no list of namespaces such as \"7, 100-199\" or \"*\"";
+constexpr std::array<std::pair<const char*, Access>, 3> kAccessNames{
+    {{"watch", Access::kWatch}, {"read", Access::kRead}, {"write", Access::kWrite}}};
+constexpr std::array<std::string_view, 3> kOperatorRights{"none", "look", "act"};
+
+Status set_ranges(const std::string& text, Access access, AccessRules& rules) {
+  std::vector<AccessRules::Range> ranges = rules.ranges();
+  std::erase_if(ranges, [access](const auto& range) { return range.access == access; });
+  std::string_view rest = text;
   while (!rest.empty()) {
     const auto end = std::min(rest.find(','), rest.size());
     std::string_view part = rest.substr(0, end);
@@ -55,13 +59,25 @@ Status read_ranges(const toml::node& node, Access access, std::vector<AccessRule
     while (!part.empty() && part.front() == ' ') part.remove_prefix(1);
     while (!part.empty() && part.back() == ' ') part.remove_suffix(1);
     AccessRules::Range range{.access = access};
-    if (!read_range(part, range)) return Error{"\"" + *text + "\"" + kAllowed};
+    if (!read_range(part, range)) return Error{"\"" + text + "\"" + kNoRanges};
     if (ranges.size() == AccessRules::kRangesMax) {
       return Error{"more than " + std::to_string(AccessRules::kRangesMax) + " ranges"};
     }
     ranges.push_back(range);
   }
+  rules = AccessRules(std::move(ranges));
   return done();
+}
+
+std::string ranges_text(const AccessRules& rules, Access access) {
+  std::string text;
+  for (const AccessRules::Range& range : rules.ranges()) {
+    if (range.access != access) continue;
+    if (range.first == 0 && range.last == 0xFFFF) return "*";
+    text.append(text.empty() ? "" : ",").append(std::to_string(range.first));
+    if (range.last != range.first) text.append("-").append(std::to_string(range.last));
+  }
+  return text;
 }
 
 // Where `name` is none of the quotas: null.
@@ -71,40 +87,43 @@ std::uint32_t* quota_of(ClientQuotas& quotas, std::string_view name) {
   return name == "acquires_per_second_max" ? &quotas.acquires_per_second_max : nullptr;
 }
 
-Status read_quota(const toml::node& node, std::uint32_t& quota) {
-  constexpr std::int64_t kMost = 1'000'000'000;
-  const std::optional<std::int64_t> value = node.value_exact<std::int64_t>();
-  if (!value || *value < 0 || *value > kMost) {
+Status set_quota(std::string_view digits, std::uint32_t& quota) {
+  constexpr std::uint32_t kMost = 1'000'000'000;
+  std::uint32_t value = 0;
+  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
+  if (error != std::errc{} || end != digits.data() + digits.size() || value > kMost)
     return Error{"not a whole number from 0 (no limit) to " + std::to_string(kMost)};
+  quota = value;
+  return done();
+}
+
+Status set_named_right(ClientKey& client, const std::string& name, const std::string& value) {
+  if (std::uint32_t* const quota = quota_of(client.quotas, name)) return set_quota(value, *quota);
+  for (const auto& [word, access] : kAccessNames) {
+    if (name == word) return set_ranges(value, access, client.access);
   }
-  quota = static_cast<std::uint32_t>(*value);
+  if (name != "operate") return Error{"no such setting"};
+  const auto* const right = std::ranges::find(kOperatorRights, value);
+  if (right == kOperatorRights.end()) return Error{R"(not one of "none", "look" and "act")"};
+  client.operate = static_cast<OperatorRight>(right - kOperatorRights.begin());
   return done();
 }
 
 // Rights and quotas. A name that is misspelt would leave open what was to be closed.
 Status read_limits(const toml::table& entry, ClientKey& client) {
-  std::vector<AccessRules::Range> ranges;
-  bool restricted = false;
   constexpr std::array<std::string_view, 6> kOfTheKey{"id",         "name",    "key",
                                                       "former_key", "service", "encrypt"};
   for (const auto& [key, value] : entry) {
-    const std::string_view name = key.str();
+    const std::string name(key.str());
     if (std::ranges::count(kOfTheKey, name) != 0) continue;
-    if (std::uint32_t* const quota = quota_of(client.quotas, name); quota != nullptr) {
-      const Status read = read_quota(value, *quota);
-      if (!read.ok()) return Error{std::string(name) + ": " + read.error().message};
-      continue;
-    }
-    if (name != "read" && name != "write" && name != "watch")
-      return Error{std::string(name) + ": no such setting"};
-    restricted = true;
-    const Access access = name == "watch"  ? Access::kWatch
-                          : name == "read" ? Access::kRead
-                                           : Access::kWrite;
-    const Status read = read_ranges(value, access, ranges);
-    if (!read.ok()) return Error{std::string(name) + ": " + read.error().message};
+    const bool is_quota = quota_of(client.quotas, name) != nullptr;
+    const bool is_list = name == "watch" || name == "read" || name == "write";
+    if (is_list && !value.is_string()) return Error{name + ": what it says" + kNoRanges};
+    const std::string text = is_quota
+                                 ? std::to_string(value.value_exact<std::int64_t>().value_or(-1))
+                                 : value.value_or("");
+    if (const Status set = set_right(client, name, text); !set.ok()) return set.error();
   }
-  if (restricted) client.access = AccessRules(std::move(ranges));
   return done();
 }
 
@@ -141,7 +160,7 @@ void drop_repeated_encrypt(std::string& text) {
 // Above the first [[client]], these settings would seem to restrict all clients and restrict none.
 Status check_top_level(const std::string& path, const toml::table& file) {
   for (const char* name : {"encrypt", "read", "write", "watch", "sessions_max", "locks_max",
-                           "acquires_per_second_max"}) {
+                           "acquires_per_second_max", "operate"}) {
     if (file[name].is_value()) return Error{path + ": " + name + " belongs below a [[client]]"};
   }
   return done();
@@ -166,6 +185,27 @@ Result<ClientKey> read_client(const std::string& path, const toml::node& node) {
 }
 
 }  // namespace
+
+KeyRights rights_of(const ClientKey& client) {
+  KeyRights rights;
+  for (const auto& [name, access] : kAccessNames) {
+    if (std::string text = ranges_text(client.access, access); !text.empty())
+      rights[name] = std::move(text);
+  }
+  if (!client.access.restricted()) rights["write"] = "*";
+  if (client.operate != OperatorRight::kNone)
+    rights["operate"] = kOperatorRights.at(static_cast<std::size_t>(client.operate));
+  ClientQuotas quotas = client.quotas;
+  for (const char* name : {"locks_max", "sessions_max", "acquires_per_second_max"}) {
+    if (const std::uint32_t quota = *quota_of(quotas, name)) rights[name] = std::to_string(quota);
+  }
+  return rights;
+}
+
+Status set_right(ClientKey& client, const std::string& name, const std::string& value) {
+  const Status set = set_named_right(client, name, value);
+  return set.ok() ? done() : Error{name + ": " + set.error().message};
+}
 
 SecretKey bind_key(const SecretKey& key, const std::string& service) {
   return service.empty() ? key : derive_key(key, "driftlock v1 service " + service);

@@ -11,9 +11,11 @@
 //   former_key = "..."     # at the node: also accepted, while the key is changed
 //   service = "payments"   # the key is good for the service of this name alone
 //   encrypt = true         # no session in clear
+//   operate = "look"       # or "act": what it may ask at admin.address
 //   sessions_max = 10      # at most, of each lcore; as locks_max and acquires_per_second_max
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,6 +30,13 @@ namespace driftlock {
 // The client with this id or, without one, the only client of the file.
 [[nodiscard]] Result<ClientKey> load_client_key(const std::string& path,
                                                 std::optional<std::uint64_t> client_id);
+
+// Rights and quotas by their names in a key file, with their values as text.
+using KeyRights = std::map<std::string, std::string>;
+[[nodiscard]] KeyRights rights_of(const ClientKey& client);
+// Replaces one right or quota. An Error begins with its name.
+[[nodiscard]] Status set_right(ClientKey& client, const std::string& name,
+                               const std::string& value);
 
 // The key that all nodes of a cluster share: 64 hexadecimal digits on a line, or a file such as
 // above (`driftlock keygen`). The first key signs, and the others are also accepted, so that the

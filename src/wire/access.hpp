@@ -19,6 +19,9 @@ enum class Access : std::uint8_t {
   kWrite,  // any lock
 };
 
+// What a key may ask of a node at admin.address. Each includes those before it.
+enum class OperatorRight : std::uint8_t { kNone, kLook, kAct };
+
 class AccessRules {
  public:
   struct Range {
@@ -35,6 +38,7 @@ class AccessRules {
   }
 
   [[nodiscard]] bool restricted() const { return restricted_; }
+  [[nodiscard]] const std::vector<Range>& ranges() const { return ranges_; }
   [[nodiscard]] bool allow(std::uint16_t namespace_id, Access wanted) const {
     return !restricted_ || std::any_of(ranges_.begin(), ranges_.end(), [&](const Range& range) {
       return range.first <= namespace_id && namespace_id <= range.last && range.access >= wanted;

@@ -36,6 +36,7 @@ struct ClientKey {
   std::vector<SecretKey> former_keys{};  // a node also accepts these
   std::string service{};                 // that `key` is bound to; empty: none
   bool encrypt = false;
+  OperatorRight operate = OperatorRight::kNone;
 };
 
 enum class KeyAge : std::uint8_t { kCurrent, kFormer, kWithdrawn };

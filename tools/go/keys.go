@@ -25,7 +25,7 @@ type keyEntry struct {
 	Encrypt      bool
 }
 
-const nodeSettings = " name former_key read write watch sessions_max locks_max acquires_per_second_max "
+const nodeSettings = " name former_key read write watch sessions_max locks_max acquires_per_second_max operate "
 
 // current follows a key file that has changed. A pipe is not read twice.
 func (k clientKey) current(path string) clientKey {

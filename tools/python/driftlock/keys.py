@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 from .errors import DriftlockError, WrongArgument
 
 _UNKNOWN_USER = 65534  # whom a container does not know
-_RESTRICTIONS = ("encrypt", "read", "write", "watch", "sessions_max", "locks_max", "acquires_per_second_max")
+_RESTRICTIONS = ("encrypt", "read", "write", "watch", "sessions_max", "locks_max", "acquires_per_second_max",
+                 "operate")
 _SETTINGS = {"id", "name", "key", "former_key", "service", *_RESTRICTIONS}
 
 
