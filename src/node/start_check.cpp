@@ -105,6 +105,8 @@ std::vector<std::string> check_start(const Options& options) {
   }
   if (HostPort metrics; parse_host_port(options.metrics.address, metrics))
     found.need_address("metrics.address", metrics.host);
+  if (HostPort admin; parse_host_port(options.admin.address, admin))
+    found.need_address("admin.address", admin.host);
   // The port itself makes the interface of a TAP device.
   if (!options.probe.interface.empty() && !options.port.device.starts_with("net_tap"))
     found.need_interface("probe.interface", options.probe.interface);

@@ -2,6 +2,7 @@
 //   "7: policy=fence, suspect_one_in=100; 9: predict=shadow, locks_max=1000"
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,5 +13,11 @@ namespace driftlock {
 
 // An Error names the rule, the key and what is allowed.
 [[nodiscard]] Result<std::vector<NamespaceOptions>> parse_namespace_rules(const std::string& text);
+
+using NamespaceRule = std::map<std::string, std::string>;  // values by key
+using RuleTable = std::map<std::uint16_t, NamespaceRule>;
+// `text` must be valid.
+[[nodiscard]] RuleTable split_namespace_rules(const std::string& text);
+[[nodiscard]] Result<NamespaceOptions> options_of_rule(std::uint16_t id, const NamespaceRule& rule);
 
 }  // namespace driftlock

@@ -126,7 +126,7 @@ std::vector<OptionRow> namespace_rows() {
       {"namespaces.rules",
        DRIFTLOCK_TEXT(
            namespaces.rules, "",
-           "rules ID: key=value, ...; ID: ... with the keys policy (wait, fence), "
+           "rules ID: key=value, ...; ID: ... with the keys name, policy (wait, fence), "
            "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
            "sessions_max, acquires_per_second_max and hold_max_ms",
            is_rules),
@@ -352,6 +352,10 @@ std::vector<OptionRow> operator_rows() {
        "A second socket, which answers questions and takes no orders."},
       {"admin.watch_group", DRIFTLOCK_TEXT(admin.watch_group, "", "the name of a group", any_text),
        "Group that may use that one; empty: the process's own."},
+      {"admin.address",
+       DRIFTLOCK_TEXT(admin.address, "", "ADDRESS:PORT, or nothing", is_host_port_or_empty),
+       "TCP address for operators on other machines, who need a key with the right `operate`; "
+       "empty: none. The command assumes port 4780."},
       {"log.level",
        Choice{DRIFTLOCK_FIELD(std::string, log.level),
               "info",

@@ -177,6 +177,7 @@ struct Options {
     std::string group;
     std::string watch_socket;
     std::string watch_group;
+    std::string address;
   } admin;
   struct Log {
     std::string level;
