@@ -1,7 +1,6 @@
 #include "src/node/state/keys.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <fstream>
 
 #include "hw/client/key_file.hpp"
@@ -45,8 +44,7 @@ void keep_cluster_tickets(const std::string& directory, const std::vector<Cluste
   std::string text;
   for (const ClusterKeys& keys : cluster)
     text += format_key(keys.ticket_key) + " " + std::to_string(keys.hash_seed) + "\n";
-  const Status kept = replace_file(directory, kClusterTickets, text, 0600);
-  std::remove((directory + "/" + kClusterTickets + ".new").c_str());
+  const Status kept = replace_secret_file(directory, kClusterTickets, text);
   if (kept.ok()) return;
   log_line(LogLevel::kWarning, "held locks would be lost if this node left its cluster",
            {{"trouble", kept.error().message}});
@@ -54,19 +52,30 @@ void keep_cluster_tickets(const std::string& directory, const std::vector<Cluste
 
 }  // namespace
 
+ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file) {
+  return {.between_nodes = derive_session_key(key, {}, {}, 1),
+          .gossip = derive_session_key(key, {}, {}, 4),
+          .ticket_key = derive_session_key(of_file, {}, {}, 2),
+          .hash_seed = derive_session_key(of_file, {}, {}, 3).words[0]};
+}
+
+std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
+  std::vector<SecretKey> keys(all.size());
+  std::ranges::transform(all, keys.begin(), &ClusterKeys::between_nodes);
+  return keys;
+}
+
 Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path) {
   Result<std::vector<SecretKey>> shared = load_shared_keys(path);
   if (!shared.ok()) return Error{"cluster.key_file: " + shared.error().message};
   std::vector<ClusterKeys> all;
-  for (const SecretKey& key : *shared) {
-    // Derive a separate key for each purpose.
-    ClusterKeys& keys = all.emplace_back();
-    keys.between_nodes = derive_session_key(key, {}, {}, 1);
-    keys.ticket_key = derive_session_key(key, {}, {}, 2);
-    keys.gossip = derive_session_key(key, {}, {}, 4);
-    keys.hash_seed = derive_session_key(key, {}, {}, 3).words[0];
-  }
+  for (const SecretKey& key : *shared) all.push_back(derive_cluster_keys(key, key));
   return all;
+}
+
+Status apply_auth_options(const Options& options, ClientKey& client) {
+  client.encrypt = client.encrypt || options.auth.encrypt;
+  return bind_to_service(options.auth.service, client);
 }
 
 Result<std::vector<ClientKey>> load_clients(const Options& options) {
@@ -79,9 +88,8 @@ Result<std::vector<ClientKey>> load_clients(const Options& options) {
   for (ClientKey& client : *clients) {
     if (const Status apart = check_apart(options, client, shared); !apart.ok())
       return apart.error();
-    if (const Status bound = bind_to_service(options.auth.service, client); !bound.ok())
-      return bound.error();
-    client.encrypt = client.encrypt || options.auth.encrypt;
+    if (const Status applied = apply_auth_options(options, client); !applied.ok())
+      return applied.error();
   }
   return clients;
 }

@@ -12,16 +12,22 @@
 
 namespace driftlock {
 
-// The cluster's secrets, all from one key.
+// The cluster's secrets, one for each purpose.
 struct ClusterKeys {
   SecretKey between_nodes;
   SecretKey gossip;
   SecretKey ticket_key;
   std::uint64_t hash_seed = 0;
 };
+// Tickets stay under the key of cluster.key_file, `of_file`, since holders keep theirs while `key`
+// is rotated.
+[[nodiscard]] ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file);
+[[nodiscard]] std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all);
 // The first key signs; the others are also accepted (load_shared_keys()).
 [[nodiscard]] Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path);
 
+// Applies auth.service and auth.encrypt.
+[[nodiscard]] Status apply_auth_options(const Options& options, ClientKey& client);
 // With auth.service and auth.encrypt applied. Refused if a client has the key of the nodes.
 [[nodiscard]] Result<std::vector<ClientKey>> load_clients(const Options& options);
 

@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -42,6 +43,26 @@ Status replace_file(const std::string& directory, const std::string& name, std::
     return errno_error("cannot sync " + directory);
   }
   return done();
+}
+
+Status replace_secret_file(const std::string& directory, const std::string& name,
+                           std::string_view content) {
+  Status replaced = replace_file(directory, name, content, 0600);
+  unlink((directory + "/" + name + ".new").c_str());
+  return replaced;
+}
+
+Result<std::optional<std::string>> read_file_if_any(const std::string& path) {
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.is_open() && (errno == ENOENT || errno == ENOTDIR)) return std::optional<std::string>();
+  std::string content;
+  for (std::array<char, 16'384> chunk; file.is_open();) {
+    const ssize_t count = read(file.get(), chunk.data(), chunk.size());
+    if (count == 0) return std::optional(std::move(content));
+    if (count < 0) break;
+    content.append(chunk.data(), static_cast<std::size_t>(count));
+  }
+  return errno_error("cannot read " + path);
 }
 
 std::string memory_directory(const std::string& preferred) {

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,13 @@ namespace driftlock {
 // Returns once the content is on disk. Content of unchanged length needs no new space.
 [[nodiscard]] Status replace_file(const std::string& directory, const std::string& name,
                                   std::string_view content, mode_t mode);
+
+// Like replace_file(), with mode 0600. It leaves no copy of the former content.
+[[nodiscard]] Status replace_secret_file(const std::string& directory, const std::string& name,
+                                         std::string_view content);
+
+// Nothing if there is no such file.
+[[nodiscard]] Result<std::optional<std::string>> read_file_if_any(const std::string& path);
 
 // A directory whose files are in memory, and so outlive this process but not the machine's next
 // start: `preferred` if it is one, else /dev/shm; empty if neither is.

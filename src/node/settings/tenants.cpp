@@ -1,0 +1,146 @@
+#include "src/node/settings/tenants.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+#include "hw/client/key_file.hpp"
+#include "src/node/state/keys.hpp"
+
+namespace driftlock {
+namespace {
+
+using Fields = std::map<std::string, std::string>;
+
+// The settings that are named KIND/ID/FIELD, by id.
+template <typename Id>
+std::map<Id, Fields> fields_by_id(const SharedSettings& shared, std::string_view prefix) {
+  std::map<Id, Fields> found;
+  for (const auto& [name, entry] : shared.entries()) {
+    if (!name.starts_with(prefix)) continue;
+    Id id = 0;
+    const char* const last = name.data() + name.size();
+    const auto [end, error] = std::from_chars(name.data() + prefix.size(), last, id);
+    if (error == std::errc() && end != last && *end == '/')
+      found[id][std::string(end + 1, last)] = entry.value;
+  }
+  return found;
+}
+
+std::string take_field(Fields& fields, const char* name) {
+  auto field = fields.extract(name);
+  return field.empty() ? "" : std::move(field.mapped());
+}
+
+// A right that is not valid must not leave the key without limits, so it leaves it without rights.
+void lay_over_key(const Options& options, std::uint64_t id, Fields fields, Tenants& tenants) {
+  const Result<SecretKey> secret = parse_key(take_field(fields, "secret"));
+  const std::string name = take_field(fields, "name");
+  const bool encrypts = !take_field(fields, "encrypt").empty();
+  const bool is_revoked = !take_field(fields, "revoked").empty();
+  if (!tenants.keys.contains(id)) {
+    if (id == 0 || (!secret.ok() && !is_revoked)) return;
+    ClientKey client{.id = id,
+                     .name = name,
+                     .key = secret.ok() ? secret.value() : SecretKey(),
+                     .encrypt = encrypts};
+    if (!apply_auth_options(options, client).ok()) return;
+    tenants.keys[id].client = std::move(client);
+  }
+  Tenants::Key& key = tenants.keys[id];
+  key.is_revoked = is_revoked;
+  for (const auto& [right, value] : fields) {
+    const bool is_list = right == "write" || right == "read" || right == "watch";
+    if (!set_right(key.client, right, value).ok() && is_list)
+      static_cast<void>(set_right(key.client, right, ""));
+  }
+}
+
+bool needs_engine(const NamespaceRule& rule) {
+  return rule.size() > rule.count("name");
+}
+
+std::vector<AdvanceNamespace> early_namespaces(const Options& options) {
+  std::vector<AdvanceNamespace> early;
+  DRIFTLOCK_ASSERT(parse_advance_namespaces(options.predict.advance_namespaces, early));
+  return early;
+}
+
+void lay_over_rules(const Options& options, const SharedSettings& shared, RuleTable& rules) {
+  std::set<std::uint16_t> in_engine;
+  for (const AdvanceNamespace& each : early_namespaces(options)) in_engine.insert(each.id);
+  for (const auto& [id, rule] : rules) in_engine.insert(id);
+  for (const auto& [id, fields] : fields_by_id<std::uint16_t>(shared, "namespace/")) {
+    NamespaceRule rule = rules.contains(id) ? rules[id] : NamespaceRule();
+    for (const auto& [field, value] : fields) {
+      if (!value.empty()) rule[field] = value;
+    }
+    const bool fits = !needs_engine(rule) || in_engine.contains(id) ||
+                      in_engine.size() < NamespaceTable::kConfiguredMax;
+    if (rule.empty() || !fits || !options_of_rule(id, rule).ok()) continue;
+    if (needs_engine(rule)) in_engine.insert(id);
+    rules[id] = std::move(rule);
+  }
+}
+
+}  // namespace
+
+Tenants Tenants::resolve(const Options& options, const std::vector<ClientKey>& file_keys,
+                         const SharedSettings& shared) {
+  Tenants tenants;
+  for (const ClientKey& client : file_keys) tenants.keys[client.id] = {client, true};
+  for (auto& [id, fields] : fields_by_id<std::uint64_t>(shared, "key/"))
+    lay_over_key(options, id, std::move(fields), tenants);
+  tenants.rules = split_namespace_rules(options.namespaces.rules);
+  lay_over_rules(options, shared, tenants.rules);
+  return tenants;
+}
+
+std::vector<ClientKey> Tenants::accepted_keys() const {
+  std::vector<ClientKey> accepted;
+  for (const auto& [id, key] : keys) {
+    if (!key.is_revoked) accepted.push_back(key.client);
+  }
+  return accepted;
+}
+
+std::vector<NamespaceOptions> Tenants::namespace_options(const Options& options) const {
+  std::vector<NamespaceOptions> spaces;
+  for (const auto& [id, rule] : rules) {
+    if (needs_engine(rule)) spaces.push_back(options_of_rule(id, rule).value());
+  }
+  for (const AdvanceNamespace& each : early_namespaces(options)) {
+    auto known = std::ranges::find(spaces, each.id, &NamespaceOptions::id);
+    if (known == spaces.end()) known = spaces.insert(known, {.id = each.id});
+    known->advance_hit_min = each.hit_min;
+  }
+  return spaces;
+}
+
+std::optional<std::uint16_t> Tenants::find_namespace(const std::string& word) const {
+  std::uint16_t number = 0;
+  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+  if (error == std::errc() && end == word.data() + word.size()) return number;
+  std::optional<std::uint16_t> found;
+  for (const auto& [id, rule] : rules) {
+    if (word.empty() || name_of_namespace(id) != word) continue;
+    if (found) return std::nullopt;  // two operators gave the name at the same time
+    found = id;
+  }
+  return found;
+}
+
+std::string Tenants::name_of_namespace(std::uint16_t id) const {
+  const auto rule = rules.find(id);
+  return rule != rules.end() && rule->second.contains("name") ? rule->second.at("name") : "";
+}
+
+std::string key_setting(std::uint64_t id, const std::string& field) {
+  return "key/" + std::to_string(id) + "/" + field;
+}
+
+std::string namespace_setting(std::uint16_t id, const std::string& field) {
+  return "namespace/" + std::to_string(id) + "/" + field;
+}
+
+}  // namespace driftlock

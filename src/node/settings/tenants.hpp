@@ -1,0 +1,45 @@
+// Tenants: the clients' keys and the namespaces' rules that are in effect. They are those of the
+// node's files, with the cluster's shared settings laid over them. A plain value.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/node/config/namespace_rules.hpp"
+#include "src/node/config/options.hpp"
+#include "src/node/settings/shared_settings.hpp"
+#include "src/wire/keyring.hpp"
+
+namespace driftlock {
+
+struct Tenants {
+  struct Key {
+    ClientKey client;
+    bool is_from_file = false;
+    bool is_revoked = false;
+  };
+  std::map<std::uint64_t, Key> keys;  // by id
+  RuleTable rules;
+
+  // Leaves out what is not valid in `shared`, such as two changes that exclude each other.
+  [[nodiscard]] static Tenants resolve(const Options& options,
+                                       const std::vector<ClientKey>& file_keys,
+                                       const SharedSettings& shared);
+
+  [[nodiscard]] std::vector<ClientKey> accepted_keys() const;
+  // For an engine: the rules, and predict.advance_namespaces.
+  [[nodiscard]] std::vector<NamespaceOptions> namespace_options(const Options& options) const;
+  // By its number or its name.
+  [[nodiscard]] std::optional<std::uint16_t> find_namespace(const std::string& word) const;
+  // Empty if it has none.
+  [[nodiscard]] std::string name_of_namespace(std::uint16_t id) const;
+};
+
+// The name of a shared setting. A key has the fields name, secret, encrypt, revoked, and those of
+// KeyRights. A namespace has those of its rule; an empty value leaves the field to the node's file.
+[[nodiscard]] std::string key_setting(std::uint64_t id, const std::string& field);
+[[nodiscard]] std::string namespace_setting(std::uint16_t id, const std::string& field);
+
+}  // namespace driftlock
