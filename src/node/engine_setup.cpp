@@ -1,7 +1,6 @@
 // Node: derives the engines' options from the configuration and the recorded state.
 #include <algorithm>
 
-#include "src/node/config/namespace_rules.hpp"
 #include "src/node/node.hpp"
 #include "src/node/state/former_peers.hpp"
 #include "src/node/threads/clock_sources.hpp"
@@ -10,6 +9,7 @@ namespace driftlock {
 
 EngineOptions Node::engine_options() const {
   constexpr std::uint32_t kDescribedMax = 16'384;  // sessions; some 4 MiB
+  constexpr std::uint32_t kEventsMax = 4096;       // of a turn: 32 datagrams of 14 operations
   const auto u32 = [](std::int64_t number) { return static_cast<std::uint32_t>(number); };
   const Options::Limits& limits = options_.limits;
   EngineOptions engine;
@@ -28,10 +28,9 @@ EngineOptions Node::engine_options() const {
   engine.changes_max = 1U << 13U;
   engine.described_max = kDescribedMax;
   engine.sessions_per_client_max = u32(limits.sessions_per_client_max);
-  Result<std::vector<NamespaceOptions>> spaces = parse_namespace_rules(options_.namespaces.rules);
-  DRIFTLOCK_ASSERT(spaces.ok());  // validated by the option table
-  engine.namespaces = std::move(spaces).value();
-  if (options_.predict.mode != "off" && options_.predict.contention) learn_contention(engine);
+  engine.namespaces = settings_.tenants()->namespace_options(options_);
+  if (options_.predict.mode != "off" && options_.predict.contention)
+    engine.lock_events_max = kEventsMax;
   engine.long_wait_ns = options_.predict.long_wait_ms * kMillisecond;
   engine.time_source = time_source_of(options_.clock);
   engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
@@ -50,22 +49,6 @@ EngineOptions Node::engine_options() const {
   engine.first_token = life_->floor().first_token;
   choose_ticket_keys(*life_, cluster_keys_, engine);
   return engine;
-}
-
-void Node::learn_contention(EngineOptions& engine) const {
-  constexpr std::uint32_t kEvents = 4096;  // of a turn: 32 datagrams of 14 operations
-  engine.lock_events_max = kEvents;
-  std::vector<AdvanceNamespace> namespaces;
-  DRIFTLOCK_ASSERT(parse_advance_namespaces(options_.predict.advance_namespaces, namespaces));
-  for (const AdvanceNamespace& each : namespaces) {
-    const auto known = std::find_if(engine.namespaces.begin(), engine.namespaces.end(),
-                                    [&](const NamespaceOptions& one) { return one.id == each.id; });
-    if (known == engine.namespaces.end()) {
-      engine.namespaces.push_back({.id = each.id, .advance_hit_min = each.hit_min});
-    } else {
-      known->advance_hit_min = each.hit_min;
-    }
-  }
 }
 
 }  // namespace driftlock

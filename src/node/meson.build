@@ -2,6 +2,7 @@ subdir('config')
 subdir('etcd')
 subdir('log')
 subdir('state')
+subdir('settings')
 subdir('lcore')
 subdir('threads')
 subdir('history')
@@ -13,10 +14,11 @@ node_lib = static_library('driftlock_node',
   'node.cpp',
   'node_holds.cpp',
   'node_peers.cpp',
+  'node_tenants.cpp',
   'service_manager.cpp',
   'start_check.cpp',
   link_with: [node_lcore_lib, node_threads_lib, node_state_lib, node_admin_lib, node_web_lib, node_log_lib,
-              node_history_lib],
+              node_history_lib, node_settings_lib],
   dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, bpf_dep, systemd_dep],
   cpp_args: version_arg,
   override_options: wiring)

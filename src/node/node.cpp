@@ -18,7 +18,6 @@
 #include "src/node/admin/health.hpp"
 #include "src/node/capabilities.hpp"
 #include "src/node/config/phc_device.hpp"
-#include "src/node/lcore/keyring_change.hpp"
 #include "src/node/lcore/port_check.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/state/state_file.hpp"
@@ -80,12 +79,12 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
 }
 
 Status Node::open_parts() {
-  Result<std::vector<ClientKey>> keys = load_clients(options_);
-  if (!keys.ok()) return keys.error();
-  names_.learn(*keys);
-  agreement_.set_keys(*keys);
+  if (const Status loaded = settings_.load(); !loaded.ok()) return loaded.error();
+  const std::shared_ptr<const Tenants> tenants = settings_.tenants();
+  for (const auto& [id, key] : tenants->keys) names_.learn({key.client});
+  const std::vector<ClientKey> keys = tenants->accepted_keys();
   for (std::int64_t i = 0; i < options_.port.lcores; ++i) {
-    lcores_.push_back(std::make_unique<Lcore>(Keyring(*keys, kClientsToCome)));
+    lcores_.push_back(std::make_unique<Lcore>(Keyring(keys, kClientsToCome)));
   }
   if (const Status port = check_port(options_.port); !port)
     return Error{"port: " + port.error().message};
@@ -188,35 +187,6 @@ std::vector<std::string> Node::edited_options() const {
   return edited_ ? edited_() : std::vector<std::string>();
 }
 
-Status Node::reload_keys() {
-  const auto refuse = [](const std::string& trouble) -> Status {
-    log_line(LogLevel::kError, "the clients' keys stay as they were", {{"trouble", trouble}});
-    return Error{trouble};
-  };
-  const std::lock_guard one_at_a_time(keys_mutex_);
-  Result<std::vector<ClientKey>> keys = load_clients(options_);
-  if (!keys.ok()) return refuse(keys.error().message);
-  std::uint64_t ended = 0;
-  for (const auto& lcore : lcores_) {  // all have the same clients, so that it fits all or none
-    std::optional<Keyring> next = lcore->keyring.succeeded_by(*keys);
-    if (!next) return refuse("too many new clients since the start; restart the node");
-    const std::uint64_t before = lcore->engine->gauges().sessions_withdrawn.read();
-    KeyringChange change(lcore->keyring, *next);
-    lcore->shard->ask(change);
-    ended += lcore->engine->gauges().sessions_withdrawn.read() - before;
-  }
-  names_.learn(*keys);
-  agreement_.set_keys(*keys);
-  audit_->note("keys_reloaded", {{"clients", std::to_string(keys->size())},
-                                 {"sessions_ended", std::to_string(ended)},
-                                 {"file", options_.auth.keys_file}});
-  for (const std::string& edited : edited_options()) {
-    log_line(LogLevel::kWarning, "only keys are reloaded; this waits for the next start",
-             {{"edited", edited}});
-  }
-  return done();
-}
-
 Status Node::open_clock() {
   Result<std::unique_ptr<ClockSource>> source = open_clock_source(options_.clock);
   if (!source.ok()) return source.error();
@@ -235,9 +205,8 @@ Status Node::open_clock() {
 
 Status Node::make_lcores() {
   if (options_.cluster.coordinator == "etcd") {
-    Result<std::vector<ClusterKeys>> keys = load_cluster_keys(options_.cluster.key_file);
-    if (!keys.ok()) return keys.error();
-    cluster_keys_ = std::move(keys).value();
+    if (const Status loaded = cluster_keyring_.load(); !loaded.ok()) return loaded.error();
+    cluster_keys_ = cluster_keyring_.in_use();
   }
   EngineOptions options = engine_options();
   const KeepAffinity keep_affinity;
@@ -366,6 +335,12 @@ Status Node::open_doors() {
       return admin.error();
     }
   }
+  if (!options_.admin.address.empty()) {
+    Result<std::unique_ptr<Admin>> admin =
+        Admin::open_remote(options_.admin.address, view(), web_ ? web_->metrics_url() : "");
+    if (!admin.ok()) return admin.error();
+    admins_.push_back(std::move(admin).value());
+  }
   if (shares_group(kLocalKeyFile, options_.admin.socket)) {
     log_line(LogLevel::kWarning,
              "whoever may lock on this machine may also operate the node: see `driftlock doctor`");
@@ -387,6 +362,9 @@ NodeView Node::view() {
           .names = names_,
           .refused = refused_,
           .agreement = agreement_,
+          .settings = settings_,
+          .spread = spread_,
+          .cluster_keyring = cluster_keyring_,
           .reload_keys = [this] { return reload_keys(); },
           .edited_options = [this] { return edited_options(); },
           .disk_trouble = [this] { return horizon_->trouble(); },
@@ -402,7 +380,7 @@ Node::~Node() {
   // Who asks goes first, who is asked last; the lcore before what it reads.
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
   record_peers();
-  comparing_ = {};
+  spread_.stop();
   waits_.reset();
   runs_.reset();
   admins_.clear();

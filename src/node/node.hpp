@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -70,11 +69,12 @@ class Node {
   [[nodiscard]] std::vector<std::string> edited_options() const;
   [[nodiscard]] static PastOptions past_options(const Options& options);
   [[nodiscard]] Status open_parts();
+  [[nodiscard]] Status install_tenants(const Tenants& before, const Tenants& next);
+  void install_cluster_keys(const std::vector<ClusterKeys>& keys);
   [[nodiscard]] Status open_clock();
   [[nodiscard]] Status make_lcores();
   void share_slots();
   [[nodiscard]] EngineOptions engine_options() const;
-  void learn_contention(EngineOptions& engine) const;
   [[nodiscard]] Status open_cluster();
   void start_cluster();
   [[nodiscard]] Status open_history();
@@ -104,15 +104,17 @@ class Node {
   std::unique_ptr<HorizonThread> horizon_;
   cluster::KeptContent kept_before_;       // until the kept thread or the cluster thread has it
   std::unique_ptr<KeptThread> kept_;       // null in a cluster
-  std::vector<ClusterKeys> cluster_keys_;  // none: the node is alone
+  std::vector<ClusterKeys> cluster_keys_;  // at the start; none: the node is alone
   std::uint64_t start_ = 0;                // random: names this incarnation
   std::shared_ptr<GossipSocket> peer_socket_;
   std::unique_ptr<GossipThread> gossip_;
   std::unique_ptr<ClusterThread> cluster_;
   ClientNames names_;
   RefusedClients refused_;
-  Agreement agreement_{options_};
-  std::jthread comparing_;  // keeps agreement_ up to date
+  NodeSettings settings_{options_, std::bind_front(&Node::install_tenants, this)};
+  ClusterKeyring cluster_keyring_{options_, std::bind_front(&Node::install_cluster_keys, this)};
+  Agreement agreement_{options_, settings_};
+  SettingsSpread spread_;
   std::unique_ptr<HoldHistory> history_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;
@@ -122,7 +124,6 @@ class Node {
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
   LeftHolds left_holds_;              // that are not taken in yet
   bool serving_ = false;
-  std::mutex keys_mutex_;  // one reload at a time
 };
 
 }  // namespace driftlock

@@ -1,18 +1,25 @@
 // Node: opens the parts that talk to other nodes.
 #include <sys/random.h>
 
-#include "src/node/admin/whole_cluster.hpp"
 #include "src/node/history/grant_log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/state/drain_mark.hpp"
-#include "src/node/threads/repeat.hpp"
 
 namespace driftlock {
 namespace {
 
-constexpr std::chrono::seconds kComparedEvery{2};
+std::vector<SecretKey> gossip_keys_of(const std::vector<ClusterKeys>& all) {
+  std::vector<SecretKey> keys(all.size());
+  std::ranges::transform(all, keys.begin(), &ClusterKeys::gossip);
+  return keys;
+}
 
 }  // namespace
+
+void Node::install_cluster_keys(const std::vector<ClusterKeys>& keys) {
+  cluster_->set_keys(keys_between_nodes(keys));
+  gossip_->set_keys(gossip_keys_of(keys));
+}
 
 Status Node::open_gossip() {
   if (!cluster_keys_.empty()) {
@@ -27,8 +34,6 @@ Status Node::open_gossip() {
   for (const auto& lcore : lcores_) {
     if (lcore->profiles) profiles.push_back(lcore->profiles.get());
   }
-  std::vector<SecretKey> gossip_keys;
-  for (const ClusterKeys& keys : cluster_keys_) gossip_keys.push_back(keys.gossip);
   Result<std::unique_ptr<GossipThread>> gossip = GossipThread::open(
       {.options = options_.gossip,
        .epoch = life_->epoch(),
@@ -36,7 +41,7 @@ Status Node::open_gossip() {
        .profiles = std::move(profiles),
        .cluster_id =
            cluster_keys_.empty() ? kNobody : static_cast<NodeId>(options_.cluster.node_id),
-       .cluster_keys = std::move(gossip_keys),
+       .cluster_keys = gossip_keys_of(cluster_keys_),
        .cluster_socket = peer_socket_,
        .encrypts = options_.cluster.encrypt});
   if (!gossip.ok()) return gossip.error();
@@ -102,7 +107,7 @@ void Node::start_cluster() {
         return topic == PeerTopic::kHistory ? node.history.changes_for(question)
                                             : answer_peer(question, node, from);
       });
-  comparing_ = repeat("agreement", kComparedEvery, [node = view()] { compare_with_peers(node); });
+  spread_.start(view());
   waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
   if (predictor_->report().predicting)
     runs_ = std::make_unique<RunExchange>(*predictor_, *cluster_);

@@ -8,10 +8,13 @@
 
 #include "src/node/admin/agreement.hpp"
 #include "src/node/admin/refused_clients.hpp"
+#include "src/node/admin/settings_spread.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/history/hold_history.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/log/audit_log.hpp"
+#include "src/node/settings/cluster_keyring.hpp"
+#include "src/node/settings/node_settings.hpp"
 #include "src/node/state/client_names.hpp"
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/threads/cluster_thread.hpp"
@@ -35,6 +38,9 @@ struct NodeView {
   const ClientNames& names;
   const RefusedClients& refused;
   Agreement& agreement;
+  NodeSettings& settings;
+  SettingsSpread& spread;           // only in a cluster
+  ClusterKeyring& cluster_keyring;  // likewise
   std::function<Status()> reload_keys;
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can

@@ -11,6 +11,7 @@ foreach name, spec : {
     'gossip': [cluster_dep, 5000],
     'keys': [hw_client_dep, 5000],
     'node': [datapath_dep, 2000],
+    'operators': [[node_settings_dep, hw_tls_dep], 3000],
     'time_daemons': [hw_dep, 50000],
     'wire': [datapath_dep, 100000],
   }

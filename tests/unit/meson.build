@@ -47,7 +47,8 @@ unit_modules = {
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'polling', 'port'],
       [hw_dep, hw_client_dep]],
     'node': [
-      ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options', 'state_file'],
+      ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options',
+       'shared_settings', 'state_file'],
       [node_dep]],
     'tools': [
       ['check_history', 'eval_tables'],

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -16,6 +17,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "hw/os/socket_address.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -24,6 +26,7 @@ namespace {
 constexpr std::size_t kPeersMax = 32;
 constexpr std::size_t kQuestionBytesMax = 4096;
 constexpr auto kSilenceMax = std::chrono::seconds(30);
+constexpr auto kHandshakeSilenceMax = std::chrono::seconds(5);
 
 Error failed(const std::string& what) {
   return Error{"socket: " + what + ": " + std::strerror(errno)};
@@ -110,6 +113,25 @@ Result<std::unique_ptr<Admin>> Admin::open(const Options::Admin& options, AdminR
   return std::unique_ptr<Admin>(new Admin(path, role, *listener, wake, view, metrics_url));
 }
 
+Result<std::unique_ptr<Admin>> Admin::open_remote(const std::string& address, const NodeView& view,
+                                                  const std::string& metrics_url) {
+  HostPort where;
+  DRIFTLOCK_ASSERT(parse_host_port(address, where));  // validated by the option table
+  const SocketAddress own = parse_addresses(where.host).front().with_port(where.port);
+  const int listener = socket(own.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  const int on = 1;
+  if (listener < 0 || setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
+      setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 ||
+      bind(listener, own.data(), own.size()) != 0 || listen(listener, 64) != 0) {
+    const Error error{"admin.address: cannot listen on " + address + ": " + std::strerror(errno)};
+    if (listener >= 0) close(listener);
+    return error;
+  }
+  const int wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  return std::unique_ptr<Admin>(
+      new Admin("", AdminRole::kWatcher, listener, wake, view, metrics_url));
+}
+
 Admin::Admin(std::string path, AdminRole role, int listener, int wake, const NodeView& view,
              std::string metrics_url)
     : path_(std::move(path)),
@@ -123,7 +145,7 @@ Admin::~Admin() {
   stop();
   close(listener_);
   close(wake_);
-  unlink(path_.c_str());
+  if (!path_.empty()) unlink(path_.c_str());
 }
 
 void Admin::start() {
@@ -144,15 +166,15 @@ void Admin::run() {
   while (true) {
     waits.assign({{wake_, POLLIN, 0}, {listener_, POLLIN, 0}});
     for (const Peer& peer : peers_) {
-      waits.push_back(
-          {peer.descriptor, static_cast<short>(peer.unsent.empty() ? POLLIN : POLLOUT), 0});
+      const bool writes = !peer.unsent.empty() || (peer.tls && peer.tls->waits_to_write());
+      waits.push_back({peer.descriptor, static_cast<short>(writes ? POLLOUT : POLLIN), 0});
     }
     poll(waits.data(), waits.size(), 1000);
     if (waits[0].revents != 0) break;
     const auto now = std::chrono::steady_clock::now();
     for (std::size_t i = 0; i < peers_.size(); ++i) {
       Peer& peer = peers_[i];
-      bool stays = now - peer.active < kSilenceMax;
+      bool stays = now - peer.active < (peer.is_stranger() ? kHandshakeSilenceMax : kSilenceMax);
       if (waits[i + 2].revents != 0) {
         peer.active = now;
         stays = peer.unsent.empty() ? read_from(peer) : write_to(peer);
@@ -166,38 +188,66 @@ void Admin::run() {
   peers_.clear();
 }
 
+// If there are too many, a peer that has not proven a key goes first.
 void Admin::accept_peers() {
-  while (true) {
-    const int descriptor = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
+  for (std::size_t accepted = 0; accepted < kPeersMax / 2; ++accepted) {
+    SocketAddress from;
+    socklen_t length = sizeof(from);
+    const int descriptor = accept4(listener_, from.data(), &length, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (descriptor < 0) return;
     if (peers_.size() == kPeersMax) {
-      const auto idlest = std::ranges::min_element(peers_, {}, &Peer::active);
+      const auto idlest = std::ranges::min_element(
+          peers_, {}, [](const Peer& peer) { return std::pair(!peer.is_stranger(), peer.active); });
       let_go(*idlest);
       peers_.erase(idlest);
     }
-    peers_.push_back({descriptor, name_of(descriptor), {}, {}, std::chrono::steady_clock::now()});
+    Peer peer{descriptor, {}, {}, {}, std::chrono::steady_clock::now(), nullptr};
+    peer.name = path_.empty() ? host_text(from.endpoint()) : name_of(descriptor);
+    if (path_.empty())
+      peer.tls =
+          TlsLink::as_node(descriptor, std::bind_front(&RemoteOperators::find_key, &remote_));
+    if (path_.empty() && !peer.tls) {
+      let_go(peer);
+    } else {
+      peers_.push_back(std::move(peer));
+    }
   }
 }
 
 bool Admin::read_from(Peer& peer) {
-  std::array<char, kQuestionBytesMax> bytes;
-  const ssize_t count = recv(peer.descriptor, bytes.data(), bytes.size(), 0);
-  if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
+  std::array<char, TlsLink::kRecordBytesMax> bytes;
+  const ssize_t count = peer.tls ? peer.tls->receive(bytes)
+                                 : recv(peer.descriptor, bytes.data(), kQuestionBytesMax, 0);
+  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return true;
+  if (count <= 0) {
+    if (peer.is_stranger() && !peer.tls->identity().empty())
+      remote_.note_failed_handshake(peer.tls->identity(), peer.name);
+    return false;
+  }
   peer.unread.append(bytes.data(), static_cast<std::size_t>(count));
   std::size_t end = 0;
-  while ((end = peer.unread.find('\n')) != std::string::npos) {
-    peer.unsent += answer_admin(peer.unread.substr(0, end), view_, metrics_url_, peer.name, role_);
+  while ((end = peer.unread.find('\n')) <= 2 * kQuestionBytesMax) {
+    const std::string line = peer.unread.substr(0, end);
+    peer.unsent += peer.tls ? remote_.answer(line, peer.tls->identity(), peer.name)
+                            : answer_admin(line, view_, metrics_url_, peer.name, role_);
     peer.unread.erase(0, end + 1);
   }
   if (peer.unread.size() > kQuestionBytesMax) return false;
   return peer.unsent.empty() || write_to(peer);
 }
 
+// TLS takes one record at a time.
 bool Admin::write_to(Peer& peer) {
-  const ssize_t count = send(peer.descriptor, peer.unsent.data(), peer.unsent.size(), MSG_NOSIGNAL);
-  if (count < 0) return errno == EAGAIN || errno == EINTR;
-  peer.unsent.erase(0, static_cast<std::size_t>(count));
-  return true;
+  std::string_view rest = peer.unsent;
+  ssize_t count = 0;
+  while (!rest.empty() && count >= 0) {
+    count = peer.tls ? peer.tls->send(rest)
+                     : send(peer.descriptor, rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (count > 0) rest.remove_prefix(static_cast<std::size_t>(count));
+  }
+  const bool stays = count >= 0 || errno == EAGAIN || errno == EINTR;
+  peer.unsent.erase(0, peer.unsent.size() - rest.size());
+  return stays;
 }
 
 void Admin::let_go(Peer& peer) {

@@ -1,6 +1,6 @@
-// Admin: answers queries on a UNIX socket, one JSON object a line either way: status, holders,
-// clock; and, if the clock is simulated, injected faults. It has its own thread, and asks the lcore
-// to read the lock table. A slow or silent peer holds up nobody.
+// Admin: answers questions and orders on a UNIX socket, or over TLS on a TCP socket, one JSON
+// object a line either way. It has its own thread, and asks the lcore to read the lock table. A
+// slow or silent peer holds up nobody.
 #pragma once
 
 #include <chrono>
@@ -9,7 +9,9 @@
 #include <thread>
 #include <vector>
 
+#include "hw/tls/tls_link.hpp"
 #include "src/base/result.hpp"
+#include "src/node/admin/remote_operators.hpp"
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
@@ -22,6 +24,10 @@ class Admin {
   [[nodiscard]] static Result<std::unique_ptr<Admin>> open(const Options::Admin& options,
                                                            AdminRole role, const NodeView& view,
                                                            const std::string& metrics_url);
+  // Listens at admin.address. The key of each connection decides what it may ask.
+  [[nodiscard]] static Result<std::unique_ptr<Admin>> open_remote(const std::string& address,
+                                                                  const NodeView& view,
+                                                                  const std::string& metrics_url);
   ~Admin();
   Admin(const Admin&) = delete;
   Admin& operator=(const Admin&) = delete;
@@ -33,10 +39,13 @@ class Admin {
  private:
   struct Peer {
     int descriptor = -1;
-    std::string name;    // the peer's user, for the audit log
+    std::string name;    // the peer's user or host, for the audit log
     std::string unread;  // the beginning of a question
     std::string unsent;  // the rest of an answer
     std::chrono::steady_clock::time_point active;
+    std::unique_ptr<TlsLink> tls;  // null at a UNIX socket
+
+    [[nodiscard]] bool is_stranger() const { return tls && !tls->is_established(); }
   };
 
   Admin(std::string path, AdminRole role, int listener, int wake, const NodeView& view,
@@ -48,13 +57,14 @@ class Admin {
   [[nodiscard]] bool write_to(Peer& peer);
   void let_go(Peer& peer);
 
-  const std::string path_;
+  const std::string path_;  // empty: the socket is for TCP
   const AdminRole role_;
   const int listener_;
   const int wake_;  // eventfd: stop
   const NodeView view_;
   const std::string metrics_url_;
-  std::vector<Peer> peers_;  // admin thread
+  RemoteOperators remote_{view_, metrics_url_};  // admin thread, as what follows
+  std::vector<Peer> peers_;
   std::thread thread_;
 };
 
@@ -63,6 +73,8 @@ class Admin {
 [[nodiscard]] std::string answer_admin(const std::string& line, const NodeView& view,
                                        const std::string& metrics_url, const std::string& asker,
                                        AdminRole role = AdminRole::kOperator);
+// False only if the line is a question that changes nothing and reveals no secret.
+[[nodiscard]] bool is_order(const std::string& line);
 // The answer to another node's PeerTopic::kAdmin. Both are in MessagePack.
 [[nodiscard]] std::string answer_peer(const std::string& bytes, const NodeView& view,
                                       cluster::NodeId from);

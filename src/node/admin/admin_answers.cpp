@@ -11,7 +11,10 @@
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/history_answers.hpp"
 #include "src/node/admin/holder_answers.hpp"
+#include "src/node/admin/key_rotation.hpp"
+#include "src/node/admin/tenant_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
+#include "src/node/state/state_file.hpp"
 #include "src/node/web/history.hpp"
 
 namespace driftlock {
@@ -230,15 +233,33 @@ json predict_answer(const NodeView& view, const json& question) {
           {"proving_s", 0.0}};
 }
 
-// A URL of etcd's may hold a password, which those who only watch must not see.
-json options_answer(Options options) {
+json option_values(Options options) {
   json values = json::object();
   for (const OptionRow& row : option_rows())
     std::visit([&](const auto& kind) { values[std::string(row.name)] = kind.field(options); },
                row.kind);
+  return values;
+}
+
+// A URL of etcd's may hold a password, which those who only watch must not see.
+json options_answer(const Options& options) {
+  json values = option_values(options);
   if (options.cluster.etcd_endpoints.find('@') != std::string::npos)
     values.erase("cluster.etcd_endpoints");
   return values;
+}
+
+// What a new node needs, with its secrets.
+json node_files_answer(const NodeView& view) {
+  if (view.cluster == nullptr) return cluster_answer(view, json::object(), "");
+  const Result<std::optional<std::string>> keys = read_file_if_any(view.options.auth.keys_file);
+  if (!keys.ok()) return {{"error", keys.error().message}};
+  if (!keys.value()) return {{"error", view.options.auth.keys_file + " is gone from this node"}};
+  return {{"options", option_values(view.options)},
+          {"keys_file", *keys.value()},
+          {"key_file", view.cluster_keyring.key_file_text()},
+          {"rotated_keys", view.cluster_keyring.rotated_text()},
+          {"settings", view.settings.shared()->encode()}};
 }
 
 struct Asked {
@@ -261,6 +282,9 @@ bool always(const json& /*question*/) {
 }
 bool never(const json& /*question*/) {
   return false;
+}
+bool only_lists(const json& question) {
+  return question.value("action", "list") == "list";
 }
 bool only_asks_about_cluster(const json& question) {
   const std::string action = question.value("action", "show");
@@ -285,6 +309,10 @@ constexpr AdminCommand kAdminCommands[] = {
      [](const Asked& a) { return predict_answer(a.view, a.question); }},
     {"cluster", only_asks_about_cluster,
      [](const Asked& a) { return cluster_answer(a.view, a.question, a.asker); }},
+    {"keys", only_lists, [](const Asked& a) { return keys_answer(a.view, a.question); }},
+    {"namespaces", only_lists,
+     [](const Asked& a) { return namespaces_answer(a.view, a.question); }},
+    {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},
     {"force_release", never,
      [](const Asked& a) { return force_release_answer(a.view, a.question, a.asker); }},
     {"log_level", never, [](const Asked& a) { return log_level_answer(a.question); }},
@@ -333,7 +361,9 @@ std::string json_line(const json& value) {
 
 void audit_order(const NodeView& view, const json& question, const json& answer,
                  const std::string& asker) {
-  if (!answer.contains("error") && !only_asks(question))
+  const bool goes_on =
+      question.is_object() && question.contains("serial") && answer.contains("serial");
+  if (!answer.contains("error") && !only_asks(question) && !goes_on)
     view.audit.note("order", {{"order", json_line(question)}, {"by", asker}});
 }
 
@@ -343,6 +373,8 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   const std::string command = question.value("command", "");
   if (command == "status") return status_answer(view, question, "");
   if (command == "digests") return view.agreement.digests();
+  if (command == "settings") return view.spread.answer_peer(view, question);
+  if (command == "rotation") return follow_rotation(view, question);
   if (command == "holders") return holders_part(view, question);
   if (command == "history") return history_part(view, question);
   if (command == "clients") return clients_list_answer(view, question);
@@ -365,7 +397,16 @@ std::string answer_admin(const std::string& line, const NodeView& view,
   json answer = answer_question(question, view, metrics_url, asker, role);
   audit_order(view, question, answer, asker);
   add_ids_as_text(answer);
+  add_namespace_names(*view.settings.tenants(), answer);
   return json_line(answer) + "\n";
+}
+
+bool is_order(const std::string& line) {
+  try {
+    return !only_asks(json::parse(line));
+  } catch (const json::exception&) {
+    return true;
+  }
 }
 
 std::string answer_peer(const std::string& bytes, const NodeView& view, cluster::NodeId from) {

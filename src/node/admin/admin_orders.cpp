@@ -99,7 +99,13 @@ json reload_keys_answer(const NodeView& view) {
   for (const auto& [node, options] : view.agreement.differences()) {
     if (std::ranges::count(options, "auth.keys_file") != 0) others.push_back(node);
   }
+  json revoked = json::array();
+  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
+  for (const auto& [id, key] : tenants->keys) {
+    if (key.is_from_file && key.is_revoked) revoked.push_back(id);
+  }
   return {{"reloaded", view.options.auth.keys_file},
+          {"revoked_ids", std::move(revoked)},
           {"nodes_with_other_keys", std::move(others)},
           {"sessions_of_former_keys", sum_of(view.lcores, &EngineGauges::sessions_of_former_keys)},
           {"sessions_ended", sum_of(view.lcores, &EngineGauges::sessions_withdrawn) - ended_before},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <sstream>
 
 #include "hw/client/key_file.hpp"
@@ -23,11 +24,12 @@ std::string digest_text(const std::string& text) {
 // Writes where the right changes, so that equal rights give equal texts however they were stated.
 void write_rights(std::ostream& out, const AccessRules& rules) {
   if (!rules.restricted()) return;
+  std::set<std::uint16_t> edges{0};
+  for (const AccessRules::Range& range : rules.ranges())
+    edges.insert({range.first, static_cast<std::uint16_t>(range.last + 1)});
   int before = -1;
-  for (std::uint32_t id = 0; id <= UINT16_MAX; ++id) {
-    const auto allows = [&](Access access) {
-      return rules.allow(static_cast<std::uint16_t>(id), access);
-    };
+  for (const std::uint16_t id : edges) {
+    const auto allows = [&](Access access) { return rules.allow(id, access); };
     const int right =
         allows(Access::kWatch) ? 1 + allows(Access::kRead) + allows(Access::kWrite) : 0;
     if (std::exchange(before, right) != right) out << ' ' << id << '=' << right;
@@ -38,7 +40,9 @@ std::string digest_of_keys(std::vector<ClientKey> keys) {
   std::ranges::sort(keys, {}, &ClientKey::id);
   std::ostringstream text;
   for (const ClientKey& key : keys) {
-    text << '\n' << key.id << ' ' << format_key(key.key) << ' ' << key.encrypt;
+    text << '\n'
+         << key.id << ' ' << format_key(key.key) << ' ' << key.encrypt << ' '
+         << static_cast<int>(key.operate);
     for (const SecretKey& former : key.former_keys) text << ' ' << format_key(former);
     text << ' ' << key.quotas.sessions_max << ' ' << key.quotas.locks_max << ' '
          << key.quotas.acquires_per_second_max;
@@ -57,45 +61,44 @@ std::string digest_of_rules(const std::string& rules) {
          << each.acquires_per_second_max << ' ' << each.hold_max_ms << ' ' << each.spares_silent
          << ' ' << static_cast<int>(each.prediction);
   }
+  for (const auto& [id, rule] : split_namespace_rules(rules)) {
+    if (rule.contains("name")) text << '\n' << id << '=' << rule.at("name");
+  }
   return digest_text(text.str());
 }
 
 }  // namespace
 
-void Agreement::set_keys(std::vector<ClientKey> keys) {
-  const std::lock_guard held(mutex_);
-  keys_ = std::move(keys);
-  keys_digest_.clear();
-}
-
-std::vector<ClientKey> Agreement::keys_with_quotas() const {
-  std::vector<ClientKey> found;
-  const std::lock_guard held(mutex_);
-  std::ranges::copy_if(keys_, std::back_inserter(found),
-                       [](const ClientKey& key) { return key.quotas != ClientQuotas(); });
-  return found;
-}
-
 Agreement::Digests Agreement::digests() const {
   const std::lock_guard held(mutex_);
-  if (keys_digest_.empty()) keys_digest_ = digest_of_keys(keys_);
-  return {{"auth.keys_file", keys_digest_},
-          {"namespaces.rules", digest_of_rules(options_.namespaces.rules)},
-          {"limits.kept_max", std::to_string(options_.limits.kept_max)},
-          {"metrics.show_locks", options_.metrics.show_locks ? "true" : "false"}};
+  if (const auto tenants = settings_.tenants(); std::exchange(digested_, tenants) != tenants) {
+    digests_ = {{"auth.keys_file", digest_of_keys(*settings_.file_keys())},
+                {"namespaces.rules", digest_of_rules(options_.namespaces.rules)},
+                {"limits.kept_max", std::to_string(options_.limits.kept_max)},
+                {"metrics.show_locks", options_.metrics.show_locks ? "true" : "false"},
+                {kShared, digest_text(settings_.shared()->encode())}};
+  }
+  return digests_;
 }
 
 void Agreement::compare(const std::map<cluster::NodeId, Digests>& others) {
+  constexpr std::chrono::seconds kTimeToSpread{5};
   const Digests own = digests();
-  Differences found;
+  const auto now = std::chrono::steady_clock::now();
+  const std::lock_guard held(mutex_);
+  auto before = std::exchange(apart_since_, {});
+  differences_.clear();
   for (const auto& [node, theirs] : others) {
     for (const auto& [option, digest] : own) {
       const auto other = theirs.find(option);
-      if (other != theirs.end() && other->second != digest) found[node].push_back(option);
+      if (other == theirs.end() || other->second == digest) continue;
+      if (option == kShared) {
+        apart_since_[node] = before.try_emplace(node, now).first->second;
+        if (now - apart_since_[node] < kTimeToSpread) continue;
+      }
+      differences_[node].push_back(option);
     }
   }
-  const std::lock_guard held(mutex_);
-  differences_ = std::move(found);
 }
 
 Agreement::Differences Agreement::differences() const {

@@ -2,28 +2,27 @@
 // digests, so no secret leaves a node. Any control thread.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <mutex>
 #include <string>
 #include <vector>
 
 #include "src/cluster/records/slot_map.hpp"
-#include "src/node/config/options.hpp"
-#include "src/wire/keyring.hpp"
+#include "src/node/settings/node_settings.hpp"
 
 namespace driftlock {
 
 class Agreement {
  public:
-  using Digests = std::map<std::string, std::string>;  // by option
+  using Digests = std::map<std::string, std::string>;  // by option, and kShared
   using Differences = std::map<cluster::NodeId, std::vector<std::string>>;
+  static constexpr const char* kShared = "the keys and rules that operators have set";
 
-  explicit Agreement(const Options& options) : options_(options) {}
+  Agreement(const Options& options, const NodeSettings& settings)
+      : options_(options), settings_(settings) {}
 
-  void set_keys(std::vector<ClientKey> keys);
-  [[nodiscard]] std::vector<ClientKey> keys_with_quotas() const;
   [[nodiscard]] Digests digests() const;
-
   // `others`: of the nodes that have answered.
   void compare(const std::map<cluster::NodeId, Digests>& others);
   // The options in which each node differed from this one at the last comparison.
@@ -31,10 +30,14 @@ class Agreement {
 
  private:
   const Options& options_;
+  const NodeSettings& settings_;
   mutable std::mutex mutex_;  // guards what follows
-  std::vector<ClientKey> keys_;
-  mutable std::string keys_digest_;  // empty until it is needed
+  // The last digests, and the settings for which they were made.
+  mutable std::shared_ptr<const Tenants> digested_;
+  mutable Digests digests_;
   Differences differences_;
+  // Since when a node's shared settings have differed. A change needs a moment to spread.
+  std::map<cluster::NodeId, std::chrono::steady_clock::time_point> apart_since_;
 };
 
 }  // namespace driftlock

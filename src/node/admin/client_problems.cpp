@@ -2,8 +2,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "src/node/config/namespace_rules.hpp"
-
 namespace driftlock {
 namespace {
 
@@ -59,11 +57,14 @@ nlohmann::json quota_answers(const NodeView& view) {
       answers.push_back({{"of", whose}, {"quota", name}, {"each", each}, {"total", each * lcores}});
     }
   };
-  const auto spaces = parse_namespace_rules(view.options.namespaces.rules);
-  for (const NamespaceOptions& space : spaces.value())
-    add("namespace " + std::to_string(space.id), space);
-  for (const ClientKey& key : view.agreement.keys_with_quotas())
-    add("key " + view.names.of(key.id), key.quotas);
+  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
+  for (const NamespaceOptions& space : tenants->namespace_options(view.options)) {
+    const std::string name = tenants->name_of_namespace(space.id);
+    add("namespace " + (name.empty() ? std::to_string(space.id) : name), space);
+  }
+  for (const auto& [id, key] : tenants->keys) {
+    if (!key.is_revoked) add("key " + view.names.of(id), key.client.quotas);
+  }
   return answers;
 }
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/key_rotation.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/state/drain_mark.hpp"
 
@@ -196,6 +197,7 @@ json cluster_answer(const NodeView& view, const json& question, const std::strin
   if (action == "busiest")
     return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
   if (action == "remove") return remove_everywhere(view, question, asker);
+  if (action == "rotate_key") return rotate_key(view, question);
   if (action == "drain" || action == "undrain") {
     if (question.contains("node") && question["node"] != view.node_id()) {
       if (is_for_cluster(view, question)) return drain_other(view, question, asker);
@@ -205,7 +207,8 @@ json cluster_answer(const NodeView& view, const json& question, const std::strin
     return drain(view, action == "drain");
   }
   if (action != "move")
-    return {{"error", "a cluster has show, where, busiest, drain, undrain, move, remove"}};
+    return {
+        {"error", "a cluster has show, where, busiest, drain, undrain, move, remove, rotate_key"}};
   const std::int64_t first = question.value("first", std::int64_t{-1});
   const std::int64_t last = question.value("last", first);
   const std::int64_t node = question.value("node", std::int64_t{0});

@@ -88,16 +88,6 @@ NodeAnswers gather(const NodeView& view, const json& question, json own) {
   return answers;
 }
 
-void compare_with_peers(const NodeView& view) {
-  std::map<cluster::NodeId, Agreement::Digests> others;
-  for (const NodeAnswer& each : ask_peers(view, {{"command", "digests"}})) {
-    for (const auto& [option, digest] : each.answer.items()) {
-      if (each.ok() && digest.is_string()) others[each.node][option] = digest.get<std::string>();
-    }
-  }
-  view.agreement.compare(others);
-}
-
 void note_incomplete(json& answer, const std::string& why) {
   const std::string before = answer.value("incomplete", "");
   answer["incomplete"] = before.empty() ? why : before + "; " + why;

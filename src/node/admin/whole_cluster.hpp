@@ -40,7 +40,4 @@ void note_incomplete(nlohmann::json& answer, const std::string& why);
 [[nodiscard]] nlohmann::json join_clients(const NodeView& view, const nlohmann::json& question,
                                           nlohmann::json own);
 
-// Asks the other nodes for their keys and rules, and updates the Agreement.
-void compare_with_peers(const NodeView& view);
-
 }  // namespace driftlock

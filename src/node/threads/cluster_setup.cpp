@@ -9,7 +9,7 @@ namespace {
 
 cluster::MemberOptions member_options(const Options& options) {
   cluster::MemberOptions member;
-  member.prefix = "/driftlock/" + options.cluster.name + "/";
+  member.prefix = store_keys(options).prefix;
   member.ownership_ns = options.cluster.ownership_ms * kMillisecond;
   member.renew_ns = options.cluster.renew_ms != 0 ? options.cluster.renew_ms * kMillisecond
                                                   : member.ownership_ns / 3;
@@ -49,17 +49,14 @@ cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   record.gossip_port = parts.gossip.udp_port();
   record.incarnation = parts.incarnation;
   record.horizon_tai_ns = parts.leases_before_end_tai_ns;
-  for (const ClusterKeys& keys : parts.keys)
-    record.keys.push_back(static_cast<std::uint32_t>(fingerprint(keys.between_nodes)));
+  record.keys = cluster::fingerprints_of(keys_between_nodes(parts.keys));
   return record;
 }
 
 cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
   const Options::Cluster& options = parts.options.cluster;
-  std::vector<SecretKey> keys(parts.keys.size());
-  std::ranges::transform(parts.keys, keys.begin(), &ClusterKeys::between_nodes);
   return {.member = member_options(parts.options),
-          .keys = std::move(keys),
+          .keys = keys_between_nodes(parts.keys),
           .encrypts = options.encrypt,
           .silence_ns = options.silence_ms * kMillisecond,
           .drain_ns = options.drain_ms * kMillisecond,
@@ -68,6 +65,10 @@ cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
 }
 
 }  // namespace
+
+cluster::StoreKeys store_keys(const Options& options) {
+  return {"/driftlock/" + options.cluster.name + "/"};
+}
 
 SocketAddress peer_address(const Options& options) {
   const std::string& own = options.cluster.peer_address;

@@ -51,7 +51,7 @@ void ClusterThread::wake() const {
 void ClusterThread::run() {
   while (true) {
     take_commands();
-    for (cluster::CoordinatorAnswer answer; etcd_.next(answer);) node_.answered(answer);
+    take_answers();
     listen();
     while (node_.step()) {
     }
@@ -78,6 +78,16 @@ void ClusterThread::take_commands() {
     commands.swap(commands_);
   }
   for (const auto& command : commands) command();
+}
+
+void ClusterThread::take_answers() {
+  for (cluster::CoordinatorAnswer answer; etcd_.next(answer);) {
+    if (auto errand = errands_.extract(answer.id); !errand.empty()) {
+      errand.mapped().set_value(answer);
+    } else {
+      node_.answered(answer);
+    }
+  }
 }
 
 void ClusterThread::listen() {
@@ -192,6 +202,26 @@ void ClusterThread::remove(cluster::NodeId node) {
   const std::lock_guard held(mutex_);
   commands_.emplace_back([this, node] { node_.remove(node); });
   wake();
+}
+
+void ClusterThread::set_keys(std::vector<SecretKey> between_nodes) {
+  const std::lock_guard held(mutex_);
+  commands_.emplace_back([this, keys = std::move(between_nodes)] { node_.set_keys(keys); });
+  wake();
+}
+
+std::future<cluster::CoordinatorAnswer> ClusterThread::ask_etcd(
+    cluster::CoordinatorRequest request) {
+  const auto promise = std::make_shared<std::promise<cluster::CoordinatorAnswer>>();
+  std::future<cluster::CoordinatorAnswer> answer = promise->get_future();
+  const std::lock_guard held(mutex_);
+  commands_.emplace_back([this, promise, request = std::move(request)]() mutable {
+    request.id = --last_errand_;
+    errands_.emplace(request.id, std::move(*promise));
+    etcd_.begin(request);
+  });
+  wake();
+  return answer;
 }
 
 void ClusterThread::share_waits(const cluster::WaitList& own) {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -60,6 +61,7 @@ struct ClusterReport {
   std::uint64_t windows = 0;  // reclaim windows opened from another node's roster
 };
 
+[[nodiscard]] cluster::StoreKeys store_keys(const Options& options);
 // The address for traffic between nodes; IPv4 if the port has both families.
 [[nodiscard]] SocketAddress peer_address(const Options& options);
 
@@ -108,6 +110,10 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] PeerDesk& desk() { return desk_; }
   void drain(bool draining);
   void remove(cluster::NodeId node);
+  void set_keys(std::vector<SecretKey> between_nodes);
+  // For a request that is not the ClusterNode's. After stop() no answer comes.
+  [[nodiscard]] std::future<cluster::CoordinatorAnswer> ask_etcd(
+      cluster::CoordinatorRequest request);
   void share_waits(const cluster::WaitList& own);
   [[nodiscard]] cluster::WaitList waits() const;  // of all nodes
   // False if there is no such node.
@@ -135,6 +141,7 @@ class ClusterThread final : private cluster::ClusterHost {
 
   void run();
   void take_commands();
+  void take_answers();
   void listen();
   void suspect_key(const Endpoint& from);
   void publish();
@@ -151,6 +158,8 @@ class ClusterThread final : private cluster::ClusterHost {
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;
   std::vector<cluster::Note> unlogged_;
+  std::uint64_t last_errand_ = UINT64_MAX;  // falls, while the ClusterNode's ids rise
+  std::map<std::uint64_t, std::promise<cluster::CoordinatorAnswer>> errands_;  // of ask_etcd()
 
   std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
   std::atomic<Nanoseconds> horizon_of_peers_ns_{kLongAgo};

@@ -1,7 +1,6 @@
 #include "src/node/web/status_page.hpp"
 
 #include <array>
-#include <charconv>
 
 #include <nlohmann/json.hpp>
 #include "src/node/admin/admin.hpp"
@@ -83,11 +82,9 @@ std::string StatusPage::search_json(const std::string& word, const std::string& 
   json question{
       {"scope", "cluster"}, {"search", word}, {"limit", is_filtered || to_unix_ms != 0 ? 50 : 5}};
   if (!space.empty()) {
-    std::uint16_t id = 0;
-    const auto [end, error] = std::from_chars(space.data(), space.data() + space.size(), id);
-    if (error != std::errc() || *end != '\0')
-      return R"({"error":"a namespace is a number from 0 to 65535"})";
-    question["namespace"] = id;
+    const std::optional<std::uint16_t> id = view_.settings.tenants()->find_namespace(space);
+    if (!id) return R"({"error":"a namespace is a number from 0 to 65535, or has a name"})";
+    question["namespace"] = *id;
   }
   if (to_unix_ms != 0)
     question.update({{"from_unix_ms", from_unix_ms}, {"to_unix_ms", to_unix_ms}});

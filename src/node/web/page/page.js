@@ -115,7 +115,7 @@ function who(claimant) {
 
 // A link to the search for that lock.
 function name_of(lock) {
-  const link = element("a", { text: `${lock.namespace}:${lock.key}`, className: "key" });
+  const link = element("a", { text: `${lock.namespace_name ?? lock.namespace}:${lock.key}`, className: "key" });
   link.href = `${location.href.split("#")[0]}#${new URLSearchParams({ q: lock.key.slice(0, 200) })}`;
   return link;
 }
@@ -191,7 +191,7 @@ function show_hot(answer) {
   ], rows, "Nobody waits.");
   by_id("deadlocks").replaceChildren(...deadlocks.map((cycle) => element("p", {
     text: "Deadlock: " + cycle.map((edge) =>
-      `session ${edge.session_id} waits for ${edge.waits_for} (${edge.namespace}:${edge.key}, ${duration(edge.waited_ms * 1e6)})`).join("; "),
+      `session ${edge.session_id} waits for ${edge.waits_for} (${edge.namespace_name ?? edge.namespace}:${edge.key}, ${duration(edge.waited_ms * 1e6)})`).join("; "),
   })));
 }
 
@@ -278,7 +278,7 @@ function show_holds(answer) {
     const length = hold.ended && Math.max(0, (exact ? middle(hold.ended) : hold.ended.earliest_ns) - middle(hold.began));
     return {
       at: middle(hold.began), from: (hold.may_be_older ? "by " : "") + date(middle(hold.began)), lock: name_of(hold),
-      what: who(hold) + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
+      what: who(hold) + (hold.reason ? `, ${hold.reason.replaceAll("_", " ")}` : "") + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
         (hold.nodes?.length > 1 ? `, moved from node ${hold.nodes.join(" to ")}` : ""),
       length: hold.ended && (exact && !hold.may_be_older ? "" : "at least ") + duration(length),
       waited: hold.may_be_older ? "?" : hold.waited_us ? duration(hold.waited_us * 1e3) : "no", token: hold.token, state: hold.state,

@@ -1,0 +1,88 @@
+#include "src/node/admin/remote_operators.hpp"
+
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "hw/tls/tls_link.hpp"
+#include "src/node/admin/admin.hpp"
+
+namespace driftlock {
+namespace {
+
+struct NamedKey {
+  ClientKey client;
+  SecretKey secret;  // the client's key, or a former one
+};
+
+std::uint64_t id_of_identity(const std::string& identity) {
+  std::uint64_t id = 0;
+  std::from_chars(identity.data(), identity.data() + identity.size(), id);
+  return id;
+}
+
+std::optional<NamedKey> key_named_by(const Tenants& tenants, const std::string& identity) {
+  const auto key = tenants.keys.find(id_of_identity(identity));
+  if (key == tenants.keys.end() || key->second.is_revoked) return std::nullopt;
+  const ClientKey& client = key->second.client;
+  std::vector<SecretKey> secrets = client.former_keys;
+  secrets.push_back(client.key);
+  for (const SecretKey& secret : secrets) {
+    if (tls_identity(client.id, secret) == identity) return NamedKey{client, secret};
+  }
+  return std::nullopt;
+}
+
+std::string asker_of(const NodeView& view, const std::string& identity, const std::string& host) {
+  const std::uint64_t id = id_of_identity(identity);
+  return "key " + view.names.of(id) + " (id " + std::to_string(id) + ") from " + host;
+}
+
+}  // namespace
+
+std::optional<SecretKey> RemoteOperators::find_key(const std::string& identity) const {
+  const std::optional<NamedKey> key = key_named_by(*view_.settings.tenants(), identity);
+  return key ? std::optional(key->secret) : std::nullopt;
+}
+
+std::string RemoteOperators::answer(const std::string& line, const std::string& identity,
+                                    const std::string& host) {
+  const std::optional<NamedKey> key = key_named_by(*view_.settings.tenants(), identity);
+  const std::string asker = asker_of(view_, identity, host);
+  if (!key) return refuse(asker, line, "this key is no longer accepted");
+  const std::string name = "the key " + view_.names.of(key->client.id);
+  if (key->client.operate == OperatorRight::kNone)
+    return refuse(asker, line, name + " may not operate the service: it lacks the right `operate`");
+  if (!is_order(line)) {
+    note_question(asker);
+  } else if (key->client.operate != OperatorRight::kAct) {
+    return refuse(asker, line, name + " may look, but not act");
+  }
+  const bool acts = key->client.operate == OperatorRight::kAct;
+  return answer_admin(line, view_, metrics_url_, asker,
+                      acts ? AdminRole::kOperator : AdminRole::kWatcher);
+}
+
+void RemoteOperators::note_failed_handshake(const std::string& identity,
+                                            const std::string& host) const {
+  view_.audit.note("operator_refused", {{"by", asker_of(view_, identity, host)},
+                                        {"why", "the key is unknown, revoked or not proven"}});
+}
+
+std::string RemoteOperators::refuse(const std::string& asker, const std::string& line,
+                                    const std::string& why) const {
+  view_.audit.note("operator_refused",
+                   {{"by", asker}, {"why", why}, {"order", line.substr(0, 200)}});
+  return nlohmann::json{{"error", why}, {"reason", "denied"}}.dump(
+             -1, ' ', false, nlohmann::json::error_handler_t::replace) +
+         "\n";
+}
+
+// Monitors and `top` ask again and again, so each asker is noted once a minute.
+void RemoteOperators::note_question(const std::string& asker) {
+  const auto now = std::chrono::steady_clock::now();
+  std::erase_if(noted_,
+                [now](const auto& each) { return now - each.second > std::chrono::minutes(1); });
+  if (noted_.try_emplace(asker, now).second) view_.audit.note("looked", {{"by", asker}});
+}
+
+}  // namespace driftlock

@@ -1,0 +1,183 @@
+#include "src/node/admin/settings_spread.hpp"
+
+#include <pthread.h>
+
+#include <nlohmann/json.hpp>
+
+#include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/whole_cluster.hpp"
+#include "src/node/log/log.hpp"
+
+namespace driftlock {
+namespace {
+
+using namespace std::chrono_literals;
+using nlohmann::json;
+
+Result<SharedSettings> unseal_settings(const NodeView& view, std::string_view bytes) {
+  return SharedSettings::unseal(bytes, keys_between_nodes(view.cluster_keyring.in_use()));
+}
+
+std::string seal_settings(const NodeView& view, const SharedSettings& settings) {
+  return settings.seal(view.cluster_keyring.in_use().front().between_nodes);
+}
+
+// etcd's copy of the shared settings. One request is under way at most.
+class EtcdCopy {
+ public:
+  explicit EtcdCopy(const NodeView& view)
+      : view_(view), name_(store_keys(view.options).settings()) {}
+
+  // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
+  void turn() {
+    for (int requests = 0; requests < 2; ++requests) {
+      if (!answer_.valid()) ask();
+      if (answer_.wait_for(200ms) != std::future_status::ready) return;
+      const cluster::CoordinatorAnswer answer = answer_.get();
+      if (!answer.reached) return;
+      take(answer);
+      if (!is_behind()) return;
+    }
+  }
+  [[nodiscard]] std::shared_ptr<const SharedSettings> content() const { return content_; }
+
+ private:
+  // A node with a wrong key does not serve, and so does not replace what it cannot read.
+  [[nodiscard]] bool is_behind() const {
+    return content_ && *content_ != *view_.settings.shared() && view_.cluster->report().serving;
+  }
+
+  void ask() {
+    cluster::CoordinatorRequest request;
+    request.expected = {{name_, revision_}};
+    request.otherwise = {name_};
+    if (is_behind()) {
+      request.puts = {{name_, seal_settings(view_, *view_.settings.shared()), 0}};
+      request.then = {name_};
+    }
+    answer_ = view_.cluster->ask_etcd(std::move(request));
+  }
+
+  // The copy is decrypted again after a rotation, which makes it unreadable and so has it replaced.
+  void take(const cluster::CoordinatorAnswer& answer) {
+    const std::vector<SecretKey> keys = keys_between_nodes(view_.cluster_keyring.in_use());
+    const bool has_read = !answer.succeeded || !answer.read.empty();
+    if (has_read) {
+      sealed_ = answer.read.empty() ? "" : answer.read.front().value;
+      revision_ = answer.read.empty() ? 0 : answer.read.front().mod_revision;
+    }
+    if (std::exchange(keys_, keys) == keys && !has_read) return;
+    const Result<SharedSettings> read = SharedSettings::unseal(sealed_, keys);
+    content_ = std::make_shared<SharedSettings>(read.ok() ? read.value() : SharedSettings());
+    if (const Status merged = view_.settings.merge(*content_); !merged.ok()) {
+      log_line(LogLevel::kError, "the cluster's keys and rules are not in effect",
+               {{"trouble", merged.error().message}});
+      content_.reset();  // a write would drop what this node lacks
+    }
+  }
+
+  const NodeView& view_;
+  const std::string name_;
+  std::future<cluster::CoordinatorAnswer> answer_;
+  std::string sealed_;
+  std::int64_t revision_ = 0;
+  std::vector<SecretKey> keys_;  // with which sealed_ was decrypted
+  std::shared_ptr<const SharedSettings> content_;
+};
+
+void fetch_settings(const NodeView& view, cluster::NodeId node) {
+  for (const NodeAnswer& each : ask_peers(view, {{"command", "settings"}}, node)) {
+    const json sealed = each.answer.value("sealed", json());
+    if (!sealed.is_string()) continue;
+    // If this fails, the Agreement reports the difference.
+    if (const auto theirs = unseal_settings(view, sealed.get<std::string>()); theirs.ok())
+      static_cast<void>(view.settings.merge(theirs.value()));
+  }
+}
+
+}  // namespace
+
+void compare_with_peers(const NodeView& view) {
+  std::map<cluster::NodeId, Agreement::Digests> others;
+  for (const NodeAnswer& each : ask_peers(view, {{"command", "digests"}})) {
+    for (const auto& [option, digest] : each.answer.items()) {
+      if (each.ok() && digest.is_string()) others[each.node][option] = digest.get<std::string>();
+    }
+  }
+  for (const auto& [node, digests] : others) {
+    const auto theirs = digests.find(Agreement::kShared);
+    if (theirs != digests.end() && theirs->second != view.agreement.digests()[Agreement::kShared])
+      fetch_settings(view, node);
+  }
+  view.agreement.compare(others);
+}
+
+void SettingsSpread::start(const NodeView& node) {
+  thread_ = std::jthread([this, view = node](const std::stop_token& stopping) {
+    pthread_setname_np(pthread_self(), "settings");
+    EtcdCopy etcd(view);
+    // After a start, the turns follow each other quickly until the peers are known.
+    for (auto pause = 125ms; !stopping.stop_requested(); pause = std::min(2 * pause, 2000ms)) {
+      etcd.turn();
+      std::unique_lock lock(mutex_);
+      in_etcd_ = etcd.content();
+      lock.unlock();
+      compare_with_peers(view);
+      view.settings.store_again();
+      lock.lock();
+      woken_.wait_for(lock, stopping, pause, [this] { return is_woken_; });
+      is_woken_ = false;
+    }
+  });
+}
+
+void SettingsSpread::wake() {
+  const std::lock_guard held(mutex_);
+  is_woken_ = true;
+  woken_.notify_one();
+}
+
+std::uint64_t SettingsSpread::version_in_etcd(const std::string& name) const {
+  const std::lock_guard held(mutex_);
+  return in_etcd_ ? in_etcd_->version_of(name) : 0;
+}
+
+json SettingsSpread::confirm(const NodeView& view, const std::string& name) {
+  const std::uint64_t version = view.settings.shared()->version_of(name);
+  const auto give_up_at = std::chrono::steady_clock::now() + 2s;
+  const auto is_late = [](const NodeAnswer& each) {
+    return each.answer.value("has", json()) == false;
+  };
+  NodeAnswers answers;
+  do {
+    wake();
+    std::this_thread::sleep_for(25ms);
+    answers = ask_peers(view, {{"command", "settings"}, {"name", name}, {"version", version}});
+  } while ((std::ranges::any_of(answers, is_late) || version_in_etcd(name) < version) &&
+           std::chrono::steady_clock::now() < give_up_at);
+  std::set<cluster::NodeId> reached{view.node_id()};
+  json missing = json::array();
+  for (const NodeAnswer& each : answers) {
+    if (each.ok() && !is_late(each)) {
+      reached.insert(each.node);
+    } else {
+      missing.push_back({{"node", each.node}, {"why", each.answer.value("error", "it is slow")}});
+    }
+  }
+  for (const cluster::NodeId node : stopped_voters(view.cluster->report()))
+    missing.push_back({{"node", node}, {"why", "it is stopped"}});
+  return {{"in_effect_at", reached},
+          {"not_yet_at", std::move(missing)},
+          {"in_etcd", version_in_etcd(name) >= version}};
+}
+
+json SettingsSpread::answer_peer(const NodeView& view, const json& question) {
+  const std::shared_ptr<const SharedSettings> own = view.settings.shared();
+  if (!question.contains("name")) return {{"sealed", seal_settings(view, *own)}};
+  const bool has =
+      own->version_of(question.value("name", "")) >= question.value("version", std::uint64_t{0});
+  if (!has) wake();
+  return {{"has", has}};
+}
+
+}  // namespace driftlock

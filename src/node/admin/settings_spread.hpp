@@ -1,0 +1,44 @@
+// SettingsSpread: a thread that merges this node's shared settings with those of the other nodes
+// and of etcd, and keeps the Agreement up to date. The nodes' copies let a change spread while etcd
+// is away; etcd's copy reaches a node that starts while the others are down.
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <thread>
+
+#include "src/node/settings/shared_settings.hpp"
+
+namespace driftlock {
+
+struct NodeView;
+
+class SettingsSpread {
+ public:
+  void start(const NodeView& view);
+  void stop() { thread_ = {}; }
+
+  // Waits up to two seconds until the other nodes and etcd have this node's version of a setting.
+  // Returns the answer's fields that say where it is in effect.
+  [[nodiscard]] nlohmann::json confirm(const NodeView& view, const std::string& name);
+  // Answers another node's question "settings", which confirm() or the thread has asked.
+  [[nodiscard]] nlohmann::json answer_peer(const NodeView& view, const nlohmann::json& question);
+
+ private:
+  void wake();
+  [[nodiscard]] std::uint64_t version_in_etcd(const std::string& name) const;
+
+  mutable std::mutex mutex_;  // guards what follows
+  std::condition_variable_any woken_;
+  bool is_woken_ = false;
+  std::shared_ptr<const SharedSettings> in_etcd_;  // as last seen; may be null
+  std::jthread thread_;
+};
+
+// Takes over the other nodes' shared settings, and updates the Agreement.
+void compare_with_peers(const NodeView& view);
+
+}  // namespace driftlock

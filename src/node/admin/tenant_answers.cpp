@@ -1,0 +1,214 @@
+#include "src/node/admin/tenant_answers.hpp"
+
+#include <sodium.h>
+
+#include <nlohmann/json.hpp>
+
+#include "hw/client/key_file.hpp"
+#include "hw/client/udp_transport.hpp"
+#include "hw/os/socket_address.hpp"
+#include "src/base/printable.hpp"
+
+namespace driftlock {
+namespace {
+
+using nlohmann::json;
+using Changes = SharedSettings::Changes;
+
+// Makes the changes, and says where they are in effect.
+json change_settings(const NodeView& view, const NodeSettings::Decide& decide) {
+  const Result<Changes> changes =
+      view.settings.change(decide, static_cast<std::uint64_t>(unix_now_ns() / kMicrosecond));
+  if (!changes.ok()) return {{"error", changes.error().message}};
+  json answer =
+      view.cluster != nullptr ? view.spread.confirm(view, changes->begin()->first) : json::object();
+  if (const std::string trouble = view.settings.disk_trouble(); !trouble.empty())
+    answer["warning"] = "this node's disk lacks the change, so a restart may undo it: " + trouble;
+  return answer;
+}
+
+json key_answer(const Tenants::Key& key) {
+  return {{"id", key.client.id},
+          {"name", key.client.name},
+          {"source", key.is_from_file ? "file" : "command"},
+          {"revoked", key.is_revoked},
+          {"encrypt", key.client.encrypt},
+          {"rights", key.is_revoked ? KeyRights() : rights_of(key.client)}};
+}
+
+// By its name or id. A revoked key is found only if no other has that name.
+Result<std::uint64_t> find_key(const Tenants& tenants, const std::string& word) {
+  std::vector<std::uint64_t> accepted;
+  std::optional<std::uint64_t> revoked;
+  for (const auto& [id, key] : tenants.keys) {
+    if (std::to_string(id) == word) return id;
+    if (key.client.name != word) continue;
+    if (key.is_revoked) revoked = id;
+    if (!key.is_revoked) accepted.push_back(id);
+  }
+  if (accepted.size() == 1) return accepted.front();
+  if (accepted.empty() && revoked) return *revoked;
+  if (accepted.empty()) return Error{"there is no key " + word + ": see `driftlock key list`"};
+  return Error{"several keys are named " + word + ": give the id from `driftlock key list`"};
+}
+
+Result<std::string> numbers_of_namespaces(const Tenants& tenants, const std::string& list) {
+  std::string numbers;
+  for (std::string part : split_at_commas(list)) {
+    if (!part.empty() && std::isalpha(static_cast<unsigned char>(part.front())) != 0) {
+      const std::optional<std::uint16_t> id = tenants.find_namespace(part);
+      if (!id) return Error{"no namespace is named " + part + ": see `driftlock namespace list`"};
+      part = std::to_string(*id);
+    }
+    numbers.append(numbers.empty() ? "" : ",").append(part);
+  }
+  return numbers;
+}
+
+// `client`: as it is before the changes.
+Result<Changes> change_rights(const Tenants& tenants, ClientKey client, const KeyRights& rights) {
+  Changes changes;
+  for (const auto& [name, given] : rights) {
+    const bool is_list = name == "write" || name == "read" || name == "watch";
+    const Result<std::string> value = is_list ? numbers_of_namespaces(tenants, given) : given;
+    if (!value.ok()) return value.error();
+    if (const Status set = set_right(client, name, value.value()); !set.ok()) return set.error();
+    changes[key_setting(client.id, name)] = value.value();
+  }
+  return changes;
+}
+
+Status check_new_name(const Tenants& tenants, const std::string& name) {
+  if (name.empty() || name.size() > 64 || printable(name) != name ||
+      name.find_first_not_of("0123456789") == std::string::npos)
+    return Error{"a key's name has 1 to 64 bytes of printable UTF-8, and not only digits"};
+  for (const auto& [id, key] : tenants.keys) {
+    if (!key.is_revoked && key.client.name == name)
+      return Error{"there is a key named " + name + " already"};
+  }
+  return done();
+}
+
+// The id is random, so that it collides neither with one that another node gives at the same time
+// nor with one that is added to a key file later.
+json add_key(const NodeView& view, const json& order) {
+  ClientKey client{.id = 0, .name = order.value("name", ""), .key = random_seed()};
+  const json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+    if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
+      return fresh.error();
+    while (client.id == 0 || tenants.keys.contains(client.id))
+      client.id = 100'000'000 + randombytes_uniform(900'000'000);
+    KeyRights rights = order.value("rights", KeyRights());
+    if (rights.contains("operate")) rights.try_emplace("write", "");  // no locks unless stated
+    Result<Changes> changes = change_rights(tenants, client, rights);
+    if (!changes.ok()) return changes;
+    changes->insert(
+        {{key_setting(client.id, "name"), client.name},
+         {key_setting(client.id, "secret"), format_key(client.key)},
+         {key_setting(client.id, "encrypt"), order.value("encrypt", true) ? "yes" : ""}});
+    return changes;
+  });
+  if (answer.contains("error")) return answer;
+  json added = key_answer(view.settings.tenants()->keys.at(client.id));
+  added.update(answer);
+  added.update({{"key", format_key(client.key)}, {"service", view.options.auth.service}});
+  return added;
+}
+
+json change_key(const NodeView& view, const json& order, bool revokes) {
+  std::uint64_t id = 0;
+  const json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+    const Result<std::uint64_t> found = find_key(tenants, order.value("name", ""));
+    if (!found.ok()) return found.error();
+    id = found.value();
+    const Tenants::Key& key = tenants.keys.at(id);
+    if (revokes) {
+      return Changes{{key_setting(id, "revoked"), "yes"},
+                     {key_setting(id, "name"), printable(key.client.name)},
+                     {key_setting(id, "secret"), ""}};
+    }
+    if (key.is_revoked) return Error{"that key is revoked"};
+    KeyRights rights = order.value("rights", KeyRights());
+    if (rights.empty()) return Error{"name a right or a quota to change"};
+    if (!key.client.access.restricted() && (rights.contains("read") || rights.contains("watch")))
+      rights.try_emplace("write", "*");  // a right that is not named stays
+    return change_rights(tenants, key.client, rights);
+  });
+  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
+  if (answer.contains("error") || !tenants->keys.contains(id)) return answer;
+  json changed = key_answer(tenants->keys.at(id));
+  changed.update(answer);
+  return changed;
+}
+
+json namespace_answer(const Tenants& tenants, std::uint16_t id) {
+  const auto rule = tenants.rules.find(id);
+  return {{"namespace", id},
+          {"rules", rule != tenants.rules.end() ? rule->second : NamespaceRule()}};
+}
+
+Result<Changes> change_rule(const NodeView& view, const Tenants& tenants, std::uint16_t id,
+                            const NamespaceRule& fields) {
+  if (fields.empty()) return Error{"name a rule to change, as KEY=VALUE"};
+  NamespaceRule of_file = split_namespace_rules(view.options.namespaces.rules)[id];
+  NamespaceRule rule = tenants.rules.contains(id) ? tenants.rules.at(id) : NamespaceRule();
+  Changes changes;
+  for (const auto& [field, value] : fields) {
+    changes[namespace_setting(id, field)] = value;
+    if (value.empty() && !rule.contains(field))
+      return Error{"namespace " + std::to_string(id) + " has no rule " + field};
+    rule[field] = value.empty() ? of_file[field] : value;
+    if (rule[field].empty()) rule.erase(field);
+  }
+  if (const auto options = options_of_rule(id, rule); !options.ok()) return options.error();
+  if (rule.contains("name") && tenants.find_namespace(rule["name"]).value_or(id) != id)
+    return Error{"another namespace is named " + rule["name"]};
+  SharedSettings tried = *view.settings.shared();
+  tried.change(changes, 0);
+  if (Tenants::resolve(view.options, {}, tried).rules[id] != rule)
+    return Error{"254 namespaces at most may have rules"};
+  return changes;
+}
+
+}  // namespace
+
+json keys_answer(const NodeView& view, const json& question) {
+  const std::string action = question.value("action", "list");
+  if (action == "add") return add_key(view, question);
+  if (action == "set" || action == "revoke") return change_key(view, question, action == "revoke");
+  if (action != "list") return {{"error", "keys has list, add, set, revoke"}};
+  json keys = json::array();
+  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
+  for (const auto& [id, key] : tenants->keys) keys.push_back(key_answer(key));
+  return {{"keys", std::move(keys)}};
+}
+
+json namespaces_answer(const NodeView& view, const json& question) {
+  const std::string action = question.value("action", "list");
+  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
+  if (action == "list") {
+    json spaces = json::array();
+    for (const auto& [id, rule] : tenants->rules) spaces.push_back(namespace_answer(*tenants, id));
+    return {{"namespaces", std::move(spaces)}};
+  }
+  if (action != "set") return {{"error", "namespaces has list, set"}};
+  const std::string word = question.value("name", "");
+  const std::optional<std::uint16_t> id = tenants->find_namespace(word);
+  if (!id) return {{"error", word + " is neither a number from 0 to 65535 nor a namespace's name"}};
+  json answer = change_settings(view, [&](const Tenants& now) {
+    return change_rule(view, now, *id, question.value("rules", NamespaceRule()));
+  });
+  if (!answer.contains("error")) answer.update(namespace_answer(*view.settings.tenants(), *id));
+  return answer;
+}
+
+void add_namespace_names(const Tenants& tenants, json& answer) {
+  if (!answer.is_structured() || tenants.rules.empty()) return;
+  for (json& member : answer) add_namespace_names(tenants, member);
+  const auto id = answer.find("namespace");
+  if (id == answer.end() || !id->is_number_integer()) return;
+  if (const std::string name = tenants.name_of_namespace(id->get<std::uint16_t>()); !name.empty())
+    answer["namespace_name"] = name;
+}
+
+}  // namespace driftlock

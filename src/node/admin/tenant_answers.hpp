@@ -1,0 +1,16 @@
+// The admin commands `keys` and `namespaces`: docs/admin.md.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "src/node/node_view.hpp"
+
+namespace driftlock {
+
+[[nodiscard]] nlohmann::json keys_answer(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json namespaces_answer(const NodeView& view,
+                                               const nlohmann::json& question);
+// Adds "namespace_name" to each object in `answer` whose "namespace" has a name.
+void add_namespace_names(const Tenants& tenants, nlohmann::json& answer);
+
+}  // namespace driftlock
