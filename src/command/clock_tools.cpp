@@ -6,11 +6,18 @@
 #include <cstring>
 #include <filesystem>
 
+#include "src/command/admin/admin_link.hpp"
+
 namespace driftlock::cli {
 
 int clock_tool_command(const Settings& settings, const Report& report) {
   std::vector<std::string> words{"driftlock-clock", "--admin", settings.admin, "--timeout-ns",
                                  std::to_string(settings.timeout_ns)};
+  if (settings.admin.starts_with(kRemoteAdmin)) {
+    words.insert(words.end(), {"--key-file", settings.key_file});
+    if (settings.client_id)
+      words.insert(words.end(), {"--client-id", std::to_string(*settings.client_id)});
+  }
   if (settings.json) words.emplace_back("--json");
   words.insert(words.end(), settings.command.begin(), settings.command.end());
   std::vector<char*> argv(words.size() + 1);

@@ -23,6 +23,8 @@
   ROW(force_release)            \
   ROW(log_level)                \
   ROW(reload_keys)              \
+  ROW(key)                      \
+  ROW(namespace)                \
   ROW(predict)                  \
   ROW(cluster)                  \
   ROW(clock)                    \

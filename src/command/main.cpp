@@ -6,6 +6,7 @@
 
 #include "hw/client/settings_file.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/admin/lock_names.hpp"
 #include "src/command/arguments.hpp"
 #include "src/command/commands.hpp"
 
@@ -23,7 +24,8 @@ constexpr const char* kFooter =
     "124 another has the lock; 125 the lock was refused for another reason, or driftlock failed;\n"
     "126 the command cannot be executed; 127 it was not found.";
 
-void add_common_options(CommandSyntax& line, Settings& settings, std::string& config) {
+void add_common_options(CommandSyntax& line, Settings& settings, std::string& config,
+                        std::string& namespace_name) {
   line.option("--config", config,
               "settings file [DRIFTLOCK_CONFIG, else /etc/driftlock/client.toml]");
   line.option("--server", settings.server,
@@ -33,12 +35,20 @@ void add_common_options(CommandSyntax& line, Settings& settings, std::string& co
       .or_environment("DRIFTLOCK_KEY_FILE");
   line.option("--client-id", settings.client_id, "which key, if the file has several")
       .or_environment("DRIFTLOCK_CLIENT_ID");
-  line.option("--namespace,-n", settings.namespace_id, "number of the namespace [0]")
+  line.option("--namespace,-n", settings.namespace_id,
+              "number of the namespace [0]; operators may give its name")
+      .translated(
+          [&namespace_name](std::string& word) {
+            if (begins_with_letter(word)) namespace_name = std::exchange(word, "0");
+            return std::string();
+          },
+          "")
       .or_environment("DRIFTLOCK_NAMESPACE");
   line.option("--description", settings.description,
               "for people who ask who has the lock; encrypted if the session is");
   line.duration("--timeout", settings.timeout_ns, "how long to wait for an answer [5s]");
-  line.option("--admin", settings.admin, "the node's admin socket");
+  line.option("--admin", settings.admin,
+              "the node's admin socket; or tls://HOST[:PORT][,HOST...] with an operator's key");
   line.flag("--json", settings.json, "one JSON object per line");
 }
 
@@ -63,6 +73,18 @@ int no_such_command(const CLI::App& app, const std::string& word) {
                             "there is no command \"" + printable(word) + "\": " + hint);
 }
 
+// `name` is empty unless --namespace has given one.
+int run_in_namespace(const CommandSyntax& line, Settings settings, const std::string& name) {
+  const Report report(settings.json);
+  if (!name.empty()) {
+    const Result<std::uint16_t> id = namespace_named(settings, name);
+    if (!id.ok()) return report.fail(kExitUsage, "usage", id.error().message);
+    settings.namespace_id = id.value();
+    settings.has_namespace = true;
+  }
+  return line.run(settings, report);
+}
+
 int main_with(int argc, char** argv) {
   Settings settings;
   bool named = false;
@@ -76,7 +98,8 @@ int main_with(int argc, char** argv) {
   app.footer(kFooter);
   app.require_subcommand(1);
   CommandSyntax line(app);
-  add_common_options(line, settings, config);
+  std::string namespace_name;
+  add_common_options(line, settings, config, namespace_name);
 #define DRIFTLOCK_ADD(name) add_##name##_command(line);
   DRIFTLOCK_COMMANDS(DRIFTLOCK_ADD)
 #undef DRIFTLOCK_ADD
@@ -93,9 +116,9 @@ int main_with(int argc, char** argv) {
   if (!arguments.subcommand.empty() && find_subcommand(app, arguments.subcommand) == nullptr) {
     return no_such_command(app, arguments.subcommand);
   }
-  // In `cluster where init`, the last word is a lock's name.
-  app.get_subcommand("cluster")->get_subcommand("init")->disabled(
-      std::ranges::count(arguments.own, "where") != 0);
+  for (const char* word : {"init", "add"})  // after `cluster where` it is a lock's name
+    app.get_subcommand("cluster")->get_subcommand(word)->disabled(
+        std::ranges::count(arguments.own, "where") != 0);
   try {
     std::reverse(arguments.own.begin(), arguments.own.end());  // as parse() wants them
     app.parse(arguments.own);
@@ -105,7 +128,7 @@ int main_with(int argc, char** argv) {
   settings.command = std::move(arguments.command);
   settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
   settings.timeout_behind = arguments.timeout_behind;
-  return after_output(line.run(settings, Report(settings.json)));
+  return after_output(run_in_namespace(line, settings, namespace_name));
 }
 
 }  // namespace

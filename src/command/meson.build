@@ -2,10 +2,11 @@
 
 # Shared with driftlock-clock.
 command_common_lib = static_library('driftlock_command_common',
+  'admin/admin_link.cpp',
   'admin/admin_socket.cpp',
   'report.cpp',
   'words.cpp',
-  dependencies: [base_dep, json_dep],
+  dependencies: [base_dep, json_dep, hw_client_dep, hw_tls_dep],
   override_options: wiring)
 
 subdir('text')

@@ -125,6 +125,11 @@ test('cluster_moves_lcores', python,
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
 
+foreach name : ['remote_operation', 'tenants']
+  test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
+    kwargs: long_test, timeout: 600)
+endforeach
+
 test('journal', python, args: [files('operations/journal_test.py'), driftlockd],
   suite: 'integration', timeout: 120)
 
@@ -195,7 +200,8 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
   test('kept' + suffix, python, args: [files('restart/kept_test.py'), driftlockd, driftlock_exe] +
-    (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves']),
+    (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves',
+                          'a_release_whose_answer_is_lost']),
     kwargs: over + {'timeout': 600}, priority: 1)
   test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],

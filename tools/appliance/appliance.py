@@ -16,7 +16,8 @@ from .machines import HUB, Program, address, on, run, until
 NODES = (1, 2, 3)
 ETCD = f"http://{address(HUB)}:2379"
 # All of it shares a few processors, perhaps in a build without optimization.
-SETTINGS = ("probe.interface=eth0", "port.huge_pages=false", "port.idle_sleep_us=500", "cluster.ownership_ms=600")
+SETTINGS = ("probe.interface=eth0", "port.huge_pages=false", "port.idle_sleep_us=500", "cluster.ownership_ms=600",
+            "metrics.show_locks=true")
 
 
 class Appliance(contextlib.ExitStack):

@@ -35,6 +35,8 @@ class AdminAnswer {
 [[nodiscard]] std::string text(const nlohmann::json& object, const char* name);
 // Like text(), escaped for a terminal.
 [[nodiscard]] std::string shown(const nlohmann::json& object, const char* name);
+// "10:invoices", or "billing:invoices" if the namespace has a name.
+[[nodiscard]] std::string lock_label(const nlohmann::json& lock);
 [[nodiscard]] std::int64_t number(const nlohmann::json& object, const char* name);
 [[nodiscard]] nlohmann::json member(const nlohmann::json& object, const char* name);
 

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/run/hold.hpp"
@@ -85,9 +86,8 @@ std::string describe_owner(const json& node) {
 std::string describe_busiest(const json& answer) {
   std::string lines;
   for (const json& lock : member(answer, "locks")) {
-    lines += (lines.empty() ? "" : "\n") + shown(lock, "key") + "  namespace " +
-             text(lock, "namespace") + "  node " + text(lock, "node") + "  waiters " +
-             text(lock, "waiters") + "  longest " +
+    lines += (lines.empty() ? "" : "\n") + lock_label(lock) + "  node " + text(lock, "node") +
+             "  waiters " + text(lock, "waiters") + "  longest " +
              format_duration(number(lock, "waited_ms") * kMillisecond);
   }
   return lines.empty() ? "nobody waits at any node" : lines;
@@ -125,11 +125,51 @@ int wait_until_settled(const ClusterSettings& settings, const Report& report) {
   }
 }
 
+// Each step needs a renewal of every node's record in etcd. An unfinished rotation harms nothing.
+int rotate_cluster_key(const ClusterSettings& settings, const Report& report) {
+  const std::string resume = "; the nodes go on serving, and the same command resumes the rotation";
+  const std::chrono::nanoseconds wait(settings.wait_ns == kNever ? 60 * kSecond : settings.wait_ns);
+  Signals signals;
+  json order{{"command", "cluster"}, {"action", "rotate_key"}};
+  for (const auto began = std::chrono::steady_clock::now();
+       std::chrono::steady_clock::now() - began < wait;) {
+    const AdminAnswer answer = ask_admin(settings, order);
+    if (!answer.ok() && !order.contains("serial")) return answer.fail(report);
+    if (!answer.ok())
+      return report.fail(kExitRefused, "unfinished", answer.error().message + resume);
+    if (member(answer.value(), "done") == true) {
+      std::vector<std::string> nodes;
+      for (const json& node : member(answer.value(), "nodes")) nodes.push_back(node.dump());
+      report.result(answer.value(), "nodes " + joined(nodes, ", ") +
+                                        " use a new key, and no longer accept the old one");
+      return kExitOk;
+    }
+    order["serial"] = member(answer.value(), "serial");
+    const auto signal = signals.wait(200 * kMillisecond);
+    if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
+  }
+  return report.fail(kExitRefused, "timeout", "the rotation has not ended in time" + resume);
+}
+
 std::optional<std::uint16_t> whole_number(std::string_view word) {
   std::uint16_t value = 0;
   const auto [end, trouble] = std::from_chars(word.data(), word.data() + word.size(), value);
   if (trouble != std::errc() || end != word.data() + word.size()) return std::nullopt;
   return value;
+}
+
+// `name` is read as NAMESPACE:NAME only if that lock is in use, and no lock with that very name is.
+json lock_meant(const Settings& settings, const std::string& name) {
+  SearchSettings search;
+  static_cast<Settings&>(search) = settings;
+  search.key = name;
+  if (const std::optional<SearchSettings> printed = read_as_printed(search)) {
+    const AdminAnswer held = ask_about_lock(search, question_for("holders", search), "locks");
+    const json locks = held.ok() ? member(held.value(), "locks") : json::array();
+    if (!locks.empty() && member(locks.front(), "key") == key_of_name(printed->key))
+      return {{"key", printed->key}, {"namespace", printed->namespace_id}};
+  }
+  return {{"key", name}, {"namespace", settings.namespace_id}};
 }
 
 // Nothing unless every word is understood.
@@ -144,7 +184,7 @@ std::optional<json> cluster_question(const ClusterSettings& settings) {
   question["action"] = action;
   if ((drains || action == "busiest") && words.size() == 1) return question;
   if (action == "where" && words.size() == 2) {
-    question.update({{"key", words[1]}, {"namespace", settings.namespace_id}});
+    question.update(lock_meant(settings, words[1]));
     return question;
   }
   const std::uint16_t node = whole_number(words.back()).value_or(0);
@@ -208,12 +248,14 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
   if (settings.clocks) return clocks_by_admin(settings, report);
   if (settings.words == std::vector<std::string>{"settled"})
     return wait_until_settled(settings, report);
+  if (settings.words == std::vector<std::string>{"rotate-key"})
+    return rotate_cluster_key(settings, report);
   const std::optional<json> question = cluster_question(settings);
   if (!question) {
-    return report.fail(
-        kExitUsage, "usage",
-        "cluster [init | nodes | slots | epochs | where LOCK | busiest | settled | drain [NODE] | "
-        "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE]");
+    return report.fail(kExitUsage, "usage",
+                       "cluster [init | add | nodes | slots | epochs | where LOCK | busiest | "
+                       "settled | drain [NODE] | "
+                       "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | rotate-key]");
   }
   if (const int code = check_drained_node(settings, *question, report); code != kExitOk)
     return code;
@@ -247,7 +289,7 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
 
 void add_cluster_command(CommandSyntax& parent) {
   CommandSyntax& line =
-      parent.command("cluster", "the cluster's nodes and slots; init, drain, undrain, move");
+      parent.command("cluster", "the cluster's nodes and slots; init, add, drain, rotate-key");
   auto& own = line.runs_with(cluster_command);
   line.option("action", own.words,
               "nodes: list the nodes (the default)\n"
@@ -259,12 +301,15 @@ void add_cluster_command(CommandSyntax& parent) {
               "drain [NODE]: give the slots of this node away, or of the one with that id\n"
               "undrain [NODE]: let the node take slots again\n"
               "move FIRST[-LAST] NODE: give slots to the node with that id\n"
-              "remove NODE: forget the stopped or dead node with that id");
+              "remove NODE: forget the stopped or dead node with that id\n"
+              "rotate-key: give all nodes a new key for their traffic, without a restart");
   line.suggest({"nodes", "slots", "epochs", "where", "busiest", "settled", "drain", "undrain",
-                "move", "remove"});
-  line.duration("--wait", own.wait_ns, "settled: the longest wait [forever]");
+                "move", "remove", "rotate-key"});
+  line.duration("--wait", own.wait_ns,
+                "the longest wait of settled [forever] and of rotate-key [60s]");
   line.flag("--clocks", own.clocks, "everyone's clocks instead");
   add_init_command(line);
+  add_node_command(line);
 }
 
 }  // namespace driftlock::cli

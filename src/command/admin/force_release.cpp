@@ -21,9 +21,10 @@ struct NamedLock {
   std::string key;
   bool is_meant = true;  // false: only its name is the same, in a namespace that was not given
   std::string holders;   // in words
+  std::string space{};   // the namespace's name, if it has one
 
   [[nodiscard]] std::string name() const {
-    return std::to_string(namespace_id) + ":" + printable(key);
+    return (space.empty() ? std::to_string(namespace_id) : space) + ":" + printable(key);
   }
 };
 
@@ -38,7 +39,8 @@ void add_held(const SearchSettings& named, std::uint64_t token, const nlohmann::
     }
     const auto space = static_cast<std::uint16_t>(number(lock, "namespace"));
     if (!holders.empty())
-      found.push_back({space, named.key, space == named.namespace_id, joined(holders, ", ")});
+      found.push_back({space, named.key, space == named.namespace_id, joined(holders, ", "),
+                       lock.value("namespace_name", "")});
   }
 }
 

@@ -96,7 +96,7 @@ class HistoryText {
     std::vector<std::string> nodes;
     for (const json& node : member(hold, "nodes")) nodes.push_back(node.dump());
     return joined({date(middle_of(began)) + (hold.contains("may_be_older") ? " or earlier" : ""),
-                   text(hold, "namespace") + ":" + shown(hold, "key"), name_claimant(hold)},
+                   lock_label(hold), name_claimant(hold)},
                   "  ") +
            "\n  " +
            joined(
@@ -138,7 +138,9 @@ class HistoryText {
   [[nodiscard]] std::string ending(const json& hold) const {
     if (!hold.contains("ended")) return "still held";
     const json ended = member(hold, "ended");
-    const std::string state = text(hold, "state");
+    std::string reason = hold.contains("reason") ? " (" + shown(hold, "reason") + ")" : "";
+    std::ranges::replace(reason, '_', ' ');
+    const std::string state = text(hold, "state") + reason;
     const Nanoseconds length_ns =
         std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);
     const char* format = length_ns < 3600 * kSecond ? "%T" : "%F %T";

@@ -220,8 +220,7 @@ int holders_command(const HoldersSettings& settings, const Report& report) {
   std::string lines;
   for (const json& lock : member(answer.value(), "locks")) {
     if (!lines.empty()) lines += "\n";
-    lines += text(lock, "namespace") + ":" + shown(lock, "key") + "  " + text(lock, "mode") +
-             "  waiting " + text(lock, "waiters") +
+    lines += lock_label(lock) + "  " + text(lock, "mode") + "  waiting " + text(lock, "waiters") +
              (lock.contains("node") ? "  at node " + text(lock, "node") : "");
     if (lock.contains("expected_wait_ns"))
       lines += "  expected wait " + format_duration(number(lock, "expected_wait_ns"));

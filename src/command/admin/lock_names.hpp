@@ -10,6 +10,12 @@
 
 namespace driftlock::cli {
 
+// Asks a node for the namespace with this name.
+[[nodiscard]] Result<std::uint16_t> namespace_named(const Settings& settings,
+                                                    const std::string& name);
+// Whether the word may be a namespace's name, and so is no number.
+[[nodiscard]] bool begins_with_letter(const std::string& word);
+
 // `settings` with its key read as NAMESPACE:NAME; nothing if it cannot be read so.
 [[nodiscard]] std::optional<SearchSettings> read_as_printed(const SearchSettings& settings);
 

@@ -10,6 +10,7 @@ command_admin_lib = static_library('driftlock_command_admin',
   'lock_names.cpp',
   'manage.cpp',
   'phrases.cpp',
+  'tenants.cpp',
   'top.cpp',
   dependencies: [hw_client_dep, json_dep],
   override_options: wiring)

@@ -43,8 +43,7 @@ std::string describe_deadlocks(const json& holders) {
     lines += "\nDEADLOCK, these clients wait for each other:";
     for (const json& edge : cycle) {
       lines += "\n  session " + text(edge, "session_id") + " waits for session " +
-               text(edge, "waits_for") + " on " + text(edge, "namespace") + ":" +
-               shown(edge, "key") + "  since " +
+               text(edge, "waits_for") + " on " + lock_label(edge) + "  since " +
                format_duration(number(edge, "waited_ms") * kMillisecond) +
                name_blocker(holders, edge);
     }
@@ -63,7 +62,7 @@ json question_for(const char* command, const SearchSettings& settings) {
   json question{{"command", command}, {"limit", settings.limit}};
   if (!settings.local) question["scope"] = "cluster";
   if (!settings.key.empty()) question["key"] = settings.key;
-  if (settings.namespace_id != 0 || (settings.has_namespace && !settings.key.empty()))
+  if (settings.namespace_id != 0 || settings.has_namespace)
     question["namespace"] = settings.namespace_id;
   if (!settings.of_host.empty()) question["host"] = settings.of_host;
   if (!settings.search.empty()) question["search"] = settings.search;

@@ -222,12 +222,14 @@ std::string describe_lock(const json& lock) {
     if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
   }
   std::array<char, 256> line{};
-  std::snprintf(line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
-                static_cast<int>(kKeyWidth),
-                name_cell(text(lock, "namespace") + ":" + text(lock, "key")).c_str(),
-                text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
-                format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
-                format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
+  std::snprintf(
+      line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s", static_cast<int>(kKeyWidth),
+      name_cell(text(lock, lock.contains("namespace_name") ? "namespace_name" : "namespace") + ":" +
+                text(lock, "key"))
+          .c_str(),
+      text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
+      format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
+      format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
   return line.data();
 }
 

@@ -153,6 +153,8 @@ int run_clock_tool(int argc, char** argv) {
   clock.require_subcommand(1);
   clock.add_flag("--json", settings.json, "one JSON object per line");
   clock.add_option("--admin", settings.admin, "the node's admin socket");
+  clock.add_option("--key-file", settings.key_file, "with --admin tls://HOST: an operator's key");
+  clock.add_option("--client-id", settings.client_id, "which key, if the file has several");
   clock.add_option("--timeout-ns", settings.timeout_ns, "how long to wait for its answer");
   for (const ClockTool& tool : kClockTools)
     clock.add_subcommand(tool.name, tool.help)->fallthrough();

@@ -10,6 +10,7 @@
 
 #include "hw/os/socket_address.hpp"
 #include "src/base/printable.hpp"
+#include "src/command/admin/admin_link.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
@@ -156,7 +157,8 @@ doctor::DoctorSettings& add_machine_options(CommandSyntax& line,
                                             int (*command)(const doctor::DoctorSettings&, bool)) {
   const auto own = std::make_shared<doctor::DoctorSettings>();
   line.runs([own, command](const Settings& common, const Report&) {
-    if (common.admin != Settings().admin) own->admin = common.admin;
+    if (common.admin != Settings().admin && !common.admin.starts_with(kRemoteAdmin))
+      own->admin = common.admin;
     return command(*own, common.json);
   });
   line.option("--node-config", own->config, "the node's options [/etc/driftlock/driftlockd.toml]");

@@ -23,7 +23,8 @@ Status write_planned(const std::filesystem::path& directory, const PlannedFile& 
   return Error{path.string() + ": " + std::strerror(errno)};
 }
 
-// All files or none. The keys of an existing cluster are never replaced.
+}  // namespace
+
 Status write_plan(const std::string& directory, const ClusterPlan& plan) {
   std::string draft = directory + ".XXXXXX";
   if (mkdtemp(draft.data()) == nullptr) return Error{directory + ": " + std::strerror(errno)};
@@ -38,13 +39,15 @@ Status write_plan(const std::string& directory, const ClusterPlan& plan) {
   return written;
 }
 
-}  // namespace
+Status make_absolute(std::string& directory) {
+  std::error_code failed;
+  directory = (std::filesystem::absolute(directory, failed) / "").lexically_normal().parent_path();
+  return failed ? Error{"--directory: " + failed.message()} : done();
+}
 
 int cluster_init_command(ClusterWish wish, const Report& report) {
-  std::error_code failed;
-  wish.directory =
-      (std::filesystem::absolute(wish.directory, failed) / "").lexically_normal().parent_path();
-  if (failed) return report.fail(kExitUsage, "usage", "--directory: " + failed.message());
+  if (const Status made = make_absolute(wish.directory); !made.ok())
+    return report.fail(kExitUsage, "usage", made.error().message);
   const Result<ClusterPlan> plan = plan_cluster(wish);
   if (!plan.ok()) return report.fail(kExitUsage, "usage", plan.error().message);
   if (const Status written = write_plan(wish.directory, plan.value()); !written.ok())
@@ -54,7 +57,8 @@ int cluster_init_command(ClusterWish wish, const Report& report) {
       wish.directory + " has the files of " + counted(plan->names.size(), "node") + ". Next:\n  " +
           joined(plan->steps, "\n  ") +
           "\nclient/ has a first client's key and settings, and prometheus.yml the scrape job.\n"
-          "The status page at metrics.address has no password: limit who reaches it.");
+          "operator/ has a key that may operate the cluster from any machine: driftlock --config " +
+          wish.directory + "/operator/client.toml status");
   return kExitOk;
 }
 
@@ -71,17 +75,21 @@ void add_init_command(CommandSyntax& cluster) {
       .required();
   line.option("--etcd", wish->etcd, "URLs of etcd's members, with commas between").required();
   line.option("--directory,-o", wish->directory, "a new directory for the files [cluster]");
-  line.option("--interface,-i", wish->interface, "of the nodes that name none");
-  line.flag("--dpdk", wish->dpdk, "serve by AF_XDP, not by kernel sockets");
-  line.option("--ptp", wish->ptp,
-              "time by ptp4l, which keeps the NIC's clock, keeps the kernel's, or only measures")
-      .one_of({"hardware", "software", "measure"});
-  line.option("--set", wish->assignments, "section.key=value for every node; may be repeated")
-      .one_word_each();
+  add_machine_options(line, *wish);
   line.flag(
       "--no-encrypt", [wish] { wish->encrypts = false; },
       "the nodes and the first client only sign");
-  line.flag("--in-place", wish->in_place, "the nodes run from that directory, not from /etc");
+}
+
+void add_machine_options(CommandSyntax& line, ClusterWish& wish) {
+  line.option("--interface,-i", wish.interface, "of the nodes that name none");
+  line.flag("--dpdk", wish.dpdk, "serve by AF_XDP, not by kernel sockets");
+  line.option("--ptp", wish.ptp,
+              "time by ptp4l, which keeps the NIC's clock, keeps the kernel's, or only measures")
+      .one_of({"hardware", "software", "measure"});
+  line.option("--set", wish.assignments, "section.key=value for every node; may be repeated")
+      .one_word_each();
+  line.flag("--in-place", wish.in_place, "the nodes run from that directory, not from /etc");
 }
 
 }  // namespace driftlock::cli

@@ -34,10 +34,10 @@ std::string address_with_port(const std::string& address, std::int64_t port) {
   return address_text(host_addresses(address).at(static_cast<std::uint16_t>(port)));
 }
 
-Result<PlannedNode> parse_node(const ClusterWish& wish, std::size_t index) {
+Result<PlannedNode> parse_node(const ClusterWish& wish, std::size_t index, std::size_t id) {
   const std::vector<std::string> parts = split_at_commas(wish.nodes[index]);
   if (parts.empty()) return Error{"it needs an address"};
-  PlannedNode node{parts[0], "node" + std::to_string(index + 1), wish.interface, parts[0]};
+  PlannedNode node{parts[0], "node" + std::to_string(id), wish.interface, parts[0]};
   const std::map<std::string, std::string*> fields{{"name=", &node.name},
                                                    {"interface=", &node.interface},
                                                    {"serve=", &node.serve},
@@ -88,6 +88,7 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
       "cluster.etcd_endpoints=" + wish.etcd,
       "auth.keys_file=" + place("/etc/driftlock") + "/keys.toml",
       "metrics.address=" + address_with_port(node.address, 9478),
+      "metrics.show_locks=false",
       "admin.socket=" + place("/run/driftlock") + "/admin.sock"};
   if (!wish.in_place)
     all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
@@ -122,9 +123,11 @@ Result<std::string> configure(const std::vector<std::string>& assignments, Optio
   const std::int64_t lcore = options.cluster.peer_port - options.port.udp_port;
   if (lcore >= 0 && lcore < options.port.lcores && named.insert("cluster.peer_port").second)
     options.cluster.peer_port = options.port.udp_port - 1;
+  if (named.insert("admin.address").second)
+    options.admin.address = address_with_port(options.cluster.peer_address, options.port.udp_port);
   if (const std::vector<std::string> wrong = check_together(options); !wrong.empty())
     return Error{joined(wrong, "; ")};
-  std::string file = "# Written by `driftlock cluster init`. All options: driftlockd --help\n";
+  std::string file = "# Written by `driftlock cluster`. All options: driftlockd --help\n";
   for (const OptionSection& section : option_sections()) {
     std::string lines;
     for (const OptionRow& row : option_rows()) {
@@ -147,7 +150,13 @@ std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
          clock.ptp4l_socket + "\n";
 }
 
-std::string install_script(const ClusterWish& wish, const PlannedNode& node) {
+// A further node has no client's files, but may have files for its state directory.
+std::string install_script(const ClusterWish& wish, const PlannedNode& node, bool is_added) {
+  constexpr const char* kClientFiles =
+      "put -m 640 -g driftlock-lock client.key\nput -m 644 client.toml\n";
+  constexpr const char* kStateFiles =
+      "install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock\n"
+      "install --backup=numbered -m 600 -o driftlock -g driftlock -t /var/lib/driftlock state/*\n";
   // By default only root may read a PHC.
   constexpr const char* kPhcAccess = "driftlock setup --apply --only phc\n";
   const std::string units =
@@ -159,9 +168,8 @@ set -eu
 cd "$(dirname "$0")"
 put() { install --compare --backup=numbered -t /etc/driftlock "$@"; }
 put -m 600 -o driftlock -g driftlock keys.toml cluster.key
-put -m 640 -g driftlock-lock client.key
-put -m 644 driftlockd.toml client.toml)sh" +
-         std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
+)sh" + std::string(is_added ? kStateFiles : kClientFiles) +
+         "put -m 644 driftlockd.toml" + std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
 driftlockd --check-config /etc/driftlock/driftlockd.toml
 )sh" + (wish.ptp == "hardware" ? kPhcAccess : "") +
          R"sh([ "${1:-}" != --no-start ] || exit 0
@@ -169,13 +177,15 @@ systemctl enable )sh" +
          units + "\nsystemctl restart " + units + "\n";
 }
 
+// `added_id`: 0 for a node of a new cluster.
 Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<std::string>& taken,
-                          ClusterPlan& plan) {
-  const Result<PlannedNode> parsed = parse_node(wish, index);
+                          ClusterPlan& plan, std::size_t added_id = 0) {
+  const std::size_t id = added_id != 0 ? added_id : index + 1;
+  const Result<PlannedNode> parsed = parse_node(wish, index, id);
   if (!parsed.ok()) return parsed.error();
   const PlannedNode& node = parsed.value();
   Options options = default_options();
-  const Result<std::string> file = configure(assignments_of(wish, node, index + 1), options);
+  const Result<std::string> file = configure(assignments_of(wish, node, id), options);
   if (!file.ok()) return file.error();
   for (const std::string& own : std::set{node.name, node.address, told_address(options),
                                          "the id " + std::to_string(options.cluster.node_id)}) {
@@ -187,27 +197,66 @@ Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<s
   if (!wish.ptp.empty())
     plan.files.push_back({node.name + "/ptp4l.conf", ptp4l_file(wish.ptp, options.clock)});
   if (wish.in_place) {
-    plan.files.push_back({node.name + "/state/new", "", 0600});  // nobody has locked with new keys
+    // Nobody has locked with the keys of a new cluster.
+    if (added_id == 0) plan.files.push_back({node.name + "/state/new", "", 0600});
     if (!wish.ptp.empty())
       plan.steps.push_back("ptp4l -f " + folder + "/ptp4l.conf -i " + node.interface);
     plan.steps.push_back("driftlockd --config " + folder + "/driftlockd.toml");
   } else {
-    plan.files.push_back({node.name + "/install", install_script(wish, node), 0755});
+    plan.files.push_back({node.name + "/install", install_script(wish, node, added_id != 0), 0755});
     plan.steps.push_back("copy " + node.name + " to " + node.address + ", and run there: sudo " +
                          node.name + "/install");
   }
   return options;
 }
 
+Status check_printable(const ClusterWish& wish) {
+  const std::string all =
+      joined(wish.nodes, " ") + joined(wish.assignments, " ") + wish.directory + wish.etcd;
+  if (printable(all) == all) return done();
+  return Error{"arguments and the directory must be UTF-8 without control characters"};
+}
+
+// Where others reach a socket that listens at `address`; empty if there is none.
+std::string reached_at(const std::string& address, const Options& options) {
+  HostPort where;
+  if (!parse_host_port(address, where)) return "";
+  const bool is_any = parse_addresses(where.host).front().is_any();
+  return address_with_port(is_any ? options.cluster.peer_address : where.host, where.port);
+}
+
+// Returns the key's entry for the nodes.
+std::string plan_operator(const ClusterWish& wish, const std::vector<std::string>& servers,
+                          const std::vector<std::string>& admins, ClusterPlan& plan) {
+  const std::string key = key_entry(2, "operator", format_key(random_seed()), true) + "\n";
+  const std::string admin = joined(admins, ",");
+  plan.files.push_back({"operator/client.key", key, 0600});
+  plan.files.push_back({"operator/client.toml",
+                        "server = " + in_quotes(joined(servers, ",")) +
+                            (admin.empty() ? "" : "\nadmin = " + in_quotes("tls://" + admin)) +
+                            "\nkey_file = " + in_quotes(wish.directory + "/operator/client.key") +
+                            "\n"});
+  return "\n" + key + "operate = \"act\"\nwatch = \"*\"\n";
+}
+
 }  // namespace
 
-Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
-  if (const std::string all =
-          joined(wish.nodes, " ") + joined(wish.assignments, " ") + wish.directory + wish.etcd;
-      printable(all) != all)
-    return Error{"arguments and the directory must be UTF-8 without control characters"};
+Result<ClusterPlan> plan_new_node(const ClusterWish& wish, const ClusterHeritage& heritage) {
+  if (const Status checked = check_printable(wish); !checked.ok()) return checked.error();
   ClusterPlan plan;
-  std::set<std::string> taken{"client", "prometheus.yml"};
+  std::set<std::string> taken;
+  const Result<Options> options = plan_node(wish, 0, taken, plan, heritage.node_id);
+  if (!options.ok()) return Error{"node " + wish.nodes[0] + ": " + options.error().message};
+  for (const PlannedFile& file : heritage.files)
+    plan.files.push_back({plan.names[0] + "/" + file.path, file.content, file.mode});
+  return plan;
+}
+
+Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
+  if (const Status checked = check_printable(wish); !checked.ok()) return checked.error();
+  ClusterPlan plan;
+  std::set<std::string> taken{"client", "operator", "prometheus.yml"};
+  std::vector<std::string> admins;
   std::vector<std::string> servers;
   std::vector<std::string> targets;
   bool encrypts = false;
@@ -215,11 +264,9 @@ Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
     const Result<Options> options = plan_node(wish, i, taken, plan);
     if (!options.ok()) return Error{"node " + wish.nodes[i] + ": " + options.error().message};
     servers.push_back(address_with_port(told_address(options.value()), options->port.udp_port));
-    if (HostPort metrics; parse_host_port(options->metrics.address, metrics)) {
-      const bool is_any = parse_addresses(metrics.host).front().is_any();
-      targets.push_back(in_quotes(
-          address_with_port(is_any ? options->cluster.peer_address : metrics.host, metrics.port)));
-    }
+    admins.push_back(reached_at(options->admin.address, options.value()));
+    if (const std::string at = reached_at(options->metrics.address, options.value()); !at.empty())
+      targets.push_back(in_quotes(at));
     encrypts = wish.encrypts || options->auth.encrypt;
   }
   const std::string cluster_key = format_key(random_seed()) + "\n";
@@ -232,9 +279,10 @@ Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
                                          {folder + "/client.toml", client}});
   };
   add_client_files("client");
+  const std::string keys = client_key + plan_operator(wish, servers, admins, plan);
   for (const std::string& name : plan.names) {
     plan.files.insert(plan.files.end(), {{name + "/cluster.key", cluster_key, 0600},
-                                         {name + "/keys.toml", client_key, 0600}});
+                                         {name + "/keys.toml", keys, 0600}});
     if (!wish.in_place) add_client_files(name);
   }
   plan.files.push_back({"prometheus.yml", R"(# Put driftlock-rules.yml beside this file.

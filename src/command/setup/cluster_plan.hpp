@@ -1,4 +1,4 @@
-// `driftlock cluster init`: from a list of machines to every file that a cluster needs.
+// `driftlock cluster init` and `add`: from a list of machines to every file that they need.
 #pragma once
 
 #include <sys/types.h>
@@ -34,9 +34,26 @@ struct ClusterPlan {
   std::vector<std::string> steps;  // what to do with each node's folder
 };
 
+// What a new node takes over from a running cluster.
+struct ClusterHeritage {
+  std::size_t node_id = 0;
+  std::vector<PlannedFile> files;  // below the node's folder
+};
+
 // Writes nothing. `wish.directory` is absolute.
 [[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterWish& wish);
-// `driftlock cluster init`.
+// The same for one further node.
+[[nodiscard]] Result<ClusterPlan> plan_new_node(const ClusterWish& wish,
+                                                const ClusterHeritage& heritage);
+
+// cluster_init.cpp
 void add_init_command(CommandSyntax& cluster);
+// The options that `init` and `add` share.
+void add_machine_options(CommandSyntax& line, ClusterWish& wish);
+[[nodiscard]] Status make_absolute(std::string& directory);
+// All files or none. An existing directory is never replaced.
+[[nodiscard]] Status write_plan(const std::string& directory, const ClusterPlan& plan);
+// cluster_add.cpp
+void add_node_command(CommandSyntax& cluster);
 
 }  // namespace driftlock::cli

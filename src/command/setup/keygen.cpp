@@ -65,6 +65,12 @@ Result<std::uint64_t> add_client(const KeygenSettings& settings, const std::stri
 
 }  // namespace
 
+void protect_output() {
+  struct stat out {};
+  if (fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)
+    fchmod(STDOUT_FILENO, 0600);
+}
+
 std::string in_quotes(const std::string& text) {
   return nlohmann::json(text).dump();
 }
@@ -85,10 +91,7 @@ int keygen_command(const KeygenSettings& settings, const Report& report) {
       adds ? add_client(settings, key) : settings.client_id.value_or(free_id_of_output());
   if (!id.ok()) return report.fail(kExitUsage, "key_file", id.error().message);
   if (creates) report.note(settings.add_to + " did not exist: it is new, and has only this client");
-  // The shell makes `> client.key` readable for all, and clients refuse such a file.
-  if (struct stat out{};
-      adds && fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)
-    fchmod(STDOUT_FILENO, 0600);
+  if (adds) protect_output();
   report.result({{"id", id.value()}, {"name", settings.name}, {"key", key}},
                 key_entry(id.value(), settings.name, key, settings.encrypts));
   report.note(adds ? "this is the client's key file. Copy " + settings.add_to +

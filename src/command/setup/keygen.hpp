@@ -10,5 +10,8 @@ namespace driftlock::cli {
 [[nodiscard]] std::string in_quotes(const std::string& text);
 [[nodiscard]] std::string key_entry(std::uint64_t id, const std::string& name,
                                     const std::string& key, bool encrypts);
+// The shell makes `> client.key` readable for all, and clients refuse such a file. Call this before
+// a key file is printed.
+void protect_output();
 
 }  // namespace driftlock::cli

@@ -1,5 +1,6 @@
 # Commands that write keys and configuration.
 command_setup_dep = declare_dependency(link_with: static_library('driftlock_command_setup',
+  'cluster_add.cpp',
   'cluster_init.cpp',
   'cluster_plan.cpp',
   'dev.cpp',

@@ -214,6 +214,29 @@ def case_endings_and_times(service):
         assert code == 2 and wrong in said, said
 
 
+def case_reasons_outlast_a_restart(service):
+    service.start_etcd()
+    service.start(cluster__grace_ms=1000)
+    service.settled()
+    service.write("team", service.site(1).call("key", "add", "team"))
+    assert service.command(1, "run", "overlong", "--wait", "30s", "--hold-max", "500ms", "--", "sleep", 60)[0] == 123
+    held = [service.client(key="team", term=1).lock("revoked", wait=30)]
+    service.ask(1, "key", "revoke", "team")
+    held += [service.client(term=2).lock(name, wait=30) for name in ("revoked", "unserved")]
+    service.nodes[1].send_signal(signal.SIGSTOP)
+    until("the leases are over", lambda: not any(each.still_held() for each in held))
+    service.etcd.send_signal(signal.SIGSTOP)
+    service.nodes[1].send_signal(signal.SIGCONT)
+    until("the node has ended them", lambda: all("ended" in each for each in history(service, 1)["holds"]))
+    service.etcd.send_signal(signal.SIGCONT)
+    for _ in range(2):
+        assert [(each["key"], each["state"], each.get("reason")) for each in history(service, 1)["holds"]] == [
+            ("overlong", "released", "longest_hold"), ("revoked", "expired", "key_revoked"),
+            ("revoked", "expired", "node_stopped_serving"), ("unserved", "expired", "node_stopped_serving")]
+        assert "expired (key revoked) at " in service.command(1, "history", "revoked")[1]
+        service.restart()
+
+
 def case_more_ends_at_once_than_can_be_recorded(service):
     service.start(limits__locks_max=30_000, port__idle_after_us=200_000)
     many = [os.environ["HOLD_MANY"], "127.0.0.1:4780", service.folder / "client", 20_000, "default-term"]

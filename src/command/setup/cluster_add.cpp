@@ -1,0 +1,185 @@
+// `driftlock cluster add`: asks a node for the cluster's options and keys, and writes the files of
+// a further node.
+#include <array>
+#include <nlohmann/json.hpp>
+
+#include "hw/os/socket_address.hpp"
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/setup/cluster_plan.hpp"
+#include "src/command/words.hpp"
+#include "src/node/config/options.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+using nlohmann::json;
+
+struct AddSettings : Settings {
+  ClusterWish wish;
+  std::string node;
+  std::uint16_t node_id = 0;  // 0: the next free one
+};
+
+// Beginnings of the options that the plan gives each node.
+constexpr std::array<std::string_view, 9> kPlannedOptions{
+    "node.",          "port.address", "cluster.node_id", "cluster.peer_address", "cluster.key_file",
+    "auth.keys_file", "admin.socket", "admin.watch_",    "cluster.address"};
+// Beginnings of the options that describe one machine's devices and files.
+constexpr std::array<std::string_view, 19> kMachineOptions{
+    "port.kind",          "port.device",
+    "port.gateway",       "port.cpu",
+    "port.mirror",        "port.stamp",
+    "clock.source",       "clock.phc_",
+    "clock.ptp4l_socket", "clock.ptp4l_free_running",
+    "clock.vmclock_",     "clock.clockbound_",
+    "clock.segment",      "clock.recording",
+    "predict.recording",  "probe.interface",
+    "gossip.address",     "gossip.node_id",
+    "gossip.key_file"};
+
+template <typename Prefixes>
+bool is_among(const Prefixes& prefixes, const std::string& name) {
+  return std::ranges::any_of(prefixes,
+                             [&](std::string_view each) { return name.starts_with(each); });
+}
+
+// A socket at the asked node's own address moves to the new node's. One at another address, such as
+// the loopback or a wildcard, stays.
+std::string moved_address(const json& options, const char* name, const std::string& new_host) {
+  HostPort where;
+  const std::optional<SocketAddress> host = SocketAddress::parse(new_host);
+  if (!host || !parse_host_port(text(options, name), where)) return text(options, name);
+  const Endpoint old = parse_addresses(where.host).front().endpoint();
+  for (const char* own : {"cluster.peer_address", "port.address", "cluster.address"}) {
+    for (const SocketAddress& each : parse_addresses(text(options, own))) {
+      if (!each.is_any() && each.endpoint().same_host(old))
+        return address_text(host->with_port(where.port).endpoint());
+    }
+  }
+  return text(options, name);
+}
+
+struct Inherited {
+  std::vector<std::string> assignments;
+  std::vector<std::string> left_out;  // the names of options
+};
+
+Inherited inherit_options(const json& options, const std::string& new_host) {
+  Inherited found;
+  const Options defaults = default_options();
+  for (const auto& [name, value] : options.items()) {
+    const OptionRow* row = find_option(name);
+    if (row == nullptr || is_among(kPlannedOptions, name)) continue;
+    const bool is_address = name == "metrics.address" || name == "admin.address";
+    const std::string assignment =
+        name + "=" +
+        (is_address ? moved_address(options, name.c_str(), new_host) : text(options, name.c_str()));
+    Options changed = defaults;
+    const bool is_default = set_option(changed, assignment).ok() &&
+                            value_text(changed, *row) == value_text(defaults, *row);
+    // The plan has values of its own for these three.
+    if (is_default && !is_address && name != "metrics.show_locks") continue;
+    if (is_among(kMachineOptions, name)) {
+      found.left_out.push_back(name);
+    } else {
+      found.assignments.push_back(assignment);
+    }
+  }
+  return found;
+}
+
+// An id may be taken from a node that does not run, to replace its machine.
+Result<std::size_t> choose_node_id(const AddSettings& settings, const json& cluster,
+                                   const std::string& new_host) {
+  std::int64_t highest = 0;
+  const std::optional<SocketAddress> host = SocketAddress::parse(new_host);
+  for (const json& node : member(cluster, "stopped"))
+    highest = std::max(highest, number(node, "node"));
+  for (const json& node : member(cluster, "nodes")) {
+    highest = std::max(highest, number(node, "node"));
+    if (member(node, "alive") != true) continue;
+    if (number(node, "node") == settings.node_id)
+      return Error{"node " + text(node, "node") + " runs, so its id is not free"};
+    if (HostPort at; host && parse_host_port(text(node, "address"), at) &&
+                     parse_addresses(at.host).front().endpoint().same_host(host->endpoint()))
+      return Error{"node " + text(node, "node") + " runs at " + new_host};
+  }
+  return static_cast<std::size_t>(settings.node_id != 0 ? settings.node_id : highest + 1);
+}
+
+ClusterHeritage heritage_of(const json& answer, std::size_t node_id) {
+  ClusterHeritage heritage{node_id, {}};
+  for (const auto& [field, path] :
+       {std::pair("keys_file", "keys.toml"), std::pair("key_file", "cluster.key"),
+        std::pair("settings", "state/settings"), std::pair("rotated_keys", "state/cluster-keys")}) {
+    if (std::string content = answer.value(field, ""); !content.empty())
+      heritage.files.push_back({path, std::move(content), 0600});
+  }
+  return heritage;
+}
+
+// What the operator must still see to. Each line begins with a newline.
+std::string describe_rest(const json& options, const Inherited& inherited) {
+  std::string lines;
+  for (const char* name : {"cluster.etcd_password_file", "cluster.etcd_ca_file",
+                           "cluster.etcd_cert_file", "cluster.etcd_key_file"}) {
+    if (!options.value(name, "").empty())
+      lines += formatted("\nThe machine also needs the file %s (%s).", shown(options, name).c_str(),
+                         name);
+  }
+  if (inherited.left_out.empty()) return lines;
+  return lines + "\nThese options of node " + text(options, "cluster.node_id") +
+         " describe its machine, and were not copied (see --dpdk, --ptp, --set): " +
+         joined(inherited.left_out, ", ");
+}
+
+int cluster_add_command(const AddSettings& settings, const Report& report) {
+  const std::string new_host = settings.node.substr(0, settings.node.find(','));
+  const AdminAnswer cluster = ask_admin(settings, {{"command", "cluster"}});
+  if (!cluster.ok()) return cluster.fail(report);
+  const Result<std::size_t> id = choose_node_id(settings, cluster.value(), new_host);
+  if (!id.ok()) return report.fail(kExitRefused, "in_use", id.error().message);
+  const AdminAnswer files =
+      ask_admin(settings, {{"command", "node_files"}, {"for", settings.node}});
+  if (!files.ok()) return files.fail(report);
+  const json options = member(files.value(), "options");
+  const Inherited inherited = inherit_options(options, new_host);
+  ClusterWish wish = settings.wish;
+  wish.nodes = {settings.node};
+  wish.etcd = text(options, "cluster.etcd_endpoints");
+  wish.encrypts = false;  // cluster.encrypt is inherited
+  wish.assignments.insert(wish.assignments.begin(), inherited.assignments.begin(),
+                          inherited.assignments.end());
+  if (wish.directory.empty()) wish.directory = "cluster-node" + std::to_string(id.value());
+  const Status absolute = make_absolute(wish.directory);
+  const Result<ClusterPlan> plan = absolute.ok()
+                                       ? plan_new_node(wish, heritage_of(files.value(), id.value()))
+                                       : absolute.error();
+  if (!plan.ok()) return report.fail(kExitUsage, "usage", plan.error().message);
+  if (const Status written = write_plan(wish.directory, plan.value()); !written.ok())
+    return report.fail(kExitUsage, "directory", written.error().message);
+  report.result({{"directory", wish.directory},
+                 {"nodes", plan->names},
+                 {"node", id.value()},
+                 {"not_copied", inherited.left_out}},
+                wish.directory + " has the files of node " + std::to_string(id.value()) +
+                    ", with the cluster's secrets. Next:\n  " + joined(plan->steps, "\n  ") +
+                    describe_rest(options, inherited));
+  return kExitOk;
+}
+
+}  // namespace
+
+void add_node_command(CommandSyntax& cluster) {
+  CommandSyntax& line =
+      cluster.command("add", "write the configuration and keys of a further node");
+  auto& own = line.runs_with(cluster_add_command);
+  own.wish.directory.clear();
+  line.option("node", own.node, "as for init").required();
+  line.option("--id", own.node_id, "the id of a stopped or dead node that it replaces [a new id]");
+  line.option("--directory,-o", own.wish.directory,
+              "a new directory for the files [cluster-nodeID]");
+  add_machine_options(line, own.wish);
+}
+
+}  // namespace driftlock::cli
