@@ -32,6 +32,7 @@ nav:
       - Networks and ports: network.md
       - Network cards: nics.md
       - Security in short: SECURITY.md
+      - Teams and operators: operators.md
       - Security: security.md
   - Reference:
       - Glossary: glossary.md
