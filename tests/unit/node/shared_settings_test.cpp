@@ -160,7 +160,7 @@ TEST_F(KeyRotation, TwoAtOnceNeverPartTheNodes) {
       if (step == 9) continue;
       TestNode& node = *nodes[(step + which) % 3];
       if (random() % 8 == 0) node.start();
-      const Status taken =
+      const driftlock::Status taken =
           step < 3 ? node.keys->accept(which + 1, key_number(which + 1))
                    : node.keys->advance(which + 1, step < 6 ? Stage::kSigns : Stage::kHasNoOther);
       step = taken.ok() ? step + 1 : 9;
