@@ -22,7 +22,8 @@ class TlsLink {
  public:
   using FindKey = std::function<std::optional<SecretKey>(const std::string& identity)>;
 
-  // The caller keeps the socket, which may block or not. Null if GnuTLS refuses the settings.
+  // The caller keeps the socket, which may block or not. Null if GnuTLS is missing, or refuses the
+  // settings.
   [[nodiscard]] static std::unique_ptr<TlsLink> as_node(int socket, FindKey find_key);
   [[nodiscard]] static std::unique_ptr<TlsLink> as_client(int socket, std::uint64_t client_id,
                                                           const SecretKey& key);

@@ -1,6 +1,7 @@
 // The `driftlock` command: what it can be told, and which subcommand does it.
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <string_view>
 
@@ -52,6 +53,19 @@ void add_common_options(CommandSyntax& line, Settings& settings, std::string& co
   line.flag("--json", settings.json, "one JSON object per line");
 }
 
+// Declaring all commands takes milliseconds. So if `named` is a command, only that one is declared.
+void add_commands(CommandSyntax& line, const std::string& named) {
+  using Row = std::pair<std::string, void (*)(CommandSyntax&)>;
+#define DRIFTLOCK_ROW(name) Row(#name, add_##name##_command),
+  std::array rows{DRIFTLOCK_COMMANDS(DRIFTLOCK_ROW)};
+#undef DRIFTLOCK_ROW
+  for (Row& row : rows) std::ranges::replace(row.first, '_', '-');
+  const bool is_known = std::ranges::count(rows, named, &Row::first) != 0;
+  for (const auto& [name, add] : rows) {
+    if (!is_known || name == named) add(line);
+  }
+}
+
 // The settings file is read before the options, which override it, so it must be known first.
 std::string config_path(int argc, char** argv, bool& named) {
   named = true;
@@ -100,9 +114,9 @@ int main_with(int argc, char** argv) {
   CommandSyntax line(app);
   std::string namespace_name;
   add_common_options(line, settings, config, namespace_name);
-#define DRIFTLOCK_ADD(name) add_##name##_command(line);
-  DRIFTLOCK_COMMANDS(DRIFTLOCK_ADD)
-#undef DRIFTLOCK_ADD
+  const bool describes_all = argc > 1 && (std::string_view(argv[1]) == "--complete" ||
+                                          std::string_view(argv[1]) == "--manual");
+  add_commands(line, describes_all ? "" : arrange(app, {argv + 1, argv + argc}).subcommand);
   if (argc > 1 && std::string_view(argv[1]) == "--complete") {  // for the shell's completion
     for (const std::string& word : line.completions({argv + 2, argv + argc}))
       std::puts(word.c_str());
@@ -116,9 +130,10 @@ int main_with(int argc, char** argv) {
   if (!arguments.subcommand.empty() && find_subcommand(app, arguments.subcommand) == nullptr) {
     return no_such_command(app, arguments.subcommand);
   }
-  for (const char* word : {"init", "add"})  // after `cluster where` it is a lock's name
-    app.get_subcommand("cluster")->get_subcommand(word)->disabled(
-        std::ranges::count(arguments.own, "where") != 0);
+  if (arguments.subcommand == "cluster" && std::ranges::count(arguments.own, "where") != 0) {
+    for (const char* word : {"init", "add"})  // here it is a lock's name
+      app.get_subcommand("cluster")->get_subcommand(word)->disabled();
+  }
   try {
     std::reverse(arguments.own.begin(), arguments.own.end());  // as parse() wants them
     app.parse(arguments.own);

@@ -1,5 +1,7 @@
 #include "src/node/node.hpp"
 
+#include <curl/curl.h>
+#include <gnutls/gnutls.h>
 #include <sodium.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -72,6 +74,9 @@ Node::Node(const Options& options, Edited edited)
 
 Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited) {
   if (sodium_init() < 0) return Error{"libsodium does not start"};  // chooses its fastest code
+  // These calls link the two libraries, which the rest of the code finds by LazyLibrary.
+  if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK || gnutls_global_init() != 0)
+    return Error{"libcurl or GnuTLS does not start"};
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
   const Status opened = node->open_parts();
   if (!opened.ok()) return opened.error();

@@ -21,8 +21,9 @@ constexpr const char* kGroupPrefix = "driftlock-job-";
 
 bool has_this_process(const std::string& group) {
   std::ifstream members(group + "/cgroup.procs");
+  const pid_t own = getpid();
   for (pid_t pid = 0; members >> pid;) {
-    if (pid == getpid()) return true;
+    if (pid == own) return true;
   }
   return false;
 }

@@ -81,6 +81,7 @@ std::string with_advice(const std::string& trouble) {
 }  // namespace
 
 Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
+  if (!HttpClient::is_installed()) return Error{"etcd needs libcurl.so.4, which is not installed"};
   EtcdOptions etcd;
   for (std::size_t at = 0; at <= options.etcd_endpoints.size();) {
     const std::size_t end =

@@ -7,8 +7,37 @@
 #include <string_view>
 #include <utility>
 
+#include "hw/os/lazy_library.hpp"
+
 namespace driftlock {
 namespace {
+
+constexpr const char* kCurlSoname = "libcurl.so.4";
+
+struct Curl : LazyLibrary {
+  Curl() : LazyLibrary(kCurlSoname) {}
+  DRIFTLOCK_LAZY_SYMBOL(curl_easy_cleanup);
+  DRIFTLOCK_LAZY_SYMBOL(curl_easy_getinfo);
+  DRIFTLOCK_LAZY_SYMBOL(curl_easy_init);
+  DRIFTLOCK_LAZY_SYMBOL(curl_easy_setopt);
+  DRIFTLOCK_LAZY_SYMBOL(curl_easy_strerror);
+  DRIFTLOCK_LAZY_SYMBOL(curl_global_init);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_add_handle);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_cleanup);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_info_read);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_init);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_perform);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_poll);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_remove_handle);
+  DRIFTLOCK_LAZY_SYMBOL(curl_multi_setopt);
+  DRIFTLOCK_LAZY_SYMBOL(curl_slist_append);
+  DRIFTLOCK_LAZY_SYMBOL(curl_slist_free_all);
+};
+
+const Curl& curl() {
+  static const Curl library;
+  return library;
+}
 
 constexpr std::size_t kBodyBytesMax = std::size_t{16} << 20;
 constexpr long kKeepAliveS = 5;
@@ -25,7 +54,7 @@ class HttpClient::Transfer {
   Transfer(CURLM* multi, HttpCall call, const TlsFiles& tls)
       : multi_(multi), call_(std::move(call)) {
     for (const std::string& each : call_.headers)
-      headers_ = curl_slist_append(headers_, each.c_str());
+      headers_ = curl().curl_slist_append(headers_, each.c_str());
     set(CURLOPT_URL, call_.url.c_str());
     set(CURLOPT_HTTPHEADER, headers_);
     if (!call_.body.empty()) {
@@ -39,12 +68,12 @@ class HttpClient::Transfer {
     set(CURLOPT_ERRORBUFFER, error_.data());
     set(CURLOPT_TIMEOUT_MS, static_cast<long>(call_.timeout_ns / kMillisecond));
     choose_connection(tls);
-    curl_multi_add_handle(multi_, easy_);
+    curl().curl_multi_add_handle(multi_, easy_);
   }
   ~Transfer() {
-    curl_multi_remove_handle(multi_, easy_);
-    curl_easy_cleanup(easy_);
-    curl_slist_free_all(headers_);
+    curl().curl_multi_remove_handle(multi_, easy_);
+    curl().curl_easy_cleanup(easy_);
+    curl().curl_slist_free_all(headers_);
   }
   Transfer(const Transfer&) = delete;
   Transfer& operator=(const Transfer&) = delete;
@@ -52,9 +81,9 @@ class HttpClient::Transfer {
   [[nodiscard]] CURL* handle() const { return easy_; }
   [[nodiscard]] bool is_stream() const { return call_.on_data != nullptr; }
   void end(CURLcode code) {
-    curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &response_.status);
+    curl().curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &response_.status);
     if (code != CURLE_OK)
-      response_.failure = error_[0] != 0 ? error_.data() : curl_easy_strerror(code);
+      response_.failure = error_[0] != 0 ? error_.data() : curl().curl_easy_strerror(code);
     response_.unconnected = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
     call_.on_end(response_);
   }
@@ -62,7 +91,7 @@ class HttpClient::Transfer {
  private:
   template <typename Value>
   void set(CURLoption option, Value value) {
-    curl_easy_setopt(easy_, option, value);
+    curl().curl_easy_setopt(easy_, option, value);
   }
 
   void choose_connection(const TlsFiles& tls) {
@@ -103,23 +132,27 @@ class HttpClient::Transfer {
   }
 
   CURLM* multi_;
-  CURL* easy_ = curl_easy_init();
+  CURL* easy_ = curl().curl_easy_init();
   curl_slist* headers_ = nullptr;
   HttpCall call_;
   HttpResponse response_;
   std::array<char, CURL_ERROR_SIZE> error_{};
 };
 
+bool HttpClient::is_installed() {
+  return LazyLibrary(kCurlSoname).is_loaded();
+}
+
 HttpClient::HttpClient(TlsFiles tls) : tls_(std::move(tls)) {
-  curl_global_init(CURL_GLOBAL_DEFAULT);
-  multi_ = curl_multi_init();
+  curl().curl_global_init(CURL_GLOBAL_DEFAULT);
+  multi_ = curl().curl_multi_init();
   // A stream must not hold up, nor keep alive, the connection of other calls.
-  curl_multi_setopt(multi_, CURLMOPT_PIPELINING, CURLPIPE_NOTHING);
+  curl().curl_multi_setopt(multi_, CURLMOPT_PIPELINING, CURLPIPE_NOTHING);
 }
 
 HttpClient::~HttpClient() {
   transfers_.clear();
-  curl_multi_cleanup(multi_);
+  curl().curl_multi_cleanup(multi_);
 }
 
 void HttpClient::start(HttpCall call) {
@@ -134,7 +167,7 @@ void HttpClient::end_streams() {
 
 void HttpClient::end_finished() {
   int left = 0;
-  while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
+  while (const CURLMsg* message = curl().curl_multi_info_read(multi_, &left)) {
     if (message->msg != CURLMSG_DONE) continue;
     transfers_.extract(message->easy_handle).mapped()->end(message->data.result);
   }
@@ -146,10 +179,10 @@ void HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) 
   // Rounded up: less than a millisecond must not become a busy loop. A new call ends it at once.
   const Nanoseconds timeout_ms =
       (std::clamp<Nanoseconds>(timeout_ns, 0, kSecond) + kMillisecond - 1) / kMillisecond;
-  curl_multi_poll(multi_, others.data(), static_cast<unsigned>(others.size()),
-                  static_cast<int>(timeout_ms), nullptr);
+  curl().curl_multi_poll(multi_, others.data(), static_cast<unsigned>(others.size()),
+                         static_cast<int>(timeout_ms), nullptr);
   int running = 0;
-  curl_multi_perform(multi_, &running);
+  curl().curl_multi_perform(multi_, &running);
   end_finished();
 }
 

@@ -41,6 +41,8 @@ struct HttpCall {
 
 class HttpClient {
  public:
+  // Whether libcurl can be loaded. All else requires that.
+  [[nodiscard]] static bool is_installed();
   explicit HttpClient(TlsFiles tls);
   ~HttpClient();
   HttpClient(const HttpClient&) = delete;
