@@ -252,6 +252,7 @@ json options_answer(const Options& options) {
 // What a new node needs, with its secrets.
 json node_files_answer(const NodeView& view) {
   if (view.cluster == nullptr) return cluster_answer(view, json::object(), "");
+  if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
   const Result<std::optional<std::string>> keys = read_file_if_any(view.options.auth.keys_file);
   if (!keys.ok()) return {{"error", keys.error().message}};
   if (!keys.value()) return {{"error", view.options.auth.keys_file + " is gone from this node"}};
@@ -309,7 +310,7 @@ constexpr AdminCommand kAdminCommands[] = {
      [](const Asked& a) { return predict_answer(a.view, a.question); }},
     {"cluster", only_asks_about_cluster,
      [](const Asked& a) { return cluster_answer(a.view, a.question, a.asker); }},
-    {"keys", only_lists, [](const Asked& a) { return keys_answer(a.view, a.question); }},
+    {"keys", only_lists, [](const Asked& a) { return keys_answer(a.view, a.question, a.asker); }},
     {"namespaces", only_lists,
      [](const Asked& a) { return namespaces_answer(a.view, a.question); }},
     {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},

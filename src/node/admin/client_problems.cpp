@@ -41,7 +41,8 @@ Problems judge_clients(const NodeView& view) {
   if (std::vector<std::string> refused = view.refused.describe(view.names); !refused.empty()) {
     problems.push_back({"client_refused", Problem::Weight::kWarning,
                         "a client was refused for its key in the last five minutes",
-                        "give that program its current key", 0, std::move(refused)});
+                        "give that program its current key, or stop it if its key is revoked", 0,
+                        std::move(refused)});
   }
   return problems;
 }

@@ -151,6 +151,14 @@ json drain(const NodeView& view, bool draining) {
   json answer{{"draining", draining}, {"node", view.node_id()}};
   if (const std::optional<Problem> lack = lack_of_room(view); lack && draining)
     answer["warning"] = lack->text;
+  const ClusterReport report = view.cluster->report();
+  const bool has_taker = std::ranges::any_of(report.nodes, [&report](const auto& node) {
+    return node.alive && node.record.id != report.self &&
+           node.record.state == cluster::NodeState::kUp;
+  });
+  if (draining && !has_taker)
+    answer["warning"] =
+        "no other node can take the slots now, so this one keeps them until one can";
   // A node with a broken disk must be drained all the same.
   if (const Status marked = mark_drained(view.options.node.state_directory, draining); !marked.ok())
     answer["warning"] = "a restart undoes this: " + marked.error().message;
@@ -185,6 +193,16 @@ void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::Node
         std::ranges::count(cycle, node, &cluster::ListedWait::node) != std::ssize(cycle))
       deadlocks.push_back(wait_answers(cycle));
   }
+}
+
+// A lapse of the ownership lease is usually over within a moment.
+Status check_in_touch(const NodeView& view) {
+  for (int looks = 0; view.cluster != nullptr && !view.cluster->report().serving; ++looks) {
+    if (looks == 40)
+      return Error{"this node does not serve, so it may not know of a revocation: ask another one"};
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  return done();
 }
 
 json cluster_answer(const NodeView& view, const json& question, const std::string& asker) {

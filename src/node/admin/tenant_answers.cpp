@@ -8,6 +8,7 @@
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/printable.hpp"
+#include "src/node/admin/cluster_answers.hpp"
 
 namespace driftlock {
 namespace {
@@ -31,6 +32,7 @@ json key_answer(const Tenants::Key& key) {
   return {{"id", key.client.id},
           {"name", key.client.name},
           {"source", key.is_from_file ? "file" : "command"},
+          {"added_by", key.added_by},
           {"revoked", key.is_revoked},
           {"encrypt", key.client.encrypt},
           {"rights", key.is_revoked ? KeyRights() : rights_of(key.client)}};
@@ -91,7 +93,7 @@ Status check_new_name(const Tenants& tenants, const std::string& name) {
 
 // The id is random, so that it collides neither with one that another node gives at the same time
 // nor with one that is added to a key file later.
-json add_key(const NodeView& view, const json& order) {
+json add_key(const NodeView& view, const json& order, const std::string& asker) {
   ClientKey client{.id = 0, .name = order.value("name", ""), .key = random_seed()};
   const json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
     if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
@@ -104,6 +106,7 @@ json add_key(const NodeView& view, const json& order) {
     if (!changes.ok()) return changes;
     changes->insert(
         {{key_setting(client.id, "name"), client.name},
+         {key_setting(client.id, "added_by"), printable(asker)},
          {key_setting(client.id, "secret"), format_key(client.key)},
          {key_setting(client.id, "encrypt"), order.value("encrypt", true) ? "yes" : ""}});
     return changes;
@@ -172,9 +175,12 @@ Result<Changes> change_rule(const NodeView& view, const Tenants& tenants, std::u
 
 }  // namespace
 
-json keys_answer(const NodeView& view, const json& question) {
+json keys_answer(const NodeView& view, const json& question, const std::string& asker) {
   const std::string action = question.value("action", "list");
-  if (action == "add") return add_key(view, question);
+  if (action == "add" || action == "set") {
+    if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
+  }
+  if (action == "add") return add_key(view, question, asker);
   if (action == "set" || action == "revoke") return change_key(view, question, action == "revoke");
   if (action != "list") return {{"error", "keys has list, add, set, revoke"}};
   json keys = json::array();
@@ -192,6 +198,7 @@ json namespaces_answer(const NodeView& view, const json& question) {
     return {{"namespaces", std::move(spaces)}};
   }
   if (action != "set") return {{"error", "namespaces has list, set"}};
+  if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
   const std::string word = question.value("name", "");
   const std::optional<std::uint16_t> id = tenants->find_namespace(word);
   if (!id) return {{"error", word + " is neither a number from 0 to 65535 nor a namespace's name"}};

@@ -7,7 +7,8 @@
 
 namespace driftlock {
 
-[[nodiscard]] nlohmann::json keys_answer(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json keys_answer(const NodeView& view, const nlohmann::json& question,
+                                         const std::string& asker);
 [[nodiscard]] nlohmann::json namespaces_answer(const NodeView& view,
                                                const nlohmann::json& question);
 // Adds "namespace_name" to each object in `answer` whose "namespace" has a name.

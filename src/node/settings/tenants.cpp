@@ -49,6 +49,7 @@ void lay_over_key(const Options& options, std::uint64_t id, Fields fields, Tenan
   }
   Tenants::Key& key = tenants.keys[id];
   key.is_revoked = is_revoked;
+  key.added_by = take_field(fields, "added_by");
   for (const auto& [right, value] : fields) {
     const bool is_list = right == "write" || right == "read" || right == "watch";
     if (!set_right(key.client, right, value).ok() && is_list)

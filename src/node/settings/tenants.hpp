@@ -19,6 +19,7 @@ struct Tenants {
     ClientKey client;
     bool is_from_file = false;
     bool is_revoked = false;
+    std::string added_by{};  // empty for a key of the file
   };
   std::map<std::uint64_t, Key> keys;  // by id
   RuleTable rules;
@@ -37,8 +38,9 @@ struct Tenants {
   [[nodiscard]] std::string name_of_namespace(std::uint16_t id) const;
 };
 
-// The name of a shared setting. A key has the fields name, secret, encrypt, revoked, and those of
-// KeyRights. A namespace has those of its rule; an empty value leaves the field to the node's file.
+// The name of a shared setting. A key has the fields name, secret, encrypt, added_by, revoked, and
+// those of KeyRights. A namespace has those of its rule; an empty value leaves the field to the
+// node's file.
 [[nodiscard]] std::string key_setting(std::uint64_t id, const std::string& field);
 [[nodiscard]] std::string namespace_setting(std::uint16_t id, const std::string& field);
 
