@@ -158,18 +158,31 @@ std::optional<std::uint16_t> whole_number(std::string_view word) {
   return value;
 }
 
-// `name` is read as NAMESPACE:NAME only if that lock is in use, and no lock with that very name is.
+// Of the readings of `name`, the first that is a lock in use; else the name as it is.
 json lock_meant(const Settings& settings, const std::string& name) {
   SearchSettings search;
   static_cast<Settings&>(search) = settings;
   search.key = name;
-  if (const std::optional<SearchSettings> printed = read_as_printed(search)) {
-    const AdminAnswer held = ask_about_lock(search, question_for("holders", search), "locks");
-    const json locks = held.ok() ? member(held.value(), "locks") : json::array();
-    if (!locks.empty() && member(locks.front(), "key") == key_of_name(printed->key))
-      return {{"key", printed->key}, {"namespace", printed->namespace_id}};
+  std::vector<SearchSettings> readings = readings_of(search);
+  const auto used = std::ranges::find_if(readings, [&](SearchSettings reading) {
+    if (readings.size() == 1) return true;
+    reading.has_namespace = true;
+    const AdminAnswer held = ask_admin(settings, question_for("holders", reading));
+    return held.ok() && !member(held.value(), "locks").empty();
+  });
+  const SearchSettings& meant = used != readings.end() ? *used : search;
+  return {{"key", meant.key}, {"namespace", meant.namespace_id}};
+}
+
+// `word`, unless it is the name of exactly one node: then that node's id.
+std::string id_of_node(const Settings& settings, const std::string& word) {
+  if (whole_number(word)) return word;
+  const AdminAnswer cluster = ask_admin(settings, {{"command", "cluster"}});
+  std::vector<std::string> ids;
+  for (const json& node : cluster.ok() ? member(cluster.value(), "nodes") : json()) {
+    if (member(node, "name") == word) ids.push_back(text(node, "node"));
   }
-  return {{"key", name}, {"namespace", settings.namespace_id}};
+  return ids.size() == 1 ? ids.front() : word;
 }
 
 // Nothing unless every word is understood.
@@ -187,7 +200,8 @@ std::optional<json> cluster_question(const ClusterSettings& settings) {
     question.update(lock_meant(settings, words[1]));
     return question;
   }
-  const std::uint16_t node = whole_number(words.back()).value_or(0);
+  if (words.size() < 2 || !(drains || action == "remove" || action == "move")) return std::nullopt;
+  const std::uint16_t node = whole_number(id_of_node(settings, words.back())).value_or(0);
   if (node == 0) return std::nullopt;
   question["node"] = node;
   if ((drains || action == "remove") && words.size() == 2) return question;
@@ -277,7 +291,7 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
   if (action == "move")
     lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +
             text(answer.value(), "to");
-  if (action == "where") lines = describe_owner(answer.value());
+  if (action == "where") lines = describe_owner(answer.value()) + "  for " + lock_label(*question);
   if (action == "busiest") lines = describe_busiest(answer.value());
   if (action == "epochs") lines = describe_epochs(answer.value());
   if (answer.value().contains("warning")) lines += "\nwarning: " + text(answer.value(), "warning");
@@ -298,7 +312,7 @@ void add_cluster_command(CommandSyntax& parent) {
               "where LOCK: name the node that serves a lock\n"
               "busiest: list the locks with the most waiters\n"
               "settled: wait until all nodes serve their shares\n"
-              "drain [NODE]: give the slots of this node away, or of the one with that id\n"
+              "drain [NODE]: give the slots of this node away, or of the one with that id or name\n"
               "undrain [NODE]: let the node take slots again\n"
               "move FIRST[-LAST] NODE: give slots to the node with that id\n"
               "remove NODE: forget the stopped or dead node with that id\n"

@@ -58,11 +58,8 @@ int refuse_ambiguous(const SearchSettings& settings, const std::vector<NamedLock
 }  // namespace
 
 int force_release_command(const ForceReleaseSettings& settings, const Report& report) {
-  std::vector<SearchSettings> readings{settings};
-  if (const std::optional<SearchSettings> printed = read_as_printed(settings))
-    readings.push_back(*printed);
   std::vector<NamedLock> found;
-  for (const SearchSettings& each : readings) {
+  for (const SearchSettings& each : readings_of(settings)) {
     const AdminAnswer answer = ask_admin(settings, question_for("holders", each));
     if (!answer.ok()) return answer.fail(report);
     add_held(each, settings.token, answer.value(), found);

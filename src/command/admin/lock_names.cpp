@@ -3,7 +3,53 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "src/base/printable.hpp"
+
 namespace driftlock::cli {
+namespace {
+
+// The reverse of printable(), for names that are UTF-8.
+std::string unescaped(const std::string& text) {
+  std::string name;
+  for (std::size_t at = 0; at < text.size();) {
+    const std::string_view rest = std::string_view(text).substr(at);
+    const std::size_t length = rest.starts_with("\\n") ? 2 : rest.starts_with("\\x") ? 4 : 6;
+    std::string escape(rest.substr(0, length));
+    if (length == 4) escape.replace(0, 2, "\\u00");
+    const nlohmann::json read = rest.front() == '\\'
+                                    ? nlohmann::json::parse('"' + escape + '"', nullptr, false)
+                                    : nlohmann::json();
+    const bool is_escape = read.is_string() &&
+                           printable(read.get<std::string>()) == rest.substr(0, length) &&
+                           read.get<std::string>().size() < length;
+    name += is_escape ? read.get<std::string>() : text.substr(at, 1);
+    at += is_escape ? length : 1;
+  }
+  return name;
+}
+
+// If the user has named a namespace, the prefix must be that one.
+std::optional<SearchSettings> read_as_printed(const SearchSettings& settings) {
+  const std::string& key = settings.key;
+  const std::size_t colon = key.find(':');
+  if (colon == std::string::npos || colon + 1 == key.size()) return std::nullopt;
+  SearchSettings read = settings;
+  if (begins_with_letter(key)) {
+    const Result<std::uint16_t> named = namespace_named(settings, key.substr(0, colon));
+    if (!named.ok()) return std::nullopt;
+    read.namespace_id = named.value();
+  } else if (const auto [end, trouble] =
+                 std::from_chars(key.data(), &key[colon], read.namespace_id);
+             trouble != std::errc() || end != &key[colon]) {
+    return std::nullopt;
+  }
+  if (settings.has_namespace && read.namespace_id != settings.namespace_id) return std::nullopt;
+  read.has_namespace = true;
+  read.key = key.substr(colon + 1);
+  return read;
+}
+
+}  // namespace
 
 Result<std::uint16_t> namespace_named(const Settings& settings, const std::string& name) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "namespaces"}});
@@ -25,34 +71,35 @@ bool begins_with_letter(const std::string& word) {
   return !word.empty() && std::isalpha(static_cast<unsigned char>(word.front())) != 0;
 }
 
-std::optional<SearchSettings> read_as_printed(const SearchSettings& settings) {
-  const std::string& key = settings.key;
-  const std::size_t colon = key.find(':');
-  if (settings.has_namespace || colon == std::string::npos || colon + 1 == key.size())
-    return std::nullopt;
-  SearchSettings read = settings;
-  if (begins_with_letter(key)) {
-    const Result<std::uint16_t> named = namespace_named(settings, key.substr(0, colon));
-    if (!named.ok()) return std::nullopt;
-    read.namespace_id = named.value();
-  } else if (const auto [end, trouble] =
-                 std::from_chars(key.data(), &key[colon], read.namespace_id);
-             trouble != std::errc() || end != &key[colon]) {
-    return std::nullopt;
+std::vector<SearchSettings> readings_of(const SearchSettings& settings) {
+  std::vector<SearchSettings> readings{settings};
+  if (const std::optional<SearchSettings> printed = read_as_printed(settings))
+    readings.push_back(*printed);
+  for (SearchSettings reading : std::vector(readings)) {
+    const std::string name = unescaped(reading.key);
+    if (std::exchange(reading.key, name) != name) readings.push_back(reading);
   }
-  read.has_namespace = true;
-  read.key = key.substr(colon + 1);
-  return read;
+  return readings;
 }
 
 AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
                            const char* list) {
-  AdminAnswer answer = ask_admin(settings, question);
-  if (!answer.ok() || !member(answer.value(), list).empty()) return answer;
-  const std::optional<SearchSettings> printed = read_as_printed(settings);
-  if (!printed) return answer;
-  question.update({{"namespace", printed->namespace_id}, {"key", printed->key}});
-  return ask_admin(settings, question);
+  nlohmann::json whole;
+  for (const SearchSettings& reading : readings_of(settings)) {
+    if (!whole.is_null()) question["key"] = reading.key;
+    if (!whole.is_null() && reading.has_namespace) question["namespace"] = reading.namespace_id;
+    if (!reading.has_namespace) question.erase("namespace");
+    AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok()) return answer;
+    nlohmann::json part = answer.value();
+    if (!whole.is_null() && !member(whole, list).empty()) {
+      for (const nlohmann::json& entry : member(part, list)) whole[list].push_back(entry);
+      part.erase(list);
+      if (member(whole, "truncated") == true) part.erase("truncated");
+    }
+    whole.update(part);
+  }
+  return {std::move(whole), kExitOk, ""};
 }
 
 }  // namespace driftlock::cli

@@ -1,9 +1,9 @@
-// Lists print a lock as NAMESPACE:NAME, and operators paste that. A lock's own name may look the
-// same, so both readings are tried, unless the user has named a namespace.
+// Lists print a lock as NAMESPACE:NAME, with escapes for control characters, and operators paste
+// that. A lock's own name may look the same, so every reading is tried.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
-#include <optional>
+#include <vector>
 
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -16,10 +16,10 @@ namespace driftlock::cli {
 // Whether the word may be a namespace's name, and so is no number.
 [[nodiscard]] bool begins_with_letter(const std::string& word);
 
-// `settings` with its key read as NAMESPACE:NAME; nothing if it cannot be read so.
-[[nodiscard]] std::optional<SearchSettings> read_as_printed(const SearchSettings& settings);
+// `settings` first, and then with each other lock that its key may mean.
+[[nodiscard]] std::vector<SearchSettings> readings_of(const SearchSettings& settings);
 
-// Asks `question`. If the answer's `list` is empty, asks again for the lock as it is printed.
+// Asks `question` for every reading, and joins the answers' `list`.
 [[nodiscard]] AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
                                          const char* list);
 

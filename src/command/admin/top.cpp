@@ -134,11 +134,7 @@ json rates(const Look& before, const Look& now) {
   return found;
 }
 
-// Lock names are whatever bytes a client chose; a terminal would obey some of them.
-std::string name_cell(std::string name) {
-  for (char& c : name) {
-    if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) c = '?';
-  }
+std::string name_cell(const std::string& name) {
   return name.size() <= kKeyWidth ? name : name.substr(0, kKeyWidth - 1) + "+";
 }
 
@@ -222,14 +218,11 @@ std::string describe_lock(const json& lock) {
     if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
   }
   std::array<char, 256> line{};
-  std::snprintf(
-      line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s", static_cast<int>(kKeyWidth),
-      name_cell(text(lock, lock.contains("namespace_name") ? "namespace_name" : "namespace") + ":" +
-                text(lock, "key"))
-          .c_str(),
-      text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
-      format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
-      format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
+  std::snprintf(line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
+                static_cast<int>(kKeyWidth), name_cell(lock_label(lock)).c_str(),
+                text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
+                format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
+                format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
   return line.data();
 }
 
