@@ -42,7 +42,7 @@ var meanings = map[Status]string{
 	ErrBusy:         "another holder has the lock",
 	ErrFull:         "a table of the node is full",
 	ErrClockLost:    "the node has lost its clock and grants nothing",
-	ErrDenied:       "this client's entry in the node's key file does not allow it",
+	ErrDenied:       "the rights of this client's key do not allow it",
 	ErrModeConflict: "the lock is in use in another mode or size",
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
 	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",

@@ -74,14 +74,17 @@ Status AdminLink::open_remote(const Settings& settings) {
       continue;
     }
     tls_ = TlsLink::as_client(socket_.get(), key->id, key->key);
-    if (!tls_) return Error{"GnuTLS does not allow TLS 1.3 with a pre-shared key here"};
+    if (!tls_)
+      return Error{
+          "libgnutls.so.30 is not installed, or does not allow TLS 1.3 with a pre-shared key"};
     if (tls_->shake_hands()) {
       limit_waits(socket_, settings.timeout_ns);
       return done();
     }
-    troubles.push_back(address.text() + (errno == EAGAIN ? " does not answer"
-                                                         : " does not accept this key: it is "
-                                                           "unknown there, or revoked"));
+    troubles.push_back(address.text() +
+                       (errno == EAGAIN ? " does not answer"
+                                        : " does not accept this key: it is "
+                                          "unknown there or revoked, or that is no admin.address"));
   }
   return Error{joined(troubles, "; ")};
 }

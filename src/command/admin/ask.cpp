@@ -287,7 +287,8 @@ void add_status_command(CommandSyntax& parent) {
   auto& own = line.runs_with(status_command);
   line.flag("--local", own.local, "this node alone");
   line.flag("--check", own.checks,
-            "exit with 1 after a warning, 2 if locks are not served, 3 without an answer");
+            "exit with 1 after a warning, 2 if locks are not served or etcd is away, 3 without an "
+            "answer");
 }
 
 void add_predict_command(CommandSyntax& parent) {

@@ -1,12 +1,11 @@
 // `driftlock key` and `driftlock namespace`: the clients' keys and the namespaces' rules, for the
 // whole cluster.
-#include <sys/stat.h>
-#include <unistd.h>
-
+#include <cstdio>
 #include <map>
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
+#include "src/command/admin/admin_link.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/setup/keygen.hpp"
@@ -42,7 +41,8 @@ std::string describe_key(const json& key) {
                  member(key, "source") == "file" ? "in the key file" : "",
                  member(key, "revoked") == true ? "REVOKED"
                  : rights.empty()               ? "no rights"
-                                                : rights},
+                                                : rights,
+                 key.value("added_by", "").empty() ? "" : "added by " + shown(key, "added_by")},
                 "  ");
 }
 
@@ -64,6 +64,10 @@ std::string describe_spread(const json& answer) {
         "\nnot yet at node %s (%s); it takes the change as soon as it reaches etcd or another node",
         text(node, "node").c_str(), shown(node, "why").c_str());
   }
+  const json limits = member(answer, answer.contains("rights") ? "rights" : "rules");
+  if (nodes.size() > 1 && (limits.contains("locks_max") || limits.contains("sessions_max") ||
+                           limits.contains("acquires_per_second_max")))
+    lines += "\nquotas count at each lcore: `driftlock status` shows what they amount to";
   if (member(answer, "in_etcd") == false)
     lines += "\nnot yet in etcd; the nodes write it there when they can";
   return lines + (answer.contains("warning") ? "\nwarning: " + shown(answer, "warning") : "");
@@ -73,6 +77,7 @@ int list_entries(const Settings& settings, const Report& report, const char* com
                  std::string (*describe)(const json&)) {
   const AdminAnswer answer = ask_admin(settings, {{"command", command}});
   if (!answer.ok()) return answer.fail(report);
+  if (settings.has_namespace) report.note("this list is not limited to a namespace");
   std::vector<std::string> lines;
   for (const json& each : member(answer.value(), command)) lines.push_back(describe(each));
   report.result(answer.value(),
@@ -80,7 +85,7 @@ int list_entries(const Settings& settings, const Report& report, const char* com
   return kExitOk;
 }
 
-AdminAnswer order_key(const KeySettings& settings, const char* action) {
+AdminAnswer order_key(const KeySettings& settings, const std::string& action) {
   return ask_admin(settings, {{"command", "keys"},
                               {"action", action},
                               {"name", settings.name},
@@ -99,15 +104,46 @@ int key_add_command(const KeySettings& settings, const Report& report) {
   report.result(key, key_entry(key.value("id", std::uint64_t{0}), settings.name, text(key, "key"),
                                settings.encrypts) +
                          (service.empty() ? "" : "\nservice = " + in_quotes(service)));
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+    return report.fail(
+        kExitOutput, "output",
+        "the key was added, but its file cannot be written: run `driftlock key revoke " +
+            text(key, "id") + "`");
+  }
   report.note("added " + describe_key(key) + describe_spread(key) +
               "\nthe output is its key file, which cannot be shown again");
   return kExitOk;
 }
 
-int change_key(const KeySettings& settings, const Report& report, const char* action) {
+// Whether the named key is the only one that may give orders from another machine.
+bool is_last_operator(const KeySettings& settings) {
+  const AdminAnswer answer = ask_admin(settings, {{"command", "keys"}});
+  std::vector<json> acting;
+  for (const json& key : answer.ok() ? member(answer.value(), "keys") : json()) {
+    if (member(member(key, "rights"), "operate") == "act") acting.push_back(key);
+  }
+  return acting.size() == 1 &&
+         (text(acting[0], "name") == settings.name || text(acting[0], "id") == settings.name);
+}
+
+int change_key(const KeySettings& settings, const Report& report, const std::string& action) {
+  const auto operate = settings.rights.find("operate");
+  const bool ends_right =
+      action == "revoke" || (operate != settings.rights.end() && operate->second != "act");
+  if (ends_right && settings.admin.starts_with(kRemoteAdmin) && is_last_operator(settings)) {
+    return report.fail(kExitRefused, "last_operator",
+                       "nothing was changed: no other key may give orders. First run `driftlock "
+                       "key add NAME --operate act`");
+  }
   const AdminAnswer answer = order_key(settings, action);
   if (!answer.ok()) return answer.fail(report);
   report.result(answer.value(), describe_key(answer.value()) + describe_spread(answer.value()));
+  if (action == "revoke") {
+    report.note(
+        "its locks are free when their leases end, and kept ones at their time: `driftlock holders "
+        "--client " +
+        text(answer.value(), "id") + "` lists them");
+  }
   return kExitOk;
 }
 
@@ -125,6 +161,9 @@ int namespace_set_command(const NamespaceSettings& settings, const Report& repor
     const std::size_t equals = rule.find('=');
     if (equals == std::string::npos)
       return report.fail(kExitUsage, "usage", printable(rule) + " is not KEY=VALUE");
+    if (rules.contains(rule.substr(0, equals)))
+      return report.fail(kExitUsage, "usage",
+                         printable(rule.substr(0, equals)) + " is given twice");
     rules[rule.substr(0, equals)] = rule.substr(equals + 1);
   }
   const AdminAnswer answer = ask_admin(

@@ -120,7 +120,9 @@ ClusterHeritage heritage_of(const json& answer, std::size_t node_id) {
 
 // What the operator must still see to. Each line begins with a newline.
 std::string describe_rest(const json& options, const Inherited& inherited) {
-  std::string lines;
+  std::string lines =
+      "\nStart it before the next `cluster add`, which gives the same id unless it gets --id, and "
+      "before `cluster rotate-key`.";
   for (const char* name : {"cluster.etcd_password_file", "cluster.etcd_ca_file",
                            "cluster.etcd_cert_file", "cluster.etcd_key_file"}) {
     if (!options.value(name, "").empty())
@@ -176,7 +178,9 @@ void add_node_command(CommandSyntax& cluster) {
   auto& own = line.runs_with(cluster_add_command);
   own.wish.directory.clear();
   line.option("node", own.node, "as for init").required();
-  line.option("--id", own.node_id, "the id of a stopped or dead node that it replaces [a new id]");
+  line.option(
+      "--id", own.node_id,
+      "its id, or that of a stopped or dead node that it replaces [the highest known id + 1]");
   line.option("--directory,-o", own.wish.directory,
               "a new directory for the files [cluster-nodeID]");
   add_machine_options(line, own.wish);

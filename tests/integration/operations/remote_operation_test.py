@@ -150,6 +150,7 @@ def case_a_key_without_the_right_is_refused(service):
     cluster.add_key("monitor", "--operate", "look")
     cluster.add_key("former", "--operate", "act")
     cluster.ask("key", "revoke", "former", key="former")
+    assert "no other key may give orders" in cluster.call("key", "revoke", "operator").stderr
     before = cluster.ask("key", "list"), cluster.ask("namespace", "list")
     orders = (["key", "add", "mine", "--operate", "act"], ["key", "set", "monitor", "--operate", "act"],
               ["key", "revoke", "first"], ["namespace", "set", 7, "policy=fence"], ["cluster", "drain", 1],

@@ -77,6 +77,7 @@ def case_bad_orders_change_nothing(service):
             ("needs policy=fence", "namespace", "set", 8, "revoke=silent"),
             ("allowed is", "namespace", "set", 8, "colour=red"), ("KEY=VALUE", "namespace", "set", 8, "fence"),
             ("neither a number", "namespace", "set", 65536, "name=a"),
+            ("given twice", "namespace", "set", 8, "name=a", "name=b"),
             ("has no rule", "namespace", "set", 8, "policy="),
             ("no namespace is named shop", "-n", "shop", "holders"), ("alone", "cluster", "rotate-key"),
             ("alone", "cluster", "add", "127.0.0.9")):
@@ -91,6 +92,11 @@ def case_names_are_printed_and_can_be_pasted(service):
     for words in ["holders", "billing:invoices"], ["holders", "7:invoices"], ["-n", "billing", "holders"]:
         listed = service.command(1, *words)[1]
         assert listed.startswith("billing:invoices  exclusive") and "8:invoices" not in listed, listed
+    with service.client().lock("billing:invoices"), service.client(namespace=7).lock("tab\there\u202e\n"):
+        assert [each["namespace"] for each in service.ask(1, "holders", "billing:invoices")["locks"]] == [0, 7]
+        refuses(service, "does not say which", "force-release", "billing:invoices")
+        for words in [r"billing:tab\x09here\u202e\n"], ["-n", 7, r"7:tab\x09here\u202e\n"]:
+            assert service.command(1, "holders", *words)[1].startswith(r"billing:tab\x09here\u202e\n  exclusive")
     assert "billing:invoices" in service.command(1, "history", "billing:invoices")[1]
     assert '"namespace_name":"billing"' in fetch(service.site(1), "http://127.0.0.1:9478/api/search?namespace=billing")
     assert service.command(1, "-n", "billing", "run", "invoices", "--try", "--", "true")[0] == 124
@@ -125,6 +131,12 @@ def case_changes_spread_without_etcd_or_without_peers(service):
     assert not service.ask(2, "--timeout", "20s", "key", "revoke", "team1")["in_etcd"]
     until("the nodes tell each other", lambda: all("team1" not in accepted(service, each) for each in service.nodes))
     service.etcd.send_signal(signal.SIGCONT)
+    service.settled()
+    for name in "n1", "n2":
+        assert "warning" not in service.ask(1, "cluster", "drain", name)
+    until("the last drain is warned of", lambda: "warning" in service.ask(1, "cluster", "drain", "n3"))
+    for name in "n1", "n2", "n3":
+        service.ask(1, "cluster", "undrain", name)
 
     service.kill(3)
     until("etcd has it", lambda: service.ask(1, "--timeout", "20s", "key", "revoke", "team2")["in_etcd"])
@@ -135,6 +147,8 @@ def case_changes_spread_without_etcd_or_without_peers(service):
 
     service.etcd.send_signal(signal.SIGKILL)
     service.etcd.wait()
+    service.restart(3)
+    assert "may not know of a revocation" in service.command(3, "--timeout", "20s", "key", "add", "late")[1]
     service.start_etcd(data="empty")
     for number in 1, 2:
         service.start(number)
