@@ -27,6 +27,7 @@ type Client struct {
 	config      Config
 	isClosed    atomic.Bool
 	isResolving atomic.Bool
+	callers     atomic.Int64  // the goroutines in run
 	reached     chan struct{} // see await
 
 	mu        sync.Mutex // guards what follows, and all holds
@@ -34,6 +35,8 @@ type Client struct {
 	paths     map[netip.AddrPort]*path // nil after stop
 	agent     agentLink
 	timer     *time.Timer
+	timerNs   int64 // when it fires; never once it has fired
+	willSend  bool  // see submitAmongOthers
 	isAwaited func() bool
 }
 
@@ -56,10 +59,10 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	c.core = newCore(&environment{
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
-		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
+		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: bufferedRandom(),
 		namespace: config.Namespace,
 	})
-	c.timer = time.AfterFunc(time.Hour, func() { c.turn(func() {}) })
+	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never }) }), never
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
 		return c, nil
 	}
@@ -90,7 +93,12 @@ func (c *Client) run(ctx context.Context, o *operation, onDone func()) error {
 		}
 		close(done)
 	}
-	c.turn(func() { c.core.submit(o) })
+	defer c.callers.Add(-1)
+	if c.callers.Add(1) == 1 {
+		c.turn(func() { c.core.submit(o) })
+	} else {
+		c.submitAmongOthers(o)
+	}
 	select {
 	case <-done:
 	case <-ctx.Done():

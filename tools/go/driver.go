@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -48,15 +49,34 @@ func (c *Client) turn(work func()) {
 	if work(); c.paths == nil {
 		return
 	}
-	c.timer.Reset(time.Duration(least(c.core.step()-env.nowNs, timerMaxNs)))
+	// Setting a timer wakes a thread of the runtime. A timer that fires too early does no harm.
+	if dueNs := least(c.core.step(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
+		c.timerNs = dueNs
+		c.timer.Reset(time.Duration(dueNs - env.nowNs))
+	}
 	c.agent.follow(c.core)
 	for _, each := range env.datagrams {
 		c.send(each)
 	}
-	env.datagrams = nil
+	env.datagrams = env.datagrams[:0]
 	if c.isAwaited != nil && c.isAwaited() {
 		c.isAwaited = nil
 		c.reached <- struct{}{}
+	}
+}
+
+// submitAmongOthers starts an operation while other goroutines may be about to do the same. A further goroutine sends
+// for all of them, so that they share datagrams.
+func (c *Client) submitAmongOthers(o *operation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.core.setTime(localNs())
+	if c.core.submit(o); !c.willSend {
+		c.willSend = true
+		go func() {
+			runtime.Gosched()
+			c.turn(func() { c.willSend = false })
+		}()
 	}
 }
 
