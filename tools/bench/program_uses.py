@@ -1,6 +1,9 @@
 """For peers.py: the ways in which programs take locks, and the ratios between them."""
 
+import functools
+import importlib
 import pathlib
+import sys
 from typing import Any, NamedTuple
 
 LIBRARY, ASLEEP = "driftlock, C++ library", "driftlock, node sleeping"
@@ -8,14 +11,24 @@ TIME, RATE = "acquire_p50_us", "pairs_per_second"
 POLLS = "--spin-us 100"
 
 
+@functools.cache
+def go_pairs(bench: str) -> str:
+    """Builds that program beside bench_pairs."""
+    here, work = pathlib.Path(__file__).resolve().parent, pathlib.Path(bench).resolve().parent
+    sys.path.append(str(here.parents[1] / "tests/clients"))
+    importlib.import_module("toolchains").go(work, "build", "-o", work / "go_pairs", here / "go_pairs/main.go")
+    return str(work / "go_pairs")
+
+
 class Use(NamedTuple):
     service: str
     name: str
     options: str = ""  # of bench_pairs
     python: str | None = None  # the environment of python_pairs.py, which runs instead
+    is_go: bool = False
 
     def command(self, bench: str, seconds: float, service: list[str]) -> list[str]:
-        program = [bench]
+        program = [go_pairs(bench) if self.is_go else bench]
         if self.python is not None:
             library = pathlib.Path(bench).resolve().parents[2] / "hw/libdriftlock.so"
             program = ["env", f"DRIFTLOCK_LIBRARY={library}", *self.python.split(), "/usr/bin/python3",
@@ -39,6 +52,8 @@ USES = [
     Use(LIBRARY, "C++, 16,000 begun", "--batch 16000 --callbacks"),
     Use(LIBRARY, "Python over C", python=""),
     Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
+    Use(LIBRARY, "Go", is_go=True),
+    Use(LIBRARY, "Go, 64 goroutines", "--connections 64", is_go=True),
     Use(ASLEEP, "C++, node sleeping"),
     Use(ASLEEP, "C++, pipelined, sleeping", "--batch 1024"),
     Use("driftlock, kernel socket", "minimal, 60 under way", "--connections 5 --batch 12"),
@@ -47,6 +62,8 @@ USES = [
     Use("redis", "Redis, blocking", "--threads"),
     Use("redis", "Redis, 32 threads", "--threads --connections 32"),
     Use("redis", "redis-py", python=""),
+    Use("redis", "redigo", is_go=True),
+    Use("redis", "redigo, 64 goroutines", "--connections 64", is_go=True),
 ]
 # The benchmark's own clients, which have the names of their services, poll.
 RATIOS = [
@@ -68,6 +85,9 @@ RATIOS = [
     (RATE, "C++, 16,000 begun", "C++, 240 begun"),
     (TIME, "Python over C", "C++"),
     (TIME, "Python over C", "redis-py"),
+    (TIME, "pure Python", "redis-py"),
+    (TIME, "Go", "redigo"),
+    (RATE, "Go, 64 goroutines", "redigo, 64 goroutines"),
 ]
 
 

@@ -15,8 +15,7 @@ from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
 MARKED = re.compile(r"(<!-- measured: ([\w-]+) -->).*?(<!-- end -->)", re.S)
-HEADLINE = "driftlock, kernel socket", "redis", "etcd"
-MINIMAL_CLIENTS = *HEADLINE, "driftlock, memif", "driftlock, AF_XDP", "memcached"
+MINIMAL_CLIENTS = "driftlock, kernel socket", "driftlock, memif", "driftlock, AF_XDP", "redis", "memcached", "etcd"
 RATE = "pairs of acquire and release a second"
 Lines = list[dict[str, Any]]
 
@@ -31,6 +30,8 @@ def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[ob
     installed = build / "src/node/driftlockd", build / "tools/driftlock/driftlock"
     ports = "rings", "af_xdp"
     return {
+        "headline": [[HERE / "headline.py", *installed]],
+        "command": [[HERE / "command_start.py", *installed]],
         "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3, "--rounds", 9,
                    "--pipeline-rounds", 45, "--json", out / "peers.json"]],
         "turns": [[HERE / "turns.py", *installed]],
@@ -99,7 +100,7 @@ def services(lines: Lines, names: tuple[str, ...]) -> str:
 
 
 def is_one_at_a_time(use: str) -> bool:
-    return not re.search("threads|pipelined|begun|under way", use)
+    return not re.search("threads|goroutines|pipelined|begun|under way", use)
 
 
 def programs(lines: Lines) -> str:
@@ -119,8 +120,10 @@ def write_docs(build: pathlib.Path, out: pathlib.Path, machine: str, outputs: di
         blocks[name] = "\n".join(["```text", *(line.rstrip() for line in text.strip().splitlines()), "```"])
     if "peers" in outputs:
         lines = json.loads((out / "peers.json").read_text())
-        blocks |= {"peers": services(lines, MINIMAL_CLIENTS), "programs": programs(lines),
-                   "headline": f"{services(lines, HEADLINE)}\n\n{blocks['machine']}"}
+        blocks |= {"peers": services(lines, MINIMAL_CLIENTS), "programs": programs(lines)}
+    if "headline" in outputs:
+        rows = [line for line in outputs["headline"].splitlines() if line.startswith("|")]
+        blocks["headline"] = "\n".join([*rows, "", blocks["machine"]])
     if "load" in outputs:
         shutil.copyfile(out / "load.svg", top / "docs/images/load-rings.svg")
         blocks["load"] = "![Latency against offered load](images/load-rings.svg)\n\n" + blocks["load"]

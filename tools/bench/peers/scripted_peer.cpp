@@ -159,7 +159,7 @@ const ScriptedLock kMemcached = {
       return Exchange{"mn\r\n", "MN\r\n"};
     },
     [](const std::string& key) {
-      return Exchange{"add " + key + " 0 30 16\r\n" + kToken + "\r\n", "STORED\r\n"};
+      return Exchange{"add " + key + " 0 5 16\r\n" + kToken + "\r\n", "STORED\r\n"};
     },
     [](const std::string& key) {
       return Exchange{"delete " + key + "\r\n", "DELETED\r\n"};

@@ -2,6 +2,7 @@
 //
 //   bench_turns SERVICE PORT NAME acquire PAUSE_US   prints the median microseconds of an acquire
 //   bench_turns SERVICE PORT NAME pass PROCESSES     the same from a release to another's grant
+//   bench_turns SERVICE PORT NAME rate PROCESSES     pairs a second, each process with its own lock
 //   bench_turns SERVICE PORT NAME hold LEASE_S       prints `asks` and `granted BOOTTIME_NS`, and
 //   stays
 //
@@ -113,20 +114,38 @@ void take_turns(const Locker& lock, Relay& relay, unsigned processes) {
   }
 }
 
-std::vector<double> time_hand_overs(const std::vector<std::string>& words, unsigned processes) {
-  if (processes < 2) give_up("a hand-over needs two processes");
+// Runs work(relay, index) in each process, and waits for all.
+template <typename Work>
+const Relay& in_processes(unsigned processes, const Work& work) {
   void* const memory =
       mmap(nullptr, sizeof(Relay), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   Relay& relay = *new (memory) Relay;
   for (unsigned i = 0; i < processes; ++i) {
     if (fork() != 0) continue;
     alarm(60);  // in case another process has failed
-    take_turns(locker_of(words), relay, processes);
+    work(relay, i);
     _exit(0);
   }
   for (int status = 0; wait(&status) > 0;) {
     if (status != 0) give_up("a process has failed");
   }
+  return relay;
+}
+
+double pairs_per_second(std::vector<std::string> words, unsigned processes) {
+  const auto count_pairs = [&](Relay& relay, unsigned index) {
+    words[2] = std::to_string(std::stoul(words[2]) * processes + index);
+    const Locker lock = locker_of(words);
+    for (++relay.connected; relay.connected < processes;) usleep(1000);
+    relay.turns += time_acquires(lock, 0).size();
+  };
+  return static_cast<double>(in_processes(processes, count_pairs).turns) * kSecond / kRoundNs;
+}
+
+std::vector<double> time_hand_overs(const std::vector<std::string>& words, unsigned processes) {
+  if (processes < 2) give_up("a hand-over needs two processes");
+  const Relay& relay = in_processes(
+      processes, [&](Relay& shared, unsigned) { take_turns(locker_of(words), shared, processes); });
   return {relay.took_ns.begin() + relay.turns / 4,
           relay.took_ns.begin() + relay.turns};  // after the start
 }
@@ -139,9 +158,12 @@ void hold(const Locker& lock) {
 }
 
 void run(const std::vector<std::string>& words) {
-  if (words.size() != 5) give_up("usage: bench_turns SERVICE PORT NAME acquire|pass|hold NUMBER");
+  if (words.size() != 5)
+    give_up("usage: bench_turns SERVICE PORT NAME acquire|pass|rate|hold NUMBER");
   const auto number = static_cast<unsigned>(std::stoul(words[4]));
   if (words[3] == "hold") return hold(locker_of(words, number));
+  if (words[3] == "rate")
+    return static_cast<void>(std::printf("%.0f\n", pairs_per_second(words, number)));
   const std::vector<double> took_ns =
       words[3] == "pass" ? time_hand_overs(words, number) : time_acquires(locker_of(words), number);
   std::printf("%.1f\n", quantile(took_ns, 0.5) / 1e3);
