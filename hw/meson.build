@@ -11,7 +11,7 @@ if with_client
   # libdriftlock.so: the C interface and nothing else of ours in its symbol table.
   libdriftlock = shared_library('driftlock',
     api / 'c_api.cpp', api / 'c_api_kept.cpp', api / 'c_api_log.cpp', api / 'c_api_modes.cpp', api / 'c_api_pipelined.cpp',
-    api / 'c_api_questions.cpp', api / 'c_api_reports.cpp', api / 'python_binding.cpp',
+    api / 'c_api_questions.cpp', api / 'c_api_reports.cpp', api / 'c_api_runtimes.cpp', api / 'python_binding.cpp',
     cpp_args: version_arg,
     dependencies: hw_client_dep,
     link_args: ['-Wl,--version-script,' + api / 'libdriftlock.map', '-Wl,--exclude-libs,ALL'],

@@ -292,7 +292,8 @@ int driftlock_acquire(driftlock_client* owner, const char* key, size_t key_lengt
     *lock = lock_of(*owner, operation, reentrant, answer.value());
     return outcome_in(answer->reply);
   };
-  if (copy_of(given).interruptible == 0) return take(owner->client->acquire(operation, reentrant));
+  if (copy_of(given).interruptible == 0)
+    return take(owner->client->acquire(operation, reentrant, stop_of_thread()));
   bool interrupted = false;
   const auto answer = acquire_interruptibly(*owner->client, operation, reentrant, interrupted);
   if (!answer) return fail(DRIFTLOCK_INVALID, "no descriptor is free");

@@ -66,7 +66,8 @@ class SplitGroup {
           name_of(index),
           {.mode = static_cast<wire::Mode>(members_[index].mode),
            .wait_ns = std::min(left_ns(), index == order_.front() ? kNever : patience_ns),
-           .reentrant = false});
+           .reentrant = false,
+           .stop = stop_of_thread()});
       if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
       if (!answer->lock) {
         wire::Reply refusal;
@@ -96,7 +97,7 @@ int acquire_group(driftlock_client& owner, std::span<const driftlock_group_membe
     if (!add_member(member, owner.client->namespace_id(), operation)) return DRIFTLOCK_INVALID;
   }
   const Nanoseconds began_ns = owner.client->local_ns();
-  Result<client::Completion> answer = owner.client->call(operation);
+  Result<client::Completion> answer = owner.client->call(operation, stop_of_thread());
   if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
   if (answer->reply.status == wire::Status::kWrongOwner) {
     std::vector<Lock> taken;

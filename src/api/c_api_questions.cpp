@@ -95,9 +95,10 @@ int driftlock_lead(driftlock_client* owner, const char* key, size_t key_length,
 int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,
                     int (*told)(void* user, const driftlock_holder* holder), void* user) {
   if (!has_name(key, key_length) || !may_block(*owner)) return DRIFTLOCK_INVALID;
-  watch(*owner->client, {key, key_length}, [&](const Result<LockClaims>& claims) {
+  const auto tell = [&](const Result<LockClaims>& claims) {
     return told(user, ShownHolder(claims).get()) != 0;
-  });
+  };
+  watch(*owner->client, {key, key_length}, tell, stop_of_thread());
   return DRIFTLOCK_OK;
 }
 

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <deque>
 #include <mutex>
+#include <stop_token>
 
 #include "src/api/driftlock.h"
 #include "src/client/blocking/client.hpp"
@@ -37,6 +38,10 @@ struct driftlock_lock {
   }
 };
 
+struct driftlock_stop {
+  std::stop_source source;
+};
+
 struct driftlock_client {
   // An outcome without a callback, until driftlock_next() fetches it.
   struct Outcome {
@@ -53,6 +58,7 @@ struct driftlock_client {
   int descriptor = -1;
   std::int64_t timeout_ns = 0;
   bool disconnected = false;  // by a callback; writer and reader: the client's thread
+  std::once_flag closed;      // by driftlock_close()
   std::unique_ptr<driftlock::Client> client;
 
   // The client's thread writes to the descriptor until it ends, and its remaining locks refer to
@@ -71,6 +77,11 @@ inline thread_local std::string last_error;
 inline thread_local wire::Reply last_refusal;
 inline thread_local const driftlock_client* calling_back =
     nullptr;  // the client whose callback this thread is running
+inline thread_local const driftlock_stop* stop_in_use = nullptr;
+
+inline std::stop_token stop_of_thread() {
+  return stop_in_use != nullptr ? stop_in_use->source.get_token() : std::stop_token();
+}
 
 class InCallback {
  public:

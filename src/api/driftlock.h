@@ -70,6 +70,7 @@ enum {
 
 typedef struct driftlock_client driftlock_client;
 typedef struct driftlock_lock driftlock_lock;
+typedef struct driftlock_stop driftlock_stop;
 
 typedef void (*driftlock_event_callback)(void* user, int event);
 /* `lock` is null unless `outcome` is DRIFTLOCK_OK; it then belongs to the callee. Runs on the
@@ -136,6 +137,20 @@ int driftlock_connect(const driftlock_options* options, driftlock_client** clien
 /* Closes it: every lock is released, and pending callbacks get DRIFTLOCK_NO_ANSWER or
  * DRIFTLOCK_CANCELLED. Null is allowed. */
 void driftlock_disconnect(driftlock_client* client);
+/* Blocking. Closes it likewise, but frees nothing, so other threads may still use it: their calls
+ * end, and later calls fail. Free its locks and call driftlock_disconnect() afterwards. */
+int driftlock_close(driftlock_client* client);
+
+/* A stop lets one thread end the waits of another. */
+driftlock_stop* driftlock_stop_new(void);
+/* From now on the stop applies to this thread; null ends that. Once it is requested,
+ * driftlock_acquire() without `interruptible` and driftlock_acquire_group() are DRIFTLOCK_CANCELLED
+ * unless the grant came first, and driftlock_watch() returns. */
+void driftlock_stop_use(const driftlock_stop* stop);
+/* From any thread. A request cannot be taken back. */
+void driftlock_stop_request(driftlock_stop* stop);
+/* No thread may use it any more. Null is allowed. */
+void driftlock_stop_free(driftlock_stop* stop);
 
 /* Blocking. A key has 1 to 1,024 bytes. `options` may be null: exclusive, without waiting. */
 int driftlock_acquire(driftlock_client* client, const char* key, size_t key_length,
@@ -144,6 +159,11 @@ int driftlock_acquire(driftlock_client* client, const char* key, size_t key_leng
 int driftlock_release(driftlock_lock* lock);
 /* The same without waiting for the node's answer. */
 void driftlock_release_start(driftlock_lock* lock);
+/* Likewise, and done() gets the outcome of driftlock_release(): on the library's thread, or before
+ * this call returns if no node has to be asked. For locks taken with exclude_own or in a group; for
+ * others the outcome is DRIFTLOCK_INVALID, and the lock stays held. */
+void driftlock_release_then(driftlock_lock* lock, void (*done)(void* user, int outcome),
+                            void* user);
 
 typedef struct driftlock_group_member {
   const char* key;

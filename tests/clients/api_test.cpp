@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <driftlock.hpp>
+#include <future>
 #include <shared_mutex>
 #include <thread>
 
@@ -194,6 +195,81 @@ TEST_F(Api, AStopTokenEndsAWait) {
     EXPECT_FALSE(service.lock("stop", {.stop = std::move(stop)}, error));
   }).request_stop();
   EXPECT_EQ(error, errc::cancelled);
+}
+
+struct CApi : Api {
+  CApi() { EXPECT_EQ(driftlock_connect(nullptr, &client), DRIFTLOCK_OK); }
+  ~CApi() override { driftlock_disconnect(client); }
+  int acquire(std::string_view name, driftlock_lock** lock, int exclude_own = 1) const {
+    driftlock_lock_options options{};
+    options.size = sizeof(options);
+    options.wait_ns = DRIFTLOCK_FOREVER;
+    options.exclude_own = exclude_own;
+    return driftlock_acquire(client, name.data(), name.size(), &options, lock);
+  }
+  int watch(std::string_view name) const {
+    return driftlock_watch(
+        client, name.data(), name.size(), [](void*, const driftlock_holder*) { return 1; },
+        nullptr);
+  }
+  static int release(driftlock_lock* lock) {
+    auto* const outcome = new std::promise<int>;
+    std::future<int> told = outcome->get_future();
+    const auto tell = [](void* user, int answer) {
+      std::unique_ptr<std::promise<int>>(static_cast<std::promise<int>*>(user))->set_value(answer);
+    };
+    driftlock_release_then(lock, tell, outcome);
+    return told.get();
+  }
+  void await_waiter(std::string_view name) const {
+    while (other.query(name).waiters == 0) std::this_thread::sleep_for(1ms);
+  }
+  driftlock_client* client = nullptr;
+};
+
+TEST_F(CApi, AStopEndsTheWaitsOfItsThread) {
+  const held_lock held = other.lock("stopped");
+  driftlock_stop* const stop = driftlock_stop_new();
+  std::thread waiter([&] {
+    driftlock_stop_use(stop);
+    driftlock_lock* lock = nullptr;
+    EXPECT_EQ(acquire("stopped", &lock), DRIFTLOCK_CANCELLED);
+    const driftlock_group_member member{"stopped", 7, DRIFTLOCK_EXCLUSIVE};
+    EXPECT_EQ(driftlock_acquire_group(client, &member, 1, DRIFTLOCK_FOREVER, &lock),
+              DRIFTLOCK_CANCELLED);
+    EXPECT_EQ(watch("stopped"), DRIFTLOCK_OK);
+  });
+  await_waiter("stopped");
+  driftlock_stop_request(stop);
+  waiter.join();
+  driftlock_stop_free(stop);
+}
+
+TEST_F(CApi, AReleaseTellsItsOutcome) {
+  driftlock_lock* lock = nullptr;
+  ASSERT_EQ(acquire("told", &lock), DRIFTLOCK_OK);
+  EXPECT_EQ(release(lock), DRIFTLOCK_OK);
+  EXPECT_FALSE(try_lock("told"));
+  EXPECT_EQ(release(nullptr), DRIFTLOCK_NOT_HELD);
+  ASSERT_EQ(acquire("told", &lock, 0), DRIFTLOCK_OK);
+  EXPECT_EQ(release(lock), DRIFTLOCK_INVALID);
+  EXPECT_EQ(driftlock_release(lock), DRIFTLOCK_OK);
+}
+
+TEST_F(CApi, ACloseEndsTheCallsAndLocksOfOtherThreads) {
+  driftlock_lock* lock = nullptr;
+  ASSERT_EQ(acquire("closed", &lock), DRIFTLOCK_OK);
+  const std::jthread watcher([&] { watch("closed"); });
+  const std::jthread waiter([&] {
+    driftlock_lock* second = nullptr;
+    EXPECT_NE(acquire("closed", &second), DRIFTLOCK_OK);
+  });
+  await_waiter("closed");
+  EXPECT_EQ(driftlock_close(client), DRIFTLOCK_OK);
+  EXPECT_EQ(driftlock_close(client), DRIFTLOCK_OK);
+  EXPECT_EQ(driftlock_still_held(lock), 0);
+  EXPECT_EQ(release(lock), DRIFTLOCK_NOT_HELD);
+  EXPECT_TRUE(other.lock("closed", {.wait = 60s}));
 }
 
 TEST_F(Api, ACallbackCannotBlockAndMayOwnItsConnection) {
