@@ -149,6 +149,7 @@ SessionFate Receiver::settle(Flight& flight, const wire::Reply& reply, const Loc
   }
   switch (reply.status) {
     case wire::Status::kQueued:
+      lease_.note_map(reply.map_version);  // a waiter needs the map too, in case this node fails
       flight.state = after(flight.state, FlightNews::kQueued);
       if (wire::as<wire::WaitReply>(reply).is_deadlocked != 0 &&
           !std::exchange(flight.deadlocked, true)) {
