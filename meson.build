@@ -55,6 +55,7 @@ subdir('src')
 subdir('hw')
 if with_client
   subdir('src/api')
+  subdir('tools/portable')
 endif
 if with_daemon
   subdir('bpf')

@@ -1,6 +1,6 @@
-"""The Go or Rust client against real nodes: its own tests over a lossy path, then restarts, failovers and new keys.
+"""A client against real nodes: its own tests over a lossy path, then restarts, failovers and new keys.
 
-usage: CLIENT=go|rust WORK=DIR faults_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+usage: CLIENT=go|rust|node|java WORK=DIR faults_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import contextlib
 import functools
@@ -12,24 +12,28 @@ import signal
 import sys
 from collections.abc import Iterator
 
+import runtimes
 from netns import Talker
 from harness import until
 from service import NEXT_KEY, Service, driftlock, key_entry, run_cases
 from toolchains import call, cargo, go
 
-IS_GO = os.environ["CLIENT"] == "go"
+CLIENT = os.environ["CLIENT"]
+IS_GO = CLIENT == "go"
 WORK = pathlib.Path(os.environ["WORK"])
 NAMES = [f"lock {number} " + "x" * 3 * number for number in range(30)]
 LONG_TERM = {"lease__term_default_ms": 20_000}
 
 
 @functools.cache
-def holder_program() -> pathlib.Path:
+def holder_program() -> list[object]:
+    if CLIENT in ("node", "java"):
+        return runtimes.holder(WORK, CLIENT)
     if IS_GO:
         go(WORK, "build", "-race", "-o", WORK / "holder", "./examples/holder")
-        return WORK / "holder"
+        return [WORK / "holder"]
     cargo(WORK, "build", "--example", "holder")
-    return WORK / "rust/debug/examples/holder"
+    return [WORK / "rust/debug/examples/holder"]
 
 
 def point_at(service: Service, servers: str = "127.0.0.1:4780") -> None:
@@ -48,7 +52,7 @@ def lossy() -> Iterator[None]:
 
 
 def start_holder(service: Service, names: list[str]) -> Talker:
-    return service.enter_context(Talker([holder_program(), *names]))
+    return service.enter_context(Talker([*holder_program(), *names]))
 
 
 def ask(holder: Talker, line: str = "") -> int:
@@ -174,6 +178,21 @@ def case_cluster(service: Service) -> None:
         assert ask(holder) == len(NAMES)
     assert ask(holder, "unlock") == len(NAMES)
     assert ask(waiter) == len(NAMES)
+
+
+def case_a_waiter_outlives_the_only_node_that_it_was_given(service: Service) -> None:
+    """Its first answer is "queued", and no renewal is due for minutes."""
+    service.start_etcd()
+    service.three_nodes(lease__term_default_ms=600_000, lease__term_max_ms=600_000)
+    name = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 3)
+    point_at(service, "127.0.0.3:4780")
+    holder = start_holder(service, [name])
+    assert ask(holder) == 1
+    waiter = start_holder(service, [name])
+    until("both have a spare session", lambda: sum(service.site(n).ask("status")["sessions"] for n in (1, 2)) >= 2)
+    service.fail_over(3)
+    assert ask(holder, "unlock") == 1
+    assert ask(waiter) == 1
 
 
 def case_a_failover_waits_for_no_lease(service: Service) -> None:

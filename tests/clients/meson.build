@@ -12,6 +12,21 @@ foreach client, script : {'cpp': 'api_test.py', 'go': 'faults_test.py', 'rust': 
   test('client_' + client, python, args: [files(script), driftlockd, driftlock_exe], depends: test_api,
     env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
 endforeach
+# Node.js and the JVM: one run at every change, and the rest in suite runtimes.
+fault_cases = ['restart_with_a_new_key', 'thousands_of_locks_over_a_lossy_restart', 'lost_locks', 'cluster',
+               'a_waiter_outlives_the_only_node_that_it_was_given']
+foreach client, cases : {'node': ['from_git'], 'java': []}
+  runtime = {'env': client_environment + {'CLIENT': client}, 'depends': portable + libdriftlock, 'timeout': 900}
+  runtimes_test = [files('runtimes_test.py'), driftlockd, driftlock_exe]
+  test('client_' + client, python, args: runtimes_test + ['first_program', 'own_tests'], kwargs: long_test + runtime)
+  test(client + '_runtime', python, args: runtimes_test + cases + ['pause_of_twice_the_lease', 'death', 'leak'],
+    suite: 'runtimes', is_parallel: false, kwargs: runtime)
+  test(client + '_faults', python, args: [files('faults_test.py'), driftlockd, driftlock_exe] + fault_cases,
+    suite: 'runtimes', kwargs: runtime)
+endforeach
+test('java_virtual_threads', python, args: runtimes_test + ['virtual_threads'], suite: 'runtimes', kwargs: runtime,
+  is_parallel: false)
+test('node_and_java', python, args: files('lint_runtimes.py'), suite: 'lint', timeout: 300)
 scale_c = executable('scale_c', 'scale/scale.c', dependencies: libdriftlock_dep)
 scale = [files('scale_test.py'), driftlockd, driftlock_exe]
 test('many_waits', python, args: scale + ['waits'], depends: scale_c, env: client_environment + {'WAITS': '100'},

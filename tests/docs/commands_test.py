@@ -26,7 +26,7 @@ from netns import Namespace, need_namespaces, run, skip  # noqa: E402
 
 FENCE = re.compile(r"^( *)```(\S*)\n(.*?)^\1```$", re.M | re.S)
 UNTESTED = re.compile(r"<!-- untested ([\d ]+): (.*) -->")
-LANGUAGES = {"sh", "text", "toml", "python", "cpp", "c", "sql", "json"}
+LANGUAGES = {"sh", "text", "toml", "python", "cpp", "c", "sql", "json", "js", "java"}
 # On these the daemon is not installed yet.
 FROM_SOURCE = {"README.md", "CONTRIBUTING.md"}
 PAGE_SECONDS = 900

@@ -1,0 +1,313 @@
+// The native methods of driftlock.Native. The library's own thread never calls into the JVM, so a
+// collector's pause delays no renewal. A pointer travels as a long, and a text as UTF-8 bytes.
+#include <jni.h>
+#include <poll.h>
+
+#include <array>
+#include <bit>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "driftlock.h"
+
+namespace {
+
+template <typename T>
+T* pointer(jlong address) {
+  return std::bit_cast<T*>(static_cast<std::intptr_t>(address));
+}
+
+jlong address_of(const void* object) {
+  return std::bit_cast<std::intptr_t>(object);
+}
+
+std::string string_of(JNIEnv* env, jbyteArray bytes) {
+  const jsize length = env->GetArrayLength(bytes);
+  std::string text(length, '\0');
+  env->GetByteArrayRegion(bytes, 0, length, reinterpret_cast<jbyte*>(text.data()));
+  return text;
+}
+
+// Null if an exception is pending.
+jbyteArray bytes_of(JNIEnv* env, std::string_view text) {
+  const auto length = static_cast<jsize>(text.size());
+  jbyteArray bytes = env->ExceptionCheck() ? nullptr : env->NewByteArray(length);
+  if (bytes != nullptr)
+    env->SetByteArrayRegion(bytes, 0, length, reinterpret_cast<const jbyte*>(text.data()));
+  return bytes;
+}
+
+const char* null_if_empty(const std::string& text) {
+  return text.empty() ? nullptr : text.c_str();
+}
+
+// Leaves an exception pending unless the outcome is DRIFTLOCK_OK.
+bool check(JNIEnv* env, jclass native, int outcome) {
+  if (outcome == DRIFTLOCK_OK) return true;
+  jmethodID fail = env->GetStaticMethodID(native, "fail", "([B[B)V");
+  jbyteArray code = bytes_of(env, driftlock_outcome_name(outcome));
+  jbyteArray cause = bytes_of(env, outcome < 0 ? driftlock_last_error() : driftlock_last_refusal());
+  if (cause != nullptr) env->CallStaticVoidMethod(native, fail, code, cause);
+  return false;
+}
+
+// A wait that ends without the lock is no error.
+bool check_grant(JNIEnv* env, jclass native, int outcome) {
+  return outcome != DRIFTLOCK_BUSY && outcome != DRIFTLOCK_TIMEOUT &&
+         outcome != DRIFTLOCK_CANCELLED && check(env, native, outcome);
+}
+
+// The order is that of LockOptions.numbers().
+driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
+  std::array<jlong, 7> numbers{};
+  env->GetLongArrayRegion(given, 0, numbers.size(), numbers.data());
+  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by] = numbers;
+  driftlock_lock_options options{};
+  options.size = sizeof(options);
+  options.exclude_own = 1;  // Java's threads are not the system's
+  options.mode = static_cast<int>(mode);
+  options.permits = static_cast<std::uint16_t>(permits);
+  options.permits_max = static_cast<std::uint16_t>(size);
+  options.wait_ns = wait_ns;
+  options.hold_min_ns = hold_min_ns;
+  options.hold_max_ns = hold_max_ns;
+  options.stands_by = stands_by;
+  return options;
+}
+
+class UsingStop {
+ public:
+  explicit UsingStop(jlong stop) { driftlock_stop_use(pointer<driftlock_stop>(stop)); }
+  ~UsingStop() { driftlock_stop_use(nullptr); }
+  UsingStop(const UsingStop&) = delete;
+  UsingStop& operator=(const UsingStop&) = delete;
+};
+
+struct Listener {
+  JNIEnv* env;
+  jclass native;
+  jobject consumer;
+};
+
+// Runs on the Java thread that has asked. An exception ends a watch.
+int tell(void* user, const driftlock_holder* holder) {
+  const auto [env, native, consumer] = *static_cast<const Listener*>(user);
+  if (env->PushLocalFrame(4) != 0) return 0;
+  jmethodID method =
+      env->GetStaticMethodID(native, "tell", "(Ljava/util/function/Consumer;ZIIJJ[B[B[BZZ)V");
+  jbyteArray who = bytes_of(env, holder->who);
+  jbyteArray address = bytes_of(env, holder->address);
+  if (jbyteArray value = bytes_of(env, {holder->value, holder->value_length})) {
+    env->CallStaticVoidMethod(native, method, consumer, holder->known != 0, holder->holders,
+                              holder->waiters, holder->token, holder->client_id, who, address,
+                              value, holder->kept_until_ns != 0, holder->follows_gap != 0);
+  }
+  const bool goes_on = !env->ExceptionCheck();
+  env->PopLocalFrame(nullptr);
+  return goes_on ? 1 : 0;
+}
+
+}  // namespace
+
+extern "C" {
+
+JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteArray server,
+                                              jbyteArray key_file, jbyteArray description,
+                                              jlong client_id, jint namespace_id, jlong term_ns,
+                                              jlong timeout_ns, jint lock_delay_ms,
+                                              jboolean early_grants, jboolean lazy) {
+  const std::array texts{string_of(env, server), string_of(env, key_file),
+                         string_of(env, description)};
+  driftlock_options options{};
+  options.size = sizeof(options);
+  options.use_environment = 1;
+  options.server = null_if_empty(texts[0]);
+  options.key_file = null_if_empty(texts[1]);
+  options.description = null_if_empty(texts[2]);
+  options.client_id = client_id;
+  options.namespace_id = static_cast<std::uint16_t>(namespace_id);
+  options.term_ns = term_ns;
+  options.timeout_ns = timeout_ns;
+  options.lock_delay_ms = lock_delay_ms;
+  options.early_grants = early_grants;
+  options.lazy = lazy;
+  driftlock_client* client = nullptr;
+  check(env, native, driftlock_connect(&options, &client));
+  return address_of(client);
+}
+
+JNIEXPORT void Java_driftlock_Native_close(JNIEnv* env, jclass native, jlong client) {
+  check(env, native, driftlock_close(pointer<driftlock_client>(client)));
+}
+
+JNIEXPORT void Java_driftlock_Native_disconnect(JNIEnv*, jclass, jlong client) {
+  driftlock_disconnect(pointer<driftlock_client>(client));
+}
+
+JNIEXPORT jlong Java_driftlock_Native_newStop(JNIEnv*, jclass) {
+  return address_of(driftlock_stop_new());
+}
+
+JNIEXPORT void Java_driftlock_Native_requestStop(JNIEnv*, jclass, jlong stop) {
+  driftlock_stop_request(pointer<driftlock_stop>(stop));
+}
+
+JNIEXPORT void Java_driftlock_Native_freeStop(JNIEnv*, jclass, jlong stop) {
+  driftlock_stop_free(pointer<driftlock_stop>(stop));
+}
+
+JNIEXPORT jlong Java_driftlock_Native_acquire(JNIEnv* env, jclass native, jlong client,
+                                              jbyteArray name, jlongArray numbers, jlong stop) {
+  const std::string key = string_of(env, name);
+  const driftlock_lock_options options = lock_options(env, numbers);
+  const UsingStop meanwhile(stop);
+  driftlock_lock* lock = nullptr;
+  check_grant(env, native,
+              driftlock_acquire(pointer<driftlock_client>(client), key.data(), key.size(), &options,
+                                &lock));
+  return address_of(lock);
+}
+
+JNIEXPORT jlong Java_driftlock_Native_startAcquire(JNIEnv* env, jclass, jlong client,
+                                                   jbyteArray name, jlongArray numbers) {
+  const std::string key = string_of(env, name);
+  const driftlock_lock_options options = lock_options(env, numbers);
+  return static_cast<jlong>(driftlock_acquire_start(pointer<driftlock_client>(client), key.data(),
+                                                    key.size(), &options, nullptr, nullptr));
+}
+
+JNIEXPORT void Java_driftlock_Native_cancel(JNIEnv*, jclass, jlong client, jlong operation) {
+  driftlock_acquire_cancel(pointer<driftlock_client>(client), operation);
+}
+
+JNIEXPORT jlong Java_driftlock_Native_next(JNIEnv* env, jclass native, jlong address,
+                                           jlongArray operation) {
+  auto* const client = pointer<driftlock_client>(address);
+  std::uint64_t number = 0;
+  driftlock_lock* lock = nullptr;
+  int outcome = 0;
+  while ((outcome = driftlock_next(client, &number, &lock)) == DRIFTLOCK_PENDING) {
+    pollfd waiting{driftlock_descriptor(client), POLLIN, 0};
+    poll(&waiting, 1, -1);
+  }
+  const auto told = static_cast<jlong>(number);
+  env->SetLongArrayRegion(operation, 0, 1, &told);
+  check_grant(env, native, outcome);
+  return address_of(lock);
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_acquireGroup(JNIEnv* env, jclass native, jlong client,
+                                                      jobjectArray names, jintArray modes,
+                                                      jlong wait_ns, jlong stop,
+                                                      jlongArray granted) {
+  const jsize count = env->GetArrayLength(names);
+  std::vector<std::string> keys(count);
+  std::vector<driftlock_group_member> members(count);
+  for (jsize i = 0; i < count; ++i) {
+    jobject name = env->GetObjectArrayElement(names, i);
+    keys[i] = string_of(env, static_cast<jbyteArray>(name));
+    env->DeleteLocalRef(name);
+    members[i] = {keys[i].data(), keys[i].size(), 0};
+    env->GetIntArrayRegion(modes, i, 1, &members[i].mode);
+  }
+  std::vector<driftlock_lock*> locks(count);
+  const UsingStop meanwhile(stop);
+  const int outcome = driftlock_acquire_group(pointer<driftlock_client>(client), members.data(),
+                                              count, wait_ns, locks.data());
+  if (!check_grant(env, native, outcome)) return JNI_FALSE;
+  for (jsize i = 0; i < count; ++i) {
+    const jlong address = address_of(locks[i]);
+    env->SetLongArrayRegion(granted, i, 1, &address);
+  }
+  return JNI_TRUE;
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_release(JNIEnv*, jclass, jlong address) {
+  auto* const lock = pointer<driftlock_lock>(address);
+  const bool was_held = driftlock_still_held(lock) != 0;
+  const int outcome = driftlock_release(lock);
+  return was_held && (outcome == DRIFTLOCK_OK || outcome == DRIFTLOCK_NO_ANSWER);
+}
+
+JNIEXPORT void Java_driftlock_Native_downgrade(JNIEnv* env, jclass native, jlong lock) {
+  check(env, native, driftlock_convert(pointer<driftlock_lock>(lock), DRIFTLOCK_SHARED, 0));
+}
+
+JNIEXPORT jlong Java_driftlock_Native_token(JNIEnv*, jclass, jlong lock) {
+  return static_cast<jlong>(driftlock_token(pointer<driftlock_lock>(lock)));
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_isHeld(JNIEnv*, jclass, jlong lock) {
+  return driftlock_still_held(pointer<driftlock_lock>(lock)) != 0;
+}
+
+JNIEXPORT jlong Java_driftlock_Native_remainingNanos(JNIEnv*, jclass, jlong lock) {
+  return driftlock_remaining_ns(pointer<driftlock_lock>(lock));
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_shouldStepDown(JNIEnv*, jclass, jlong lock) {
+  return driftlock_should_step_down(pointer<driftlock_lock>(lock)) != 0;
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_extend(JNIEnv*, jclass, jlong lock) {
+  return driftlock_extend(pointer<driftlock_lock>(lock)) != 0;
+}
+
+JNIEXPORT jbyteArray Java_driftlock_Native_keep(JNIEnv* env, jclass native, jlong lock,
+                                                jlong for_ns) {
+  std::array<char, DRIFTLOCK_HANDLE_SIZE> handle{};
+  check(env, native, driftlock_keep(pointer<driftlock_lock>(lock), for_ns, handle.data()));
+  return bytes_of(env, handle.data());
+}
+
+JNIEXPORT void Java_driftlock_Native_setValue(JNIEnv* env, jclass native, jlong lock,
+                                              jbyteArray bytes) {
+  const std::string value = string_of(env, bytes);
+  check(env, native,
+        driftlock_set_value(pointer<driftlock_lock>(lock), value.data(), value.size()));
+}
+
+JNIEXPORT void Java_driftlock_Native_extendKept(JNIEnv* env, jclass native, jlong client,
+                                                jbyteArray handle, jlong for_ns) {
+  const std::string text = string_of(env, handle);
+  check(env, native,
+        driftlock_extend_kept(pointer<driftlock_client>(client), text.c_str(), for_ns));
+}
+
+JNIEXPORT void Java_driftlock_Native_releaseKept(JNIEnv* env, jclass native, jlong client,
+                                                 jbyteArray handle) {
+  const std::string text = string_of(env, handle);
+  check(env, native, driftlock_release_kept(pointer<driftlock_client>(client), text.c_str()));
+}
+
+JNIEXPORT void Java_driftlock_Native_query(JNIEnv* env, jclass native, jlong client,
+                                           jbyteArray name, jobject consumer) {
+  const std::string key = string_of(env, name);
+  Listener listener{env, native, consumer};
+  check(env, native,
+        driftlock_query(
+            pointer<driftlock_client>(client), key.data(), key.size(),
+            [](void* user, const driftlock_holder* holder) { tell(user, holder); }, &listener));
+}
+
+JNIEXPORT void Java_driftlock_Native_watch(JNIEnv* env, jclass native, jlong client,
+                                           jbyteArray name, jobject consumer, jlong stop) {
+  const std::string key = string_of(env, name);
+  Listener listener{env, native, consumer};
+  const UsingStop meanwhile(stop);
+  check(
+      env, native,
+      driftlock_watch(pointer<driftlock_client>(client), key.data(), key.size(), tell, &listener));
+}
+
+JNIEXPORT void Java_driftlock_Native_reportUsage(JNIEnv* env, jclass native, jbyteArray name,
+                                                 jdouble used, jdouble limit) {
+  check(env, native, driftlock_report_usage(string_of(env, name).c_str(), used, limit));
+}
+
+JNIEXPORT void Java_driftlock_Native_reportProgress(JNIEnv* env, jclass native, jlong within_ns) {
+  check(env, native, driftlock_report_progress(within_ns));
+}
+
+}  // extern "C"

@@ -1,0 +1,53 @@
+package driftlock;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Loads the native libraries from the jar, or from the folder that the property {@code driftlock.native} names. */
+final class NativeLoader {
+  private static final String BINDING = "libdriftlock_jni.so";
+  private static final List<String> FILES = List.of("libdriftlock.so.1", BINDING);
+
+  private NativeLoader() {}
+
+  static void load() {
+    String folder = System.getProperty("driftlock.native");
+    if (folder != null) {
+      System.load(Path.of(folder, BINDING).toAbsolutePath().toString());
+      return;
+    }
+    try {
+      loadFromJar();
+    } catch (IOException | UnsatisfiedLinkError cause) {
+      Error error = new UnsatisfiedLinkError("driftlock cannot load its native library: " + cause
+          + ". java.io.tmpdir must be writable and not noexec; or name a folder with " + FILES
+          + " in the property driftlock.native");
+      error.initCause(cause);
+      throw error;
+    }
+  }
+
+  private static void loadFromJar() throws IOException {
+    String system = "linux-" + System.getProperty("os.arch");
+    Path folder = Files.createTempDirectory("driftlock").toAbsolutePath(); // only its owner may enter it
+    try {
+      for (String name : FILES) {
+        try (InputStream content = NativeLoader.class.getResourceAsStream("native/" + system + "/" + name)) {
+          if (content == null) {
+            throw new IOException("this jar has no " + name + " for " + system);
+          }
+          Files.copy(content, folder.resolve(name));
+        }
+      }
+      System.load(folder.resolve(BINDING).toString());
+    } finally {
+      for (String name : FILES) {
+        folder.resolve(name).toFile().delete();
+      }
+      folder.toFile().delete();
+    }
+  }
+}

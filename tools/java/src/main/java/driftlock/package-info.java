@@ -1,0 +1,2 @@
+/** Distributed locks with leases and fencing tokens. Begin with {@link driftlock.Client}. */
+package driftlock;

@@ -1,0 +1,58 @@
+// The part of Node-API, version 6, that the addon uses. That interface is binary stable, so one
+// addon loads in every release of Node.js, and its build needs no headers of Node.js.
+// Functions return 0 on success.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+extern "C" {
+
+using napi_env = struct napi_env__*;
+using napi_value = struct napi_value__*;
+using napi_callback_info = struct napi_callback_info__*;
+using napi_threadsafe_function = struct napi_threadsafe_function__*;
+using napi_callback = napi_value (*)(napi_env, napi_callback_info);
+using napi_finalize = void (*)(napi_env, void* data, void* hint);
+using napi_threadsafe_function_call_js = void (*)(napi_env, napi_value function, void* context,
+                                                  void* data);
+
+int napi_get_cb_info(napi_env, napi_callback_info, std::size_t* count, napi_value* arguments,
+                     napi_value* self, void** data);
+int napi_get_value_double(napi_env, napi_value, double*);
+int napi_get_value_bigint_uint64(napi_env, napi_value, std::uint64_t*, bool* is_lossless);
+int napi_get_value_string_utf8(napi_env, napi_value, char*, std::size_t room, std::size_t* length);
+int napi_get_value_external(napi_env, napi_value, void**);
+int napi_get_buffer_info(napi_env, napi_value, void** data, std::size_t* length);
+
+int napi_get_undefined(napi_env, napi_value*);
+int napi_get_boolean(napi_env, bool, napi_value*);
+int napi_create_double(napi_env, double, napi_value*);
+int napi_create_bigint_uint64(napi_env, std::uint64_t, napi_value*);
+int napi_create_string_utf8(napi_env, const char*, std::size_t length, napi_value*);
+int napi_create_buffer_copy(napi_env, std::size_t length, const void*, void** copy, napi_value*);
+int napi_create_external(napi_env, void* data, napi_finalize, void* hint, napi_value*);
+int napi_create_object(napi_env, napi_value*);
+int napi_create_array(napi_env, napi_value*);
+int napi_create_function(napi_env, const char* name, std::size_t length, napi_callback, void* data,
+                         napi_value*);
+int napi_set_named_property(napi_env, napi_value object, const char* name, napi_value);
+int napi_set_element(napi_env, napi_value array, std::uint32_t index, napi_value);
+
+int napi_call_function(napi_env, napi_value self, napi_value function, std::size_t count,
+                       const napi_value* arguments, napi_value* result);
+int napi_throw_error(napi_env, const char* code, const char* message);
+int napi_set_instance_data(napi_env, void* data, napi_finalize, void* hint);
+int napi_get_instance_data(napi_env, void** data);
+int napi_add_env_cleanup_hook(napi_env, void (*hook)(void*), void* data);
+
+int napi_create_threadsafe_function(napi_env, napi_value function, napi_value resource,
+                                    napi_value resource_name, std::size_t queue_max,
+                                    std::size_t threads, void* finalize_data, napi_finalize,
+                                    void* context, napi_threadsafe_function_call_js,
+                                    napi_threadsafe_function*);
+int napi_call_threadsafe_function(napi_threadsafe_function, void* data, int is_blocking);
+int napi_ref_threadsafe_function(napi_env, napi_threadsafe_function);
+int napi_unref_threadsafe_function(napi_env, napi_threadsafe_function);
+
+}  // extern "C"

@@ -1,0 +1,24 @@
+// Builds the addon when npm installs the package from git. It links the libdriftlock that pkg-config finds.
+"use strict";
+const { execFileSync } = require("node:child_process");
+const fs = require("node:fs");
+const path = require("node:path");
+
+/** @param {string[]} options */
+function pkgConfig(...options) {
+  try {
+    return execFileSync("pkg-config", [...options, "driftlock"], { encoding: "utf8" }).split(/\s+/).filter(Boolean);
+  } catch (cause) {
+    throw new Error("an installation from git needs pkg-config, a C++ compiler and libdriftlock-dev; a release's tarball does not", { cause });
+  }
+}
+
+const folder = path.join(__dirname, "native", `${process.platform}-${process.arch}`);
+const paths = pkgConfig("--libs-only-L").map((option) => `-Wl,-rpath,${option.slice(2)}`);
+fs.mkdirSync(folder, { recursive: true });
+execFileSync(
+  process.env.CXX || "c++",
+  ["-std=c++20", "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread", "-Wl,-z,nodelete", ...paths,
+    "-o", path.join(folder, "driftlock_addon.node"), path.join(__dirname, "addon/addon.cpp"), ...pkgConfig("--cflags", "--libs")],
+  { stdio: "inherit" },
+);

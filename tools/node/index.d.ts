@@ -1,0 +1,130 @@
+// The public interface. All times are in milliseconds.
+/// <reference lib="esnext.disposable" />
+
+export type LockMode = "exclusive" | "shared";
+
+/** What is left out comes from the environment, as for the `driftlock` command. */
+export interface ClientOptions {
+  /** `HOST:PORT`; several with commas. */
+  server?: string;
+  keyFile?: string;
+  /** Which key of the file. */
+  clientId?: bigint | number;
+  namespace?: number;
+  /** The lease term; by default the node's. */
+  term?: number;
+  /** How long to wait for a node's answer; 5,000 by default. */
+  timeout?: number;
+  /** How long locks stay taken after the lease has expired, up to 60,000. */
+  lockDelay?: number;
+  /** Up to 200 bytes for people who ask who has a lock. */
+  description?: string;
+  earlyGrants?: boolean;
+  /** Whether the main thread reports its heap to the host's agent; true by default. */
+  reportHeap?: boolean;
+}
+
+export interface LockOptions {
+  mode?: LockMode;
+  /** Does not wait: a busy lock gives `null`. */
+  ifAvailable?: boolean;
+  /** Ends the wait. It has no effect after the grant. */
+  signal?: AbortSignal;
+  /** Not supported: an operator runs `driftlock force-release`. */
+  steal?: false;
+  /** Makes the lock a semaphore with this number of permits. */
+  size?: number;
+  /** How many of them to take; 1 by default. */
+  permits?: number;
+  /** The lock stays taken for this time after its grant, even if the program ends. */
+  holdMin?: number;
+  /** The lock is lost after this time without `extend()`. */
+  holdMax?: number;
+}
+
+export interface LeadOptions {
+  /** Ends the candidacy, and aborts the leader's `lock.signal`. */
+  signal?: AbortSignal;
+  /** What watchers get as the lock's value, such as the leader's address. */
+  value?: string | Uint8Array;
+  holdMax?: number;
+}
+
+export interface Lock extends AsyncDisposable {
+  readonly name: string;
+  readonly mode: LockMode;
+  /** The fencing token, which rises with every grant. */
+  readonly token: bigint;
+  /** False from the moment at which a node might grant the lock to another client. */
+  readonly held: boolean;
+  /** Aborts when the lock is lost or released. */
+  readonly signal: AbortSignal;
+  /** How long the lock is sure to be held without another renewal. */
+  readonly remaining: number;
+  /** Whether a node expects this program to fail soon, and another client waits. */
+  readonly shouldStepDown: boolean;
+  /** Starts `holdMax` anew. False if the lock is lost. */
+  extend(): boolean;
+  /** Keeps the lock taken for this time, whatever becomes of the program. Gives its handle. */
+  keep(duration: number): Promise<string>;
+  /** Sets up to 1,024 bytes that `state()` and `watch()` give. */
+  setValue(value: string | Uint8Array): Promise<void>;
+  /** Rejects with the code `lost` if the lock was lost before. Later calls give the same promise. */
+  release(): Promise<void>;
+}
+
+export interface LockState {
+  holders: number;
+  waiters: number;
+  /** The token of the newest holder, or 0. The next five fields are that holder's too. */
+  token: bigint;
+  clientId: bigint;
+  who: string;
+  address: string;
+  value: Uint8Array;
+  kept: boolean;
+  /** In a watch: changes before this one may have been missed. */
+  followsGap: boolean;
+}
+
+/** One session. It connects at its first call, and again at the next call if that fails. */
+export class LockManager implements AsyncDisposable {
+  constructor(options?: ClientOptions);
+  /** Holds the lock until the callback's promise settles. If the lock was lost, it rejects with the code `lost`. */
+  request<T>(name: string, callback: (lock: Lock) => T): Promise<Awaited<T>>;
+  request<T>(name: string, options: LockOptions & { ifAvailable?: false }, callback: (lock: Lock) => T): Promise<Awaited<T>>;
+  request<T>(name: string, options: LockOptions, callback: (lock: Lock | null) => T): Promise<Awaited<T>>;
+  /** Gives a lock for `await using`, or to `release()`. */
+  acquire(name: string, options?: LockOptions & { ifAvailable?: false }): Promise<Lock>;
+  acquire(name: string, options: LockOptions): Promise<Lock | null>;
+  /**
+   * Waits to be the leader, also through outages, and calls back. The callback must end when `lock.signal` aborts:
+   * after a loss, or at a request to step down. The client then competes again. Otherwise the callback's result
+   * ends the election.
+   */
+  lead<T>(name: string, callback: (lock: Lock) => T): Promise<Awaited<T>>;
+  lead<T>(name: string, options: LeadOptions, callback: (lock: Lock) => T): Promise<Awaited<T>>;
+  /** Who has the lock now. */
+  state(name: string): Promise<LockState>;
+  /** The state at once, and after each change of holder or value. `null` says that no node can tell it now. */
+  watch(name: string, options?: { signal?: AbortSignal }): AsyncGenerator<LockState | null, void>;
+  extendKept(handle: string, duration: number): Promise<void>;
+  releaseKept(handle: string): Promise<void>;
+  /** Ends all waits and watches, and releases all locks. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export class LockError extends Error {
+  constructor(code: string, message: string);
+  /** `lost`, `closed`, `no_answer`, `invalid`, or a node's refusal such as `denied` or `mode_conflict`. */
+  readonly code: string;
+}
+
+/** The manager that the environment configures. */
+export const locks: LockManager;
+
+/** Tells the host's agent the use and the limit of one of the program's own resources. */
+export function reportUsage(name: string, used: number, limit: number): void;
+/** Tells the host's agent that the program makes progress, and will say so again within that time. */
+export function reportProgress(within?: number): void;

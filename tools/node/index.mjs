@@ -1,0 +1,2 @@
+// The ES module shares its state with the CommonJS module.
+export { LockError, LockManager, locks, reportProgress, reportUsage } from "./index.js";

@@ -1,0 +1,133 @@
+// Checks what a program passes, with the errors of the Web Locks API where that has one.
+"use strict";
+
+const NAME_BYTES_MAX = 1024;
+const UINT16_MAX = 65535;
+const LOCK_DELAY_MAX = 60000;
+const MODES = ["exclusive", "shared"];
+const SEMAPHORE = 2;
+
+/** @param {string} message */
+function notSupported(message) {
+  return new DOMException(message, "NotSupportedError");
+}
+
+/** @param {unknown} given */
+function lockName(given) {
+  if (typeof given !== "string") throw new TypeError(`a lock's name must be a string, not ${typeof given}`);
+  if (given.startsWith("-")) throw notSupported("the Web Locks API reserves names that begin with '-'");
+  if (/\p{Surrogate}/u.test(given)) throw notSupported("a lock's name must be Unicode: this one has a lone surrogate");
+  const bytes = Buffer.byteLength(given);
+  if (bytes === 0 || bytes > NAME_BYTES_MAX) throw notSupported(`a lock's name has 1 to ${NAME_BYTES_MAX} bytes, not ${bytes}`);
+  return given;
+}
+
+/**
+ * @param {string} what
+ * @param {unknown} given
+ */
+function text(what, given = "") {
+  if (typeof given !== "string" || given.includes("\0")) throw new TypeError(`${what} must be a string without a zero byte`);
+  return given;
+}
+
+/**
+ * @param {string} what
+ * @param {unknown} given
+ */
+function duration(what, given = 0) {
+  if (typeof given !== "number") throw new TypeError(`${what} must be a number of milliseconds, not ${typeof given}`);
+  if (!(given >= 0)) throw new RangeError(`${what} must be 0 or more milliseconds, not ${given}`);
+  return given;
+}
+
+/**
+ * @param {string} what
+ * @param {number} given
+ * @param {number} least
+ * @param {number} most
+ */
+function integer(what, given, least, most) {
+  if (Number.isInteger(given) && given >= least && given <= most) return given;
+  throw new RangeError(`${what} must be an integer from ${least} to ${most}, not ${given}`);
+}
+
+/** @param {unknown} given */
+function bytes(given) {
+  if (typeof given === "string" || given instanceof Uint8Array) return Buffer.from(given);
+  throw new TypeError("a value must be a string or a Uint8Array");
+}
+
+/** @param {unknown} given */
+function abortSignal(given) {
+  if (given === undefined || given instanceof AbortSignal) return given;
+  throw new TypeError("signal must be an AbortSignal");
+}
+
+/**
+ * @template T
+ * @param {unknown[]} rest `[callback]` or `[options, callback]`
+ * @returns {[T, (lock: any) => any]}
+ */
+function optionsAndCallback(rest) {
+  const [options, callback] = rest.length > 1 ? rest : [undefined, rest[0]];
+  if (typeof callback !== "function") throw new TypeError("the last argument must be a function");
+  return [/** @type {T} */ (options), /** @type {(lock: any) => any} */ (callback)];
+}
+
+/**
+ * @template {object} T
+ * @param {T | undefined | null} given
+ * @returns {Partial<T>}
+ */
+function dictionary(given) {
+  if (given !== undefined && typeof given !== "object") throw new TypeError(`options must be an object, not ${typeof given}`);
+  return given ?? {};
+}
+
+/**
+ * @param {unknown} name
+ * @param {import("../index.js").LockOptions} [options]
+ */
+function lockRequest(name, options) {
+  const { mode = "exclusive", ifAvailable, signal, steal, size, permits, holdMin, holdMax } = dictionary(options);
+  if (!MODES.includes(mode)) throw new TypeError(`mode must be "exclusive" or "shared", not "${mode}"`);
+  abortSignal(signal);
+  if (steal) throw notSupported("steal would make two holders; an operator can run `driftlock force-release`");
+  if (signal && ifAvailable) throw notSupported("signal and ifAvailable cannot be used together");
+  if (size === undefined && permits !== undefined) throw new TypeError("permits needs the semaphore's size");
+  if (size !== undefined && mode === "shared") throw new TypeError("a semaphore cannot be shared");
+  return {
+    name: lockName(name),
+    mode,
+    modeNumber: size === undefined ? MODES.indexOf(mode) : SEMAPHORE,
+    size: integer("size", size ?? 1, 1, UINT16_MAX),
+    permits: integer("permits", permits ?? 1, 1, size ?? 1),
+    wait: ifAvailable ? 0 : Infinity,
+    holdMin: duration("holdMin", holdMin),
+    holdMax: duration("holdMax", holdMax),
+    signal,
+    standsBy: false,
+  };
+}
+
+/** @param {import("../index.js").ClientOptions} [options] */
+function clientSettings(options) {
+  const given = dictionary(options);
+  const clientId = BigInt(given.clientId ?? 0);
+  if (clientId !== BigInt.asUintN(64, clientId)) throw new RangeError(`clientId must fit 64 bits without a sign: ${clientId}`);
+  return {
+    server: text("server", given.server),
+    keyFile: text("keyFile", given.keyFile),
+    description: text("description", given.description),
+    clientId,
+    namespace: integer("namespace", given.namespace ?? 0, 0, UINT16_MAX),
+    term: duration("term", given.term),
+    timeout: duration("timeout", given.timeout),
+    lockDelay: integer("lockDelay", given.lockDelay ?? 0, 0, LOCK_DELAY_MAX),
+    earlyGrants: Boolean(given.earlyGrants),
+    reportHeap: given.reportHeap ?? true,
+  };
+}
+
+module.exports = { abortSignal, bytes, clientSettings, dictionary, duration, lockName, lockRequest, optionsAndCallback, text };

@@ -1,0 +1,84 @@
+// Loads the addon, and matches its answers to calls. The process stays alive only while a call is open.
+"use strict";
+const path = require("node:path");
+const { LockError } = require("./errors.js");
+
+/** @typedef {(error: LockError | null, result: any) => boolean | void} Listener Returns true if more answers follow. */
+
+const THREADS_MAX = 32;
+
+/** @type {Map<number, Listener>} */
+const listeners = new Map();
+let lastCall = 0;
+let threads = 0;
+/** @type {Set<() => void>} */
+const waitingForThread = new Set();
+
+/** @returns {import("./addon.js").Addon} */
+function load() {
+  const folder = process.env.DRIFTLOCK_NATIVE || path.join(__dirname, "../native", `${process.platform}-${process.arch}`);
+  // Not require(), whose cache a test runner may clear: each copy of this module needs an instance of its own.
+  const loaded = { exports: /** @type {import("./addon.js").Addon} */ ({}) };
+  try {
+    process.dlopen(loaded, path.resolve(folder, "driftlock_addon.node"));
+  } catch (cause) {
+    throw new Error(`driftlock has no addon that loads on this system (${cause}); install the package from git`, { cause });
+  }
+  return loaded.exports;
+}
+
+const addon = load();
+
+/** @param {number} call */
+function forget(call) {
+  listeners.delete(call);
+  if (listeners.size === 0) addon.keepAlive(0);
+}
+
+addon.start((call, outcome, result) => {
+  const error = outcome === "ok" ? null : new LockError(outcome, String(result) || outcome);
+  if (!listeners.get(call)?.(error, result)) forget(call);
+});
+
+/**
+ * @template T
+ * @param {(call: number) => T} begin
+ * @param {Listener} listener
+ */
+function listen(begin, listener) {
+  const call = ++lastCall;
+  if (listeners.size === 0) addon.keepAlive(1);
+  listeners.set(call, listener);
+  try {
+    return begin(call);
+  } catch (error) {
+    forget(call);
+    throw error;
+  }
+}
+
+/**
+ * @param {(call: number) => void} begin
+ * @returns {Promise<any>}
+ */
+function ask(begin) {
+  return new Promise((resolve, reject) => listen(begin, (error, result) => (error ? reject(error) : resolve(result))));
+}
+
+/**
+ * For a call that takes a thread of the addon's. Such calls queue beyond THREADS_MAX.
+ * @param {(call: number) => void} begin
+ */
+async function askInThread(begin) {
+  if (threads < THREADS_MAX) ++threads;
+  else await new Promise((resolve) => waitingForThread.add(() => resolve(null)));
+  try {
+    return await ask(begin);
+  } finally {
+    const [next] = waitingForThread;
+    if (waitingForThread.delete(next)) next();
+    else --threads;
+  }
+}
+
+module.exports = { addon, ask, askInThread, listen };
