@@ -41,7 +41,8 @@ def make_release(top, build, root):
         "--find-links", output, "driftlock")
     loaded = run(sys.executable, "-c", "from driftlock.binding import load; load(); print(*open('/proc/self/maps'))",
                  env={"PYTHONPATH": root.path / "packages/wheel"})
-    assert "wheel/driftlock/lib/libdriftlock" in loaded and "lib/needed/libsodium" in loaded, loaded
+    assert "wheel/driftlock/lib/libdriftlock" in loaded and "libsodium" not in loaded, loaded
+    assert ".jar: OK" in checked and ".pom: OK" in checked and ".tgz: OK" in checked, checked
     packages = sorted(output.glob("*.deb"))
     print(checked + run("lintian", "--allow-root", "--fail-on", "error", *packages), flush=True)
     return re.search(r"_([\d.]+)-", checked)[1], [f"/packages/release/{path.name}" for path in packages]

@@ -64,8 +64,6 @@ def _find() -> ctypes.CDLL:
     """The wheel's own library, or the system's if the wheel has none that runs here."""
     folder = pathlib.Path(__file__).with_name("lib")
     try:
-        for needed in folder.glob("needed/*.so.*"):
-            ctypes.CDLL(str(needed))
         return ctypes.CDLL(str(folder / "libdriftlock.so.1"))
     except OSError:
         return ctypes.CDLL("libdriftlock.so.1")
