@@ -24,11 +24,14 @@ nav:
   - Guides:
       - Clients: clients.md
       - Python client: tools/python/README.md
+      - JVM client: java.md
+      - Node.js client: node.md
       - Running a command under a lock: run.md
       - Kept locks and values: kept-locks.md
       - Deaths, step-downs and hangs: agent.md
       - Operations: operations.md
       - Running a cluster: cluster.md
+      - Three nodes on Kubernetes: kubernetes.md
       - Networks and ports: network.md
       - Network cards: nics.md
       - Security in short: SECURITY.md

@@ -10,6 +10,7 @@ if not with_dpdk or not with_bpf
 endif
 subdir('integration')
 subdir('clients')
+subdir('kubernetes')
 subdir('hil')
 subdir('lint')
 subdir('package')

@@ -14,6 +14,9 @@ spec:
       labels: {app: driftlock-agent}
     spec:
       automountServiceAccountToken: false
+      # The agent matters most when its host is short of memory, and must run wherever a client may.
+      priorityClassName: system-node-critical
+      tolerations: [{operator: Exists}]
       # Deaths are reported without hostPID and privileges. Warnings need both, to see other pods' control groups.
       # The end of a whole container in which `driftlock run` is not process 1 is seen only with hostPID.
       hostPID: true
