@@ -3,9 +3,11 @@
 usage: CLIENT=node|java WORK=DIR [JAVA=PROGRAM] runtimes_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import os
+import pathlib
 import re
 import shutil
 import signal
+import tempfile
 
 import runtimes
 from agent_test import LONG_TERM, count, findings
@@ -35,13 +37,11 @@ def first_program() -> str:
     return re.search(r"^```j\w+\n(.*?)^```", (TOP / f"docs/{CLIENT}.md").read_text(), re.M | re.S)[1]
 
 
-def npm_project(service: Service, package: object) -> object:
+def npm_project(service: Service, package: object) -> pathlib.Path:
     """Outside the checkout, and not in the service's folder, whose file system may be noexec."""
-    project = call("mktemp", "-d").strip()
-    service.callback(shutil.rmtree, project)
+    project = pathlib.Path(service.enter_context(tempfile.TemporaryDirectory()))
     call("npm", "install", "--prefix", project, "--no-audit", package, cwd=project)
-    with open(f"{project}/first.mjs", "w") as program:
-        program.write(first_program())
+    (project / "first.mjs").write_text(first_program())
     return project
 
 
@@ -70,7 +70,8 @@ def case_own_tests(service: Service) -> None:
 
 def case_from_git(service: Service) -> None:
     start(service)
-    assert HOLDS.search(call("node", "first.mjs", cwd=npm_project(service, f"git+file://{TOP}")))
+    project = npm_project(service, f"git+file://{TOP}")
+    assert HOLDS.search(call("node", "first.mjs", cwd=project, LD_LIBRARY_PATH=""))
 
 
 def case_virtual_threads(service: Service) -> None:
@@ -102,6 +103,17 @@ def case_death(service: Service) -> None:
     until("it is watched", lambda: count(service, "driftlock_sessions_with_agent") == 1)
     holder.send_signal(signal.SIGKILL)
     service.client().lock("job", wait=60).release()
+
+
+def case_step_down(service: Service) -> None:
+    start(service, **LONG_TERM)
+    service.start_agent()
+    holder = start_holder(service)
+    until("it is watched", lambda: count(service, "driftlock_sessions_with_agent") == 1)
+    holder.say("lead")
+    holder.wait_for("leads")
+    service.spawn(service.command_line(1, "lock", "boss")).wait_for("locked", timeout_s=60)
+    holder.wait_for("steps down")
 
 
 def case_leak(service: Service) -> None:

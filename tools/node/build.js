@@ -4,12 +4,15 @@ const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 
+const top = path.join(__dirname, "../..");
+const { version } = JSON.parse(fs.readFileSync(path.join(top, "package.json"), "utf8"));
+
 /** @param {string[]} options */
 function pkgConfig(...options) {
   try {
-    return execFileSync("pkg-config", [...options, "driftlock"], { encoding: "utf8" }).split(/\s+/).filter(Boolean);
+    return execFileSync("pkg-config", [...options, `driftlock >= ${version}`], { encoding: "utf8" }).split(/\s+/).filter(Boolean);
   } catch (cause) {
-    throw new Error("an installation from git needs pkg-config, a C++ compiler and libdriftlock-dev; a release's tarball does not", { cause });
+    throw new Error(`an installation from git needs pkg-config and libdriftlock-dev ${version}; a release's tarball does not`, { cause });
   }
 }
 
@@ -18,7 +21,7 @@ const paths = pkgConfig("--libs-only-L").map((option) => `-Wl,-rpath,${option.sl
 fs.mkdirSync(folder, { recursive: true });
 execFileSync(
   process.env.CXX || "c++",
-  ["-std=c++20", "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread", "-Wl,-z,nodelete", ...paths,
-    "-o", path.join(folder, "driftlock_addon.node"), path.join(__dirname, "addon/addon.cpp"), ...pkgConfig("--cflags", "--libs")],
+  ["-std=c++20", "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread", "-Wl,-z,nodelete", `-I${top}/src/api`, ...paths,
+    "-o", path.join(folder, "driftlock_addon.node"), path.join(__dirname, "addon/addon.cpp"), ...pkgConfig("--libs")],
   { stdio: "inherit" },
 );

@@ -1,7 +1,9 @@
 // Holds the locks that its arguments name. After each line of input it tells how many it still has.
 // `pause MS` blocks the event loop, `leak` fills the heap until the process dies, and `unlock` ends it.
+// `lead` makes it a leader whose progress is overdue.
+import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { locks } from "../index.mjs";
+import { locks, reportProgress } from "../index.mjs";
 
 const held = [];
 const leaked = [];
@@ -12,10 +14,18 @@ function leak() {
   for (let i = 0; i < 100; ++i) globalThis.garbage = new Array(2048).fill(0.5);
 }
 
+async function lead({ signal }) {
+  reportProgress(1000);
+  console.log("leads");
+  await once(signal, "abort");
+  console.log(signal.reason.code === "step_down" ? "steps down" : signal.reason);
+}
+
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, number] = line.split(" ");
   if (command === "unlock") break;
   if (command === "pause") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(number));
+  if (command === "lead") await locks.lead("boss", lead);
   if (command === "leak") setInterval(leak, 100);
   console.log("held", held.filter((lock) => lock.held).length);
 }

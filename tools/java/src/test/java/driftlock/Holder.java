@@ -6,6 +6,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -13,6 +14,7 @@ import java.util.Random;
 /**
  * Holds the locks that its arguments name. After each line of input it tells how many it still has. {@code pause MS}
  * causes one collection of that length, {@code leak} fills the heap until the JVM dies, and {@code unlock} ends it.
+ * {@code lead} makes it a leader whose progress is overdue.
  */
 final class Holder {
   private static final int PIECE = 16 << 10;
@@ -30,6 +32,8 @@ final class Holder {
       for (String line = input.readLine(); line != null && !line.equals("unlock"); line = input.readLine()) {
         if (line.startsWith("pause ")) {
           pause(Long.parseLong(line.substring("pause ".length())));
+        } else if (line.equals("lead")) {
+          client.lead("boss", Holder::lead);
         }
         System.out.println("held " + leases.stream().filter(Lease::isHeld).count());
         if (line.equals("leak")) {
@@ -38,6 +42,13 @@ final class Holder {
       }
       System.out.println("released " + leases.stream().filter(Lease::release).count());
     }
+  }
+
+  private static void lead(Lease lease) {
+    Reports.progress(Duration.ofSeconds(1));
+    System.out.println("leads");
+    lease.ended().join();
+    System.out.println(lease.shouldStepDown() ? "steps down" : "is lost");
   }
 
   /** Adds objects that refer to each other at random, until a full collection takes that long. */
