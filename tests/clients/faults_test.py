@@ -20,6 +20,7 @@ from toolchains import call, cargo, go
 
 CLIENT = os.environ["CLIENT"]
 IS_GO = CLIENT == "go"
+IS_RUNTIME = CLIENT in ("node", "java")
 WORK = pathlib.Path(os.environ["WORK"])
 NAMES = [f"lock {number} " + "x" * 3 * number for number in range(30)]
 LONG_TERM = {"lease__term_default_ms": 20_000}
@@ -27,7 +28,7 @@ LONG_TERM = {"lease__term_default_ms": 20_000}
 
 @functools.cache
 def holder_program() -> list[object]:
-    if CLIENT in ("node", "java"):
+    if IS_RUNTIME:
         return runtimes.holder(WORK, CLIENT)
     if IS_GO:
         go(WORK, "build", "-race", "-o", WORK / "holder", "./examples/holder")
@@ -70,7 +71,10 @@ def case_own_tests(service: Service) -> None:
     service.start()
     point_at(service)
     with lossy():
-        print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node") if IS_GO else cargo(WORK, "test"))
+        if IS_GO:
+            print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node"))
+        else:
+            print(runtimes.own_tests(WORK, CLIENT) if IS_RUNTIME else cargo(WORK, "test"))
 
 
 def case_groups_over_three_nodes(service: Service) -> None:
@@ -79,6 +83,8 @@ def case_groups_over_three_nodes(service: Service) -> None:
     point_at(service)
     if IS_GO:
         print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node", "-run", "Transfers|Watch"))
+    elif IS_RUNTIME:
+        print(runtimes.own_tests(WORK, CLIENT))
     else:
         assert "1 passed" in cargo(WORK, "test", "transfers")
 

@@ -13,8 +13,6 @@ foreach client, script : {'cpp': 'api_test.py', 'go': 'faults_test.py', 'rust': 
     env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
 endforeach
 # Node.js and the JVM: one run at every change, and the rest in suite runtimes.
-fault_cases = ['restart_with_a_new_key', 'thousands_of_locks_over_a_lossy_restart', 'lost_locks', 'cluster',
-               'a_waiter_outlives_the_only_node_that_it_was_given']
 runtime_cases = ['pause_of_twice_the_lease', 'death', 'step_down', 'leak']
 foreach client, cases : {'node': ['from_git'], 'java': []}
   runtime = {'env': client_environment + {'CLIENT': client}, 'depends': portable + libdriftlock, 'timeout': 900}
@@ -22,7 +20,7 @@ foreach client, cases : {'node': ['from_git'], 'java': []}
   test('client_' + client, python, args: runtimes_test + ['first_program', 'own_tests'], kwargs: long_test + runtime)
   test(client + '_runtime', python, args: runtimes_test + cases + runtime_cases,
     suite: 'runtimes', is_parallel: false, kwargs: runtime)
-  test(client + '_faults', python, args: [files('faults_test.py'), driftlockd, driftlock_exe] + fault_cases,
+  test(client + '_faults', python, args: [files('faults_test.py'), driftlockd, driftlock_exe],
     suite: 'runtimes', kwargs: runtime)
 endforeach
 test('java_virtual_threads', python, args: runtimes_test + ['virtual_threads'], suite: 'runtimes', kwargs: runtime,
