@@ -62,6 +62,18 @@ class EngineKept : public EngineFixture {
   std::optional<StoredHold> stored_;
 };
 
+TEST_F(EngineKept, ATimeThatPassesWhileTheStoreIsSlowNeedsNoStore) {
+  EXPECT_EQ(ask(Op::kKeepFor, 5 * kMillisecond).status, Status::kNotStored);
+  pass(50 * kMillisecond);
+  node_->kept().set_obstacle(wire::Obstacle::kOlderNode);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotStored);
+  node_->kept().set_obstacle(wire::Obstacle::kNone);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kOk);
+  EXPECT_EQ(try_as_another(), Status::kBusy);
+  EXPECT_EQ(release(client_, "x", held_.token).status, Status::kOk);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotHeld);
+}
+
 TEST_F(EngineKept, OutlastsItsSessionUntilItsTime) {
   keep(kMinute);
   pass(kMinute);
