@@ -92,7 +92,7 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
       taken.message = "this client may take no " +
                       std::string(settings.shared ? "" : "exclusive ") + "locks in namespace " +
                       std::to_string(settings.namespace_id) +
-                      "; `driftlock key list` shows an operator what it may";
+                      "; `driftlock key list`, or its entry in auth.keys_file, says what it may";
       break;
     case wire::Status::kModeConflict:
     case wire::Status::kQuota:

@@ -107,7 +107,7 @@ def shows_the_node_at_work(bench):
         shown = until("top shows the waiter", lambda: (
             "  test (" in (text := bench.call(*top)) and " 1  " in text.splitlines()[7] and text))
         assert "\033" not in shown, "a lock's name is not obeyed by the terminal"
-        assert "0:hot?[2J" in shown and "clock     SYNC  +-" in shown and "grants" in shown, shown
+        assert r"0:hot\x1b[2J" in shown and "clock     SYNC  +-" in shown and "grants" in shown, shown
         found = bench.call_json(*top)[0]
         assert found["locks"][0]["waiters"] == 1 and "grants" in found["per_second"], found
         # On a terminal it goes on until it is told to end, and gives the screen back.
