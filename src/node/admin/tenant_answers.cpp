@@ -95,7 +95,7 @@ Status check_new_name(const Tenants& tenants, const std::string& name) {
 // nor with one that is added to a key file later.
 json add_key(const NodeView& view, const json& order, const std::string& asker) {
   ClientKey client{.id = 0, .name = order.value("name", ""), .key = random_seed()};
-  const json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+  json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
     if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
       return fresh.error();
     while (client.id == 0 || tenants.keys.contains(client.id))
@@ -120,7 +120,7 @@ json add_key(const NodeView& view, const json& order, const std::string& asker) 
 
 json change_key(const NodeView& view, const json& order, bool revokes) {
   std::uint64_t id = 0;
-  const json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+  json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
     const Result<std::uint64_t> found = find_key(tenants, order.value("name", ""));
     if (!found.ok()) return found.error();
     id = found.value();
