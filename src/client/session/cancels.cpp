@@ -88,6 +88,8 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
   }
   if (operation.wait_ns == 0 && !sender_.is_kept_out(pending.id, operation))
     return false;  // it gets a request slot shortly
+  // A very short wait ends before its first datagram. It must still get a lock that is free.
+  if (pending.place == 0 && sender_.may_assign(pending)) return false;
   if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
   wire::Reply& reply =
       outcomes_

@@ -112,6 +112,14 @@ bool Sender::must_wait(const Submission& asked, const Flight& flight,
          (operation.own_hold && is_kept_out(flight.id, operation));
 }
 
+bool Sender::may_assign(const PendingOperation& acquire) const {
+  Flight flight;
+  flight.id = acquire.id;
+  return flights_.free_slot(acquire.operation, session_.renewals.is_under_way()) !=
+             Flights::kNoSlot &&
+         !must_wait(acquire, flight, acquire.operation);
+}
+
 bool Sender::assign(const Submission& asked, const Operation& operation,
                     const std::optional<wire::Request>& ready, const LocalTime& now) {
   if (now.local_ns < asked.not_before_ns) return false;

@@ -19,6 +19,8 @@ class Sender {
   // prepared.
   [[nodiscard]] bool assign(const Submission& asked, const Operation& operation,
                             const std::optional<wire::Request>& ready, const LocalTime& now);
+  // Whether the acquire would get a flight with the next datagram.
+  [[nodiscard]] bool may_assign(const PendingOperation& acquire) const;
   // Assigns waiting operations, and writes one datagram of due flights. 0 bytes if none is due.
   [[nodiscard]] std::size_t write_due(const LocalTime& now, std::span<std::uint8_t> out);
   // Completes the flight's record, and plans its next repeat.

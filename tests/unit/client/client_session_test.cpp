@@ -179,6 +179,13 @@ TEST_F(ClientSession, AWaitEndsAtItsDeadline) {
   EXPECT_EQ(late.reply.status, wire::Status::kTimeout);
 }
 
+TEST_F(ClientSession, AWaitThatEndsBeforeItIsSentGetsAFreeLock) {
+  SessionCore& core = open();
+  client::LocalTime earlier = world.now();
+  earlier.local_ns -= 2;
+  EXPECT_EQ(finish(core, core.submit(acquire("a", 1), earlier)).reply.status, wire::Status::kOk);
+}
+
 TEST_F(ClientSession, ACancelledWaitLeavesNothingBehind) {
   SessionCore& first = open();
   SessionCore& second = open();
