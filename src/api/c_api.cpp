@@ -13,6 +13,7 @@
 #include "hw/client/connect.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/client/process_description.hpp"
+#include "hw/client/server_names.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/api/c_handles.hpp"
 #include "src/client/blocking/client.hpp"
@@ -228,6 +229,8 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (options.server == nullptr || options.key_file == nullptr) {
     return fail(DRIFTLOCK_INVALID, "server and key_file must be set");
   }
+  if (const driftlock::Status spelt = driftlock::check_servers(options.server); !spelt.ok())
+    return fail(DRIFTLOCK_INVALID, spelt.error().message);
   if (options.slots == 1 || options.slots > wire::kSlotsMax)
     return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
   std::optional<std::uint64_t> id;
