@@ -93,6 +93,7 @@ function lockRequest(name, options) {
   const { mode = "exclusive", ifAvailable, signal, steal, size, permits, holdMin, holdMax } = dictionary(options);
   if (!MODES.includes(mode)) throw new TypeError(`mode must be "exclusive" or "shared", not "${mode}"`);
   abortSignal(signal);
+  if (options && "timeout" in options) throw new TypeError("a request has no timeout: pass signal: AbortSignal.timeout(ms)");
   if (steal) throw notSupported("steal would make two holders; an operator can run `driftlock force-release`");
   if (signal && ifAvailable) throw notSupported("signal and ifAvailable cannot be used together");
   if (size === undefined && permits !== undefined) throw new TypeError("permits needs the semaphore's size");

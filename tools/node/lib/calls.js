@@ -66,6 +66,20 @@ function ask(begin) {
 }
 
 /**
+ * Keeps the process alive during the work, which may wait for nothing but a lock's signal.
+ * @template T
+ * @param {() => T} work
+ */
+async function stayAlive(work) {
+  const call = listen((number) => number, () => {});
+  try {
+    return await work();
+  } finally {
+    forget(call);
+  }
+}
+
+/**
  * For a call that takes a thread of the addon's. Such calls queue beyond THREADS_MAX.
  * @param {(call: number) => void} begin
  */
@@ -81,4 +95,4 @@ async function askInThread(begin) {
   }
 }
 
-module.exports = { addon, ask, askInThread, listen };
+module.exports = { addon, ask, askInThread, listen, stayAlive };

@@ -1,13 +1,13 @@
 // Leader election: the holder of a lock leads.
 "use strict";
 const { setTimeout: sleep } = require("node:timers/promises");
+const { stayAlive } = require("./calls.js");
 const { LockError, hasCode } = require("./errors.js");
 const { Lock } = require("./lock.js");
 
 const PAUSE_MS = 250;
 // Another try would fail in the same way.
 const FINAL = ["closed", "invalid", "denied", "bad_request", "bad_version", "mode_conflict"];
-const DAY_MS = 86_400_000;
 
 /**
  * One term of office. It gives no result if the candidate is to compete again.
@@ -19,18 +19,16 @@ const DAY_MS = 86_400_000;
 async function serve(lock, { signal, value }, callback) {
   const resign = () => Lock.end(lock, signal?.reason);
   signal?.addEventListener("abort", resign);
-  const keepsAlive = setInterval(() => {}, DAY_MS); // a leader may wait for nothing but its signal
   try {
     if (value && !(await lock.setValue(value).then(() => true, pauseUnlessFinal))) return undefined;
     if (signal?.aborted || !lock.held) return undefined;
-    const result = await callback(lock);
+    const result = await stayAlive(() => callback(lock));
     return lock.held ? { result } : undefined;
   } catch (error) {
     // What the lock's signal has aborted fails with its reason, or names that as the cause.
     if (!lock.held && [error, /** @type {Error} */ (error)?.cause].includes(lock.signal.reason)) return undefined;
     throw error;
   } finally {
-    clearInterval(keepsAlive);
     signal?.removeEventListener("abort", resign);
     await lock.release().catch(() => {});
   }
@@ -50,9 +48,18 @@ async function pauseUnlessFinal(error) {
  * @param {(lock: Lock) => T} callback
  */
 async function lead(acquire, options, callback) {
+  let hasWarned = false;
+  /** @param {Error} error */
+  const warnOnce = async (error) => {
+    await pauseUnlessFinal(error);
+    if (!hasWarned) process.emitWarning(`an election goes on after an error: ${error.message}`, "DriftlockWarning");
+    hasWarned = true;
+    return null;
+  };
   for (;;) {
     options.signal?.throwIfAborted();
-    const lock = await acquire().catch(pauseUnlessFinal);
+    const lock = await acquire().catch(warnOnce);
+    if (lock) hasWarned = false;
     const ended = lock && (await serve(lock, options, callback));
     if (ended) return ended.result;
   }

@@ -107,6 +107,10 @@ class Lock {
     return this.release();
   }
 
+  [Symbol.for("nodejs.util.inspect.custom")]() {
+    return { name: this.name, mode: this.mode, token: this.token, held: this.held };
+  }
+
   /**
    * Tells the program to stop using a lock, which stays taken until its release.
    * @param {Lock} lock
@@ -130,7 +134,13 @@ class Lock {
   /** @param {(call: number) => void} begin */
   #use(begin) {
     if (this.#released) throw this.#wasReleased();
-    const answer = Promise.resolve(this.#busy).then(() => askInThread(begin));
+    const answer = Promise.resolve(this.#busy)
+      .then(() => askInThread(begin))
+      .catch((error) => {
+        if (!hasCode(error, "not_held")) throw error;
+        this.#end(this.#lost());
+        throw this.#reason;
+      });
     this.#busy = answer.catch(() => {});
     return answer;
   }

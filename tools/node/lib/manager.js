@@ -1,7 +1,7 @@
 // A session with the service, in the shape of the Web Locks API. ../index.d.ts describes the calls.
 "use strict";
 const check = require("./arguments.js");
-const { addon, ask, askInThread, listen } = require("./calls.js");
+const { addon, ask, askInThread, listen, stayAlive } = require("./calls.js");
 const { lead } = require("./election.js");
 const { LockError, hasCode } = require("./errors.js");
 const { Lock, asyncDispose } = require("./lock.js");
@@ -37,7 +37,7 @@ class LockManager {
     const lock = await this.#acquire(check.lockRequest(name, /** @type {LockOptions} */ (options)));
     let result;
     try {
-      result = await callback(lock);
+      result = await stayAlive(() => callback(lock));
     } catch (error) {
       await lock?.release().catch(() => {}); // the callback's error comes first
       throw error;

@@ -222,10 +222,42 @@ test("a wait keeps the process alive, and a held lock does not", async () => {
   await other.request(name, () => {});
 });
 
+test("a callback that waits for nothing but its signal keeps the process alive", async () => {
+  const name = randomUUID();
+  const program = `require(${JSON.stringify(ENTRY)}).locks.request("${name}", async (lock) => {
+    console.log("holds");
+    await require("node:events").once(lock.signal, "abort");
+  }).catch((error) => console.log(error.code))`;
+  const child = run(process.execPath, ["-e", program]);
+  await once(child.child.stdout, "data");
+  await forceRelease(name);
+  assert.equal((await child).stdout, "holds\nlost\n");
+});
+
+test("a leader whose call finds the lock lost competes again", async () => {
+  const name = randomUUID();
+  let terms = 0;
+  await locks.lead(name, async (lock) => {
+    if (++terms === 1) await forceRelease(name);
+    await lock.setValue("here");
+  });
+  assert.equal(terms, 2);
+});
+
+test("a candidate that reaches no node warns, and one with a misspelt server ends", async () => {
+  const [stop, lost] = [new AbortController(), new LockManager({ server: "127.0.0.1:9", timeout: 20 })];
+  const election = lost.lead("a", { signal: stop.signal }, never);
+  assert.match((await once(process, "warning"))[0].message, /127.0.0.1:9/);
+  stop.abort();
+  await assert.rejects(election, { name: "AbortError" });
+  await assert.rejects(new LockManager({ server: "node:port" }).lead("a", never), { code: "invalid" });
+});
+
 test("bad input names its cause", async () => {
   const request = (name, options) => locks.request(name, options, never);
   for (const [call, name, message] of [
     [() => locks.request("a"), "TypeError", /must be a function/],
+    [() => request("a", { timeout: 1 }), "TypeError", /AbortSignal.timeout/],
     [() => request(7), "TypeError", /must be a string/],
     [() => request(""), "NotSupportedError", /1 to 1024 bytes, not 0/],
     [() => request("é".repeat(513)), "NotSupportedError", /not 1026/],

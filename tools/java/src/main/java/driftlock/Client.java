@@ -18,6 +18,8 @@ import java.util.function.LongFunction;
  * A session with the lock service. One serves all threads of a program, and its locks keep them apart as they keep
  * machines apart. Calls throw {@link DriftlockException} if no node answers, or if the node refuses.
  *
+ * <p>If the node is silent, a limited wait lasts for the client's {@link ClientBuilder#timeout} beyond its limit.
+ *
  * <p>If a grant comes just before an interrupt, the call returns the lock and the thread keeps its interrupt status.
  */
 public final class Client implements AutoCloseable {
@@ -73,7 +75,8 @@ public final class Client implements AutoCloseable {
 
   /**
    * Waits for a lock without a thread. If the program cancels or completes this very future, as {@code orTimeout} does,
-   * the wait leaves the queue, and a grant that crosses that is released.
+   * the wait leaves the queue, and a grant that crosses that is released. A timeout of {@code get}, or of a dependent
+   * future, leaves the wait in the queue, and nothing closes its lease: use {@link #tryAcquireAsync} instead.
    */
   public CompletableFuture<Lease> acquireAsync(String name, LockOptions options) {
     return startAsync(name, options, Arguments.FOREVER, lease -> lease.orElseThrow(() -> endedWait(name)));
@@ -114,7 +117,7 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Waits to be the leader, also through outages, and then calls it on this thread. If it returns because its lease is
+   * Waits to be the leader, also through outages, and then calls it on this thread. If it ends because its lease is
    * no longer held, the client competes again. Otherwise the lock is released, and this call ends.
    */
   public void lead(String name, Leader leader) throws InterruptedException {

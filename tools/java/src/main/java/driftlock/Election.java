@@ -8,6 +8,7 @@ final class Election {
   // Another try would fail in the same way.
   private static final Set<String> FINAL =
       Set.of("closed", "invalid", "denied", "bad_request", "bad_version", "mode_conflict");
+  private static final System.Logger LOG = System.getLogger("driftlock");
 
   private Election() {}
 
@@ -17,6 +18,10 @@ final class Election {
       try {
         leader.lead(lease);
         isDone = lease.isHeld();
+      } catch (LockLostException lost) {
+        if (!lost.concerns(lease)) {
+          throw lost;
+        }
       } finally {
         lease.release();
       }
@@ -24,12 +29,16 @@ final class Election {
   }
 
   private static Lease win(Client client, String name, LockOptions options) throws InterruptedException {
-    while (true) {
+    for (boolean isFirst = true; ; isFirst = false) {
       try {
         return client.acquire(name, options);
       } catch (DriftlockException error) {
         if (FINAL.contains(error.code())) {
           throw error;
+        }
+        if (isFirst) {
+          LOG.log(System.Logger.Level.WARNING, "the election for {0} goes on after an error: {1}",
+              name, error.getMessage());
         }
         Thread.sleep(PAUSE_MILLIS);
       }

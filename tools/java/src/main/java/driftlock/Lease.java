@@ -122,6 +122,11 @@ public final class Lease implements AutoCloseable {
     return CompletableFuture.runAsync(this::close, Threads.POOL);
   }
 
+  @Override
+  public String toString() {
+    return "Lease[" + name + ", token " + Long.toUnsignedString(token) + "]";
+  }
+
   /** Returns false if this call found the lock lost. */
   boolean release() {
     long held = detach();
@@ -146,7 +151,7 @@ public final class Lease implements AutoCloseable {
       return new Lease(session, name, false, held);
     } catch (DriftlockException error) {
       Threads.call(() -> Native.release(held));
-      throw (DriftlockException) new LockLostException(name, token).initCause(error);
+      throw lostBy(error);
     } finally {
       session.leave();
     }
@@ -185,9 +190,15 @@ public final class Lease implements AutoCloseable {
         throw new IllegalStateException("the lock " + name + " was released");
       }
       return Threads.call(() -> call.apply(held));
+    } catch (DriftlockException error) {
+      throw "not_held".equals(error.code()) ? lostBy(error) : error;
     } finally {
       calls.readLock().unlock();
     }
+  }
+
+  private DriftlockException lostBy(DriftlockException cause) {
+    return (DriftlockException) new LockLostException(name, token).initCause(cause);
   }
 
   private void checkUntilEnd() {

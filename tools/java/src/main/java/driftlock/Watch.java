@@ -16,6 +16,9 @@ public final class Watch implements AutoCloseable {
       try {
         Native.watch(client, name, listener, token);
         return null;
+      } catch (RuntimeException error) {
+        System.getLogger("driftlock").log(System.Logger.Level.WARNING, "a watch has ended", error);
+        throw error;
       } finally {
         session.leave();
       }

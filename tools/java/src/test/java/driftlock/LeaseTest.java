@@ -15,6 +15,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -132,6 +133,32 @@ final class LeaseTest extends WithNode {
   }
 
   @Test
+  void aLeaderWhoseCallFindsTheLockLostCompetesAgain() throws Exception {
+    BlockingQueue<Lease> terms = new LinkedBlockingQueue<>();
+    CountDownLatch forced = new CountDownLatch(1);
+    final Task<?> candidate = new Task<>(() -> {
+      client.lead(name, lease -> {
+        terms.add(lease);
+        forced.await();
+        lease.setValue(new byte[1]);
+      });
+      return null;
+    });
+    long first = terms.take().token();
+    forceRelease();
+    forced.countDown();
+    candidate.get();
+    assertTrue(terms.take().token() > first);
+  }
+
+  @Test
+  void theShortestWaitGetsAFreeLock() throws Exception {
+    for (int round = 0; round < 50; round++) {
+      client.tryAcquire(name + round, EXCLUSIVE, Duration.ofNanos(1)).orElseThrow().close();
+    }
+  }
+
+  @Test
   void aListenerThatThrowsEndsItsWatch() {
     Watch watch = client.watch(name, state -> {
       throw new ArithmeticException();
@@ -171,6 +198,8 @@ final class LeaseTest extends WithNode {
     assertFails(DriftlockException.class, "such.key", Client.builder().keyFile(Path.of("/no/such.key"))::connect);
     assertFails(DriftlockException.class, "127.0.0.1:9",
         Client.builder().server("127.0.0.1:9").timeout(SHORT)::connect);
+    Executable misspelt = Client.builder().server("node:port")::connect;
+    assertEquals("invalid", assertThrows(DriftlockException.class, misspelt).code());
     assertFails(DriftlockException.class, "above 0", () -> Reports.usage("pool", 1, 0));
     assertFails(DriftlockException.class, "from 1 s", () -> Reports.progress(SHORT));
   }
