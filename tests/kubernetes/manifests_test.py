@@ -49,7 +49,7 @@ def apply_as_the_page_says(api: ApiServer, router: Namespace, folder: pathlib.Pa
 
 def check_admission(api: ApiServer, folder: pathlib.Path) -> None:
     api.apply("-k", folder)
-    api.apply("-f", folder / "example-client.yaml")
+    api.apply("-f", folder / "example-client.yaml", "-f", folder / "agent-volume.yaml")
     api.apply("--namespace=kube-system", "-f", TOP / "tools/packaging/container/agent.yaml")
     api.apply("--namespace=default", "-f", TOP / "tools/packaging/container/kubernetes.yaml")
 
@@ -59,6 +59,7 @@ def check_admission(api: ApiServer, folder: pathlib.Path) -> None:
         return api.apply("--dry-run=server", "-f", folder / "trial.json", check=False)
     spec = api.get("statefulset", "driftlock")["spec"]["template"]["spec"]
     spec["volumes"].append({"name": "state", "persistentVolumeClaim": {"claimName": "state"}})
+    spec["volumes"].append({"name": "claimed", "persistentVolumeClaim": {"claimName": "driftlock-agent"}})
     assert "created" in (said := try_pod(spec)), said
     assert "unknown field" in (said := try_pod(spec | {"misspelt": 1})), said
     spec["volumes"].append({"name": "agent", "hostPath": {"path": "/run/driftlock-agent"}})

@@ -1,28 +1,4 @@
-# A client that reaches its host's agent under the level `restricted`, which forbids hostPath in a pod but allows a claim.
-# An administrator makes one such volume for each namespace. It has no node affinity, so each pod gets its own host's folder.
-apiVersion: v1
-kind: PersistentVolume
-metadata:
-  name: driftlock-agent-for-driftlock
-spec:
-  capacity: {storage: 1Mi}
-  accessModes: [ReadOnlyMany]
-  storageClassName: ""
-  claimRef: {namespace: driftlock, name: driftlock-agent}
-  hostPath: {path: /run/driftlock-agent, type: DirectoryOrCreate}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: driftlock-agent
-  namespace: driftlock
-spec:
-  accessModes: [ReadOnlyMany]
-  storageClassName: ""
-  volumeName: driftlock-agent-for-driftlock
-  resources:
-    requests: {storage: 1Mi}
----
+# A client that takes a lock once.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -52,7 +28,5 @@ spec:
         capabilities: {drop: [ALL]}
       volumeMounts:
         - {name: key, mountPath: /etc/driftlock/keys, readOnly: true}
-        - {name: agent, mountPath: /run/driftlock-agent, readOnly: true}
   volumes:
     - {name: key, secret: {secretName: driftlock-client, defaultMode: 0440}}
-    - {name: agent, persistentVolumeClaim: {claimName: driftlock-agent, readOnly: true}}
