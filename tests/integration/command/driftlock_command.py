@@ -131,7 +131,7 @@ def watch_on_terminal(bench):
     try:
         while chunk := os.read(terminal, 65536):
             shown += chunk
-            if not interrupted and shown.count(b"hot?") >= 3:
+            if not interrupted and shown.count(rb"hot\x1b") >= 3:
                 os.write(terminal, b"\003")
                 interrupted = True
     except OSError:  # the terminal's other side is closed

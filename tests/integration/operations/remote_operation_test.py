@@ -112,7 +112,12 @@ def case_every_task_and_no_lock_lost(service):
     assert cluster.ask("cluster", "rotate-key")["nodes"] == [1, 2, 3]
     check_locks()
     service.stop(3)
-    assert "node 3 is stopped" in cluster.call("cluster", "rotate-key").stderr
+
+    def is_refused_as_stopped():  # until etcd has told the others, the node merely does not answer
+        ended = cluster.call("cluster", "rotate-key")
+        assert ended.returncode != 0 and "not rotated: node 3" in ended.stderr, ended
+        return "node 3 is stopped" in ended.stderr
+    until("the others know that it is stopped", is_refused_as_stopped)
     rotated = cluster.folder / "node3/state/cluster-keys"
     hidden = rotated.rename(service.folder / "hidden")
     cluster.start(3)
