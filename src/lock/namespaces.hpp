@@ -5,7 +5,6 @@
 
 #include <bit>
 #include <cstdint>
-#include <memory_resource>
 #include <vector>
 
 #include "src/base/assert.hpp"
@@ -33,8 +32,7 @@ struct NamespaceOptions {
 
 class NamespaceTable {
  public:
-  NamespaceTable(const std::vector<NamespaceOptions>& configured, std::uint32_t sessions_max,
-                 std::pmr::memory_resource* /*unused*/ = nullptr)
+  NamespaceTable(const std::vector<NamespaceOptions>& configured, std::uint32_t sessions_max)
       : index_(1U << 16), entries_(1) {
     DRIFTLOCK_ASSERT(configured.size() < kConfiguredMax + 1);
     for (const NamespaceOptions& options : configured) {
@@ -58,10 +56,10 @@ class NamespaceTable {
     return found.options.locks_max == 0 || found.locks < found.options.locks_max;
   }
   // `lock`: the lock's index in its table.
-  void created(std::uint16_t id, std::uint32_t lock = 0) {
+  void created(std::uint16_t id, std::uint32_t lock) {
     if (lock < counted_) ++entry(id).locks;
   }
-  void erased(std::uint16_t id, std::uint32_t lock = 0) {
+  void erased(std::uint16_t id, std::uint32_t lock) {
     if (lock < counted_) --entry(id).locks;
   }
 

@@ -19,7 +19,7 @@ enum class Access : std::uint8_t {
   kWrite,  // any lock
 };
 
-// What a key may ask of a node at admin.address. Each includes those before it.
+// A key's right at admin.address. Each right includes the lower ones.
 enum class OperatorRight : std::uint8_t { kNone, kLook, kAct };
 
 class AccessRules {

@@ -108,8 +108,7 @@ Result<wire::Reply> extend_kept(Client& client, const KeptHandle& handle, Nanose
                       {reinterpret_cast<const char*>(&handle.secret), sizeof(handle.secret)});
 }
 
-// If an answer is lost, the repeat finds the lock gone. So the client first asks whether it is
-// kept.
+// If an answer is lost, the repeat finds the lock gone. So this first asks whether it is kept.
 Result<wire::Reply> release_kept(Client& client, const KeptHandle& handle) {
   Result<wire::Reply> before = extend_kept(client, handle, 1);
   if (!before.ok()) return before;

@@ -23,7 +23,7 @@ void limit_waits(const Descriptor& socket, Nanoseconds timeout_ns) {
   setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 }
 
-// Who may not operate the packaged node may be allowed to watch it.
+// If the user may not open the packaged admin socket, the read-only socket may still be open.
 std::string socket_for_user(const std::string& admin) {
   constexpr const char* kWatch = "/run/driftlock/watch.sock";
   const bool watches =

@@ -118,7 +118,7 @@ ClusterHeritage heritage_of(const json& answer, std::size_t node_id) {
   return heritage;
 }
 
-// What the operator must still see to. Each line begins with a newline.
+// Lists the steps that are left for the operator. Each line begins with a newline.
 std::string describe_rest(const json& options, const Inherited& inherited) {
   std::string lines =
       "\nStart it before the next `cluster add`, which gives the same id unless it gets --id, and "

@@ -34,7 +34,7 @@ struct ClusterPlan {
   std::vector<std::string> steps;  // what to do with each node's folder
 };
 
-// What a new node takes over from a running cluster.
+// The settings that a new node copies from a running cluster.
 struct ClusterHeritage {
   std::size_t node_id = 0;
   std::vector<PlannedFile> files;  // below the node's folder

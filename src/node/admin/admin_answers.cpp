@@ -249,7 +249,7 @@ json options_answer(const Options& options) {
   return values;
 }
 
-// What a new node needs, with its secrets.
+// The options and key files for a new node. The answer contains secrets.
 json node_files_answer(const NodeView& view) {
   if (view.cluster == nullptr) return cluster_answer(view, json::object(), "");
   if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};

@@ -25,7 +25,7 @@ async function serve(lock, { signal, value }, callback) {
     const result = await stayAlive(() => callback(lock));
     return lock.held ? { result } : undefined;
   } catch (error) {
-    // What the lock's signal has aborted fails with its reason, or names that as the cause.
+    // If the lock's signal aborts a call, the error is the signal's reason, or has it as its cause.
     if (!lock.held && [error, /** @type {Error} */ (error)?.cause].includes(lock.signal.reason)) return undefined;
     throw error;
   } finally {

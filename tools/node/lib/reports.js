@@ -1,4 +1,4 @@
-// What the program tells the host's agent: its heap, its own resources and its progress.
+// Reports the program's heap, other resources and progress to the host's agent.
 "use strict";
 const { PerformanceObserver } = require("node:perf_hooks");
 const v8 = require("node:v8");
