@@ -366,20 +366,30 @@ void FastPath<P, C, O>::send_outgoing() {
     const Datagram& datagram = outgoing_[index];
     wire::store(datagram.payload + datagram.length - wire::kMacBytes, mac);
   });
+  // Encryption takes one datagram at a time, so the first half of a burst does not wait for the
+  // second. Clients then work on their answers while this lcore goes on.
+  constexpr std::size_t kSealedPerSend = kBurst / 2;
+  std::size_t sent = 0;
+  std::size_t sealed = 0;
   for (std::size_t i = 0; i < outgoing_count_; ++i) {
     if (protections_[i] == Protection::kSigned) {
       batch.add(i, outgoing_keys_[i], outgoing_[i].payload, outgoing_[i].length);
     } else if (protections_[i] == Protection::kEncrypted) {
       sealer_.seal(outgoing_keys_[i], ++sealed_, {outgoing_[i].payload, outgoing_[i].length});
+      ++sealed;
+    }
+    if (sealed == kSealedPerSend || i + 1 == outgoing_count_) {
+      batch.flush();
+      port_.send({&outgoing_[sent], i + 1 - sent});
+      sent = i + 1;
+      sealed = 0;
     }
   }
-  batch.flush();
-  port_.send({outgoing_.data(), outgoing_count_});
   outgoing_count_ = 0;
 }
 
-// Reads the counter once for the burst, as late as possible: the replies leave together, and the
-// read is expensive.
+// Reads the counter once for the burst, as late as possible, because the read is expensive. A reply
+// may leave later than it states, which only widens a client's bound.
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::state_residence() {
   const std::uint64_t now_ticks = clock_.ticks();

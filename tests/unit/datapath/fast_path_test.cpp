@@ -128,6 +128,33 @@ TEST_F(FastPathTest, ServesEveryOperationOfADatagram) {
   EXPECT_EQ(wire::load<Reply>(wire::record(bytes.data(), 2)).status, Status::kBadRequest);
 }
 
+TEST_F(FastPathTest, AnswersAMixedBurstInOrderAlthoughItLeavesInParts) {
+  open();
+  const KeyShare share(SecretKey{{5, 6, 7, 8}});
+  wire::OpenRequest request;
+  request.client_nonce[0] = 1;
+  set_public_key(request, share.public_key());
+  request.cookie = exchange_open(request).cookie;
+  const wire::OpenReply opened = exchange_open(request);
+  const SecretKey plain =
+      derive_session_key(kClientKey, request.client_nonce, opened.node_nonce, opened.session_id);
+  const SecretKey secret = share.agree(plain, public_key_of(opened)).value();
+  Request time;
+  time.op = Op::kTime;
+  const auto is_encrypted = [](std::size_t index) { return index % 5 != 0; };
+  for (std::size_t i = 0; i < kBurst; ++i) {
+    auto bytes = datagram(is_encrypted(i) ? opened.session_id : session_id_, {time}, key_);
+    if (is_encrypted(i)) seal_datagram(secret, i + 1, bytes);
+    deliver(bytes);
+  }
+  poll();
+  ASSERT_EQ(port_.sent.size(), kBurst);
+  for (std::size_t i = 0; i < kBurst; ++i) {
+    auto bytes = take();
+    EXPECT_TRUE(is_encrypted(i) ? unseal_datagram(secret, bytes) : verify_datagram(key_, bytes));
+  }
+}
+
 TEST_F(FastPathTest, PushesTheGrantToTheWaiter) {
   open();
   const auto first_id = session_id_;
