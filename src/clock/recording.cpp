@@ -1,5 +1,6 @@
 #include "src/clock/recording.hpp"
 
+#define XXH_INLINE_ALL  // so that the command need not load the library
 #include <xxhash.h>
 
 #include <bit>

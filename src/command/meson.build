@@ -17,6 +17,7 @@ subdir('doctor')
 subdir('agent')
 subdir('admin')
 
+# Not `wiring`: unoptimized, the parser of options slows every command down.
 command_lib = static_library('driftlock_command',
   'arguments.cpp',
   'clock_tools.cpp',
@@ -27,7 +28,6 @@ command_lib = static_library('driftlock_command',
   'signals.cpp',
   link_with: [command_agent_lib, command_run_lib, command_admin_lib, command_common_lib],
   dependencies: [bpf_dep, doctor_dep, command_setup_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
-  cpp_args: version_arg,
-  override_options: wiring)
+  cpp_args: version_arg)
 install_man('driftlock-clock.1')
 command_man_page = files('driftlock.1')

@@ -32,7 +32,8 @@ class Handshake {
     request.lock_delay_ms = options.lock_delay_ms;
     if (share_) set_public_key(request, share_->public_key());
     // A session with a fixed term is resumed by another program, which may lack AES-GCM.
-    if (share_ && !options.fixed_term && has_aes_gcm()) request.flags |= wire::kOffersAesGcm;
+    if (share_ && options.offers_aes_gcm && !options.fixed_term && has_aes_gcm())
+      request.flags |= wire::kOffersAesGcm;
     return request;
   }
   // Nothing if the session was to be encrypted and the node cannot do that.

@@ -34,6 +34,8 @@ struct SessionOptions {
   // follows its key file.
   std::function<void(SessionOptions&)> refresh_key;
   std::uint16_t namespace_id = 0;  // whose longest hold applies
+  // AES-GCM is the faster cipher, but its library takes 0.3 ms to start.
+  bool offers_aes_gcm = true;
 
   [[nodiscard]] std::uint8_t slots_at_open() const { return slots != 0 ? slots : 16; }
   [[nodiscard]] std::uint8_t slots_max() const { return slots != 0 ? slots : wire::kSlotsMax; }

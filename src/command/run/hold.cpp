@@ -124,6 +124,7 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   use_key(key.value(), settings.key_file, options.session);
   options.session.term_ns = settings.detach && !settings.as_lease ? 0 : settings.term_ns;
   options.session.fixed_term = settings.as_lease;  // nobody stays to renew
+  options.session.offers_aes_gcm = false;
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
   const ClientDescription description = describe_process({.what = settings.tell,
                                                           .text = settings.description,
