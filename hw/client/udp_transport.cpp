@@ -130,8 +130,8 @@ Result<std::size_t> UdpTransport::take(std::span<std::uint8_t> buffer, Endpoint&
 Result<std::size_t> UdpTransport::receive(std::span<std::uint8_t> buffer, Nanoseconds timeout_ns,
                                           Endpoint& from) {
   const NotCancellable meanwhile;
-  Result<std::size_t> at_once = take(buffer, from);
-  if (!at_once.ok() || at_once.value() > 0 || timeout_ns == 0) return at_once;
+  // A caller that can wait has usually just sent, so a first try would be a wasted system call.
+  if (timeout_ns == 0) return take(buffer, from);
   std::array<pollfd, 2> waiting{pollfd{poll_, POLLIN, 0}, pollfd{waker_, POLLIN, 0}};
   const timespec timeout{timeout_ns / kSecond, timeout_ns % kSecond};
   if (ppoll(waiting.data(), waiting.size(), &timeout, nullptr) <= 0) return std::size_t{0};
