@@ -29,14 +29,15 @@ type Client struct {
 	isResolving atomic.Bool
 	callers     atomic.Int64  // the goroutines in run
 	reached     chan struct{} // see await
+	inbox       inbox
 
 	mu        sync.Mutex // guards what follows, and all holds
 	core      *core
 	paths     map[netip.AddrPort]*path // nil after stop
+	loan      loan
 	agent     agentLink
 	timer     *time.Timer
 	timerNs   int64 // when it fires; never once it has fired
-	willSend  bool  // see submitAmongOthers
 	isAwaited func() bool
 }
 
@@ -60,7 +61,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: bufferedRandom(),
-		namespace: config.Namespace,
+		namespace: config.Namespace, requestSlotsMax: waitSlotsMax,
 	})
 	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never }) }), never
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
@@ -95,7 +96,7 @@ func (c *Client) run(ctx context.Context, o *operation, onDone func()) error {
 	}
 	defer c.callers.Add(-1)
 	if c.callers.Add(1) == 1 {
-		c.turn(func() { c.core.submit(o) })
+		c.submitAlone(o)
 	} else {
 		c.submitAmongOthers(o)
 	}

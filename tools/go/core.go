@@ -24,17 +24,18 @@ type datagram struct {
 
 // An environment is what all parts of a core share: its settings, the time, and its output.
 type environment struct {
-	termNs       int64
-	lockDelayMs  uint32
-	namespace    uint16
-	earlyGrants  bool
-	description  string
-	requestSlots uint8
-	drift        float64 // bounds the rate error of the local clock
-	servers      []netip.AddrPort
-	key          func() clientKey // asked for each new session, since a key file may change
-	random       func(count int) []byte
-	identity     []byte // by these 8 random bytes nodes know that sessions belong to one client
+	termNs          int64
+	lockDelayMs     uint32
+	namespace       uint16
+	earlyGrants     bool
+	description     string
+	requestSlots    uint8
+	requestSlotsMax uint8   // a busy session asks for these; at most waitSlotsMax, so that each can take a wait
+	drift           float64 // bounds the rate error of the local clock
+	servers         []netip.AddrPort
+	key             func() clientKey // asked for each new session, since a key file may change
+	random          func(count int) []byte
+	identity        []byte // by these 8 random bytes nodes know that sessions belong to one client
 
 	nowNs     int64 // a local clock that never steps
 	datagrams []datagram

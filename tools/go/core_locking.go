@@ -1,5 +1,7 @@
 package driftlock
 
+var replyOK = reply{status: statusOK} // never changed
+
 // changesHold: these are asked in the session that has the hold.
 func changesHold(op uint8) bool { return op == opConvert || op == opKeep }
 
@@ -180,7 +182,7 @@ func (k *locking) answered(o *operation, l *link, r reply) {
 			r = reply{status: statusOK} // the lock is free because it was not reclaimed
 		}
 	}
-	k.operations.finish(o, &r)
+	k.operations.finish(o, r.copy())
 }
 
 func (k *locking) takeGrants(o *operation, l *link, r reply) {
@@ -207,7 +209,7 @@ func (k *locking) handOut(o *operation, granted []*hold) {
 	for _, h := range granted {
 		h.isUsed = true
 	}
-	k.operations.finish(o, &reply{status: statusOK})
+	k.operations.finish(o, &replyOK)
 }
 
 // cleanUp undoes what a call has brought about that the program does not get.

@@ -219,7 +219,7 @@ func (s *operations) judge(o *operation, a attempt, r reply) {
 	}
 	switch {
 	case r.status == statusWrongOwner && r.mapVersion == slots.version && slots.splits(o.claims):
-		s.finish(o, &r)
+		s.finish(o, r.copy())
 	case r.status.askAgain() || a.call.isCancelled:
 	case r.status == ErrBusy && o.waitNs != 0:
 		s.finish(o, &reply{status: statusTimeout})

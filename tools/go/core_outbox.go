@@ -130,6 +130,9 @@ func (o *outbox) fill(s *session, nowNs int64) int64 {
 			o.start(c, s, s.freeSlot())
 		}
 	}
+	if o.next() != nil && s.freeSlot() == ownSlot {
+		s.askForSlots()
+	}
 	if o.resting.size() == 0 {
 		return never
 	}

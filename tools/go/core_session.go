@@ -38,11 +38,19 @@ type session struct {
 	ownCalls        []*call
 	heardLoss       uint64 // a token; the next renewal acknowledges it
 	renewNs         int64
+	slotsWanted     uint8 // 0 until all request slots have been in use
 	audit           audit
 }
 
 // freeSlot returns ownSlot if there is none.
 func (s *session) freeSlot() uint8 { return uint8(indexOf(s.slots[1:], nil) + 1) }
+
+// askForSlots has a renewal ask for more request slots at once. If the node has none to spare, later renewals ask again.
+func (s *session) askForSlots() {
+	if s.slotsWanted == 0 && s.features&featureAddsSlots != 0 && len(s.slots) < int(s.env.requestSlotsMax) {
+		s.slotsWanted, s.renewNs = s.env.requestSlotsMax, 0
+	}
+}
 
 func (s *session) start(c *call, r *request, slot uint8) {
 	c.isInFlight, c.slot, c.retryNs, s.calls = true, slot, firstRetryNs, append(s.calls, c)
@@ -80,17 +88,13 @@ func (s *session) close() { s.ownCalls = []*call{{op: opClose, prepare: fixed(re
 // send sends what is due, and returns when to call again.
 func (s *session) send(to netip.AddrPort) int64 {
 	wakeNs := least(s.lease.untilNs, s.fillOwnSlot())
-	var batch []*call
-	var records []byte
-	for _, c := range s.due() {
-		if batch != nil && len(records)+len(c.records) > opsSentMax*recordBytes {
-			s.transmit(to, batch, records)
-			batch, records = nil, nil
+	for due := s.due(); len(due) > 0; {
+		count, size := 1, len(due[0].records)
+		for ; count < len(due) && size+len(due[count].records) <= opsSentMax*recordBytes; count++ {
+			size += len(due[count].records)
 		}
-		batch, records = append(batch, c), append(records, c.records...)
-	}
-	if batch != nil {
-		s.transmit(to, batch, records)
+		s.transmit(to, due[:count])
+		due = due[count:]
 	}
 	for _, c := range s.calls {
 		wakeNs = least(wakeNs, c.dueNs)
@@ -110,6 +114,9 @@ func (s *session) due() []*call {
 			upkeep = append(upkeep, c)
 		}
 	}
+	if upkeep == nil {
+		return newWork
+	}
 	return append(upkeep, newWork...)
 }
 
@@ -118,7 +125,7 @@ func (s *session) fillOwnSlot() int64 {
 	case s.slots[ownSlot] != nil:
 	case s.renewNs <= s.env.nowNs:
 		s.renewNs = never
-		renewal := with(renewRequest{heardLoss: s.heardLoss, repairs: s.audit.takeRepairs()})
+		renewal := with(renewRequest{heardLoss: s.heardLoss, slots: s.slotsWanted, repairs: s.audit.takeRepairs()})
 		s.start(&call{op: opRenew}, &renewal, ownSlot)
 	case len(s.ownCalls) > 0:
 		s.start(s.ownCalls[0], s.ownCalls[0].prepare(), ownSlot)
@@ -129,9 +136,10 @@ func (s *session) fillOwnSlot() int64 {
 	return never
 }
 
-func (s *session) transmit(to netip.AddrPort, calls []*call, records []byte) {
-	nowNs, nonce := s.env.nowNs, s.env.nonce()
+func (s *session) transmit(to netip.AddrPort, calls []*call) {
+	nowNs, nonce, records := s.env.nowNs, s.env.nonce(), make([]byte, 0, datagramMax)
 	for _, c := range calls {
+		records = append(records, c.records...)
 		c.dueNs = nowNs + least(c.retryNs, greater(s.termNs/10, pauseNs))*int64(384+nonce%256)/512
 		c.retryNs = least(2*c.retryNs, lastRetryNs)
 	}
@@ -150,7 +158,7 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 		return
 	}
 	replies := parseReplies(s.sealer.open(in))
-	if replies == nil || (h.kind == kindReply && !asked) {
+	if len(replies) == 0 || (h.kind == kindReply && !asked) {
 		return
 	}
 	if s.isDoubted = false; h.kind == kindReply {
@@ -217,6 +225,9 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 func (s *session) takeRenewal(r reply) {
 	renewal := decodeRenewReply(r.record[:])
 	s.termNs = firstOf(renewal.termNs, s.termNs)
+	for r.status == statusOK && int64(len(s.slots)) < least(int64(renewal.slots), int64(s.slotsWanted)) {
+		s.slots = append(s.slots, nil)
+	}
 	switch {
 	case r.status != statusOK:
 		s.renewNs = least(s.renewNs, s.nextRenewal(10))

@@ -1,22 +1,19 @@
 package driftlock
 
-// The driver gives a Client's core its clock, timer and sockets.
+// The driver gives a Client's core its clock and timer, and runs its turns.
 
 import (
 	"context"
-	"errors"
-	"net"
-	"net/netip"
 	"runtime"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 const (
-	localDrift     = 1e-3 // what a kernel may slew, and twice a crystal's error
-	pathPatienceNs = 600 * ms
-	timerMaxNs     = 250 * ms // a timer stands still while the machine sleeps
+	localDrift = 1e-3     // what a kernel may slew, and twice a crystal's error
+	timerMaxNs = 250 * ms // a timer stands still while the machine sleeps
 )
 
 // localNs reads a clock that runs while the machine sleeps, which that of package time does not.
@@ -28,29 +25,18 @@ func localNs() int64 {
 	return now.Nano()
 }
 
-// A path is the socket for one node. After silence it is replaced: only its source port or address may be broken.
-type path struct {
-	conn, former *net.UDPConn // the former one gets late answers; each may be nil
-	replaceNs    int64
-}
-
-func (p *path) close() {
-	for _, conn := range without([]*net.UDPConn{p.conn, p.former}, nil) {
-		conn.Close()
-	}
-}
-
 // turn runs work on the core, and then does what the core wants.
 func (c *Client) turn(work func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	env := c.core.env
 	c.core.setTime(localNs())
+	c.inbox.submitTo(c.core)
 	if work(); c.paths == nil {
 		return
 	}
 	// Setting a timer wakes a thread of the runtime. A timer that fires too early does no harm.
-	if dueNs := least(c.core.step(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
+	if dueNs := least(c.core.step(), c.checkLoan(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
 		c.timerNs = dueNs
 		c.timer.Reset(time.Duration(dueNs - env.nowNs))
 	}
@@ -65,18 +51,37 @@ func (c *Client) turn(work func()) {
 	}
 }
 
-// submitAmongOthers starts an operation while other goroutines may be about to do the same. A further goroutine sends
-// for all of them, so that they share datagrams.
+// An inbox has the operations that wait for the next turn, so that they share its datagrams.
+type inbox struct {
+	mu         sync.Mutex
+	operations []*operation
+	spare      []*operation // guarded by Client.mu
+}
+
+// add returns whether the inbox was empty.
+func (i *inbox) add(o *operation) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.operations = append(i.operations, o)
+	return len(i.operations) == 1
+}
+
+// submitTo needs Client.mu.
+func (i *inbox) submitTo(c *core) {
+	i.mu.Lock()
+	i.operations, i.spare = i.spare[:0], i.operations
+	i.mu.Unlock()
+	for at, o := range i.spare {
+		c.submit(o)
+		i.spare[at] = nil
+	}
+}
+
+// submitAmongOthers starts an operation while other goroutines may be about to do the same. They run first.
 func (c *Client) submitAmongOthers(o *operation) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.core.setTime(localNs())
-	if c.core.submit(o); !c.willSend {
-		c.willSend = true
-		go func() {
-			runtime.Gosched()
-			c.turn(func() { c.willSend = false })
-		}()
+	if c.inbox.add(o) {
+		runtime.Gosched()
+		c.turn(func() {})
 	}
 }
 
@@ -103,48 +108,6 @@ func (c *Client) stop() {
 		c.agent.withdraw()
 		c.timer.Stop()
 	})
-}
-
-// send needs Client.mu. A failure is a lost datagram.
-func (c *Client) send(d datagram) {
-	p, nowNs := c.paths[d.to], c.core.env.nowNs
-	if p == nil {
-		p = &path{}
-		c.paths[d.to] = p
-	} else if nowNs >= p.replaceNs && c.isResolving.CompareAndSwap(false, true) {
-		go c.resolveAgain()
-	}
-	if p.conn == nil || nowNs >= p.replaceNs {
-		c.dial(p, d.to)
-		p.replaceNs = never
-	}
-	if p.replaceNs = least(p.replaceNs, nowNs+pathPatienceNs); p.conn != nil {
-		p.conn.Write(d.bytes)
-	}
-}
-
-func (c *Client) dial(p *path, to netip.AddrPort) {
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
-	if err != nil {
-		return
-	}
-	if p.former != nil {
-		p.former.Close()
-	}
-	p.former, p.conn = p.conn, conn
-	go c.receive(p, conn)
-}
-
-func (c *Client) receive(p *path, conn *net.UDPConn) {
-	buffer := make([]byte, datagramMax)
-	for {
-		// Any other error is an ICMP message about one datagram, which is repeated.
-		if n, err := conn.Read(buffer); errors.Is(err, net.ErrClosed) {
-			return
-		} else if err == nil {
-			c.turn(func() { p.replaceNs = never; c.core.receive(buffer[:n]) })
-		}
-	}
 }
 
 func (c *Client) resolveAgain() {

@@ -43,7 +43,7 @@ func (c *Client) NameBeside(name, tag string) (string, error) {
 }
 
 func (c claim) keySlot() int {
-	return int(xxh3(append(le.AppendUint16(nil, c.namespace), c.key...)) % slotCount)
+	return int(xxh3(append(le.AppendUint16(make([]byte, 0, 2+keyBytesMax), c.namespace), c.key...)) % slotCount)
 }
 
 var xxhSecret, _ = hex.DecodeString("b8fe6c3923a44bbe7c01812cf721ad1cded46de9839097db7240a4a4b7b3671f" +

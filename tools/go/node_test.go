@@ -175,7 +175,7 @@ func TestABrokenSocketIsReplaced(t *testing.T) {
 	c := connect(t)
 	held := must(c.Lock(background, "socket"))
 	c.mu.Lock()
-	c.paths[held.hold.place.link.address].conn.Close()
+	c.paths[held.hold.place.link.address].socket.Close()
 	c.mu.Unlock()
 	equal(t, held.Unlock(), nil)
 }

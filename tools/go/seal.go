@@ -7,7 +7,6 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/subtle"
-	"sync/atomic"
 
 	"github.com/minio/highwayhash"
 	"golang.org/x/crypto/blake2b"
@@ -17,7 +16,7 @@ import (
 )
 
 type sealer interface {
-	// seal completes what frame made.
+	// seal completes what frame made, in place.
 	seal(plain []byte) []byte
 	// open returns the records of a datagram that parseHeader accepted; nil if it is not genuine.
 	open(datagram []byte) []byte
@@ -42,8 +41,9 @@ func (key signer) open(datagram []byte) []byte {
 const clearBytes = 56
 
 type encrypter struct {
-	aead cipher.AEAD
-	sent atomic.Uint64
+	aead  cipher.AEAD
+	sent  uint64
+	nonce [12]byte // a local variable would be allocated for each datagram
 }
 
 // Without these instructions, AES is slow and its timing depends on the key.
@@ -69,17 +69,22 @@ func newEncrypter(sessionKey, secret, nodePublic []byte, aesGCM bool) (sealer, e
 	return &encrypter{aead: aead}, err
 }
 
-func cipherNonce(datagram []byte) []byte {
-	return join(datagram[5:6], datagram[43:48], datagram[24:30])
+func (e *encrypter) nonceOf(datagram []byte) []byte {
+	return append(append(append(e.nonce[:0], datagram[5]), datagram[43:48]...), datagram[24:30]...)
 }
 
 func (e *encrypter) seal(plain []byte) []byte {
-	copy(plain[43:48], le.AppendUint64(nil, e.sent.Add(1)))
-	return e.aead.Seal(join(plain[:clearBytes]), cipherNonce(plain), plain[clearBytes:], plain[:clearBytes])
+	e.sent++
+	copy(plain[43:48], le.AppendUint64(e.nonce[:0], e.sent))
+	sealed := append(plain, make([]byte, macBytes)...)
+	text := sealed[clearBytes:len(plain)]
+	e.aead.Seal(text[:0], e.nonceOf(sealed), text, sealed[:clearBytes])
+	return sealed
 }
 
 func (e *encrypter) open(in []byte) []byte {
-	records, err := e.aead.Open(join(in[headerBytes:clearBytes]), cipherNonce(in), in[clearBytes:], in[:clearBytes])
+	records := append(make([]byte, 0, len(in)-headerBytes), in[headerBytes:clearBytes]...)
+	records, err := e.aead.Open(records, e.nonceOf(in), in[clearBytes:], in[:clearBytes])
 	if err != nil {
 		return nil
 	}

@@ -51,7 +51,7 @@ type program struct {
 func newProgram(secret string, n []int64) *program {
 	random, key := rand.New(rand.NewSource(n[1])), clientKey{id: uint64(n[0]), secret: must(hex.DecodeString(secret))}
 	env := &environment{requestSlots: uint8(n[2]), termNs: n[3], lockDelayMs: uint32(n[4]), earlyGrants: n[5] != 0,
-		drift: float64(n[6]) / 1e6, key: func() clientKey { return key }}
+		drift: float64(n[6]) / 1e6, key: func() clientKey { return key }, requestSlotsMax: uint8(n[2] + n[1]&1*4)}
 	env.random = func(count int) []byte {
 		out := make([]byte, count)
 		random.Read(out)

@@ -122,6 +122,9 @@ type reply struct {
 	body                 []byte
 }
 
+// copy is for a reply that is kept. With &r, a function would allocate r even if it keeps nothing.
+func (r reply) copy() *reply { return &r }
+
 // member returns the grant of one lock of a group; zero if the reply has none.
 func (r reply) member(index int) grant {
 	at := index/grantsARecord*bodyBytes + index%grantsARecord*grantBytes
@@ -132,7 +135,7 @@ func (r reply) member(index int) grant {
 }
 
 func parseReplies(in []byte) []reply {
-	var all []reply
+	all := make([]reply, 0, len(in)/recordBytes)
 	for ; len(in) >= recordBytes; in = in[recordBytes:] {
 		common, granted := decodeAnyReply(in), decodeGrantReply(in)
 		if common.op == opMore && len(all) > 0 {

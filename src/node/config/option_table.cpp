@@ -91,7 +91,8 @@ std::vector<OptionRow> table_rows() {
        "Operations that every session may have under way. The client libraries need 2 or more."},
       {"limits.wide_sessions_max", DRIFTLOCK_NUMBER(limits.wide_sessions_max, 256, 0, 65535),
        "Sessions that may have up to 255 operations under way, at 8 KiB each "
-       "(`driftlock_sessions_wide`). The C and C++ libraries ask for that if all their slots are "
+       "(`driftlock_sessions_wide`). The C, C++ and Go libraries ask for that if all their slots "
+       "are "
        "in use. A session counts until it has ended and its locks are free. Further clients go on "
        "with `slots_per_session`, without an error."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
