@@ -3,7 +3,6 @@
 Only that thread touches the core. Other threads post work to it, so a signal handler's exception cannot interrupt a
 change of the core's state."""
 
-import contextlib
 import functools
 import logging
 import os
@@ -69,6 +68,8 @@ class Share(weakref.ref[Any]):
 
     def give_up(self) -> None:
         self.is_over = True
+        if not self.driver.has_share(self):
+            return
         if self.limit_ns != NEVER and self.limit_ns <= clocks.local_ns():
             self.acquire.holds[self.index].is_overlong = True
         self.driver.post(self)
@@ -90,6 +91,7 @@ class Driver:
         self._process = os.getpid()
         self._wake_read, self._wake_write = socket.socketpair()
         self._wake_write.setblocking(False)
+        self._selector = green.Selector([])
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
         self.thread.start()
 
@@ -99,6 +101,16 @@ class Driver:
         share.hold_max_ns, share.limit_ns = hold_max_ns or NEVER, NEVER
         self._shares.add(share)
         return share
+
+    def has_share(self, share: Share) -> bool:
+        """False once its release has begun. Any thread."""
+        return share in self._shares
+
+    def release(self, share: Share, operation: Operation) -> None:
+        """On the driver's thread."""
+        self._shares.discard(share)
+        self._limited.discard(share)
+        self.core.release(share.acquire, operation)
 
     def start_limit(self, share: Share) -> None:
         """On the driver's thread, when the lock is granted."""
@@ -127,8 +139,10 @@ class Driver:
 
     def post(self, work: Share | Callable[[], None]) -> None:
         self._mailbox.put(work)
-        with contextlib.suppress(OSError):  # it is full, or closed
+        try:
             self._wake_write.send(b"w")
+        except OSError:  # it is full, or closed
+            pass
 
     def close(self, timeout_s: float) -> None:
         """Does not block. In a forked child it only closes the child's descriptors."""
@@ -175,7 +189,7 @@ class Driver:
         context.datagrams.clear()
         while context.warnings:
             _LOG.warning("%s", context.warnings.pop())
-        if core.is_open():
+        if not self.opened.is_set() and core.is_open():
             self.opened.set()
         if not core.is_closed():
             self._receive(max(wake_ns - clocks.local_ns(), 0))
@@ -185,11 +199,9 @@ class Driver:
             if not isinstance(work, Share):
                 work()
             elif work in self._shares and not self._is_in_lock_delay(work):
-                self._shares.remove(work)
-                self._limited.discard(work)
                 self.core.cancel(work.acquire)
-                if work.acquire.holds:
-                    self.core.release(work.acquire, Operation(Op.RELEASE, hold=work.acquire.holds[work.index]))
+                holds = work.acquire.holds
+                self.release(work, Operation(Op.RELEASE, hold=holds[work.index] if holds else None))
 
     def _path_to(self, address: Endpoint) -> Path:
         if address not in self._paths:
@@ -206,13 +218,17 @@ class Driver:
 
     def _receive(self, timeout_ns: int) -> None:
         paths = {each: path for path in self._paths.values() for each in path.sockets}
-        for ready in green.readable([self._wake_read, *paths], timeout_ns / 1e9):
+        if (sockets := [self._wake_read, *paths]) != self._selector.sockets:
+            self._selector = green.Selector(sockets)
+        for ready in self._selector.readable(timeout_ns / 1e9):
             if ready is self._wake_read:
                 ready.recv(4096)
                 continue
             for datagram in paths[ready].received(ready):
                 self.core.set_time(clocks.local_ns(), self.core.context.tai_ns)
                 self.core.receive(datagram)
+                if not self.core.has_operations():  # the caller needs the interpreter now
+                    break
 
     def _close_sockets(self) -> None:
         for path in list(self._paths.values()):

@@ -4,7 +4,7 @@ system thread, so none of them may block in a call that is not patched."""
 import select
 import socket
 import sys
-from _queue import Empty, SimpleQueue  # type: ignore[import]  # gevent replaces queue.SimpleQueue
+from _queue import SimpleQueue  # type: ignore[import]  # gevent replaces queue.SimpleQueue
 from typing import Any
 
 
@@ -15,15 +15,21 @@ def is_patched() -> bool:
                 (eventlet and eventlet.is_monkey_patched("thread")))
 
 
-def readable(sockets: list[socket.socket], timeout_s: float) -> list[socket.socket]:
-    """Waits until one of them can be read."""
-    if not hasattr(select, "poll"):  # eventlet removes it; its select() takes any descriptor
-        return select.select(sockets, [], [], timeout_s)[0]
-    poll = select.poll()
-    for each in sockets:
-        poll.register(each, select.POLLIN)
-    ready = dict(poll.poll(timeout_s * 1e3))
-    return [each for each in sockets if each.fileno() in ready]
+class Selector:
+    """Waits for a fixed list of sockets."""
+
+    def __init__(self, sockets: list[socket.socket]) -> None:
+        self.sockets = sockets
+        self._by_number = {each.fileno(): each for each in sockets}
+        self._poll = select.poll() if hasattr(select, "poll") else None
+        if self._poll is not None:
+            for number in self._by_number:
+                self._poll.register(number, select.POLLIN)
+
+    def readable(self, timeout_s: float) -> list[socket.socket]:
+        if self._poll is None:  # eventlet removes poll(); its select() takes any descriptor
+            return select.select(self.sockets, [], [], timeout_s)[0]
+        return [self._by_number[number] for number, _ in self._poll.poll(timeout_s * 1e3)]
 
 
 class Mailbox:
@@ -36,8 +42,6 @@ class Mailbox:
 
     def take_all(self) -> list[Any]:
         taken = []
-        try:
-            while True:
-                taken.append(self._queue.get_nowait())
-        except Empty:
-            return taken
+        while not self._queue.empty():
+            taken.append(self._queue.get_nowait())
+        return taken

@@ -198,7 +198,7 @@ class PureBackend:
         mean_ns = self._holds_ns.get(hold.claim.name[1], held_ns)
         self._holds_ns[hold.claim.name[1]] = int(mean_ns + _LEARN * (held_ns - mean_ns))
         operation = Operation(Op.RELEASE, hold=hold)
-        return operation, self._start(operation, functools.partial(self._driver.core.release, share.acquire))
+        return operation, self._start(operation, functools.partial(self._driver.release, share))
 
     def _reply(self, operation: Operation) -> Reply:
         if operation.reply is None:

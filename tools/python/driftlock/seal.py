@@ -17,7 +17,9 @@ class Seal:
     """Takes the place of a session's key in wire.datagram() and wire.parse()."""
 
     def __init__(self, key: bytes, aes_gcm: bool = False) -> None:
+        from cryptography.exceptions import InvalidTag
         from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
+        self._invalid_tag = InvalidTag
         self._cipher: AESGCM | ChaCha20Poly1305 = AESGCM(key[:16]) if aes_gcm else ChaCha20Poly1305(key)
         self._numbers = itertools.count(1)
 
@@ -27,11 +29,10 @@ class Seal:
 
     def open(self, datagram: bytes) -> bytes | None:
         """Without its tag; None if it is not genuine."""
-        from cryptography.exceptions import InvalidTag
         clear = datagram[:_CLEAR_BYTES]
         try:
             return clear + self._cipher.decrypt(_nonce(clear), datagram[_CLEAR_BYTES:], clear)
-        except InvalidTag:
+        except self._invalid_tag:
             return None
 
 

@@ -1,5 +1,6 @@
 """The 1024 slots of a cluster: which one a lock lies in, and the map that says who serves it."""
 
+import functools
 import struct
 
 SLOTS = 1024
@@ -15,6 +16,7 @@ _SECRET = bytes.fromhex(
     "3c2852bb91c300cb88d0658b1b532ea371644897a20df94e3819ef46a9deacd8")
 
 
+@functools.lru_cache(maxsize=4096)
 def slot_of(namespace_id, key):
     return xxh3_64(struct.pack("<H", namespace_id) + key) % SLOTS
 

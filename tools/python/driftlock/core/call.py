@@ -1,5 +1,6 @@
 """Call: one request in one session."""
 
+import functools
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
@@ -39,6 +40,7 @@ def named(name: Name) -> Fields:
     return {"namespace_id": name[0], "key": name[1]}
 
 
+@functools.cache
 def local_reply(status: Status) -> Reply:
     """An answer that the client gives in place of a node."""
     return Reply(status=status, slot=0)
@@ -80,7 +82,8 @@ class Call:
         fields = dict(fields, op=self.op, slot=self.slot, sequence=self.sequence)
         if self.op == Op.ACQUIRE_GROUP:
             return bytes(wire.group_request(may_pack=may_pack, **fields))
-        more = wire.continued(fields.pop("text", b""), fields.get("more_count", 0))
+        text, count = fields.pop("text", b""), fields.get("more_count", 0)
+        more = wire.continued(text, count) if text or count else b""
         if more:
             fields.update(more_count=len(more) // protocol.RECORD_BYTES)
         return bytes(_record_type(self.op, fields)(key_length=len(fields.get("key", b"")), **fields).pack() + more)

@@ -77,15 +77,19 @@ class Core:
         self._holds.step()
         self._operations.step()
         self._tell_successors()
-        return min(self._locking.early.step(), self.router.step(),
-                   *(link.send() for link in list(self.router.links.values())),
-                   self._holds.due_ns, self._operations.due_ns())
+        wake_ns = min(self._locking.early.step(), self.router.step())
+        for link in list(self.router.links.values()):
+            wake_ns = min(wake_ns, link.send())
+        return min(wake_ns, self._holds.due_ns, self._operations.due_ns())
 
     def is_open(self) -> bool:
         return bool(self.router.map.serving) and not self._is_closing
 
     def is_closed(self) -> bool:
         return self._is_closing and not any(link.session for link in self.router.links.values())
+
+    def has_operations(self) -> bool:
+        return bool(self._operations.active)
 
     def is_idle(self) -> bool:
         return not (self._operations.active or self._holds.loose or

@@ -50,7 +50,8 @@ class Link:
         return min((self.session.asked_ns if self.session else self._opening_since_ns) + SILENCE_NS, NEVER)
 
     def answers(self) -> bool:
-        return self.session is not None and not self.session.is_doubted and self._context.now_ns < self.silent_from()
+        session = self.session
+        return session is not None and not session.is_doubted and self._context.now_ns < session.asked_ns + SILENCE_NS
 
     def is_busy(self) -> bool:
         return bool(self._outbox or (self.session and any(call.op != Op.RENEW for call in self.session.calls)))

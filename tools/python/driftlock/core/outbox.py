@@ -100,7 +100,7 @@ class Outbox:
             for _ in range(min(_POLLS_AT_A_TIME, len(self._resting))):
                 self._wake(next(iter(self._resting)))
         while (call := self._next()) and (slot := session.free_slot()):
-            if any(other.excludes(call) for other in session.calls):
+            if session.calls and any(other.excludes(call) for other in session.calls):
                 break
             if not call.stands_in_line() or self._admit_wait(call, session):
                 self._start(call, session, slot)

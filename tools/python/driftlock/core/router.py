@@ -50,6 +50,8 @@ class Router:
 
     def step(self) -> int:
         """Returns when to call again. A link that falls silent wakes the core by its repeats."""
+        if self._is_settled():
+            return NEVER
         silent, answering = self.silent_owner(), [link for link in self.links.values() if link.answers()]
         newest = max(map(_version_at, self.links.values()), default=0)
         if silent and newest == self.map.version == 0:
@@ -68,6 +70,14 @@ class Router:
             return self._fetched_ns + _MAP_PAUSE_NS
         self._ask_map(source, 0, b"")
         return NEVER
+
+    def _is_settled(self) -> bool:
+        """Whether every owner has a link that answers and has the map that is here. This is the usual case."""
+        for link in self.links.values():
+            if not link.answers() or _version_at(link) > self.map.version:
+                return False
+        return not (self.wants_map or self._fetch) and bool(self.map.serving) and all(
+            map(self.links.__contains__, self.map.serving))
 
     def _spares(self, answering: list[Link]) -> list[Endpoint]:
         """With a session at a second node the client hears at once that the first has failed. Two ports of one host

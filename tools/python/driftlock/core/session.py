@@ -2,6 +2,7 @@
 
 Invariant: a request slot has at most one call, which is repeated as the same bytes until its final answer."""
 
+import operator
 from collections import deque
 from collections.abc import Iterator
 
@@ -18,6 +19,7 @@ _LAST_RETRY_NS = 500 * MS
 _PAUSE_NS = 20 * MS
 _NONCES_KEPT = 256
 _OUT_OF_STEP = Status.STALE_SEQUENCE, Status.MISORDERED, Status.FALSE_REPEAT
+_DUE_NS = operator.attrgetter("due_ns")
 
 Answer = tuple[Call | None, Reply, bytes]  # without a call: a notice
 
@@ -41,7 +43,10 @@ class Session:
         self._renew_ns = self._next_renewal(3)
 
     def free_slot(self) -> int | None:
-        return next((slot for slot in range(1, len(self.slots)) if self.slots[slot] is None), None)
+        try:
+            return self.slots.index(None, _OWN_SLOT + 1)
+        except ValueError:
+            return None
 
     def start(self, call: Call, fields: Fields, slot: int) -> None:
         call.slot, call.retry_ns, self.calls[call] = slot, _FIRST_RETRY_NS, None
@@ -76,9 +81,10 @@ class Session:
 
     def send(self, address: Endpoint) -> int:
         """Sends what is due. Returns when to call again."""
-        now_ns, batch, size = self._context.now_ns, list[Call](), 0
+        now_ns, size = self._context.now_ns, 0
         if self.slots[_OWN_SLOT] is None:
             self._fill_own_slot()
+        batch: list[Call] = []
         for call in self.calls:
             if call.due_ns <= now_ns:
                 if batch and size + len(call.records) > wire.RECORDS_MAX * wire.RECORD_BYTES:
@@ -88,8 +94,7 @@ class Session:
                 size += len(call.records)
         if batch:
             self._transmit(address, batch)
-        return min(self.lease.until_ns, NEVER if self.slots[_OWN_SLOT] else self._renew_ns,
-                   *(call.due_ns for call in self.calls))
+        return min(self.lease.until_ns, NEVER if self.slots[_OWN_SLOT] else self._renew_ns, *map(_DUE_NS, self.calls))
 
     def _fill_own_slot(self) -> None:
         if self._renew_ns <= self._context.now_ns:
@@ -120,7 +125,8 @@ class Session:
         if header is None or (header.kind != Kind.PUSH and header.nonce not in self._sent):
             return
         self.is_doubted = header.kind == Kind.ERROR
-        now_ns, asked = self._context.now_ns, list[Call]()
+        now_ns = self._context.now_ns
+        asked: list[Call] = []
         if header.kind == Kind.REPLY:
             (sent_ns, asked), self.asked_ns = self._sent.pop(header.nonce), NEVER
             self.lease.learn_clock(header, sent_ns, now_ns)
