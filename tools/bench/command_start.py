@@ -10,6 +10,7 @@ import sys
 import time
 from typing import Any
 
+from markdown_tables import table
 from services import encrypt_sessions, support
 
 
@@ -26,7 +27,8 @@ def case_command(service: Any) -> None:
     commands = [sys.argv[2], "run", "job", "--", "true"], ["flock", str(service.folder / "lock"), "true"]
     rounds = [[milliseconds_of(each) for each in commands] for _ in range(int(os.environ.get("ROUNDS", "300")))]
     ours, flock = (statistics.median(each) for each in zip(*rounds, strict=True))
-    print(f"driftlock run {ours:.1f} ms, flock {flock:.1f} ms: {ours / flock:.1f} times as long")
+    print(table(["command", "time", "ratio"], [["driftlock run job -- true", f"{ours:.1f} ms", f"{ours / flock:.2f}"],
+                                               ["flock FILE true", f"{flock:.1f} ms", "1.00"]]))
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from markdown_tables import table
 from services import Command, build, encrypt_sessions, start_peers, support, turns
 
 actor = importlib.import_module("actors").actor
@@ -105,9 +106,9 @@ def case_deaths(service: Any) -> None:
     slow: Rows = {"driftlock, no agent": (["env", "DRIFTLOCK_AGENT=none", *holding("driftlock")], holding("driftlock")),
                   "etcd": (holding("etcd", 5), holding("etcd")), "Redis": (holding("redis"), holding("redis"))}
     columns = [measure(quick, kill, 1) | measure(slow, kill, 100) for kill in (kill_by_signal, memory_killer(service))]
-    print(f"{'holder; ms: median, worst':<28}{'kill -9':>20}{'out of memory':>20}")
-    for name in columns[0]:
-        print(f"{name:<27}", *(f"{statistics.median(each[name]):>10.2f}{max(each[name]):>9.1f}" for each in columns))
+    print(table(["holder; ms", "kill -9, median", "worst", "out of memory, median", "worst"], [
+        [name, *(f"{ms:,.1f}" for each in columns for ms in (statistics.median(each[name]), max(each[name])))]
+        for name in columns[0]]))
 
 
 def case_agent(service: Any) -> None:
@@ -123,7 +124,8 @@ def case_agent(service: Any) -> None:
     time.sleep(seconds)
     share = (support.processor_seconds(agent) - before) / seconds
     resident = re.findall(r"VmRSS:\s*(\d+)", pathlib.Path(f"/proc/{agent.pid}/status").read_text())[0]
-    print(f"agent with {processes} processes: {share:.1%} of a processor, {int(resident) / 1024:.1f} MiB resident")
+    print(table(["the agent's cost", "share of a processor", "resident memory"],
+                [[f"{processes:,} processes", f"{share:.1%}", f"{int(resident) / 1024:.1f} MiB"]]))
 
 
 if __name__ == "__main__":

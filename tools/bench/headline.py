@@ -10,6 +10,7 @@ import statistics
 from typing import Any
 
 from deaths import begin_trial, holding, kill_by_signal
+from markdown_tables import table
 from services import encrypt_sessions, start_peers, support, turns
 
 NAMES = {"driftlock": "driftlock, encrypted", "redis": "Redis", "memcached": "memcached", "postgresql": "PostgreSQL",
@@ -43,8 +44,7 @@ def case_headline(service: Any) -> None:
     columns = [[f"{each:,.0f}{unit}" for each in median_of_rounds(words, rounds)] for words, unit in COLUMNS.values()]
     columns.append([f"{milliseconds_after_a_kill(name, rounds):,.1f} ms" for name in NAMES])
     heads = ["service", *COLUMNS, "a killed holder's lock is free after"]
-    for row in heads, ["---"] * len(heads), *zip(NAMES.values(), *columns, strict=True):
-        print(f"| {' | '.join(row)} |")
+    print(table(heads, zip(NAMES.values(), *columns, strict=True)))
 
 
 if __name__ == "__main__":

@@ -65,8 +65,8 @@ bench_pairs = executable('bench_pairs', 'peers/library_peer.cpp', 'peers/main.cp
   link_with: bench_peers_lib, dependencies: [bench_load_dep, bench_rig_deps, hw_client_dep])
 bench_turns = executable('bench_turns', 'peers/turns.cpp',
   link_with: bench_peers_lib, dependencies: [bench_rig_deps, libdriftlock_dep, libpq_dep])
-foreach name : ['turns', 'headline', 'command_start']
-  test('bench_' + name, find_program('python3'), args: [files(name + '.py'), driftlockd, driftlock_exe],
+foreach name : ['turns', 'python_turns', 'headline', 'command_start']
+  test('bench_' + name, find_program(name + '.py'), args: [driftlockd, driftlock_exe],
     env: {'ROUNDS': '1'}, depends: bench_turns, suite: 'bench', is_parallel: false, timeout: 300)
 endforeach
 

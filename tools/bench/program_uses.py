@@ -3,12 +3,17 @@
 import functools
 import importlib
 import pathlib
+import re
 import sys
 from typing import Any, NamedTuple
 
+from markdown_tables import table
+
 LIBRARY, ASLEEP = "driftlock, C++ library", "driftlock, node sleeping"
-TIME, RATE = "acquire_p50_us", "pairs_per_second"
+TIME, RATE, PROCESSOR = "acquire_p50_us", "pairs_per_second", "processor_us_per_pair"
+FIGURES = {TIME: "time of an acquire", RATE: "pairs a second", PROCESSOR: "client's processor time"}
 POLLS = "--spin-us 100"
+Lines = list[dict[str, Any]]  # the JSON of peers.py
 
 
 @functools.cache
@@ -72,6 +77,7 @@ RATIOS = [
     (TIME, "C++, polling", "redis"),
     (TIME, "C++", "Redis, blocking"),
     (TIME, "C++, node sleeping", "Redis, blocking"),
+    (PROCESSOR, "C++, node sleeping", "Redis, blocking"),
     (RATE, "C++, nowait, polling", "redis"),
     (RATE, "C++, nowait", "Redis, blocking"),
     (RATE, "C++, pipelined", "driftlock, kernel socket, saturated"),
@@ -91,15 +97,28 @@ RATIOS = [
 ]
 
 
-def print_uses(lines: list[dict[str, Any]]) -> None:
-    found = {name: figures for line in lines for name, figures in line["programs"].items()}
-    print(f"\n{'from a program':<24} {'acquire, p50':>14} {'pairs/s':>10} {'processor, a pair':>20}")
-    for name, each in found.items():
-        print(f"{name:<24} {each[TIME]:>11.1f} us {each[RATE]:>10,.0f} {each['processor_us_per_pair']:>17.1f} us")
+def is_one_at_a_time(use: str) -> bool:
+    return not re.search("threads|goroutines|pipelined|begun|under way", use)
+
+
+def figures_by_use(lines: Lines) -> dict[str, dict[str, float]]:
+    return {name: figures for line in lines for name, figures in line["programs"].items()}
+
+
+def uses_table(lines: Lines) -> str:
+    return table(["client", "acquire, p50", "pairs of acquire and release a second", "processor time for a pair"], [
+        [use, f"{each[TIME]:,.1f} us" if is_one_at_a_time(use) else "", f"{each[RATE]:,.0f}",
+         f"{each[PROCESSOR]:,.1f} us" if each[PROCESSOR] else ""] for use, each in figures_by_use(lines).items()])
+
+
+def ratios_table(lines: Lines) -> str:
+    found = figures_by_use(lines)
     for line in lines:
         found |= {line["service"]: line["one_at_a_time"], line["service"] + ", saturated": line["saturated"]}
-    print()
-    for figure, ours, theirs in RATIOS:
-        if ours in found and theirs in found:
-            print(f"{ours} / {theirs}: {found[ours][figure] / found[theirs][figure]:.2f} times the "
-                  + ("time of an acquire" if figure == TIME else "pairs a second"))
+    return table(["client", "beside", "figure", "ratio"], [
+        [ours, theirs, FIGURES[figure], f"{found[ours][figure] / found[theirs][figure]:.2f}"]
+        for figure, ours, theirs in RATIOS if ours in found and theirs in found])
+
+
+def print_uses(lines: Lines) -> None:
+    print("", uses_table(lines), "", ratios_table(lines), sep="\n")

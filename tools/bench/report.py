@@ -11,125 +11,124 @@ import shlex
 import shutil
 import subprocess
 import sys
-from typing import Any
+from collections.abc import Callable
+from typing import NamedTuple
+
+import report_tables
+from markdown_tables import as_html
+from report_tables import Result
 
 HERE = pathlib.Path(__file__).resolve().parent
 MARKED = re.compile(r"(<!-- measured: ([\w-]+) -->).*?(<!-- end -->)", re.S)
-MINIMAL_CLIENTS = "driftlock, kernel socket", "driftlock, memif", "driftlock, AF_XDP", "redis", "memcached", "etcd"
-RATE = "pairs of acquire and release a second"
-Lines = list[dict[str, Any]]
+JSON = "{json}"  # in a command: the file for its results
+STYLE = ("body{font-family:sans-serif;max-width:60em;margin:auto} table{border-collapse:collapse;margin:1em 0} "
+         "td,th{padding:.2em .8em;border-bottom:1px solid #ddd;text-align:right} tr>:first-child{text-align:left} "
+         "pre{overflow:auto} img{max-width:100%}")
 
 
-def benchmarks(build: pathlib.Path, out: pathlib.Path) -> dict[str, list[list[object]]]:
+class Plot(NamedTuple):
+    script: str  # takes the first command's JSON
+    file: str
+    title: str
+
+
+class Part(NamedTuple):
+    commands: list[list[object]]
+    tables: Callable[[list[Result]], list[str]] = report_tables.printed
+    plot: Plot | None = None
+
+
+def parts(build: pathlib.Path) -> dict[str, Part]:
     def program(name: str) -> pathlib.Path:
         return build / "tools/bench" / f"bench_{name}"
 
     def over(name: str, arguments: str) -> list[object]:
-        return [HERE / "over_port.py", program(name), *arguments.split()]
+        return [HERE / "over_port.py", program(name), *arguments.split(), "--json", JSON]
 
-    installed = build / "src/node/driftlockd", build / "tools/driftlock/driftlock"
-    ports = "rings", "af_xdp"
+    def script(name: str) -> Part:
+        return Part([[HERE / name, node, build / "tools/driftlock/driftlock"]])
+
+    node, ports = build / "src/node/driftlockd", ("rings", "af_xdp")
     return {
-        "headline": [[HERE / "headline.py", *installed]],
-        "command": [[HERE / "command_start.py", *installed]],
-        "peers": [[HERE / "peers.py", build / "src/node/driftlockd", program("pairs"), "--seconds", 0.3, "--rounds", 9,
-                   "--pipeline-rounds", 45, "--json", out / "peers.json"]],
-        "turns": [[HERE / "turns.py", *installed]],
-        "deaths": [[HERE / "deaths.py", *installed]],
-        "engine": [[program("in_memory")]],
-        "ports": [over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports]
-        + [over("over_port", "rings --slices 60 --standby --contention --outstanding 32")],
-        "encryption": [over("over_port", f"{port} --slices 600 --encrypted") for port in ports],
-        "overload": [over("overload", f"{port} --load 3 --seconds 4") for port in ("rings", "socket")],
-        "hot-lock": [over("hot_lock", "rings --waiters 100000")],
-        "load": [[*over("open_loop", "rings --seconds 0.2"), "--json", out / "load.json"],
-                 [HERE / "plot_open_loop.py", out / "load.json", out / "load.svg"]],
-        "lcores": [[program("hop")]],
-        "clock": [[program("clock_read")]],
-        "memory": [[program("capacity")]],
+        "headline": script("headline.py"),
+        "command": script("command_start.py"),
+        "peers": Part([[HERE / "peers.py", node, program("pairs"), "--seconds", 0.3, "--rounds", 9,
+                        "--pipeline-rounds", 45, "--json", JSON]], report_tables.peers,
+                      Plot("plot_programs.py", "programs.svg", "The time of an acquire in each language")),
+        "turns": script("turns.py"),
+        "python-turns": script("python_turns.py"),
+        "deaths": script("deaths.py"),
+        "engine": Part([[program("in_memory"), f"--benchmark_out={JSON}"]], report_tables.engine),
+        "ports": Part([*(over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports),
+                       over("over_port", "rings --slices 60 --standby --contention --outstanding 32")],
+                      report_tables.ports),
+        "encryption": Part([over("over_port", f"{port} --slices 600 --encrypted") for port in ports],
+                           report_tables.encryption),
+        "overload": Part([over("overload", f"{port} --load 3 --seconds 4") for port in ("rings", "socket")],
+                         report_tables.overload),
+        "hot-lock": Part([over("hot_lock", "rings --waiters 100000")], report_tables.hot_lock),
+        "load": Part([over("open_loop", "rings --seconds 0.2")], report_tables.load,
+                     Plot("plot_open_loop.py", "load-rings.svg", "Latency against offered load")),
+        "lcores": Part([[program("hop")]], report_tables.lcores),
+        "clock": Part([[program("clock_read"), f"--benchmark_out={JSON}"]], report_tables.clock),
+        "memory": Part([[program("capacity")]], report_tables.memory),
     }
 
 
-def bars(title: str, values: dict[str, float]) -> str:
-    rows = "".join(f'<tr><td>{html.escape(name)}<td align=right>{value:,.1f}<td style="width:50%">'
-                   f'<div style="background:#3b7dd8;height:1em;width:{100 * value / max(values.values()):.1f}%"></div>'
-                   for name, value in sorted(values.items(), key=lambda each: each[1]))
-    return f'<h3>{title}</h3><table style="width:100%">{rows}</table>'
+class Outcome(NamedTuple):
+    log: str  # the commands, and all that they printed
+    tables: list[str]  # empty if a command failed
+    plot: Plot | None = None
 
 
-def plots(name: str, out: pathlib.Path) -> str:
-    if name == "load":
-        return '<img src="load.svg" alt="Latency against offered load" style="max-width:100%">'
-    if name != "peers":
-        return ""
-    uses = {use: each for line in json.loads((out / "peers.json").read_text())
-            for use, each in line["programs"].items()}
-    alone = {use: each for use, each in uses.items() if is_one_at_a_time(use)}
-    return (bars("One acquire, microseconds", {use: each["acquire_p50_us"] for use, each in alone.items()})
-            + bars("Thousand pairs a second", {use: each["pairs_per_second"] / 1e3 for use, each in uses.items()}))
-
-
-def section(name: str, commands: list[list[object]], out: pathlib.Path) -> tuple[str, str | None]:
-    """Returns its HTML, and its commands with their standard output, or None if one failed."""
-    text, results, fine = "", "", True
-    for command in commands:
-        words = [str(word) for word in command]
+def run_part(name: str, part: Part, out: pathlib.Path) -> Outcome:
+    files = [out / f"{name}-{number}.json" for number in range(len(part.commands))]
+    commands = [[str(word).replace(JSON, str(file)) for word in command]
+                for command, file in zip(part.commands, files, strict=True)]
+    if part.plot:
+        commands.append([str(HERE / part.plot.script), str(files[0]), str(out / part.plot.file)])
+    log, outputs = "", []
+    for words in commands:
         done = subprocess.run(words, capture_output=True, text=True, check=False)
-        result = f"$ {shlex.join(words)}\n{done.stdout}\n"
-        results += result
-        text += result + done.stderr
-        fine = fine and done.returncode == 0
-    print(text, flush=True)
-    shown = plots(name, out) if fine else "<p><strong>This part failed.</strong>"
-    return f'<h2>{name}</h2>{shown}<pre style="overflow:auto">{html.escape(text)}</pre>', results if fine else None
+        text = f"$ {shlex.join(words)}\n{done.stdout}{done.stderr}\n"
+        print(text, end="", flush=True)
+        log += text
+        if done.returncode != 0:
+            return Outcome(log, [])
+        outputs.append(done.stdout)
+    results = [Result(output, json.loads(file.read_text(encoding="utf-8")) if file.exists() else None)
+               for output, file in zip(outputs, files, strict=False)]
+    return Outcome(log, part.tables(results), part.plot)
 
 
-def table(heads: list[str], rows: list[list[str]]) -> str:
-    return "\n".join(f"| {' | '.join(row)} |" for row in [heads, ["---"] * len(heads), *rows])
+def write_page(out: pathlib.Path, machine: str, outcomes: dict[str, Outcome]) -> None:
+    text = (f'<!doctype html><meta charset="utf-8"><title>driftlock benchmarks</title><style>{STYLE}</style>'
+            f"<h1>driftlock benchmarks</h1><p>{html.escape(machine)}")
+    for name, (log, tables, plot) in outcomes.items():
+        text += f"<h2>{name}</h2>" + (f'<img src="{plot.file}" alt="{plot.title}">' if plot else "")
+        text += "".join(map(as_html, tables)) or "<p><strong>This part failed.</strong>"
+        text += f"<details><summary>Commands and their output</summary><pre>{html.escape(log)}</pre></details>"
+    (out / "index.html").write_text(text, encoding="utf-8")
 
 
-def services(lines: Lines, names: tuple[str, ...]) -> str:
-    def row(line: dict[str, Any]) -> list[str]:
-        version = re.match(r"[\d.]+", line["configuration"])
-        return [line["service"] + (f" {version[0]}" if version else ""),
-                *(f"{line['one_at_a_time'][key]:,.1f} us" for key in ("acquire_p50_us", "acquire_p99_us")),
-                f"{line['saturated']['pairs_per_second']:,.0f}"]
-
-    return table(["service", "acquire, p50", "acquire, p99", RATE],
-                 [row(line) for line in lines if line["service"] in names])
-
-
-def is_one_at_a_time(use: str) -> bool:
-    return not re.search("threads|goroutines|pipelined|begun|under way", use)
-
-
-def programs(lines: Lines) -> str:
-    return table(["client", "acquire, p50", RATE, "client's processor time for a pair"], [
-        [use, f"{each['acquire_p50_us']:,.1f} us" if is_one_at_a_time(use) else "", f"{each['pairs_per_second']:,.0f}",
-         f"{each['processor_us_per_pair']:,.1f} us" if each["processor_us_per_pair"] else ""]
-        for line in lines for use, each in line["programs"].items()])
-
-
-def write_docs(build: pathlib.Path, out: pathlib.Path, machine: str, outputs: dict[str, str]) -> None:
+def write_docs(out: pathlib.Path, machine: str, outcomes: dict[str, Outcome]) -> None:
     """Fills the pages' `measured` blocks. A failed part loses its old figures, so that no page mixes two runs."""
     top = HERE.parents[1]
-    blocks = {"machine": f"Machine: {machine}."}
-    for name, text in outputs.items():
-        for folder, shown in (out, ""), (build, "build/"), (top, ""):
-            text = text.replace(f"{folder}/", shown)
-        blocks[name] = "\n".join(["```text", *(line.rstrip() for line in text.strip().splitlines()), "```"])
-    if "peers" in outputs:
-        lines = json.loads((out / "peers.json").read_text())
-        blocks |= {"peers": services(lines, MINIMAL_CLIENTS), "programs": programs(lines)}
-    if "headline" in outputs:
-        rows = [line for line in outputs["headline"].splitlines() if line.startswith("|")]
-        blocks["headline"] = "\n".join([*rows, "", blocks["machine"]])
-    if "load" in outputs:
-        shutil.copyfile(out / "load.svg", top / "docs/images/load-rings.svg")
-        blocks["load"] = "![Latency against offered load](images/load-rings.svg)\n\n" + blocks["load"]
+    blocks = {"machine": [f"Machine: {machine}."]}
+    for name, (_, tables, plot) in outcomes.items():
+        blocks[name] = list(tables)
+        if plot:
+            shutil.copyfile(out / plot.file, top / "docs/images" / plot.file)
+            blocks[f"{name}-plot"] = [f"![{plot.title}](images/{plot.file})"]
+    blocks["peers"], blocks["programs"] = blocks["peers"][:1], blocks["peers"][1:]
+    if blocks["headline"]:
+        blocks["headline"] += blocks["machine"]
+
+    def filled(old: re.Match[str]) -> str:
+        return "\n\n".join([old[1], *(blocks.get(old[2]) or ["Not measured."]), old[3]])
+
     for page in top / "docs/performance.md", top / "README.md":
-        page.write_text(MARKED.sub(lambda old: f"{old[1]}\n\n{blocks.get(old[2], 'Not measured.')}\n\n{old[3]}",
-                                   page.read_text(encoding="utf-8")), encoding="utf-8")
+        page.write_text(MARKED.sub(filled, page.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 def processor_ticks() -> tuple[int, int]:
@@ -144,12 +143,12 @@ def main() -> int:
     parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build")
     parser.add_argument("--output", type=pathlib.Path, help="a folder [BUILD/report]")
     scope = parser.add_mutually_exclusive_group()
-    scope.add_argument("--only", nargs="+", choices=list(benchmarks(HERE, HERE)))
+    scope.add_argument("--only", nargs="+", choices=list(parts(HERE)))
     scope.add_argument("--docs", action="store_true", help="also replace the figures in the manual and the README")
     options = parser.parse_args()
     build = options.build.resolve()
-    chosen = options.only or list(benchmarks(build, build))
-    for word in (word for name in chosen for command in benchmarks(build, build)[name] for word in command):
+    chosen = {name: part for name, part in parts(build).items() if not options.only or name in options.only}
+    for word in (word for part in chosen.values() for command in part.commands for word in command):
         if isinstance(word, pathlib.Path) and not word.suffix and not word.exists():
             parser.error(f"{word} is missing: run `sudo ./tools/test --suite bench && sudo ninja -C build`")
     if os.geteuid() != 0:
@@ -157,22 +156,18 @@ def main() -> int:
     out = (options.output or build / "report").resolve()
     out.mkdir(parents=True, exist_ok=True)
     before = processor_ticks()
-    sections = {name: section(name, benchmarks(build, out)[name], out) for name in chosen}
+    outcomes = {name: run_part(name, part, out) for name, part in chosen.items()}
     wanted, stolen = (now - then for now, then in zip(processor_ticks(), before, strict=True))
     model = re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     machine = f"{os.cpu_count()} processors, {model[1] if model else os.uname().machine}, Linux {os.uname().release}"
     if stolen:
         machine += f", {stolen / wanted:.0%} steal time"
     print(machine)
-    (out / "index.html").write_text(
-        '<!doctype html><meta charset="utf-8"><title>driftlock benchmarks</title>'
-        '<body style="font-family:sans-serif;max-width:60em;margin:auto"><h1>driftlock benchmarks</h1>'
-        f"<p>{html.escape(machine)}" + "".join(text for text, _ in sections.values()), encoding="utf-8")
+    write_page(out, machine, outcomes)
     print(out / "index.html")
-    outputs = {name: output for name, (_, output) in sections.items() if output is not None}
     if options.docs:
-        write_docs(build, out, machine, outputs)
-    return 0 if len(outputs) == len(sections) else 1
+        write_docs(out, machine, outcomes)
+    return 0 if all(each.tables for each in outcomes.values()) else 1
 
 
 if __name__ == "__main__":

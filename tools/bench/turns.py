@@ -8,6 +8,7 @@ import os
 import statistics
 from typing import Any
 
+from markdown_tables import table
 from services import PORTS, encrypt_sessions, start_peers, start_three_etcds, support, turns
 
 CALM = "acquire, 100 a second"
@@ -16,14 +17,15 @@ LOADS = {CALM: "acquire 10000", "acquire, in a loop": "acquire 0",
 
 
 def compare(title: str, services: list[str]) -> None:
-    print(f"{title:<24}", *(f"{name:>10}" for name in services), " of the best peer")
+    rows = []
     for load, words in LOADS.items():
         # A calm round has only 50 samples, and each depends on how quickly an idle processor wakes.
         count = int(os.environ.get("ROUNDS", "9")) * (5 if load == CALM else 1)
         rounds = [[float(support.run([*turns(name), str(number), *words.split()])) for name in services]
                   for number in range(count)]
         medians = [statistics.median(each) for each in zip(*rounds, strict=True)]
-        print(f"{load:<24}", *(f"{each:>10.1f}" for each in medians), f"{medians[0] / min(medians[1:]):>17.2f}")
+        rows.append([load, *(f"{each:,.1f}" for each in medians), f"{medians[0] / min(medians[1:]):.2f}"])
+    print(table([title, *services, "ratio to the best peer"], rows))
 
 
 def case_single(service: Any) -> None:
