@@ -46,7 +46,7 @@ root_include = include_directories('.')
 
 version_arg = '-DDRIFTLOCK_VERSION="' + meson.project_version() + '"'
 
-# For targets that serve no request: options, JSON, commands. Release builds optimize them like the rest.
+# For targets that serve no request and start no job. Release builds optimize them like the rest.
 wiring = get_option('optimization') in ['1', '2'] ? ['optimization=0'] : []
 
 subdir('tools/dependencies')

@@ -1,3 +1,4 @@
+# Not `wiring`: these run before and after every job.
 command_run_lib = static_library('driftlock_command_run',
   'detached.cpp',
   'enclosing.cpp',
@@ -12,5 +13,4 @@ command_run_lib = static_library('driftlock_command_run',
   'supervisor.cpp',
   'value.cpp',
   'watchdog.cpp',
-  dependencies: [bpf_dep, hw_client_dep, json_dep, tomlplusplus_dep],
-  override_options: wiring)
+  dependencies: [bpf_dep, hw_client_dep, json_dep, tomlplusplus_dep])

@@ -92,9 +92,8 @@ std::vector<OptionRow> table_rows() {
       {"limits.wide_sessions_max", DRIFTLOCK_NUMBER(limits.wide_sessions_max, 256, 0, 65535),
        "Sessions that may have up to 255 operations under way, at 8 KiB each "
        "(`driftlock_sessions_wide`). The C, C++ and Go libraries ask for that if all their slots "
-       "are "
-       "in use. A session counts until it has ended and its locks are free. Further clients go on "
-       "with `slots_per_session`, without an error."},
+       "are in use. A session counts until it has ended and its locks are free. Further clients "
+       "go on with `slots_per_session`, without an error."},
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},
       {"limits.claims_max", DRIFTLOCK_NUMBER(limits.claims_max, 1 << 16, 1, 1 << 28),
