@@ -22,7 +22,7 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/integration/support"))
 
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip  # noqa: E402
-from program_uses import PIPELINES, USES, print_uses  # noqa: E402
+from program_uses import NEIGHBOURS, PIPELINES, USES, print_uses  # noqa: E402
 
 NODE = "10.99.3.1"  # over AF_XDP; the benchmark's client has an address of its own there
 MAC = "02:00:00:00:00:01"
@@ -182,7 +182,7 @@ def measure(bench, service, space, pressure, seconds):
 
 
 def measurements_of(service, pipelines_only):
-    uses = [use for use in USES if use.service == service.name]
+    uses = [use for use in USES if use.service == service.name and use not in NEIGHBOURS]
     if not pipelines_only:
         return [(1, 1), *service.pressures, *uses]
     return service.pressures if service.name in ("redis", "memcached") else [use for use in uses if use in PIPELINES]
@@ -193,19 +193,22 @@ def run_rounds(bench, services, rounds, seconds, pipeline_rounds=0):
     found = {service.name: {} for service in services}
     with Namespace("bench") as space:
         for number in range(max(rounds, pipeline_rounds)):
-            for service in services:
-                for pressure in measurements_of(service, pipelines_only=number >= rounds):
-                    found[service.name].setdefault(pressure, []).append(
-                        measure(bench, service, space, pressure, seconds))
+            turns = [(service, use) for use in NEIGHBOURS for service in services if use.service == service.name]
+            turns += [(service, pressure) for service in services
+                      for pressure in measurements_of(service, pipelines_only=number >= rounds)]
+            for service, pressure in turns:
+                found[service.name].setdefault(pressure, []).append(measure(bench, service, space, pressure, seconds))
     lines = []
     for service in services:
         medians = {pressure: {key: statistics.median(one[key] for one in results)
                               for key in results[0]}
                    for pressure, results in found[service.name].items()}
         best = max(service.pressures, key=lambda pressure: medians[pressure]["pairs_per_second"])
+        names = {(1, 1): service.name, best: f"{service.name}, saturated", **{use: use.name for use in USES}}
         lines.append({"service": service.name, "configuration": service.configuration(),
                       "one_at_a_time": medians[1, 1],
                       "programs": {use.name: medians[use] for use in USES if use in medians},
+                      "rounds": {name: found[service.name][each] for each, name in names.items() if each in medians},
                       "saturated": {"connections": best[0], "batch": best[1], **medians[best]}})
     return lines
 
@@ -243,7 +246,7 @@ def main():
     parser.add_argument("--peers", default=DEFAULT, help=f"of {','.join(known)}")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--pipeline-rounds", type=int, default=0,
-                        help="rounds for the pipelines of the library, Redis and memcached, if more than --rounds")
+                        help="rounds for the pipelines and for each language beside Redis, if more than --rounds")
     parser.add_argument("--seconds", type=float, default=1.0, help="of each measurement")
     parser.add_argument("--json", help="file to write the results to")
     options = parser.parse_args()

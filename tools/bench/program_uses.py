@@ -4,6 +4,7 @@ import functools
 import importlib
 import pathlib
 import re
+import statistics
 import sys
 from typing import Any, NamedTuple
 
@@ -45,8 +46,21 @@ PIPELINES = [  # as many operations as the peers get at once
     Use(LIBRARY, "C++, pipelined", "--batch 1024"),
     Use(LIBRARY, "C++, 1,024 begun", "--batch 1024 --callbacks"),
 ]
-USES = [
+# A machine's speed may change within seconds. So these run in this order, each beside its peer, and more often.
+NEIGHBOURS = [
     Use(LIBRARY, "C++"),
+    Use("redis", "Redis, blocking", "--threads"),
+    Use(ASLEEP, "C++, node sleeping"),
+    Use(LIBRARY, "Python over C", python=""),
+    Use("redis", "redis-py", python=""),
+    Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
+    Use(LIBRARY, "Go", is_go=True),
+    Use("redis", "redigo", is_go=True),
+    Use(LIBRARY, "Go, 64 goroutines", "--connections 64", is_go=True),
+    Use("redis", "redigo, 64 goroutines", "--connections 64", is_go=True),
+]
+USES = [
+    *NEIGHBOURS,
     Use(LIBRARY, "C++, polling", POLLS),
     Use(LIBRARY, "C++, nowait", "--nowait"),
     Use(LIBRARY, "C++, nowait, polling", f"--nowait {POLLS}"),
@@ -55,20 +69,11 @@ USES = [
     Use(LIBRARY, "C++, 32 threads", "--connections 32"),
     Use(LIBRARY, "C++, 240 begun", "--batch 240 --callbacks"),
     Use(LIBRARY, "C++, 16,000 begun", "--batch 16000 --callbacks"),
-    Use(LIBRARY, "Python over C", python=""),
-    Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
-    Use(LIBRARY, "Go", is_go=True),
-    Use(LIBRARY, "Go, 64 goroutines", "--connections 64", is_go=True),
-    Use(ASLEEP, "C++, node sleeping"),
     Use(ASLEEP, "C++, pipelined, sleeping", "--batch 1024"),
     Use("driftlock, kernel socket", "minimal, 60 under way", "--connections 5 --batch 12"),
     Use("driftlock, AF_XDP", "C++ over AF_XDP", f"--library {POLLS}"),
     Use("driftlock, memif", "C++ over memif", f"--library {POLLS}"),
-    Use("redis", "Redis, blocking", "--threads"),
     Use("redis", "Redis, 32 threads", "--threads --connections 32"),
-    Use("redis", "redis-py", python=""),
-    Use("redis", "redigo", is_go=True),
-    Use("redis", "redigo, 64 goroutines", "--connections 64", is_go=True),
 ]
 # The benchmark's own clients, which have the names of their services, poll.
 RATIOS = [
@@ -112,12 +117,16 @@ def uses_table(lines: Lines) -> str:
 
 
 def ratios_table(lines: Lines) -> str:
-    found = figures_by_use(lines)
-    for line in lines:
-        found |= {line["service"]: line["one_at_a_time"], line["service"] + ", saturated": line["saturated"]}
-    return table(["client", "beside", "figure", "ratio"], [
-        [ours, theirs, FIGURES[figure], f"{found[ours][figure] / found[theirs][figure]:.2f}"]
-        for figure, ours, theirs in RATIOS if ours in found and theirs in found])
+    """Each ratio is the median of the rounds' ratios."""
+    rounds = {name: results for line in lines for name, results in line["rounds"].items()}
+
+    def row(figure: str, ours: str, theirs: str) -> list[str]:
+        ratios = sorted(one[figure] / other[figure] for one, other in zip(rounds[ours], rounds[theirs], strict=False))
+        low, high = ratios[len(ratios) // 4], ratios[len(ratios) * 3 // 4]
+        return [ours, theirs, FIGURES[figure], f"{statistics.median(ratios):.2f} ({low:.2f} to {high:.2f})"]
+
+    return table(["client", "beside", "figure", "ratio"],
+                 [row(*each) for each in RATIOS if each[1] in rounds and each[2] in rounds])
 
 
 def print_uses(lines: Lines) -> None:
