@@ -14,7 +14,8 @@ import (
 
 const (
 	pathPatienceNs = 600 * ms
-	pollTime       = 25 * time.Microsecond
+	pollTime       = 50 * time.Microsecond
+	pollMissesMax  = 3      // in a row; fewer are ordinary delays
 	loanNs         = 2 * ms // the longest delay of a notice, or of the end of a call's context
 )
 
@@ -38,6 +39,7 @@ type socket struct {
 
 	// These belong to the goroutine that reads.
 	buffer     [datagramMax]byte
+	pollMisses int
 	pollsAgain time.Time
 }
 
@@ -54,9 +56,12 @@ func (s *socket) readAnswer() (length int, err error) {
 		}
 	})
 	if err == nil && length > 0 {
+		s.pollMisses = 0
 		return length, nil
 	}
-	s.pollsAgain = began.Add(50 * pollTime) // so that polling in vain takes 2% of the time at most
+	if s.pollMisses++; s.pollMisses >= pollMissesMax { // polling for a distant node takes 2% of the time at most
+		s.pollsAgain = began.Add(50 * pollTime)
+	}
 	return s.Read(s.buffer[:])
 }
 
