@@ -70,18 +70,21 @@ def engine(results: list[Result]) -> list[str]:
 
 
 def ports(results: list[Result]) -> list[str]:
-    def setting(line: dict[str, Any]) -> str:
-        if "standby" in line:
-            return ", in a cluster" + (" with a standby" if line["standby"] else "")
-        return ", with forecasts" if "forecasting_over_plain" in line else ""
+    def title(port: str, line: dict[str, Any]) -> str:
+        cluster = ", in a cluster" + (" with a standby" if line["standby"] else "") if "standby" in line else ""
+        return f"{port}, {line['outstanding']} outstanding{cluster}"
 
     # A run with further settings begins with the plain one, which an earlier run has shown.
-    lines = {f"{each.port}, {line['outstanding']} outstanding{setting(line)}": line
-             for each in reversed(results) for line in reversed(each.json)}
-    return [table(["port", "requests a second", "ratio to a bare echo", "ratio to no profiles", "added ticks"], [
-        [name, f"{line['lock_per_second']['p50']:,.0f}", _quartiles(line["lock_over_echo"]),
-         _quartiles(line["lock_over_unprofiled"]), f"{line['lock_cycles_added']['p50']:,.0f}"]
-        for name, line in sorted(lines.items())])]
+    lines = [(title(each.port, line), line) for each in reversed(results) for line in each.json]
+    plain = {name: line for name, line in lines if "forecasting_over_plain" not in line}
+    return [
+        table(["port", "requests a second", "ratio to a bare echo", "ratio to no profiles", "added ticks"], [
+            [name, f"{line['lock_per_second']['p50']:,.0f}", _quartiles(line["lock_over_echo"]),
+             _quartiles(line["lock_over_unprofiled"]), f"{line['lock_cycles_added']['p50']:,.0f}"]
+            for name, line in sorted(plain.items())]),
+        table(["with contention forecasts", "ratio to without"], [
+            [name, f"{line['forecasting_over_plain']:.2f}"]
+            for name, line in lines if "forecasting_over_plain" in line])]
 
 
 def encryption(results: list[Result]) -> list[str]:
