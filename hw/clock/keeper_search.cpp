@@ -29,6 +29,7 @@ Status ask_ntpd(NtpdOptions options) {
 
 // With hardware time stamps ptp4l steers a PHC, and its answers say nothing of the kernel's clock.
 Status ask_ptp4l(const KeeperPlaces& places) {
+  if (places.ignores_ptp4l) return Error{"ptp4l only measures"};
   const Ptp4lOptions& options = places.ptp4l;
   PmcClient client({options.socket_path, options.domain, options.transport_specific});
   Result<Ptp4lState> state = client.ask(kTimeoutNs);
@@ -47,7 +48,8 @@ Status ask_ptp4l(const KeeperPlaces& places) {
 }  // namespace
 
 FoundKeeper search_keeper(const KeeperPlaces& places) {
-  const ClockKeeper seen = find_clock_keeper(places.proc);
+  ClockKeeper seen = find_clock_keeper(places.proc);
+  if (seen == ClockKeeper::kPtp4l && places.ignores_ptp4l) seen = ClockKeeper::kUnknown;
   if (seen == ClockKeeper::kPhc2sys || seen == ClockKeeper::kPtp4l) return {seen};
   if (places.needs_ptp4l) {
     // A copy by phc2sys has the wider bound, so it is assumed unless ptp4l says otherwise.

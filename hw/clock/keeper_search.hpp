@@ -18,6 +18,7 @@ struct KeeperPlaces {
   NtpdOptions ntpd;
   Ptp4lOptions ptp4l;
   bool needs_ptp4l = false;  // the operator has named the socket of the ptp4l that keeps the clock
+  bool ignores_ptp4l = false;  // it only measures the clock, and is a source of its own
   std::string proc = "/proc";
 };
 

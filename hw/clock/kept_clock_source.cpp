@@ -84,6 +84,9 @@ void KeptClockSource::follow(ClockKeeper keeper) {
 Result<ClockSample> KeptClockSource::ask_keeper(ClockSource& asked) {
   Result<ClockSample> sample = asked.sample();
   evidence_ = asked.evidence();
+  // An NTP daemon of stratum 1 follows a device of this machine.
+  const std::optional<ClockReference>& reference = evidence_.reference;
+  evidence_.may_copy_phc = reference && (reference->by_ptp || reference->steps_removed <= 1);
   asked_ = asked.name();
   return sample;
 }
@@ -137,6 +140,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   Result<ClockSample> sample = system_.sample();
   const KernelClockState& state = system_.state();
   evidence_ = system_.evidence();
+  evidence_.basis = ErrorBasis::kAssumed;
   told_error_.update(state.max_error_ns, monotonic_ns(), state.steering_ppb);
   // If the kernel no longer reports synchronization, the keeper has given up.
   was_synchronized_ = was_synchronized_ || state.synchronized;
@@ -163,6 +167,10 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   evidence_ = {to_string(keeper_), "",
                "error of a clock whose keeper states none (clock.unstated_error_ns)", error.value(),
                ""};
+  evidence_.basis = ErrorBasis::kAssumed;
+  // phc2sys clears the kernel's maximum error each second, an NTP client at most every 16 s.
+  constexpr Nanoseconds kGrownInThreeSecondsNs = 1'500 * kMicrosecond;
+  evidence_.may_copy_phc = state.max_error_ns < kGrownInThreeSecondsNs;
   return sample;
 }
 

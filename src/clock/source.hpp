@@ -45,6 +45,12 @@ struct ClockUpstream {
   std::optional<double> frequency_ppb{};
 };
 
+enum class ErrorBasis : std::uint8_t {
+  kStated,      // by a daemon or device that follows a reference
+  kAssumed,     // by an option
+  kFreeMaster,  // measured against a PTP grandmaster that is not traceable to any reference
+};
+
 // What the error of a source's samples rests on, for people, the log and metrics.
 struct ClockEvidence {
   std::string keeper;          // who keeps the clock, "systemd-timesyncd"; empty: nobody is known
@@ -55,6 +61,16 @@ struct ClockEvidence {
   std::optional<ClockReference> reference{};
   std::vector<ClockUpstream> upstreams{};
   std::string unasked{};  // why no time daemon could be asked; empty if one was
+  ErrorBasis basis = ErrorBasis::kStated;
+  bool may_copy_phc = false;  // the kernel's clock may be steered after a PHC of this machine
+};
+
+// One source of a SourceList, for people.
+struct SourceState {
+  std::string name;
+  std::string trouble;       // why it does not count; empty if it does
+  Nanoseconds error_ns = 0;  // if it counts
+  bool serves = false;
 };
 
 class ClockSource {
@@ -66,6 +82,8 @@ class ClockSource {
   [[nodiscard]] virtual std::string name() const = 0;
   // As of the latest sample.
   [[nodiscard]] virtual ClockEvidence evidence() const { return {}; }
+  // The sources among which it chooses, the configured one first.
+  [[nodiscard]] virtual std::vector<SourceState> states() const { return {}; }
 };
 
 }  // namespace driftlock

@@ -98,8 +98,9 @@ def try_row(guest, mode, daemon, start_truth):
     with beside(guest, daemon):
         install(guest, mode)
         truth = start_truth()
-        kept = wait_for(guest, lambda now: now["state"] == "SYNC" and now["evidence"].get("keeper") == "ptp4l", "ptp4l")
-        assert ("phc:/dev/ptp1" in kept["source"]) == (mode == "hardware"), kept
+        kept = wait_for(guest, lambda now: now["state"] == "SYNC" and "error_ns" in now["choices"][0] and
+                        "ptp4l" in now["choices"][0]["name"], "ptp4l")
+        assert ("phc:/dev/ptp1" in kept["choices"][0]["name"]) == (mode == "hardware"), kept
         must(guest, "driftlock --timeout 300s run job --wait 300s --term 60s -- true")
         must(guest, f"phc_ctl CLOCK_REALTIME adj {PUSH_S}")
         time.sleep(PUSHED_S)
@@ -117,13 +118,12 @@ def try_wrong_phc(guest):
     with beside(guest, "chronyd"):
         install(guest, "hardware", f"{NODE},phc=/dev/ptp0")
         until("ptp4l follows its master", lambda: "SLAVE" in guest.run("pmc -u -b 0 'GET PORT_DATA_SET'"), 300)
-        # The wait is longer than the eight Syncs that the right PHC needs.
-        said = guest.run("driftlock --timeout 15s run job --wait 15s -- touch /tmp/granted")
-        must(guest, "test ! -e /tmp/granted")
-        now = wait_for(guest, lambda now: reason in now.get("trouble", ""), "reason")
-        assert now["state"] == "LOST" and now["accepted"] == 0, now
+        must(guest, "driftlock --timeout 300s run job --wait 300s --term 60s -- true")
+        time.sleep(15)  # longer than the eight Syncs that the right PHC needs
+        now = wait_for(guest, lambda now: reason in now["choices"][0].get("trouble", ""), "reason")
+        assert now["evidence"]["keeper"] == "chronyd", now
         must(guest, f"journalctl -u driftlockd -o cat | grep -qF '{reason}'")
-    print(f"the wrong PHC: LOST, {now['trouble']}\n  a client is told: {said.strip()}", flush=True)
+    print(f"the wrong PHC: served by chronyd, {now['choices'][0]['trouble']}", flush=True)
 
 
 def main():

@@ -43,9 +43,9 @@ class Appliance(contextlib.ExitStack):
         return [str(self.cli), f"--config={self.files}/client/client.toml", f"--key-file={self.folder}/{client}.key",
                 f"--admin={self.files}/node1/admin.sock"]
 
-    def ask(self, command: str, **fields: object) -> Any:
+    def ask(self, command: str, at: int = 1, **fields: object) -> Any:
         with socket.socket(socket.AF_UNIX) as admin:
-            admin.connect(str(self.files / "node1/admin.sock"))
+            admin.connect(str(self.files / f"node{at}/admin.sock"))
             admin.sendall(json.dumps({"command": command, **fields}).encode() + b"\n")
             return json.loads(admin.makefile().readline())
 
@@ -88,7 +88,7 @@ class Appliance(contextlib.ExitStack):
                           "--advertise-client-urls", ETCD, "--listen-peer-urls", "http://127.0.0.1:2380")
         self.spawn("grandmaster", "ptp4l", "-q", "-m", "-S", "-2", "-i", "eth0", "--free_running=1",
                    "--logAnnounceInterval=-2", "--logSyncInterval=-3", "--logMinDelayReqInterval=-3",
-                   f"--uds_address={self.folder}/grandmaster")
+                   "--clockClass=6", f"--uds_address={self.folder}/grandmaster")
         for node in NODES:
             self.start_ptp4l(node)
         prometheus = self.spawn("prometheus", "prometheus", "--config.file", self.files / "prometheus.yml",

@@ -146,12 +146,20 @@ def push_clock(appliance: Appliance) -> None:
     print("ptp4l at node 3 restarts with a calibration that is wrong by 50 ms. It reports no error.")
     began = time.monotonic()
     appliance.start_ptp4l(3, 50_000_000)
-    until("node 1 to find the clock", lambda: any(
-        clock["node"] == 3 and clock["verdict"] == "false" for clock in appliance.ask("clocks")["clocks"]))
+
+    def is_covered() -> bool:
+        return "holds both" in appliance.ask("clock", 3)["evidence"].get("contradiction", "")
+
+    def is_false() -> bool:
+        return any(clock["node"] == 3 and clock["verdict"] == "false" for clock in appliance.ask("clocks")["clocks"])
+    until("a node to find the clock", lambda: is_covered() or is_false())
     found = time.monotonic()
-    until("node 3 to give up its slots", lambda: appliance.slots()[3] == 0)
-    print(f"node 1 finds it {span(found - began)} after that restart. "
-          f"Its {owned} slots are handed over {span(time.monotonic() - found)} later.")
+    until("node 3 to give up its slots", lambda: is_covered() or appliance.slots()[3] == 0)
+    if is_covered():
+        print("This host's time daemon contradicts that ptp4l, so node 3 widens its bound by itself.")
+    else:
+        print(f"node 1 finds it {span(found - began)} after that restart. "
+              f"Its {owned} slots are handed over {span(time.monotonic() - found)} later.")
     typed(appliance, "status", only=r"warning|cluster|node \d| +remedy")
     typed(appliance, "cluster", "--clocks", only="node")
     began = time.monotonic()

@@ -8,14 +8,6 @@
 #include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
-namespace {
-
-std::string in_ms(Nanoseconds ns) {
-  return std::to_string(std::lround(static_cast<double>(ns) / 1e6)) + " ms";
-}
-
-}  // namespace
-
 // Names that the kernel's drivers register: ptp_kvm, hv_util, virtio_rtc, ptp_vmclock, ena.
 PhcNature phc_nature(const std::string& clock_name) {
   const auto begins = [&](const char* with) { return clock_name.rfind(with, 0) == 0; };
@@ -102,9 +94,11 @@ Status KeptPhcSource::bound(ClockSample& sample) {
   } else if (options_.stated_error_ns) {
     evidence_.assumed = "error of the PTP clock (clock.phc_max_error_ns)";
     evidence_.assumed_ns = sample.max_error_ns = *options_.stated_error_ns;
+    evidence_.basis = ErrorBasis::kAssumed;
   } else if (nature_.of_host) {
     evidence_ = {"the hypervisor", "", "error of the hypervisor's clock (clock.unstated_error_ns)",
                  options_.unstated_error_ns, ""};
+    evidence_.basis = ErrorBasis::kAssumed;
     sample.max_error_ns = options_.unstated_error_ns;
   } else if (witness_) {
     const auto verdict = compare_with_witness(sample, *witness_, nominal_ns_per_tick());
@@ -119,18 +113,6 @@ Status KeptPhcSource::bound(ClockSample& sample) {
   return done();
 }
 
-void KeptPhcSource::compare(ClockSample& sample) {
-  if (!witness_) return;
-  const auto verdict = compare_with_witness(sample, *witness_, nominal_ns_per_tick());
-  evidence_.upstreams.push_back(
-      {kernel_->name(), "witness", static_cast<double>(verdict.difference_ns)});
-  if (verdict.apart_ns == 0) return;
-  sample.max_error_ns = verdict.error_ns;
-  evidence_.contradiction = options_.device + " and the kernel's clock are " +
-                            in_ms(std::abs(verdict.difference_ns)) +
-                            " apart, more than both may be off: the bound holds both";
-}
-
 Result<ClockSample> KeptPhcSource::sample() {
   ask_witness();
   Result<ClockSample> sample = read();
@@ -139,7 +121,6 @@ Result<ClockSample> KeptPhcSource::sample() {
   if (!placed.ok()) return placed.error();
   const Status bounded = bound(*sample);
   if (!bounded.ok()) return bounded.error();
-  compare(*sample);
   sample->synchronized = true;
   return sample;
 }

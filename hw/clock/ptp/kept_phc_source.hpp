@@ -1,8 +1,7 @@
 // KeptPhcSource: a PTP hardware clock with a stated error: the device's own (ENA), ptp4l's, the
 // operator's, or that of the kernel's clock, which it is compared with all the time. Owned by the
 // clock thread. Invariant: a PHC without a stated error is refused; its timescale is checked
-// against the kernel's clock before it is believed; if the two clocks contradict each other, the
-// sample's error covers both, and evidence() says so.
+// against the kernel's clock before it is believed.
 #pragma once
 
 #include <memory>
@@ -57,7 +56,6 @@ class KeptPhcSource final : public ClockSource {
   [[nodiscard]] Result<ClockSample> read();
   [[nodiscard]] Status place(ClockSample& sample);
   [[nodiscard]] Status bound(ClockSample& sample);
-  void compare(ClockSample& sample);
 
   ClockSource* phc_;                     // the device that ptp4l_ judges
   std::unique_ptr<Ptp4lSource> ptp4l_;   // owns phc_

@@ -199,6 +199,8 @@ Result<ClockSample> PhcSource::read(PhcMethod method) const {
 
 Result<ClockSample> PhcSource::sample() {
   Result<ClockSample> sample = read(method_);
+  ptp_clock_caps capabilities{};
+  has_failed_ = !sample.ok() && ioctl(descriptor_, PTP_CLOCK_GETCAPS, &capabilities) < 0;
   if (!sample.ok()) return sample;
   sample->tai_ns += options_.to_tai_ns;
   sample->max_error_ns = options_.max_error_ns;

@@ -38,6 +38,8 @@ class PhcSource final : public ClockSource {
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
   [[nodiscard]] PhcMethod method() const { return method_; }
+  // Whether the latest sample found the device gone.
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
 
  private:
   PhcSource(const PhcOptions& options, int descriptor);
@@ -45,6 +47,7 @@ class PhcSource final : public ClockSource {
 
   PhcOptions options_;
   int descriptor_;
+  bool has_failed_ = false;
   PhcMethod method_ = PhcMethod::kClockGettime;
 };
 

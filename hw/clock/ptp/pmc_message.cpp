@@ -53,6 +53,7 @@ bool apply_current(Bytes data, Ptp4lState& state) {
 
 bool apply_parent(Bytes data, Ptp4lState& state) {
   if (data.size() < 32) return false;
+  std::copy_n(data.begin(), state.master_port.size(), state.master_port.begin());
   state.grandmaster_class = data[19];
   state.grandmaster_accuracy = data[20];
   std::copy_n(data.begin() + 24, state.grandmaster.size(), state.grandmaster.begin());
@@ -64,6 +65,7 @@ bool apply_time_properties(Bytes data, Ptp4lState& state) {
   state.utc_offset_s = static_cast<std::int16_t>(u16(data, 0));
   state.utc_offset_valid = (data[2] & 0x04) != 0;
   state.ptp_timescale = (data[2] & 0x08) != 0;
+  state.time_traceable = (data[2] & 0x10) != 0;
   return true;
 }
 

@@ -54,6 +54,7 @@ struct Ptp4lState {
   std::int8_t log_sync_interval = 0;  // seconds between two Syncs, log2
   std::uint16_t steps_removed = 0;    // boundary clocks to the grandmaster, plus one
   std::int64_t ingress_ns = 0;        // when the latest Sync came, by ptp4l's clock; 0 = none did
+  std::array<std::uint8_t, 10> master_port{};  // identity of the port that sends the Syncs
   PtpClockIdentity grandmaster{};
   std::uint8_t grandmaster_class = 255;
   std::uint8_t grandmaster_accuracy = 0xFE;  // enumeration of 1588, 7.6.2.5
@@ -62,6 +63,7 @@ struct Ptp4lState {
   std::int16_t utc_offset_s = 0;
   bool utc_offset_valid = false;
   bool ptp_timescale = false;
+  bool time_traceable = false;  // the grandmaster's flag
   bool grandmaster_present = false;
   std::uint16_t port_number = 0;  // of the port whose state counts
   // Which clock that port has. ptp4l's read-only socket tells none of this.

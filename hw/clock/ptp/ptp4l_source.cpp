@@ -26,16 +26,41 @@ bool leads(const Ptp4lState& state) {
          state.grandmaster_class >= kLeastClass && state.grandmaster_class <= kMostClass;
 }
 
+// Out of its holdover specification: IEEE 1588's classes, and those of ITU-T G.8275.1.
+bool is_degraded(const Ptp4lState& state) {
+  constexpr std::array<std::uint8_t, 8> kDegraded{52, 58, 187, 193, 140, 150, 160, 165};
+  return std::ranges::count(kDegraded, state.grandmaster_class) != 0;
+}
+
+// Whether the grandmaster has a reference, or has had one and states how far it has drifted since.
+// A switch that has lost its master announces class 248, with whatever accuracy is configured.
+bool is_traceable(const Ptp4lState& state) {
+  // Locked; in holdover; a boundary clock of G.8275.1 in holdover.
+  constexpr std::array<std::uint8_t, 3> kReferenced{6, 7, 135};
+  return state.time_traceable || is_degraded(state) ||
+         std::ranges::count(kReferenced, state.grandmaster_class) != 0;
+}
+
+// Whether offsets that were measured under `before` say nothing under `after`. A grandmaster that
+// regains its reference corrects its time by up to its former accuracy.
+bool is_another_master(const Ptp4lState& before, const Ptp4lState& after,
+                       const Ptp4lOptions& options) {
+  const auto accuracy_of = [&options](const Ptp4lState& state) {
+    return accuracy_ns(state.grandmaster_accuracy).value_or(options.unknown_accuracy_ns);
+  };
+  return before.grandmaster != after.grandmaster || before.master_port != after.master_port ||
+         (!is_traceable(before) && is_traceable(after)) ||
+         (is_degraded(before) && !is_degraded(after)) ||
+         accuracy_of(before) - accuracy_of(after) >= kMicrosecond;
+}
+
 // A grandmaster that says that it is bad does not get the accuracy assumed of a silent one.
 Status check_grandmaster(const Ptp4lState& state) {
   constexpr std::uint8_t kBeyond10s = 0x31;
-  // Out of its holdover specification: IEEE 1588's classes, and those of ITU-T G.8275.1.
-  constexpr std::array<std::uint8_t, 8> kDegraded{52, 58, 187, 193, 140, 150, 160, 165};
   if (state.grandmaster_accuracy == kBeyond10s) {
     return Error{"ptp4l's grandmaster says that it is more than 10 s off"};
   }
-  if (!accuracy_ns(state.grandmaster_accuracy) &&
-      std::find(kDegraded.begin(), kDegraded.end(), state.grandmaster_class) != kDegraded.end()) {
+  if (!accuracy_ns(state.grandmaster_accuracy) && is_degraded(state)) {
     return Error{"ptp4l's grandmaster has lost its reference (clockClass " +
                  std::to_string(state.grandmaster_class) + ") and states no accuracy"};
   }
@@ -122,14 +147,23 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   // A ptp4l that only measures tells a path delay before it has an offset, and its port's state
   // does not show that. At the first answer `state_` has no delay either.
   if (options_.free_running && measured_delay_ns(state_) <= 0.0) offsets_.interrupt();
-  if (told.ingress_ns == 0 || told.ingress_ns != state_.ingress_ns) {
-    fed_at_ns_ = now_ns;
+  const bool has_sync = told.ingress_ns == 0 || told.ingress_ns != state_.ingress_ns;
+  if (has_sync) fed_at_ns_ = now_ns;
+  // ptp4l names a new master at once, but repeats the old offset until it has measured the path.
+  const bool is_repeated = has_new_master_ && told.offset_ns == state_.offset_ns &&
+                           measured_delay_ns(told) == measured_delay_ns(state_);
+  if (has_sync && !is_repeated) {
     if (!options_.free_running) {
       offsets_.add(told.offset_ns);
     } else if (!first) {
       offsets_.add(told.offset_ns - state_.offset_ns);
     }
   }
+  if (first ? options_.has_new_clock : is_another_master(state_, told, options_)) {
+    offsets_.interrupt();
+    has_new_master_ = true;
+  }
+  has_new_master_ = has_new_master_ && !offsets_.are_fresh();
   state_ = told;
 }
 
@@ -223,6 +257,12 @@ ClockEvidence Ptp4lSource::evidence() const {
     evidence.assumed = accuracy_ns(state_.grandmaster_accuracy)
                            ? "error of the clocks between the grandmaster and the master"
                            : "accuracy of a grandmaster that does not state it";
+  }
+  if (!is_traceable(state_)) {
+    evidence.basis = ErrorBasis::kFreeMaster;
+    evidence.assumed = "accuracy of a grandmaster that runs free (clockClass " +
+                       std::to_string(state_.grandmaster_class) +
+                       "); every node must follow this grandmaster";
   }
   return evidence;
 }

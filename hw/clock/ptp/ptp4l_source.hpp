@@ -28,6 +28,8 @@ struct Ptp4lOptions {
   Nanoseconds hop_error_ns = kMicrosecond;
   // ptp4l only measures (its own free_running): the clock is read and ptp4l's offset taken off.
   bool free_running = false;
+  // The clock has just replaced another, of which ptp4l may still speak.
+  bool has_new_clock = false;
 };
 
 // The path to the master, as far as ptp4l has measured it: to the neighbour alone under P2P.
@@ -84,8 +86,9 @@ class Ptp4lSource final : public ClockSource {
   std::array<Nanoseconds, 2> steered_at_sync_ns_{};  // before and after the latest Sync
   UnevenSteering uneven_;
   bool answered_ = false;
-  Nanoseconds assumed_ns_ = 0;  // part of the latest error that nobody states
-  Nanoseconds fed_at_ns_ = 0;   // when the latest new Sync was seen, by CLOCK_MONOTONIC
+  bool has_new_master_ = false;  // and fewer than 8 offsets from it
+  Nanoseconds assumed_ns_ = 0;   // part of the latest error that nobody states
+  Nanoseconds fed_at_ns_ = 0;    // when the latest new Sync was seen, by CLOCK_MONOTONIC
 };
 
 }  // namespace driftlock

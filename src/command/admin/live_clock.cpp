@@ -44,6 +44,19 @@ std::string describe_since(const json& clock) {
          ", path delay " + span(reference, "path_delay_ns");
 }
 
+std::string describe_choices(const json& choices) {
+  std::string lines;
+  for (const json& source : choices.size() > 1 ? choices : json()) {
+    const char* const role = source.contains("trouble")         ? "unused    "
+                             : member(source, "serves") == true ? "serving   "
+                                                                : "fallback  ";
+    lines += "\n" + (role + shown(source, "name")) + ": " +
+             (source.contains("trouble") ? shown(source, "trouble")
+                                         : "within " + span(source, "error_ns"));
+  }
+  return lines;
+}
+
 // What keeps the clock from being good enough; empty: nothing.
 std::string lack_of(const json& clock, Nanoseconds half_width_ns) {
   if (text(clock, "state") != "SYNC" || clock.contains("trouble")) {
@@ -65,7 +78,7 @@ std::string describe_synchronization(const json& clock) {
              format_tai(number(clock, "estimate_ns")) + " (UTC + " + span(clock, "tai_offset_ns") +
              ")";
   }
-  lines += describe_since(clock);
+  lines += describe_since(clock) + describe_choices(member(clock, "choices"));
   if (clock.contains("growth_ppb")) {
     lines += "\nholdover  without its source the half width grows by " + span(clock, "growth_ppb") +
              "/s: valid for " + span(clock, "holdover_left_ns") + ", LOST at " +

@@ -55,6 +55,11 @@ json sources_answer(const ClockReport& report) {
   return sources;
 }
 
+json choice_answer(const SourceState& source) {
+  if (!source.trouble.empty()) return {{"name", source.name}, {"trouble", source.trouble}};
+  return {{"name", source.name}, {"serves", source.serves}, {"error_ns", source.error_ns}};
+}
+
 void add_ages(json& answer, const ClockReport& report) {
   const auto add = [&](const char* name, const ClockReport::Moment& moment) {
     if (moment)
@@ -83,6 +88,7 @@ json clock_answer(const ClockThread& clock) {
               {"sources", sources_answer(report)},
               {"evidence", evidence_answer(report.evidence)}};
   add_ages(answer, report);
+  for (const SourceState& each : report.choices) answer["choices"].push_back(choice_answer(each));
   if (report.evidence.reference) answer["reference"] = reference_answer(*report.evidence.reference);
   if (!report.trouble.empty()) answer["trouble"] = report.trouble;
   if (!report.recording_trouble.empty()) answer["recording_trouble"] = report.recording_trouble;

@@ -27,6 +27,10 @@ void judge_clock(const NodeView& view, const ClockReading& now, Problems& proble
     problems.push_back({"clock_degraded", Weight::kWarning,
                         "the node's clock is " + std::string(to_string(now.state)) + trouble,
                         kRemedy});
+  } else if (trouble.empty() && !report.choices.empty() && !report.choices[0].trouble.empty()) {
+    problems.push_back(
+        {"clock_degraded", Weight::kWarning,
+         "the node has fallen back to the kernel's clock: " + report.choices[0].trouble, kRemedy});
   }
   if (!report.evidence.contradiction.empty()) {
     problems.push_back({"clock_contradicted", Weight::kWarning,

@@ -11,6 +11,8 @@
 #include "hw/clock/reference_bound.hpp"
 #include "hw/clock/system_clock_source.hpp"
 #include "hw/clock/vmclock_source.hpp"
+#include "hw/os/tick_counter.hpp"
+#include "src/clock/source_list.hpp"
 #include "src/node/config/phc_device.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/threads/rehearsal_source.hpp"
@@ -73,20 +75,20 @@ KeptClockOptions kept_options(const Options::Clock& options) {
   return kept;
 }
 
-Opened open_phc(const Options::Clock& options) {
-  const Result<std::string> device = phc_device_of(options);
-  if (!device.ok()) return device.error();
-  // A device that states its bound is Amazon's, which refuses readings that follow each other
-  // closely.
-  const bool limited = phc_error_bound(device.value()).has_value();
-  Result<std::unique_ptr<PhcSource>> phc =
-      PhcSource::open({.device = device.value(),
-                       .max_error_ns = 0,
-                       .to_tai_ns = options.phc_to_tai_ns,
-                       .readings = limited ? 1 : static_cast<int>(options.phc_readings)});
-  if (!phc.ok()) return Error{"clock.phc_device: " + phc.error().message};
+// The kernel's clock as a second source. If nothing keeps it, it tells nothing, even if it would be
+// trusted.
+std::unique_ptr<ClockSource> second_source(const Options::Clock& options) {
+  KeptClockOptions kernel = kept_options(options);
+  kernel.system.trust_unsynchronized = false;
+  kernel.needs_ptp4l = false;
+  kernel.ignores_ptp4l = options.ptp4l_free_running;
+  kernel.report_trouble = nullptr;
+  return std::make_unique<KeptClockSource>(kernel);
+}
+
+KeptPhcOptions kept_phc_options(const Options::Clock& options, const std::string& device) {
   KeptPhcOptions kept;
-  kept.device = device.value();
+  kept.device = device;
   kept.added_ns = options.phc_to_tai_ns;
   kept.tai_offset_ns = options.tai_offset_s * kSecond;
   if (options.phc_timescale == "utc") kept.timescale = PhcTimescale::kUtc;
@@ -97,12 +99,70 @@ Opened open_phc(const Options::Clock& options) {
   kept.ptp4l = ptp4l_options(options);
   kept.needs_ptp4l = !options.ptp4l_socket.empty();
   kept.unstated_error_ns = options.unstated_error_ns;
-  // The witness: a kernel clock that nothing keeps tells nothing, even if it would be trusted.
-  KeptClockOptions kernel = kept_options(options);
-  kernel.system.trust_unsynchronized = false;
-  kernel.needs_ptp4l = false;
-  return std::unique_ptr<ClockSource>(std::make_unique<KeptPhcSource>(
-      std::move(phc).value(), std::make_unique<KeptClockSource>(kernel), kept));
+  return kept;
+}
+
+// The PHC that the options name at present. A bond that fails over has another one, and a driver
+// that is reloaded leaves the open one dead.
+class NamedPhc final : public ClockSource {
+ public:
+  explicit NamedPhc(Options::Clock options) : options_(std::move(options)) {}
+
+  [[nodiscard]] Status follow() {
+    const Result<std::string> device = phc_device_of(options_);
+    if (!device.ok()) return device.error();
+    if (device.value() == device_ && !phc_->has_failed()) return done();
+    // A device that states its bound is Amazon's, which refuses readings that follow each other
+    // closely.
+    const bool limited = phc_error_bound(device.value()).has_value();
+    Result<std::unique_ptr<PhcSource>> phc =
+        PhcSource::open({.device = device.value(),
+                         .max_error_ns = 0,
+                         .to_tai_ns = options_.phc_to_tai_ns,
+                         .readings = limited ? 1 : static_cast<int>(options_.phc_readings)});
+    if (!phc.ok()) return Error{"clock.phc_device: " + phc.error().message};
+    KeptPhcOptions kept = kept_phc_options(options_, device.value());
+    kept.ptp4l.has_new_clock = kept_ != nullptr;
+    device_ = device.value();
+    phc_ = phc->get();
+    kept_ = std::make_unique<KeptPhcSource>(std::move(phc).value(), second_source(options_), kept);
+    return done();
+  }
+
+  // These need one successful follow().
+  [[nodiscard]] Result<ClockSample> sample() override {
+    const Status followed = follow();
+    return followed.ok() ? kept_->sample() : followed.error();
+  }
+  [[nodiscard]] std::string name() const override { return kept_->name(); }
+  [[nodiscard]] ClockEvidence evidence() const override { return kept_->evidence(); }
+
+ private:
+  const Options::Clock options_;
+  std::optional<std::string> device_;
+  const PhcSource* phc_ = nullptr;  // owned by kept_
+  std::unique_ptr<KeptPhcSource> kept_;
+};
+
+// The configured source, and the kernel's clock if that is not the same.
+Opened open_list(const Options::Clock& options) {
+  const double holdover_ns = 1e9 * static_cast<double>(options.lost_half_width_ns) /
+                             std::max(1.0, static_cast<double>(options.worst_case_drift_ppb));
+  const bool has_phc = options.source == "phc";
+  auto list = std::make_unique<SourceList>(
+      SourceListOptions{nominal_ns_per_tick(), std::llround(std::min(holdover_ns, 1e18)), has_phc});
+  if (has_phc) {
+    auto phc = std::make_unique<NamedPhc>(options);
+    if (const Status opened = phc->follow(); !opened.ok()) return opened.error();
+    list->add(std::move(phc));
+    list->add(second_source(options));
+  } else if (!options.ptp4l_socket.empty() && options.ptp4l_free_running) {
+    list->add(std::make_unique<Ptp4lSource>(bare_system_clock(options), ptp4l_options(options)));
+    list->add(second_source(options));
+  } else {
+    list->add(std::make_unique<KeptClockSource>(kept_options(options)));
+  }
+  return std::unique_ptr<ClockSource>(std::move(list));
 }
 
 }  // namespace
@@ -117,7 +177,6 @@ TimeSource time_source_of(const Options::Clock& options) {
 }
 
 Opened open_clock_source(const Options::Clock& options) {
-  if (options.source == "phc") return open_phc(options);
   if (options.source == "clockbound") {
     return std::unique_ptr<ClockSource>(std::make_unique<ClockBoundSource>(
         bare_system_clock(options),
@@ -135,11 +194,7 @@ Opened open_clock_source(const Options::Clock& options) {
     return std::unique_ptr<ClockSource>(
         std::make_unique<ChronySource>(bare_system_clock(options), chrony_options(options)));
   }
-  if (!options.ptp4l_socket.empty() && options.ptp4l_free_running) {
-    return std::unique_ptr<ClockSource>(
-        std::make_unique<Ptp4lSource>(bare_system_clock(options), ptp4l_options(options)));
-  }
-  return std::unique_ptr<ClockSource>(std::make_unique<KeptClockSource>(kept_options(options)));
+  return open_list(options);
 }
 
 }  // namespace driftlock

@@ -47,6 +47,16 @@ void note_moments(ClockReport& report, const ClockStatus& status, ClockState bef
   if (status.steps != report.status.steps) report.last_step = now;
 }
 
+// While another source serves, no other line of the log says what the configured one lacks.
+void tell_fallback(const std::vector<SourceState>& before, const std::vector<SourceState>& after) {
+  const auto reason = [](const std::vector<SourceState>& all) {
+    return std::ranges::any_of(all, &SourceState::serves) ? all.front().trouble : "";
+  };
+  if (reason(after).empty() || reason(after) == reason(before)) return;
+  log_line(LogLevel::kWarning, "the clock falls back to its second source",
+           {{"unused", after.front().name}, {"trouble", reason(after)}});
+}
+
 void note_evidence(ClockReport& report, const ClockEvidence& evidence) {
   const auto& before = report.evidence.reference;
   if (before && evidence.reference && before->name != evidence.reference->name)
@@ -182,12 +192,15 @@ void ClockThread::turn() {
   recorder_.add(turn, source_->name(), evidence.reference, tai_offset_ns);
   const std::string recording_trouble = recorder_.trouble();
   tell_recording(recording_trouble);
+  std::vector<SourceState> choices = source_->states();
+  tell_fallback(report_.choices, choices);
   const ClockStatus status = model_.status();
   {
     const std::lock_guard lock(mutex_);
     note_moments(report_, status, before, told_);
     if (trouble.empty()) note_evidence(report_, evidence);
     report_.source = source_->name();
+    report_.choices = std::move(choices);
     report_.trouble = std::move(trouble);
     report_.status = status;
     report_.tai_offset_ns = tai_offset_ns;

@@ -26,6 +26,7 @@ struct ClockReport {
   ClockStatus status;             // at the latest sample
   ClockEvidence evidence;         // what the latest sample's error rests on
   Nanoseconds tai_offset_ns = 0;  // TAI - UTC
+  std::vector<SourceState> choices;  // the configured source first; may be empty
   std::uint64_t reference_changes = 0;
   std::string recording_trouble;
 

@@ -12,7 +12,8 @@ from netns import Process, need_namespaces, run
 
 SHOWN = (r"port +dpdk +net_af_xdp", r"kept by +ptp4l", r"runs [\d.]+ m?s after the kill", r"died at ",
          r"without --cut-off: [1-9]|--cut-off is not available", r"with --cut-off: 0\.|--cut-off is not available",
-         r"alice .*runs out of memory", r"bob leads [\d.]+ s after", r"clock of node 3 is .* ms ahead",
+         r"alice .*runs out of memory", r"bob leads [\d.]+ s after",
+         r"clock of node 3 is .* ms ahead|node 3 widens its bound by itself",
          r"moved from node", r"Locks lost: 0 of 12", r"3 nodes with [1-9]\d+ rules.* [1-9]\d* datagrams", r"^== Done")
 
 

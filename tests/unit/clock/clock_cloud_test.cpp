@@ -16,6 +16,7 @@
 #include "hw/clock/vmclock_source.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/clock/clock_model.hpp"
+#include "src/clock/source_list.hpp"
 
 namespace driftlock {
 namespace clock_cloud_test {
@@ -262,9 +263,13 @@ Result<ClockSample> read_phc(Nanoseconds phc_ns, Nanoseconds kernel_error_ns, bo
   options.device = "/dev/no-such-ptp";
   options.ptp4l.socket_path = "/no/such/ptp4l";
   options.stated_error_ns = stated_ns;
-  KeptPhcSource source(
-      std::make_unique<ScriptedClock>(phc_ns, 0, true),
-      std::make_unique<ScriptedClock>(1'000 * kSecond, kernel_error_ns, kernel_kept), options);
+  const auto kernel = [&] {
+    return std::make_unique<ScriptedClock>(1'000 * kSecond, kernel_error_ns, kernel_kept);
+  };
+  SourceList source({.first_is_phc = true});
+  source.add(std::make_unique<KeptPhcSource>(std::make_unique<ScriptedClock>(phc_ns, 0, true),
+                                             kernel(), options));
+  if (stated_ns) source.add(kernel());
   Result<ClockSample> sample = source.sample();
   *evidence = source.evidence();
   return sample;

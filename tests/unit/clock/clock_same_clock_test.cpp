@@ -60,9 +60,14 @@ class SameClock : public testing::Test {
     if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(PtpPortState::kSlave);
     if (id == PmcId::kCurrentDataSet) data[15] = 200;         // path delay
     if (id == PmcId::kTimePropertiesDataSet) data[2] = 0x08;  // TAI
+    if (id == PmcId::kCurrentDataSet) data[7] = offset_ns_;
+    if (id == PmcId::kParentDataSet) {
+      data[19] = grandmaster_class_;
+      data[24] = grandmaster_;
+    }
     if (id == PmcId::kTimeStatusNp) {
       for (std::size_t i = 0; i < 8; ++i)
-        data[8 + i] = static_cast<std::uint8_t>(kSyncNs >> (56 - 8 * i));
+        data[8 + i] = static_cast<std::uint8_t>(sync_ns_ >> (56 - 8 * i));
       data[41] = 1;  // a grandmaster is present
     }
     if (id == PmcId::kPortPropertiesNp) data[11] = has_software_stamps_ ? 0 : 1;
@@ -105,6 +110,10 @@ class SameClock : public testing::Test {
   bool has_software_stamps_ = false;
   bool is_read_only_ = false;
   std::uint8_t phc_index_ = 0;
+  std::uint8_t grandmaster_ = 1;
+  std::uint8_t grandmaster_class_ = 6;
+  std::uint8_t offset_ns_ = 0;
+  Nanoseconds sync_ns_ = kSyncNs;
 };
 
 TEST_F(SameClock, APhcWithAnotherTimeIsRefused) {
@@ -135,6 +144,20 @@ TEST_F(SameClock, TheKindOfTimeStampsMustFitTheClock) {
 TEST_F(SameClock, TheFirstAnswerOfAPtp4lThatOnlyMeasuresGivesNoBound) {
   options_.ptp4l.free_running = true;
   EXPECT_NE(refusal_of_phc(kSyncNs).find("needs 8 Syncs"), std::string::npos);
+}
+
+TEST_F(SameClock, ANewGrandmasterCountsFromItsEighthOffset) {
+  Ptp4lSource source(std::make_unique<StandingClock>(kSyncNs + kMillisecond), options_.ptp4l);
+  source.judge({JudgedClock::kPhc, 0});
+  ASSERT_EQ(refusal_of(source), "");
+  ++grandmaster_;
+  for (int repeated = 0; repeated < 12; ++repeated, ++sync_ns_) ASSERT_NE(refusal_of(source), "");
+  for (offset_ns_ = 1; offset_ns_ < 8; ++offset_ns_, ++sync_ns_) ASSERT_NE(refusal_of(source), "");
+  EXPECT_EQ(refusal_of(source), "");
+  EXPECT_EQ(source.evidence().basis, ErrorBasis::kStated);
+  grandmaster_class_ = 248;
+  EXPECT_EQ(refusal_of(source), "");
+  EXPECT_EQ(source.evidence().basis, ErrorBasis::kFreeMaster);
 }
 
 TEST(SyncTimes, OneSyncThatFitsDoesNotClearAClock) {

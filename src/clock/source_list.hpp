@@ -1,0 +1,63 @@
+// SourceList: the machine's sources of time, as one source. Each gives an interval or nothing at
+// every sample, and the narrowest interval serves. Pure; owned by the clock thread.
+//
+// Invariants:
+//  - if two stated intervals exclude each other, either may be wrong, so the sample covers both;
+//  - a master that runs free never overrules a traceable source, or the holdover after one.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/clock/source.hpp"
+
+namespace driftlock {
+
+struct SourceListOptions {
+  double ns_per_tick = 1.0;
+  Nanoseconds holdover_ns = 5'000 * kSecond;  // how long a bound lasts without its source
+  // The first source is a PHC. The kernel's clock is then a second clock, but may be a copy of the
+  // first. Otherwise the first source measures the kernel's clock, and refutes an assumed error.
+  bool first_is_phc = false;
+};
+
+class SourceList final : public ClockSource {
+ public:
+  explicit SourceList(const SourceListOptions& options) : options_(options) {}
+  // Add the configured source first.
+  void add(std::unique_ptr<ClockSource> source) { entries_.push_back({std::move(source)}); }
+
+  [[nodiscard]] Result<ClockSample> sample() override;
+  [[nodiscard]] std::string name() const override { return entries_[serving_].source->name(); }
+  [[nodiscard]] ClockEvidence evidence() const override;
+  [[nodiscard]] std::vector<SourceState> states() const override;
+
+ private:
+  struct Entry {
+    std::unique_ptr<ClockSource> source;
+    std::optional<ClockSample> sample{};  // none if the source gives none, or is refuted
+    ClockEvidence evidence{};
+    std::string trouble{};  // why it cannot serve; empty if it can
+    bool had_traceable_master = false;
+
+    void refute(std::string why);
+  };
+
+  void read(Entry& entry);
+  void judge_free_master(Entry& entry) const;
+  void compare(Entry& first, Entry& other);
+  [[nodiscard]] std::size_t choose() const;
+  [[nodiscard]] bool is_within(Nanoseconds span_ns, std::optional<std::uint64_t> since_ticks,
+                               const Entry& entry) const;
+
+  SourceListOptions options_;
+  std::vector<Entry> entries_;
+  std::size_t serving_ = 0;
+  std::optional<std::uint64_t> served_ticks_;     // of the latest sample that served
+  std::optional<std::uint64_t> traceable_ticks_;  // of the latest sample with a stated error
+  std::string contradiction_;
+};
+
+}  // namespace driftlock
