@@ -24,6 +24,7 @@
 #pragma once
 
 #include <Eigen/Core>
+#include <Eigen/LU>
 #include <array>
 
 #include "src/clock/forecast.hpp"
@@ -96,7 +97,10 @@ class KalmanFilter {
     const Matrix apa = ap - ap.col(0).lazyProduct(k.transpose());  // A P A'
     const Matrix joseph = apa + r * k.lazyProduct(k.transpose());
     x_ += k * innovation.value_ns;
+    const Vector before = p_.diagonal();
     p_ = (joseph + joseph.transpose()) / 2;  // rounding must not make it asymmetric
+    if (!is_resolved(before)) [[unlikely]]
+      p_ = (kStates * p_.diagonal().cwiseAbs() + kResolution * before).eval().asDiagonal();
   }
 
   // After a step: resets the offset, keeps the other states, and adds `frequency_variance`.
@@ -129,6 +133,21 @@ class KalmanFilter {
   }
 
  private:
+  // An update cannot shrink a variance by more than this factor: the rest would be rounding.
+  static constexpr double kResolution = 1e-13;
+
+  // False if rounding has spoiled an update, as after a step of a second on a clock that is good to
+  // a nanosecond. The covariance then restarts from a diagonal that covers it.
+  [[nodiscard]] bool is_resolved(const Vector& before) const {
+    const double minor = p_(0, 0) * p_(1, 1) - p_(0, 1) * p_(0, 1);
+    const bool is_fine = p_(0, 0) >= 0 && minor >= 0 && p_(1, 1) >= kResolution * before(1);
+    if constexpr (kStates == 2) {
+      return is_fine;
+    } else {
+      return is_fine && p_(2, 2) >= kResolution * before(2) && p_.determinant() >= 0;
+    }
+  }
+
   Vector x_ = Vector::Zero();
   Matrix p_ = Matrix::Zero();
 };

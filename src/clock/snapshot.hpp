@@ -60,8 +60,11 @@ struct ClockSnapshot {
       v[0] +
       distance_ns * (v[1] + distance_ns * (v[2] + distance_ns * (v[3] + distance_ns * v[4])));
   // The estimate and the true time both lie within the hard bound, which therefore caps sigma.
+  // The comparison also fails if sigma is no number.
+  const double sigma_ns = std::sqrt(variance);
+  const Nanoseconds cap_ns = reading.tai.half_width();
   reading.sigma_ns =
-      std::min(static_cast<Nanoseconds>(std::sqrt(variance)), reading.tai.half_width());
+      sigma_ns < static_cast<double>(cap_ns) ? static_cast<Nanoseconds>(sigma_ns) : cap_ns;
   reading.state = snapshot.state;
   reading.jumped_ahead_ns = snapshot.jumped_ahead_ns;
   if (reading.state == ClockState::kSync &&
