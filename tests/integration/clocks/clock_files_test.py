@@ -240,6 +240,9 @@ class Report(Case):
     def test_time_without_a_reference_counts(self) -> None:
         ways: list[tuple[Line, str]] = [
             (logs.ptp4l, "ptp4l[700.0]: port 1 (eth0): SLAVE to FAULTY on FAULT_DETECTED"),
+            *((lambda k, x, by=name: f"{by}[{500 + k}.0]: eth0 offset {x:.0f} s2 freq +0", f"{name}[700.0]: {loss}")
+              for name, loss in (("ts2phc", "source ts not valid"), ("ts2phc", "eth0 offset 1 s3 freq +0 holdover"),
+                                 ("phc2sys", "source clock not ready, waiting..."))),
             (logs.tracking, logs.tracking(200, 0).replace(" N ", " ? ")),
             (FORMATS["ptpd"][1], f"{at(200)}, lstn_reset, 2"), (lambda k, x: f"{k},2,{x}", "200,16,0")]
         for line, loss in ways:

@@ -38,6 +38,13 @@ class LoggedClock {
     if (resumes && !line.text.empty()) reading.bound_ns = kMissing;
   }
 
+  // For a line that is about all clocks of a program. It comes every second, so only the first of a
+  // run is an event.
+  void add_if_meant(const LogLine& line) {
+    if (!record_.name.starts_with(line.clock) || line.process != process_) return;
+    if (!record_.ends_unreferenced) add(line, last_line_);
+  }
+
   [[nodiscard]] bool has_name_of(const LoggedClock& other) const {
     return record_.name == other.record_.name && record_.format == other.record_.format;
   }
@@ -203,6 +210,10 @@ Result<ClockRecords> read_daemon_log(table::TextFile& file, const SeriesOptions&
     table::split(text, table::kBlanks, fields);
     std::optional<LogLine> line = parse_log_line(text, fields);
     if (!line) continue;
+    if (line->is_for_all) {
+      for (LoggedClock& each : processes) each.add_if_meant(*line);
+      continue;
+    }
     if (!options.column.empty() && line->kind == LogKind::kOffset) {
       if (Status chosen = choose_field(*line, fields, options); !chosen.ok()) return chosen.error();
     }

@@ -147,9 +147,26 @@ std::optional<LogLine> parse_ptpd(std::string_view text) {
   return line;
 }
 
+// What ts2phc and phc2sys say while they have no source.
+bool says_no_source(std::string_view message) {
+  constexpr std::array kBeginnings{"source ts not valid",    "reference clock (",
+                                   "nmea source timed out",  "nmea: rmc time stamp stale",
+                                   "source clock not ready", "master clock not ready",
+                                   "no PHC ready",           "Waiting for ptp4l"};
+  return std::ranges::any_of(kBeginnings,
+                             [message](const char* each) { return message.starts_with(each); });
+}
+
 std::optional<LogLine> linuxptp_message(const Fields& fields) {
   LogLine line = offset_line("linuxptp log", "offset", fields, 1);
-  if (fields[0] == "offset" && fields[2].starts_with('s') && fields[3] == "freq") {
+  const std::string_view message(fields[0].begin(), fields.all.back().end());
+  line.is_for_all = says_no_source(message);
+  // In holdover ts2phc measures against pulses whose time nobody confirms.
+  if (line.is_for_all || (fields[0] == "offset" && fields[5] == "holdover")) {
+    line.kind = LogLine::Kind::kState;
+    line.text = line.is_for_all ? message : "holdover";
+    line.unreferenced = true;
+  } else if (fields[0] == "offset" && fields[2].starts_with('s') && fields[3] == "freq") {
     if (fields[2] == "s0") line.servo = LogLine::Servo::kUnlocked;
     if (fields[2] == "s1") line.servo = LogLine::Servo::kStepped;
   } else if (fields[0] == "rms" && fields[2] == "max" && fields[4] == "freq") {
@@ -161,7 +178,7 @@ std::optional<LogLine> linuxptp_message(const Fields& fields) {
     line.unreferenced = fields[1] == "local";
   } else if (fields[0] == "port" && (fields[3] == "to" || fields[4] == "to")) {
     line.kind = LogLine::Kind::kState;
-    line.text = std::string(fields[0].begin(), fields.all.back().end());
+    line.text = message;
     line.unreferenced = line.text.find("SLAVE to ") != kNowhere;
   } else {
     return std::nullopt;
@@ -251,7 +268,9 @@ std::optional<LogLine> parse_log_line(std::string_view line, const table::Row& f
     if (first == 0 || fields[first - 1].ends_with(':')) {
       if (auto found = parse_ntpd(rest)) return found;
     }
-    if (!is_one_of(rest[0], {"offset", "rms", "selected", "port"})) continue;
+    if (!is_one_of(rest[0], {"offset", "rms", "selected", "port"}) &&
+        !says_no_source({rest[0].begin(), line.end()}))
+      continue;
     if (auto found = linuxptp_message(rest)) {
       read_prefix({line.begin(), rest[0].begin()}, *found);
       return found;

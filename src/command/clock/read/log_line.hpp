@@ -24,6 +24,7 @@ struct LogLine {
   std::size_t field = 0;      // of the offset, from 0
   Reading reading;            // without its time
   bool unreferenced = false;  // the line says that the clock follows no master or server
+  bool is_for_all = false;    // it is about every clock of its process, and names none
   Servo servo = Servo::kLocked;
 };
 
