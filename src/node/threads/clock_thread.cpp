@@ -166,7 +166,11 @@ bool ClockThread::was_disrupted() {
 
 void ClockThread::publish(ClockSnapshot snapshot, Nanoseconds tai_offset_ns) {
   own_.store(snapshot);
-  if (adjust_) adjust_(snapshot);
+  if (adjust_) {
+    const ClockSnapshot own = snapshot;
+    adjust_(snapshot);
+    steps_.count(own, snapshot);
+  }
   published_.store(snapshot);
   if (segment_) segment_->publish(snapshot);
   if (clockbound_) clockbound_->publish(snapshot, tai_offset_ns);
@@ -175,6 +179,7 @@ void ClockThread::publish(ClockSnapshot snapshot, Nanoseconds tai_offset_ns) {
 void ClockThread::turn() {
   ClockTurn turn;
   turn.disrupted = was_disrupted();
+  if (turn.disrupted) steps_.forget();
   std::string trouble;
   Result<ClockSample> sample = source_->sample();
   if (!sample.ok()) {

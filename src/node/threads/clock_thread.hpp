@@ -15,6 +15,7 @@
 #include "hw/clock/clockbound_writer.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/clock_model.hpp"
+#include "src/clock/published_steps.hpp"
 #include "src/clock/source.hpp"
 #include "src/node/config/options.hpp"
 
@@ -78,6 +79,7 @@ class ClockThread {
   std::optional<std::uint64_t> disruption_marker_;  // clock thread
   ClockModel model_;                                // clock thread
   std::function<void(ClockSnapshot&)> adjust_;
+  PublishedSteps steps_;
   Seqlock<ClockSnapshot> own_;        // writer: clock thread; readers: any
   Seqlock<ClockSnapshot> published_;  // writer: clock thread; readers: any
   std::unique_ptr<ClockSegmentWriter> segment_;
