@@ -22,12 +22,20 @@ std::uint32_t KeptLocks::share_of_table() const {
   return static_cast<std::uint32_t>((ledger_.options.kept_max * own + kSlotCount - 1) / kSlotCount);
 }
 
+// Beyond the share, a namespace may have as many records as the reserve has left. So none can take
+// more than half of what the others have left over.
+bool KeptLocks::has_room(std::uint16_t namespace_id) const {
+  const KeptTable& kept = ledger_.kept;
+  const std::uint32_t share = share_of_table();
+  return kept.count() < share ||
+         kept.count() + kept.count_in(namespace_id) < KeptTable::with_reserve(share);
+}
+
 KeptHold* KeptLocks::add(const StoredHold& stored) {
   KeptTable& kept = ledger_.kept;
   if (kept.keeper() == kNil) kept.set_keeper(sessions_.open_keeper());
-  KeptHold* const hold = kept.keeper() == kNil ? nullptr : kept.add(stored.token);
+  KeptHold* const hold = kept.keeper() == kNil ? nullptr : kept.add(stored);
   if (hold == nullptr) return nullptr;
-  hold->stored = stored;
   hold->keep_until(0);
   hold->owner.id = ledger_.sessions.at(kept.keeper()).id;
   hold->owner.client_id = stored.client_id;
@@ -38,10 +46,10 @@ KeptHold* KeptLocks::add(const StoredHold& stored) {
 }
 
 KeptHold* KeptLocks::add(std::uint32_t claim) {
-  if (ledger_.kept.count() >= share_of_table()) return nullptr;
   const LockTable& locks = ledger_.locks;
   const Claim& holder = locks.claim(claim);
   const std::uint32_t lock = locks.lock_of(claim);
+  if (!has_room(locks.namespace_of(lock))) return nullptr;
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   const std::string_view key = as_text({bytes.data(), locks.copy_key(lock, bytes)});
   StoredHold stored;

@@ -63,6 +63,7 @@ class KeptLocks {
  private:
   [[nodiscard]] KeptHold* add(const StoredHold& stored);
   [[nodiscard]] std::uint32_t share_of_table() const;
+  [[nodiscard]] bool has_room(std::uint16_t namespace_id) const;
   void check(KeptHold& hold, const ClockReading& now);
   [[nodiscard]] bool make_way(const StoredHold& stored, const ClockReading& now);
   [[nodiscard]] bool occupy(KeptHold& hold, const ClockReading& now);

@@ -11,6 +11,20 @@ KeptTable::KeptTable(std::uint32_t holds_max, std::pmr::memory_resource* memory)
   holds_.reserve(holds_max);
   free_.reserve(holds_max);
   by_token_.reserve(holds_max == 0 ? 0 : holds_max - 1);
+  counts_.reserve(std::min(holds_max, 1U << 16U));
+}
+
+std::uint32_t KeptTable::count_in(std::uint16_t namespace_id) const {
+  const std::uint32_t* const count = counts_.find(namespace_id + 1U);
+  return count == nullptr ? 0 : *count;
+}
+
+void KeptTable::set_count(std::uint16_t namespace_id, std::uint32_t count) {
+  if (count == 0) {
+    counts_.erase(namespace_id + 1U);
+  } else {
+    counts_.set(namespace_id + 1U, count);
+  }
 }
 
 const KeptHold* KeptTable::find(std::uint64_t token) const {
@@ -29,7 +43,8 @@ const Session& KeptTable::owner_of(std::uint64_t token) const {
   return hold->owner;
 }
 
-KeptHold* KeptTable::add(std::uint64_t token) {
+KeptHold* KeptTable::add(const StoredHold& stored) {
+  const std::uint64_t token = stored.token;
   DRIFTLOCK_ASSERT(token != 0 && find(token) == nullptr);
   if (count_ == due_ns_.size()) return nullptr;
   if (free_.empty()) {
@@ -38,7 +53,8 @@ KeptHold* KeptTable::add(std::uint64_t token) {
   }
   KeptHold& hold = holds_[free_.back()] = {};
   free_.pop_back();
-  hold.stored.token = token;
+  hold.stored = stored;
+  set_count(stored.namespace_id, count_in(stored.namespace_id) + 1);
   // A receipt for an earlier record with this token must not count for this one.
   hold.version = hold.stored_version = changes();
   by_token_.set(token, index_of(hold));
@@ -51,6 +67,7 @@ void KeptTable::erase(KeptHold& hold) {
   by_token_.erase(std::exchange(hold.stored.token, 0));
   due_ns_[index_of(hold)] = kNever;
   free_.push_back(index_of(hold));
+  set_count(hold.stored.namespace_id, count_in(hold.stored.namespace_id) - 1);
   --count_;
 }
 

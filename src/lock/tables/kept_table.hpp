@@ -39,8 +39,14 @@ class KeptTable {
  public:
   KeptTable(std::uint32_t holds_max, std::pmr::memory_resource* memory);
 
+  // The room for a limit: a quarter more, for namespaces that have few records when it is reached.
+  [[nodiscard]] static constexpr std::uint32_t with_reserve(std::uint32_t limit) {
+    return limit + limit / 4;
+  }
+
   [[nodiscard]] bool any() const { return count_ != 0; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
+  [[nodiscard]] std::uint32_t count_in(std::uint16_t namespace_id) const;
   // The session that holds kept locks for holders that are gone; kNil until one is needed.
   [[nodiscard]] std::uint32_t keeper() const { return keeper_; }
   void set_keeper(std::uint32_t session) { keeper_ = session; }
@@ -52,8 +58,8 @@ class KeptTable {
   }
   [[nodiscard]] bool is_kept(std::uint64_t token) const;
   [[nodiscard]] const Session& owner_of(std::uint64_t token) const;
-  // A blank record; null if the table is full.
-  [[nodiscard]] KeptHold* add(std::uint64_t token);
+  // Null if the table is full.
+  [[nodiscard]] KeptHold* add(const StoredHold& stored);
   void erase(KeptHold& hold);
   // Calls visit(KeptHold&), which may erase that record.
   template <typename Visit>
@@ -105,11 +111,14 @@ class KeptTable {
     return static_cast<std::uint32_t>(&hold - holds_.data());
   }
 
+  void set_count(std::uint16_t namespace_id, std::uint32_t count);
+
   std::uint32_t count_ = 0;
   std::uint32_t keeper_ = kNil;
   std::pmr::vector<KeptHold> holds_;  // a record whose token is 0 is free
   std::pmr::vector<std::uint32_t> free_;
   IdIndex<std::uint32_t> by_token_;
+  IdIndex<std::uint32_t> counts_;         // by the namespace's id plus 1; none is 0
   std::pmr::vector<Nanoseconds> due_ns_;  // by record
   Nanoseconds soonest_ns_ = kNever;
   std::size_t cursor_ = 0;

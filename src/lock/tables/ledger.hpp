@@ -49,7 +49,7 @@ class Ledger {
         descriptions(std::min(options.described_max, options.sessions.sessions_max),
                      options.locks.locks_max, memory),
         groups(options.groups_max, memory),
-        kept(options.kept_max, memory),
+        kept(KeptTable::with_reserve(options.kept_max), memory),
         suspects(options.sessions.sessions_max, memory),
         vacancies(options.locks, memory),
         trail(options.has_trail, memory),

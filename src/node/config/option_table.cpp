@@ -104,7 +104,8 @@ std::vector<OptionRow> table_rows() {
        "Acquires of several locks whose answer is remembered."},
       {"limits.kept_max", DRIFTLOCK_NUMBER(limits.kept_max, 1 << 14, 1, 1 << 20),
        "Locks at once that are kept or have a value, at up to 2.5 KiB each. In a cluster it is the "
-       "limit of all nodes together, because one may inherit all slots."},
+       "limit of all nodes together, because one may inherit all slots. A quarter more is reserved "
+       "for namespaces that have few of them."},
       {"limits.sessions_per_client_max",
        DRIFTLOCK_NUMBER(limits.sessions_per_client_max, 0, 0, 1 << 24),
        "Sessions that one client may have at once; 0: no limit of its own."},
