@@ -23,7 +23,7 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       roster_(member_, engines_.rosters()),
       standby_(member_),
       kept_writer_(member_, engines_, options.kept_alone),
-      kept_loader_(member_, engines_, kept_writer_) {
+      kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
   engines_.set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);
 }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,15 @@ struct CoordinatorRequest {
   std::vector<std::string> deletes;
   std::vector<std::string> then;
   std::vector<std::string> otherwise;
+  // For reading in pages: each name gives at most `page_keys` keys (0: all), in their order. It
+  // begins after its entry in `read_after`, if it has one.
+  std::uint32_t page_keys = 0;
+  std::map<std::string, std::string> read_after{};
+
+  [[nodiscard]] std::string first_key_of(const std::string& name) const {
+    const auto last = read_after.find(name);
+    return last == read_after.end() ? name : last->second + '\0';
+  }
 };
 
 struct CoordinatorAnswer {
@@ -47,6 +57,7 @@ struct CoordinatorAnswer {
   std::vector<KeyValue> read;
   std::vector<std::string> read_names;  // the names that the request asked to read
   std::string trouble;
+  std::vector<std::string> deleted{};  // keys, as a watch has seen
 };
 
 class Coordinator {

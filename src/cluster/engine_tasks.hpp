@@ -16,6 +16,7 @@ namespace driftlock::cluster {
 struct Slicing {
   std::uint32_t records = 1024;
   std::uint32_t slices = 64;
+  std::uint32_t kept_page = 128;  // records of one range in an answer of the coordinator
 };
 
 // Ends the work of one turn after Slicing::slices, or earlier on a busy host: a turn must be short

@@ -8,7 +8,7 @@
 namespace driftlock::cluster {
 namespace {
 
-// Each request reads at most this part of all records, so that no answer keeps the thread long.
+// Each request reads a page of each of the keys' ranges in one such part of the slots.
 constexpr std::uint16_t kReadParts = 4;
 constexpr std::size_t kLoadedPerTurn = 512;
 constexpr Nanoseconds kReadRetryNs = 20 * kMillisecond;
@@ -23,13 +23,16 @@ bool KeptLoader::owns(std::uint16_t slot, std::uint32_t epoch) const {
 std::vector<CoordinatorRequest> KeptLoader::step(const ClockReading& now) {
   std::erase_if(found_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
   if (!brought_.empty()) take_brought();
+  deadlines_.turn(now);
   is_paused_ = !member_.is_member() || now.state == ClockState::kLost ||
                !is_due(failed_at_ns_, kReadRetryNs, now);
   if (is_paused_) return {};
   const bool lacked_room = std::exchange(lacks_room_, false);
-  for (std::size_t i = 0; i < engines_.all().size() && !found_.empty(); ++i) load(i);
+  for (std::size_t i = 0; i < engines_.all().size() && !found_.empty(); ++i) load(i, now);
   if (lacks_room_ && !lacked_room) notes_.push_back({kNoRoomForKeptText, true});
   std::vector<CoordinatorRequest> requests = begin_reads();
+  std::ranges::move(std::exchange(next_pages_, {}), std::back_inserter(requests));
+  for (CoordinatorRequest& request : requests) request.page_keys = page_keys_;
   if (lacks_room_) failed_at_ns_ = now.tai.latest;
   return requests;
 }
@@ -38,8 +41,8 @@ std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
   SlotSet wanted = engines_.awaiting_kept();
   if (wanted.none()) return {};
   for (const auto& [slot, found] : found_) wanted.reset(slot);
-  for (const auto& [id, asked] : reads_) {
-    for (const auto& [slot, epoch] : asked) {
+  for (const auto& [id, read] : reads_) {
+    for (const auto& [slot, epoch] : read.asked) {
       if (owns(slot, epoch)) wanted.reset(slot);
     }
   }
@@ -51,28 +54,60 @@ std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
     std::vector<std::string>& names = requests.back().then;
     if (std::string name = keys_.kept_near(slot); names.empty() || names.back() != name)
       names.push_back(std::move(name));
-    reads_[last_id_][slot] = member_.map().slots[slot].epoch;
+    reads_[last_id_].asked[slot] = member_.map().slots[slot].epoch;
   }
   return requests;
 }
 
-void KeptLoader::answered(const CoordinatorAnswer& answer, const ClockReading& now) {
-  if (answer.id == 0) {
-    for (const KeyValue& pair : answer.read) {
-      if (pair.key.starts_with(keys_.kept()) && is_brought(pair.value))
-        brought_.push_back(pair.value);
-    }
-    return;
+void KeptLoader::take_events(const CoordinatorAnswer& answer) {
+  for (const KeyValue& pair : answer.read) {
+    if (!pair.key.starts_with(keys_.kept())) continue;
+    if (is_brought(pair.value)) brought_.push_back(pair.value);
+    if (const Result<StoredHold> hold = decode_stored_hold(pair.value); hold.ok())
+      deadlines_.written(pair.key, hold.value());
   }
-  const auto asked = reads_.extract(answer.id);
-  if (asked.empty()) return;
-  if (answer.reached) return take_records(asked.mapped(), answer);
-  failed_at_ns_ = now.tai.latest;
+  for (const std::string& key : answer.deleted) deadlines_.deleted(key);
 }
 
-void KeptLoader::take_records(const Epochs& asked, const CoordinatorAnswer& answer) {
+// It reads nothing if no range has filled its page.
+CoordinatorRequest KeptLoader::page_after(const CoordinatorAnswer& answer) const {
+  CoordinatorRequest request;
+  for (const std::string& name : answer.read_names) {
+    std::uint32_t count = 0;
+    for (const KeyValue& pair : answer.read) {
+      if (!pair.key.starts_with(name) || ++count != page_keys_) continue;
+      request.then.push_back(name);
+      request.read_after[name] = pair.key;
+    }
+  }
+  return request;
+}
+
+void KeptLoader::answered(const CoordinatorAnswer& answer, const ClockReading& now) {
+  if (answer.id == 0) return take_events(answer);
+  auto found = reads_.extract(answer.id);
+  if (found.empty()) return;
+  if (!answer.reached) {
+    if (!std::exchange(is_failing_, true)) {
+      notes_.push_back(
+          {"kept locks cannot be read, so their slots grant nothing yet: " + answer.trouble, true});
+    }
+    failed_at_ns_ = now.tai.latest;
+    return;
+  }
+  Read& read = found.mapped();
+  read.pairs.insert(read.pairs.end(), answer.read.begin(), answer.read.end());
+  CoordinatorRequest next = page_after(answer);
+  if (next.then.empty()) return take_records(read);
+  next.id = ++last_id_;
+  reads_[next.id] = std::move(read);
+  next_pages_.push_back(std::move(next));
+}
+
+void KeptLoader::take_records(const Read& read) {
+  is_failing_ = false;
   Epochs opened;
-  for (const auto& [slot, epoch] : asked) {
+  for (const auto& [slot, epoch] : read.asked) {
     if (!owns(slot, epoch) || !engines_.awaiting_kept()[slot]) continue;
     opened[slot] = epoch;
     found_[slot] = {epoch, {}};
@@ -82,7 +117,7 @@ void KeptLoader::take_records(const Epochs& asked, const CoordinatorAnswer& answ
     if (change.is_brought && !change.record.empty() && opened.contains(change.slot))
       found_[change.slot].records.push_back(change.record);
   }
-  for (const KeyValue& pair : answer.read) {
+  for (const KeyValue& pair : read.pairs) {
     const Result<StoredHold> hold = decode_stored_hold(pair.value);
     if (!hold.ok()) {
       notes_.push_back({pair.key + " is ignored: " + hold.error().message, true});
@@ -111,7 +146,8 @@ void KeptLoader::take_brought() {
 }
 
 // Goes on after the slots of the last turn, so that one that does not fit holds up no other.
-void KeptLoader::load(std::size_t lcore) {
+void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
+  bool are_corrected = false;
   SlotSet slots;
   std::vector<StoredHold> holds;
   for (std::size_t i = 0; i < kSlotCount && holds.size() < kLoadedPerTurn; ++i) {
@@ -120,12 +156,17 @@ void KeptLoader::load(std::size_t lcore) {
     if (found == found_.end()) continue;
     if (member_.self().lcore_of(member_.map().slots[next_slot_].owner.shard) != lcore) continue;
     slots.set(next_slot_);
-    for (const std::string& record : found->second.records)
-      holds.push_back(decode_stored_hold(record).value());
+    for (const std::string& record : found->second.records) {
+      StoredHold& hold = holds.emplace_back(decode_stored_hold(record).value());
+      const Nanoseconds end_ns = deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold);
+      are_corrected = are_corrected || end_ns > saturating_add(hold.until_ns, kSecond);
+      hold.until_ns = end_ns;
+    }
   }
   if (slots.none()) return;
   const EngineAccess& access = engines_.all()[lcore];
   LoadTask task(holds, slots, access.duties->get());
+  task.date(now, are_corrected);
   access.run(task);
   engines_.note_loaded(task.loaded());
   lacks_room_ = lacks_room_ || task.lacks_room();

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/cluster/kept_deadlines.hpp"
 #include "src/cluster/kept_writer.hpp"
 #include "src/cluster/notes.hpp"
 
@@ -20,8 +21,13 @@ class KeptLoader {
   // The ids of its requests have this bit.
   static constexpr std::uint64_t kIdBit = std::uint64_t{1} << 62;
 
-  KeptLoader(const Member& member, Engines& engines, const KeptWriter& writer)
-      : member_(member), engines_(engines), writer_(writer), keys_{member.options().prefix} {}
+  KeptLoader(const Member& member, Engines& engines, const KeptWriter& writer,
+             std::uint32_t page_keys)
+      : member_(member),
+        engines_(engines),
+        writer_(writer),
+        keys_{member.options().prefix},
+        page_keys_(page_keys) {}
 
   // Call it after the engines have their duties under the member's map.
   [[nodiscard]] std::vector<CoordinatorRequest> step(const ClockReading& now);
@@ -34,6 +40,10 @@ class KeptLoader {
 
  private:
   using Epochs = std::map<std::uint16_t, std::uint32_t>;  // by slot
+  struct Read {
+    Epochs asked;
+    std::vector<KeyValue> pairs;  // of the pages so far
+  };
   struct Found {
     std::uint32_t epoch = 0;
     std::vector<std::string> records;
@@ -41,22 +51,28 @@ class KeptLoader {
 
   [[nodiscard]] bool owns(std::uint16_t slot, std::uint32_t epoch) const;
   [[nodiscard]] std::vector<CoordinatorRequest> begin_reads();
-  void take_records(const Epochs& asked, const CoordinatorAnswer& answer);
+  void take_events(const CoordinatorAnswer& answer);
+  [[nodiscard]] CoordinatorRequest page_after(const CoordinatorAnswer& answer) const;
+  void take_records(const Read& read);
   void take_brought();
-  void load(std::size_t lcore);
+  void load(std::size_t lcore, const ClockReading& now);
 
   const Member& member_;
   Engines& engines_;
   const KeptWriter& writer_;
   const StoreKeys keys_;
-  std::map<std::uint64_t, Epochs> reads_;  // under way, by id
-  std::map<std::uint16_t, Found> found_;   // by slot: read, and not loaded yet
-  std::vector<std::string> brought_;       // by other nodes, as the watch has told
+  const std::uint32_t page_keys_;
+  KeptDeadlines deadlines_;
+  std::vector<CoordinatorRequest> next_pages_;
+  std::map<std::uint64_t, Read> reads_;   // under way, by the id of the latest page
+  std::map<std::uint16_t, Found> found_;  // by slot: read, and not loaded yet
+  std::vector<std::string> brought_;      // by other nodes, as the watch has told
   std::vector<Note> notes_;
   std::uint64_t last_id_ = kIdBit;
   Nanoseconds failed_at_ns_ = kLongAgo;
   std::uint16_t next_slot_ = 0;
   bool is_paused_ = false;
+  bool is_failing_ = false;
   bool lacks_room_ = false;
 };
 

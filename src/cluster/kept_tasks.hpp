@@ -3,6 +3,7 @@
 #pragma once
 
 #include <bitset>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -20,7 +21,7 @@ class TakeChangesTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
     now_ = now;
     count_ = 0;
-    while (count_ < changes_.size() && engine.kept().take_change(changes_[count_])) ++count_;
+    while (count_ < changes_.size() && engine.kept().take_change(changes_[count_], now)) ++count_;
     return true;
   }
   [[nodiscard]] std::span<const KeptChange> changes() const { return {changes_.data(), count_}; }
@@ -64,8 +65,15 @@ class LoadTask final : public EngineTask {
   LoadTask(std::span<const StoredHold> holds, const Slots& slots, Duties* duties)
       : left_(holds), loaded_(slots), duties_(duties) {}
 
+  // The records' ends are by the clock of that reading, so nothing is loaded after a later step.
+  // `are_corrected`: they differ from the stored ends.
+  void date(const ClockReading& now, bool are_corrected) {
+    jumped_ns_ = now.jumped_ahead_ns;
+    are_corrected_ = are_corrected;
+  }
+
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    if (now.state == ClockState::kLost) {
+    if (now.state == ClockState::kLost || (jumped_ns_ && jumped_ns_ != now.jumped_ahead_ns)) {
       loaded_.reset();
       return true;
     }
@@ -81,7 +89,7 @@ class LoadTask final : public EngineTask {
   void load(const StoredHold& hold, Engine& engine, const ClockReading& now) {
     // The locks of the slot's earlier epoch are still being dropped.
     const bool is_stale = SlotOwnership::is_stale(engine.ownership().duty_of(hold.name()));
-    if (!is_stale && engine.kept().load(hold, now)) return;
+    if (!is_stale && engine.kept().load(hold, now, are_corrected_)) return;
     loaded_.reset(slot_of(hold.name()));
     lacks_room_ = lacks_room_ || !is_stale;
   }
@@ -89,6 +97,8 @@ class LoadTask final : public EngineTask {
   std::span<const StoredHold> left_;
   Slots loaded_;
   Duties* duties_;
+  std::optional<Nanoseconds> jumped_ns_;
+  bool are_corrected_ = false;
   bool lacks_room_ = false;
 };
 

@@ -102,17 +102,18 @@ void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
   if (!std::exchange(hold.is_deleted, true)) ledger_.kept.note_change(hold);
 }
 
-// In a cluster the other clocks may not have stepped back, and a later owner would end the lock
-// early.
+// In a cluster a step back is not stored: the other clocks may not have made it, and a later owner
+// would end the lock early.
 void KeptLocks::clock_was_set(Nanoseconds by_ns) {
-  if (by_ns < 0 && ledger_.options.horizon_only_rises) return;
+  const bool is_alone = !ledger_.options.horizon_only_rises;
+  if (!is_alone && !shifts_kept_in_cluster(by_ns)) return;
   ledger_.kept.visit([&](KeptHold& hold) {
     ledger_.kept.set_due(hold, kLongAgo);
     if (!hold.is_kept()) return;
     DRIFTLOCK_MARK("kept-over-a-clock-step", true);
     hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)));
     hold.stored_until_ns = std::min(hold.stored_until_ns, hold.stored.until_ns);
-    ledger_.kept.note_change(hold);
+    if (is_alone || by_ns > 0) ledger_.kept.note_change(hold);
   });
 }
 
@@ -189,7 +190,7 @@ bool KeptLocks::occupy(KeptHold& hold, const ClockReading& now) {
   return true;
 }
 
-bool KeptLocks::load(const StoredHold& stored, const ClockReading& now) {
+bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_corrected) {
   DRIFTLOCK_ASSERT(now.state != ClockState::kLost);
   KeptHold* hold = ledger_.kept.find(stored.token);
   if (hold != nullptr) {
@@ -218,6 +219,7 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now) {
   hold->keep_until(until_ns);
   hold->stored_until_ns = until_ns;
   hold->stored.length_ns = stored.length_ns;
+  if (is_corrected) ledger_.kept.note_change(*hold);
   hold->stored.secret = stored.secret;
   hold->is_confirmed = true;
   hold->is_deleted = false;
@@ -225,10 +227,14 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now) {
   return true;
 }
 
-bool KeptLocks::take_change(KeptChange& change) {
+bool KeptLocks::take_change(KeptChange& change, const ClockReading& now) {
   KeptHold* const hold = ledger_.kept.take_changed();
   if (hold == nullptr) return false;
   change.hold = hold->stored;
+  if (now.state != ClockState::kLost) {
+    change.hold.length_ns = std::clamp<Nanoseconds>(
+        saturating_add(change.hold.until_ns, -now.tai.earliest), 0, change.hold.length_ns);
+  }
   if (hold->is_ending) change.hold.until_ns = 0;
   change.is_deleted = hold->is_deleted || (change.hold.until_ns == 0 && change.hold.value.empty());
   change.is_first = std::exchange(hold->is_new, false);

@@ -44,9 +44,11 @@ class KeptLocks {
   void follow_duties();
 
   // Takes in a record of an earlier owner or incarnation. False if a table is full.
-  [[nodiscard]] bool load(const StoredHold& stored, const ClockReading& now);
+  // `is_corrected`: its end differs from the stored one, so it is stored again.
+  [[nodiscard]] bool load(const StoredHold& stored, const ClockReading& now,
+                          bool is_corrected = false);
   // False if nothing more has changed.
-  [[nodiscard]] bool take_change(KeptChange& change);
+  [[nodiscard]] bool take_change(KeptChange& change, const ClockReading& now);
   void take_receipt(const KeptReceipt& receipt, const ClockReading& now);
   // Every record counts as changed.
   void store_all();

@@ -42,7 +42,8 @@ unit_modules = {
       [gossip_dep]],
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
-       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching', 'kept_formats'],
+       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching',
+       'kept_deadlines', 'kept_formats'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'polling', 'port'],

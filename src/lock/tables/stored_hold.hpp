@@ -16,7 +16,7 @@ struct StoredHold {
   std::uint64_t client_id = 0;
   std::uint64_t secret = 0;   // the part of its handle that no query tells
   Nanoseconds until_ns = 0;   // TAI; 0: it is not kept, and only has a value
-  Nanoseconds length_ns = 0;  // the time left when `until_ns` was set, which no clock step changes
+  Nanoseconds length_ns = 0;  // at least the time left, which no clock step changes
   std::uint64_t value_serial = 0;
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
@@ -28,6 +28,12 @@ struct StoredHold {
 
   [[nodiscard]] LockKey name() const { return {namespace_id, key.bytes()}; }
 };
+
+// Whether a step of a cluster node's clock moves the ends of kept locks. A small step back may only
+// undo an error that has crept in unnoticed, and must not shorten a lock.
+[[nodiscard]] constexpr bool shifts_kept_in_cluster(Nanoseconds by_ns) {
+  return by_ns > 0 || by_ns < -kSecond;
+}
 
 // What the engine wants stored.
 struct KeptChange {

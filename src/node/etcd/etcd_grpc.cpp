@@ -20,7 +20,7 @@ constexpr Field kTxnCompare = 1, kTxnSuccess = 2, kTxnFailure = 3;
 constexpr Field kTxnSucceeded = 2, kTxnResponses = 3;
 constexpr Field kCompareTarget = 2, kCompareKey = 3, kCompareModRevision = 6;
 constexpr Field kOpRange = 1, kOpPut = 2, kOpDelete = 3;
-constexpr Field kRangePairs = 2;
+constexpr Field kRangeLimit = 3, kRangePairs = 2;
 constexpr Field kPairKey = 1, kPairModRevision = 3, kPairValue = 5;
 constexpr Field kWatchCreate = 1, kWatchCanceled = 4, kWatchEvents = 11;
 constexpr Field kEventDeletes = 1, kEventPair = 2;
@@ -45,10 +45,12 @@ std::string two_texts(const std::string& first, const std::string& second) {
   return message;
 }
 
-std::string key_range(const std::string& name) {
+std::string key_range(const std::string& name, const cluster::CoordinatorRequest& request = {}) {
   std::string end = name.ends_with('/') ? name : "";
   if (!end.empty()) ++end.back();
-  return two_texts(name, end);
+  std::string message = two_texts(request.first_key_of(name), end);
+  if (request.page_keys != 0) pbf_writer(message).add_int64(kRangeLimit, request.page_keys);
+  return message;
 }
 
 std::string one_of(Field field, const std::string& inner) {
@@ -106,9 +108,9 @@ std::string transaction(const cluster::CoordinatorRequest& request) {
   for (const auto& key : request.deletes)
     writer.add_message(kTxnSuccess, one_of(kOpDelete, two_texts(key, "")));
   for (const auto& name : request.then)
-    writer.add_message(kTxnSuccess, one_of(kOpRange, key_range(name)));
+    writer.add_message(kTxnSuccess, one_of(kOpRange, key_range(name, request)));
   for (const auto& name : request.otherwise)
-    writer.add_message(kTxnFailure, one_of(kOpRange, key_range(name)));
+    writer.add_message(kTxnFailure, one_of(kOpRange, key_range(name, request)));
   return framed(message);
 }
 
@@ -163,7 +165,12 @@ bool watched(const std::string& frame, CoordinatorAnswer& answer) {
     answer.reached = answer.succeeded = true;
     answer.revision = revision_of(message);
     for (const pbf_reader& event : all_in(message, kWatchEvents)) {
-      if (number_in(event, kEventDeletes) == 0) read_pairs(event, kEventPair, answer);
+      if (number_in(event, kEventDeletes) == 0) {
+        read_pairs(event, kEventPair, answer);
+        continue;
+      }
+      for (const pbf_reader& pair : all_in(event, kEventPair))
+        answer.deleted.push_back(text_in(pair, kPairKey));
     }
     return number_in(message, kWatchCanceled) == 0;
   } catch (const protozero::exception&) {

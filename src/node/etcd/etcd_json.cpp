@@ -26,9 +26,16 @@ json range_of(const std::string& name) {
   return range;
 }
 
-json reads(const std::vector<std::string>& names) {
+json reads(const CoordinatorRequest& request, const std::vector<std::string>& names) {
   json operations = json::array();
-  for (const std::string& name : names) operations.push_back({{"request_range", range_of(name)}});
+  for (const std::string& name : names) {
+    json range = range_of(name);
+    if (request.page_keys != 0) {
+      range["key"] = to_base64(request.first_key_of(name));
+      range["limit"] = std::to_string(request.page_keys);
+    }
+    operations.push_back({{"request_range", std::move(range)}});
+  }
   return operations;
 }
 
@@ -88,8 +95,9 @@ std::string etcd_transaction(const CoordinatorRequest& request) {
   for (const std::string& key : request.deletes) {
     success.push_back({{"request_delete_range", {{"key", to_base64(key)}}}});
   }
-  for (const json& read : reads(request.then)) success.push_back(read);
-  return json{{"compare", compare}, {"success", success}, {"failure", reads(request.otherwise)}}
+  for (const json& read : reads(request, request.then)) success.push_back(read);
+  return json{
+      {"compare", compare}, {"success", success}, {"failure", reads(request, request.otherwise)}}
       .dump();
 }
 
@@ -162,8 +170,12 @@ bool etcd_watched(const std::string& line, CoordinatorAnswer& answer) {
     answer.reached = answer.succeeded = true;
     answer.revision = number(result.at("header"), "revision");
     for (const json& event : result.value("events", json::array())) {
-      // What is gone is learnt with the next renewal.
-      if (event.value("type", "PUT") == "PUT") answer.read.push_back(pair_of(event.at("kv")));
+      KeyValue pair = pair_of(event.at("kv"));
+      if (event.value("type", "PUT") == "PUT") {
+        answer.read.push_back(std::move(pair));
+      } else {
+        answer.deleted.push_back(std::move(pair.key));
+      }
     }
   } catch (const std::exception&) {
     return false;

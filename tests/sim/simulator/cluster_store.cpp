@@ -192,6 +192,7 @@ void SimStore::tell_watchers(const CoordinatorRequest& request, std::int64_t rev
   seen.reached = seen.succeeded = true;
   seen.revision = revision;
   for (const KeyValue& put : request.puts) seen.read.push_back({put.key, put.value, revision});
+  seen.deleted = request.deletes;
   for (std::uint32_t node = 0; node < lives_.size(); ++node) {
     if (cut(node, true) || strikes(FaultKind::kWatchLost, node)) continue;
     Nanoseconds delay_ns = way_back(node);
@@ -220,9 +221,11 @@ CoordinatorAnswer SimStore::answer_to(const CoordinatorRequest& request) {
   answer.revision = revision_;
   answer.read_names = answer.succeeded ? request.then : request.otherwise;
   for (const std::string& name : answer.read_names) {
-    for (const auto& [key, pair] : keys_) {
-      const bool below = name.back() == '/' && key.rfind(name, 0) == 0;
-      if (key == name || below) answer.read.push_back(pair);
+    std::size_t left = request.page_keys != 0 ? request.page_keys : keys_.size();
+    for (auto each = keys_.lower_bound(request.first_key_of(name));
+         each != keys_.end() && left != 0; ++each, --left) {
+      if (name.back() == '/' ? !each->first.starts_with(name) : each->first != name) break;
+      answer.read.push_back(each->second);
     }
   }
   return answer;

@@ -22,7 +22,7 @@ class EngineKept : public EngineFixture {
 
   // Does what the thread does that stores the changes.
   void store() {
-    for (KeptChange change; node_->kept().take_change(change);) {
+    for (KeptChange change; node_->kept().take_change(change, reading());) {
       stored_ = change.is_deleted ? std::nullopt : std::optional(change.hold);
       node_->kept().take_receipt({change.hold.token, change.version, change.hold.until_ns},
                                  reading());
