@@ -267,7 +267,12 @@ void EtcdCoordinator::keep_watching() {
     while (const auto message = (grpc ? etcd_grpc::take_frame : etcd_take_line)(stream)) {
       CoordinatorAnswer answer;
       if (!(grpc ? etcd_grpc::watched : etcd_watched)(*message, answer)) return false;
-      if (!answer.read.empty()) answers_.push_back(std::move(answer));
+      for (const cluster::KeyValue& pair : answer.read) {
+        if (auto up_to =
+                written_.add(pair.mod_revision, pair.key.size() + pair.value.size(), space_))
+          outgrown_ = up_to;
+      }
+      if (!answer.read.empty() || !answer.deleted.empty()) answers_.push_back(std::move(answer));
     }
     return true;
   };
@@ -290,11 +295,11 @@ void EtcdCoordinator::keep_space() {
   if (!options_.compacts || !measured_) return;
   // The first one removes nothing. It tells at once whether etcd allows it, not when etcd is full.
   const std::optional<std::int64_t> up_to = space_.compaction(revision_, compacted_.value_or(0));
-  if (up_to || !compacted_) compact(up_to.value_or(kNoRevision));
+  if (up_to || !compacted_) compact(compacted_.emplace(up_to.value_or(kNoRevision)));
+  if (outgrown_) compact(*std::exchange(outgrown_, std::nullopt));
 }
 
 void EtcdCoordinator::compact(std::int64_t revision) {
-  compacted_ = revision;
   HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
                             (grpc_ ? etcd_grpc::compact : etcd_compact)(revision));
   call.timeout_ns = kSlowCallNs;

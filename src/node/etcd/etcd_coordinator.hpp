@@ -111,7 +111,9 @@ class EtcdCoordinator final : public cluster::Coordinator {
   Steady::time_point watch_at_;
   Steady::time_point measure_at_;
   EtcdSpace space_;
-  bool measured_ = false;  // also set by a failed attempt
+  WrittenBytes written_;
+  std::optional<std::int64_t> outgrown_;  // the revision to which written_ asks to compact
+  bool measured_ = false;                 // also set by a failed attempt
   std::int64_t revision_ = 0;
   std::optional<std::int64_t> compacted_;  // the revision that was last asked for
   bool has_tried_compaction_ = false;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <deque>
 #include <optional>
 #include <string>
 
@@ -49,6 +50,30 @@ struct EtcdSpace {
     const std::int64_t up_to = (revision - revisions_kept()) / step * step;
     return up_to > 0 && up_to != last ? std::optional(up_to) : std::nullopt;
   }
+};
+
+// A revision with values is up to a thousand times larger than a node's record. So the history is
+// also limited by the bytes that the cluster has written, to an eighth of the quota.
+class WrittenBytes {
+ public:
+  // Returns the revision to compact to, if it is time.
+  [[nodiscard]] std::optional<std::int64_t> add(std::int64_t revision, std::size_t bytes,
+                                                const EtcdSpace& space) {
+    constexpr std::int64_t kStepsPerQuota = 32;
+    if (!steps_.empty() && revision < steps_.back()) steps_.clear();  // etcd was restored
+    bytes_ += static_cast<std::int64_t>(bytes);
+    if (bytes_ < space.quota_bytes / kStepsPerQuota) return std::nullopt;
+    bytes_ = 0;
+    steps_.push_back(revision);
+    if (std::ssize(steps_) < kStepsPerQuota / 8) return std::nullopt;
+    const std::int64_t up_to = steps_.front();
+    steps_.pop_front();
+    return up_to;
+  }
+
+ private:
+  std::deque<std::int64_t> steps_;  // the revision at the end of each step
+  std::int64_t bytes_ = 0;          // since the last one
 };
 
 }  // namespace driftlock

@@ -10,6 +10,7 @@ import time
 from harness import key_entry, until
 from netns import run
 from service import NEXT_KEY, driftlock, run_cases
+from driftlock.slots import slot_of
 
 SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
 HOUR = 3600
@@ -175,6 +176,38 @@ def case_the_limit_is_named(service):
     service.restart(limits__kept_max=1)
     for handle in handles:
         service.ask(1, "unlock", "--handle", handle)
+
+
+def case_a_full_table_has_room_for_other_namespaces(service):
+    service.start(limits__kept_max=32)
+    for namespace, count in ((1, 32), (2, 4), (3, 2)):
+        client = service.client(namespace=namespace)
+        for number in range(count):
+            keep(client, str(number))
+        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach")[1]
+    service.restart()
+    until("all are loaded", lambda: service.ask(1, "status")["locks"] == 38)
+
+
+def case_many_values_leave_etcd_room_and_are_read_in_pages(service):
+    service.start_etcd(f"--quota-backend-bytes={8 << 20}")
+    service.start()
+    client = service.client(term=60)
+    names = [name for number in range(9000) if slot_of(0, (name := str(number)).encode()) < 32]
+    assert len(names) > 2 * 128
+
+    def write(name):
+        with client.lock(name, wait=60) as lock:
+            for version in range(4):
+                lock.set_value(str(version) * 1024)
+            lock.keep(HOUR)
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(write, names))
+    until("etcd is compacted", lambda: not run(["etcdctl", "get", "--rev=2", "-w", "fields", "x"], check=False).count(
+        "Revision"))
+    client.close()
+    service.restart()
+    until("all are loaded", lambda: service.ask(1, "status")["locks"] == len(names))
 
 
 def case_values(service):
