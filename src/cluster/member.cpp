@@ -46,6 +46,10 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
   check_lease(now);
   due_.step_ns = saturating_add(middle, kIdleNs);
   if (now.state == ClockState::kLost) return;  // without a clock, the present lease runs out
+  // After a step back, the node must not fall silent until its clock has caught up.
+  for (Nanoseconds* const due_ns : {&due_.request_ns, &due_.question_ns, &due_.vote_ns}) {
+    if (*due_ns > saturating_add(now.tai.latest, options_.renew_ns + kIdleNs)) *due_ns = middle;
+  }
   switch (phase_) {
     case MemberPhase::kReading:
       if (!open_.waits_for(Purpose::kRead) && middle >= due_.request_ns) begin_read(now);

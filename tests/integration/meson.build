@@ -256,7 +256,7 @@ test('python_cluster_ipv6', python,
 slow_log = shared_module('slow_log', 'programs/slow_log.c')
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'cut_off': 'command',
                         'absences': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
-                        'left_holds': 'restart',
+                        'left_holds': 'restart', 'grandmasters': 'clocks', 'set_clocks': 'clocks',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],

@@ -8,6 +8,7 @@ namespace {
 
 constexpr Nanoseconds kRememberedNs = 60 * kSecond;
 constexpr Nanoseconds kSlowEtcdNs = 500 * kMillisecond;
+constexpr Nanoseconds kOwnershipMaxNs = 60 * kSecond;  // the limit of cluster.ownership_ms
 
 std::string seconds(Nanoseconds duration_ns) {
   return std::to_string(duration_ns / kSecond + 1) + " s";
@@ -148,6 +149,35 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
          "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
   }
   judge_etcd(report, now, problems);
+}
+
+// Lease ends at etcd never fall. So after the nodes' clocks were ahead together, they stay ahead.
+void judge_waits(const ClusterReport& report, const ClockReading& now, Nanoseconds term_max_ns,
+                 Problems& problems) {
+  constexpr const char* kRemedy =
+      "stop no node until then, and find out why the time source was ahead";
+  Nanoseconds grace_ns = kSecond;
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    grace_ns = std::max(grace_ns, node.record.grace_ns);
+    const Nanoseconds left_ns = saturating_add(node.record.lease_end_tai_ns, -now.tai.latest);
+    if (node.slots == 0 || left_ns <= grace_ns + kOwnershipMaxNs) continue;
+    const bool is_silent = !is_heard(node, now);
+    problems.push_back(
+        {"leases_ahead", is_silent ? Weight::kStopsLocks : Weight::kWarning,
+         "node " + std::to_string(node.record.id) + (is_silent ? " is silent, and" : "") +
+             " has an ownership lease from a time when its clock was ahead: its " +
+             std::to_string(node.slots) + " slots cannot be taken over for " + seconds(left_ns),
+         kRemedy, node.record.id});
+  }
+  const Nanoseconds left_ns =
+      saturating_add(std::ranges::max(report.map.slots, {}, &cluster::SlotEntry::fresh_after_tai_ns)
+                         .fresh_after_tai_ns(),
+                     -now.tai.latest);
+  if (left_ns <= 2 * grace_ns + term_max_ns + wire::kLockDelayMsMax * kMillisecond) return;
+  problems.push_back({"leases_ahead", Weight::kStopsLocks,
+                      "slots wait for " + seconds(left_ns) +
+                          ", which is longer than any lease: their former owner's clock was ahead",
+                      kRemedy});
 }
 
 bool is_heard(const ClusterReport::NodeLine& node, const ClockReading& now) {

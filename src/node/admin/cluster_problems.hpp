@@ -10,6 +10,9 @@ namespace driftlock {
 
 // Adds to the problems of the node itself. The clock is not LOST.
 void judge_cluster(const ClusterReport& report, const ClockReading& now, Problems& problems);
+// Adds the waits that no failover and no lease of up to `term_max_ns` can explain.
+void judge_waits(const ClusterReport& report, const ClockReading& now, Nanoseconds term_max_ns,
+                 Problems& problems);
 
 // Whether the node is this one, or has just sent a datagram. It may run without being able to
 // serve.

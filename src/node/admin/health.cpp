@@ -164,6 +164,7 @@ Problems judge_health(const NodeView& view) {
     ClusterReport report = view.cluster->report();
     report.serving = now.tai.latest < report.serve_until_ns;  // also if the cluster thread hangs
     judge_cluster(report, now, problems);
+    judge_waits(report, now, view.options.lease.term_max_ms * kMillisecond, problems);
   } else if (now.state != ClockState::kLost && !is_ready(view.lcores)) {
     problems.push_back(earlier_leases(view));
   }

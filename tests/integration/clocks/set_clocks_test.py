@@ -1,0 +1,74 @@
+"""A cluster whose common time source is set: kept locks last for their duration, and waits are reported."""
+
+import time
+
+from harness import until
+from service import run_cases
+
+SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
+NAMES = [f"job/{number}" for number in range(24)]
+KEPT_S = 600
+
+
+def start(service):
+    """Returns a time before any lock was kept."""
+    service.start_etcd()
+    service.three_nodes(clock__source="simulated")
+    began, client = time.monotonic(), service.client(SERVERS)
+    for name in NAMES:
+        with client.lock(name, wait=60) as lock:
+            lock.keep(KEPT_S)
+    client.close()
+    return began
+
+
+def set_clock(service, number, offset_s):
+    service.site(number).ask("rehearse", offset_ns=offset_s * 10**9)
+
+
+def shows(service, number, offset_s):
+    clock = service.site(number).ask("clock")
+    return clock["state"] == "SYNC" and abs(clock["estimate_ns"] / 1e9 - 37 - time.time() - offset_s) < 60
+
+
+def check_kept(service, began):
+    def holders():
+        locks = service.site(1).ask("holders", scope="cluster").get("locks", [])
+        return len(locks) == len(NAMES) and [lock["holders"][0] for lock in locks]
+    kept = until("all locks are kept", holders)
+    now_ns = service.site(1).ask("clock")["earliest_ns"]
+    for holder in kept:
+        left_s = (holder["lease_end_ns"] - now_ns) / 1e9
+        assert KEPT_S - (time.monotonic() - began) <= left_s < 2 * KEPT_S, holder
+
+
+def case_one_clock_after_the_other(service):
+    began = start(service)
+    set_clock(service, 1, 7200)
+    until("node 1 has no slots", lambda: all(each["node"] != 1 for each in service.ask(2, "cluster")["ranges"]))
+    set_clock(service, 2, 7200)
+    until("two nodes have the new time", lambda: shows(service, 1, 7200) and shows(service, 2, 7200))
+    set_clock(service, 3, 7200)
+    service.settled()
+    check_kept(service, began)
+    service.fail_over(3)
+    check_kept(service, began)
+
+
+def case_all_clocks_are_ahead_for_a_while(service):
+    began = start(service)
+    for offset_s in (7200, 0):
+        for number in service.nodes:
+            set_clock(service, number, offset_s)
+        until("all nodes have that time", lambda at=offset_s: all(shows(service, n, at) for n in service.nodes))
+        if offset_s:
+            service.settled()
+    check_kept(service, began)
+    dead = max(service.ask(1, "cluster")["nodes"], key=lambda node: node["slots"])["node"]
+    service.kill(dead)
+    until("the status names the wait", lambda: "its clock was ahead" in (
+        said := service.command(dead % 3 + 1, "status", "--check"))[1] and said[0] != 0)
+
+
+if __name__ == "__main__":
+    run_cases(globals())
