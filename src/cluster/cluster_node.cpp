@@ -55,6 +55,8 @@ void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReadi
     member_.heard_of_map(table->map_version);
     sender_.received(*table, now);  // each of the two takes one direction
     receiver_.received(*table, member_, now);
+    if (const auto busy = receiver_.put_off(*table, member_, now))
+      send(busy->to, write(*busy, now));
   } else if (const auto receipt = read_roster_receipt(datagram, self)) {
     roster_.received(*receipt);
   } else if (auto update = read_roster_update(datagram, self)) {

@@ -21,6 +21,17 @@ constexpr Nanoseconds kAskingNs = 600 * kMillisecond;
 constexpr Nanoseconds kRoundTripsPerSwap = 3;
 constexpr Nanoseconds kRoundTripsAsking = 4 * kRoundTripsPerSwap;
 
+TableMessage answer_to(const TableMessage& head, const Member& member) {
+  TableMessage message;
+  message.op = TableOp::kTaken;
+  message.from = head.to;
+  message.to = head.from;
+  message.incarnation = head.incarnation;
+  message.hand_over = head.hand_over;
+  message.map_version = member.map().version;
+  return message;
+}
+
 }  // namespace
 
 void HolderSender::begin(const MoveOrder& order, const Member& member, const ClockReading& now) {
@@ -92,6 +103,8 @@ void HolderSender::received(const TableMessage& message, const ClockReading& now
   if (!ours) return;
   refused_ = refused_ || message.op == TableOp::kRefused;
   seen_version_ = std::max(seen_version_, message.map_version);
+  // A receiver that has taken nothing is busy with another giver, and worth waiting for.
+  if (phase_ == Phase::kAsking) progress_ns_ = std::max(progress_ns_, now.tai.middle());
   if (message.op != TableOp::kTaken || message.sequence <= confirmed_) return;
   confirmed_ = std::min(message.sequence, std::max<std::uint64_t>(head_.datagrams, 1));
   sent_ = std::max(sent_, confirmed_);
@@ -109,12 +122,20 @@ std::optional<std::pair<std::uint64_t, HandOver>> HolderSender::take_end(const C
 }
 
 // One at a time: the holders of a hand-over whose map is still on its way must not be forgotten.
-bool HolderReceiver::may_begin(const TableMessage& message, const Member& member,
-                               const ClockReading& now) const {
-  if (message.map_version > member.map().version) return false;  // it may tell of the one before
-  if (!known_ || message.from == head_.from) return true;
-  return !is_under_way(member) ||
-         now.tai.middle() - heard_ns_ >= kPatienceNs + kRoundTripsPerSwap * member.round_trip();
+// That swap takes as long as the giver's way to the coordinator, which this node does not know.
+bool HolderReceiver::is_busy_for(const TableMessage& message, const Member& member,
+                                 const ClockReading& now) const {
+  if (!known_ || message.from == head_.from || !is_under_way(member)) return false;
+  const Nanoseconds patience_ns = kPatienceNs + kRoundTripsPerSwap * member.round_trip();
+  const Nanoseconds silence_ns = std::abs(now.tai.middle() - heard_ns_);
+  return silence_ns < patience_ns || (told_ && silence_ns < kSwapNs);
+}
+
+std::optional<TableMessage> HolderReceiver::put_off(const TableMessage& message,
+                                                    const Member& member,
+                                                    const ClockReading& now) const {
+  if (message.op != TableOp::kBegin || !is_busy_for(message, member, now)) return std::nullopt;
+  return answer_to(message, member);
 }
 
 // Its slots are still those of who gives them.
@@ -140,7 +161,8 @@ void HolderReceiver::received(const TableMessage& message, const Member& member,
   if (!is_from_giver(message.op)) return;
   if (!is_current(message)) {
     if (message.op != TableOp::kBegin) return;
-    if (!may_begin(message, member, now)) return;
+    // A newer map may tell of the hand-over before.
+    if (message.map_version > member.map().version || is_busy_for(message, member, now)) return;
     // One that comes late, or again, must not take the place of the one under way.
     const std::tuple order(message.map_version, message.incarnation, message.hand_over);
     const auto [last, is_first] = last_begun_.try_emplace(message.from, order);
@@ -170,14 +192,9 @@ std::optional<TableMessage> HolderReceiver::answer(bool taken, Member& member) {
   take_.clear();
   forget_ = false;
   if (!std::exchange(answer_due_, false)) return std::nullopt;
-  TableMessage message;
-  message.op = refused_ ? TableOp::kRefused : TableOp::kTaken;
-  message.from = head_.to;
-  message.to = head_.from;
-  message.incarnation = head_.incarnation;
-  message.hand_over = head_.hand_over;
+  TableMessage message = answer_to(head_, member);
+  if (refused_) message.op = TableOp::kRefused;
   message.sequence = wanted_;
-  message.map_version = member.map().version;
   return message;
 }
 

@@ -59,6 +59,10 @@ class HolderReceiver {
  public:
   // Takes a message from any node. Before answer(), the engine must do the steps below in order.
   void received(const TableMessage& message, const Member& member, const ClockReading& now);
+  // The answer to a giver that must wait for another's hand-over; nothing for any other message.
+  [[nodiscard]] std::optional<TableMessage> put_off(const TableMessage& message,
+                                                    const Member& member,
+                                                    const ClockReading& now) const;
   // Call every turn. Drops the holders imported by a failed hand-over.
   void look(const Member& member, const ClockReading& now);
   [[nodiscard]] bool has_work() const { return forget_ || !take_.empty() || answer_due_; }
@@ -72,8 +76,8 @@ class HolderReceiver {
 
  private:
   [[nodiscard]] bool is_under_way(const Member& member) const;
-  [[nodiscard]] bool may_begin(const TableMessage& message, const Member& member,
-                               const ClockReading& now) const;
+  [[nodiscard]] bool is_busy_for(const TableMessage& message, const Member& member,
+                                 const ClockReading& now) const;
   [[nodiscard]] bool is_current(const TableMessage& message) const {
     return known_ && message.from == head_.from && message.incarnation == head_.incarnation &&
            message.hand_over == head_.hand_over;

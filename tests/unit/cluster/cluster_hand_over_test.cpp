@@ -162,9 +162,27 @@ TEST_F(HandOverTest, OneAtATime) {
   other.to = 2;
   receiver_.received(other, taker(), now());
   EXPECT_FALSE(receiver_.has_work());
-  spent_ns_ += kSecond;  // nothing came of it
+  spent_ns_ += kSecond;  // the first giver's way to the coordinator may be this slow
+  receiver_.received(other, taker(), now());
+  EXPECT_FALSE(receiver_.has_work());
+  spent_ns_ += 3 * kSecond;  // nothing came of it
   receiver_.received(other, taker(), now());
   EXPECT_TRUE(receiver_.must_forget());
+}
+
+TEST_F(HandOverTest, ASecondGiverKeepsServingWhileTheReceiverIsBusy) {
+  EXPECT_EQ(run(10, 0), HandOver::kWithLocks);
+  HolderSender second;
+  second.begin(order_, giver(), now());
+  for (; spent_ns_ < 2 * kSecond; spent_ns_ += 10 * kMillisecond) {
+    TableMessage asking;
+    ASSERT_TRUE(second.next(asking, now()));
+    asking.from = 3;
+    second.received(receiver_.put_off(asking, taker(), now()).value(), now());
+    ASSERT_FALSE(second.take_ready(now()));
+  }
+  spent_ns_ += kSecond;  // the receiver falls silent
+  EXPECT_TRUE(second.take_ready(now()));
 }
 
 }  // namespace cluster_hand_over_test
