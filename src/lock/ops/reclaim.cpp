@@ -102,6 +102,10 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint16_t proven = proven_permits(request, permits, client_id, key_hash);
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
   slot.status = proven == 0 ? Status::kDenied : may_reclaim(request, key_hash, held_as, now);
+  // The slot has been away since the hold was revoked. The client is about to hear of its loss, and
+  // would then leave the reclaimed hold behind.
+  if (slot.status == Status::kOk && out_.losses.has(session_index, token))
+    slot.status = Status::kNotHeld;
   if (slot.status != Status::kOk) return;
   if (!authority_.leases.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
     // The client retries; the lease must first be on disk or on the roster.

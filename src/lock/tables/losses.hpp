@@ -31,6 +31,12 @@ class Losses {
     losses_[index] = {token, first_[session]};
     first_[session] = index;
   }
+  [[nodiscard]] bool has(std::uint32_t session, std::uint64_t token) const {
+    for (std::uint32_t i = first_[session]; i < losses_.size(); i = losses_[i].next) {
+      if (losses_[i].token == token) return true;
+    }
+    return false;
+  }
   // The next token to report, 0 = none. heard: the token that the client acknowledges.
   [[nodiscard]] std::uint64_t next(std::uint32_t session, std::uint64_t heard) {
     if (first_[session] >= losses_.size()) return 0;

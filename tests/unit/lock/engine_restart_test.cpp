@@ -47,6 +47,18 @@ TEST_F(EngineRestart, FreshGrantsWaitForOldLeasesAndHaveHigherTokens) {
   EXPECT_GT(granted.token, held.token);
 }
 
+// The notice of the loss would make the client forget a hold that the node has again.
+TEST_F(EngineRestart, AHoldIsNotReclaimedWhileItsLossIsOnItsWay) {
+  Client a = open();
+  const Reply held = acquire(a, "x");
+  next_life();
+  a = open(5 * kSecond, wire::kHearsLosses);
+  ASSERT_EQ(reclaim(a, "x", held.token, held.ticket).status, Status::kOk);
+  const std::uint8_t name = 'x';
+  ASSERT_EQ(node_->force_release({0, {&name, 1}}, 0, reading()), 1U);
+  EXPECT_EQ(reclaim(a, "x", held.token, held.ticket).status, Status::kNotHeld);
+}
+
 TEST_F(EngineRestart, ADowngradeIsNeverRefused) {
   Client a = open();
   const Reply held = acquire(a, "x");
