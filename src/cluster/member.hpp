@@ -119,6 +119,8 @@ class Member {
 
   // The operator's order. To undrain ends a yield, too.
   void drain(bool draining);
+  // While there is a reason, the node does not join. A reason that is no trouble is not reported.
+  void keep_out(std::optional<Note> why) { why_kept_out_ = std::move(why); }
   // The fingerprints for NodeRecord::keys. The next renewal writes them.
   void set_keys(std::vector<std::uint32_t> keys) { self_.keys = std::move(keys); }
   // The gossip's verdict on this node's clock.
@@ -288,6 +290,7 @@ class Member {
   Peers peers_;
 
   KnownPast past_;
+  std::optional<Note> why_kept_out_;
   Joining joining_;
   OwnershipLease lease_;
   Resumption resumption_;

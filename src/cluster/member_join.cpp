@@ -18,6 +18,11 @@ void Member::consider_join(const ClockReading& now) {
     if (now.tai.middle() >= saturating_add(due_.request_ns, kSecond)) begin_read(now);
     return;
   }
+  if (why_kept_out_) {
+    if (why_kept_out_->trouble) notes_.kept_out(why_kept_out_->text, true);
+    if (now.tai.middle() >= saturating_add(due_.request_ns, kSecond)) begin_read(now);
+    return;
+  }
   if (past_.is_ahead_of(map_.version)) {
     DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", true);
     if (notes_.is_answered() || due) begin_read(now);

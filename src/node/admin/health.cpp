@@ -98,6 +98,11 @@ void judge_tables(const NodeView& view, Problems& problems) {
 }
 
 void judge_agreement(const NodeView& view, Problems& problems) {
+  if (std::string trouble = view.spread.trouble();
+      !trouble.empty() && view.spread.has_caught_up()) {
+    problems.push_back({"settings_differ", Weight::kWarning, std::move(trouble),
+                        "start the other nodes, which have them too"});
+  }
   for (const auto& [node, options] : view.agreement.differences()) {
     std::string what;
     for (const std::string& option : options) {

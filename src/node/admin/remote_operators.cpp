@@ -52,6 +52,16 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   const std::string name = "the key " + view_.names.of(key->client.id);
   if (key->client.operate == OperatorRight::kNone)
     return refuse(asker, line, name + " may not operate the service: it lacks the right `operate`");
+  if (view_.cluster != nullptr && !view_.spread.has_caught_up()) {
+    if (const std::string why = view_.spread.trouble(); !why.empty())
+      return refuse(asker, line, why);
+    if (is_order(line)) {
+      return refuse(
+          asker, line,
+          "this node has not reached etcd since its start, so it does not know which keys "
+          "are revoked: use another node, or this node's admin socket");
+    }
+  }
   if (!is_order(line)) {
     note_question(asker);
   } else if (key->client.operate != OperatorRight::kAct) {

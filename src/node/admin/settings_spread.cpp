@@ -7,6 +7,7 @@
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/log/log.hpp"
+#include "src/node/settings/etcd_settings.hpp"
 
 namespace driftlock {
 namespace {
@@ -22,11 +23,11 @@ std::string seal_settings(const NodeView& view, const SharedSettings& settings) 
   return settings.seal(view.cluster_keyring.in_use().front().between_nodes);
 }
 
-// etcd's copy of the shared settings. One request is under way at most.
+// Sends the requests of an EtcdSettings. One request is under way at most.
 class EtcdCopy {
  public:
   explicit EtcdCopy(const NodeView& view)
-      : view_(view), name_(store_keys(view.options).settings()) {}
+      : view_(view), copy_(store_keys(view.options).settings()) {}
 
   // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
   void turn() {
@@ -40,48 +41,44 @@ class EtcdCopy {
     }
   }
   [[nodiscard]] std::shared_ptr<const SharedSettings> content() const { return content_; }
+  // See SettingsSpread::trouble(). Nothing until etcd has answered.
+  [[nodiscard]] std::optional<std::string> trouble() const {
+    if (!unmerged_ || !copy_.hides_changes_from(*view_.settings.shared())) return unmerged_;
+    return "this node cannot read the cluster's keys and rules in etcd (" +
+           copy_.content().error().message +
+           "), so it does not know which keys are revoked. Restore the file cluster-keys or "
+           "settings of a node's state directory, and restart. To give up all of them, "
+           "revocations included, delete " +
+           store_keys(view_.options).settings() + " in etcd";
+  }
 
  private:
-  // A node with a wrong key does not serve, and so does not replace what it cannot read.
+  // A node with a wrong key does not serve, and so writes nothing that the others cannot read.
   [[nodiscard]] bool is_behind() const {
-    return content_ && *content_ != *view_.settings.shared() && view_.cluster->report().serving;
+    return unmerged_ == "" && copy_.is_behind(*view_.settings.shared()) &&
+           view_.cluster->report().serving;
   }
 
   void ask() {
-    cluster::CoordinatorRequest request;
-    request.expected = {{name_, revision_}};
-    request.otherwise = {name_};
-    if (is_behind()) {
-      request.puts = {{name_, seal_settings(view_, *view_.settings.shared()), 0}};
-      request.then = {name_};
-    }
-    answer_ = view_.cluster->ask_etcd(std::move(request));
+    const SecretKey key = view_.cluster_keyring.in_use().front().between_nodes;
+    answer_ = view_.cluster->ask_etcd(is_behind() ? copy_.write(*view_.settings.shared(), key)
+                                                  : copy_.read());
   }
 
-  // The copy is decrypted again after a rotation, which makes it unreadable and so has it replaced.
   void take(const cluster::CoordinatorAnswer& answer) {
-    const std::vector<SecretKey> keys = keys_between_nodes(view_.cluster_keyring.in_use());
-    const bool has_read = !answer.succeeded || !answer.read.empty();
-    if (has_read) {
-      sealed_ = answer.read.empty() ? "" : answer.read.front().value;
-      revision_ = answer.read.empty() ? 0 : answer.read.front().mod_revision;
-    }
-    if (std::exchange(keys_, keys) == keys && !has_read) return;
-    const Result<SharedSettings> read = SharedSettings::unseal(sealed_, keys);
-    content_ = std::make_shared<SharedSettings>(read.ok() ? read.value() : SharedSettings());
-    if (const Status merged = view_.settings.merge(*content_); !merged.ok()) {
-      log_line(LogLevel::kError, "the cluster's keys and rules are not in effect",
-               {{"trouble", merged.error().message}});
-      content_.reset();  // a write would drop what this node lacks
-    }
+    if (!copy_.take(answer, keys_between_nodes(view_.cluster_keyring.in_use()))) return;
+    const Result<SharedSettings>& read = copy_.content();
+    content_ = read.ok() ? std::make_shared<SharedSettings>(read.value()) : nullptr;
+    const Status merged = read.ok() ? view_.settings.merge(read.value()) : done();
+    unmerged_ = merged.ok()
+                    ? ""
+                    : "the cluster's keys and rules are not in effect: " + merged.error().message;
   }
 
   const NodeView& view_;
-  const std::string name_;
+  EtcdSettings copy_;
   std::future<cluster::CoordinatorAnswer> answer_;
-  std::string sealed_;
-  std::int64_t revision_ = 0;
-  std::vector<SecretKey> keys_;  // with which sealed_ was decrypted
+  std::optional<std::string> unmerged_;  // why the node has not taken over what it has read
   std::shared_ptr<const SharedSettings> content_;
 };
 
@@ -115,20 +112,44 @@ void compare_with_peers(const NodeView& view) {
 void SettingsSpread::start(const NodeView& node) {
   thread_ = std::jthread([this, view = node](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "settings");
-    EtcdCopy etcd(view);
-    // After a start, the turns follow each other quickly until the peers are known.
-    for (auto pause = 125ms; !stopping.stop_requested(); pause = std::min(2 * pause, 2000ms)) {
-      etcd.turn();
-      std::unique_lock lock(mutex_);
-      in_etcd_ = etcd.content();
-      lock.unlock();
-      compare_with_peers(view);
-      view.settings.store_again();
-      lock.lock();
-      woken_.wait_for(lock, stopping, pause, [this] { return is_woken_; });
-      is_woken_ = false;
-    }
+    run(view, stopping);
   });
+}
+
+void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) {
+  EtcdCopy etcd(view);
+  // After a start, the turns follow each other quickly until the peers are known.
+  for (auto pause = 125ms; !stopping.stop_requested();) {
+    etcd.turn();
+    const std::optional<std::string> found = etcd.trouble();
+    const std::string trouble = found.value_or("");
+    if (found && !has_caught_up())
+      view.cluster->keep_out(trouble.empty() ? std::nullopt
+                                             : std::optional(cluster::Note{trouble, true}));
+    if (has_caught_up() && !trouble.empty() && trouble != this->trouble())
+      log_line(LogLevel::kError, trouble);
+    std::unique_lock lock(mutex_);
+    in_etcd_ = etcd.content();
+    trouble_ = trouble;
+    has_caught_up_ = has_caught_up_ || found == "";
+    lock.unlock();
+    if (found) compare_with_peers(view);  // silent peers must not delay the join
+    view.settings.store_again();
+    lock.lock();
+    woken_.wait_for(lock, stopping, found ? pause : 25ms, [this] { return is_woken_; });
+    is_woken_ = false;
+    if (found) pause = std::min(2 * pause, 2000ms);
+  }
+}
+
+bool SettingsSpread::has_caught_up() const {
+  const std::lock_guard held(mutex_);
+  return has_caught_up_;
+}
+
+std::string SettingsSpread::trouble() const {
+  const std::lock_guard held(mutex_);
+  return trouble_;
 }
 
 void SettingsSpread::wake() {

@@ -1,6 +1,7 @@
 // SettingsSpread: a thread that merges this node's shared settings with those of the other nodes
 // and of etcd, and keeps the Agreement up to date. The nodes' copies let a change spread while etcd
-// is away; etcd's copy reaches a node that starts while the others are down.
+// is away; etcd's copy reaches a node that starts while the others are down. The node joins its
+// cluster only once it has all that etcd's copy has.
 #pragma once
 
 #include <condition_variable>
@@ -27,13 +28,21 @@ class SettingsSpread {
   // Answers another node's question "settings", which confirm() or the thread has asked.
   [[nodiscard]] nlohmann::json answer_peer(const NodeView& view, const nlohmann::json& question);
 
+  // Whether the node has had all of etcd's copy since its start.
+  [[nodiscard]] bool has_caught_up() const;
+  // Why the node lacks changes that etcd has, and what it needs; empty if none is known.
+  [[nodiscard]] std::string trouble() const;
+
  private:
+  void run(const NodeView& view, const std::stop_token& stopping);
   void wake();
   [[nodiscard]] std::uint64_t version_in_etcd(const std::string& name) const;
 
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable_any woken_;
   bool is_woken_ = false;
+  bool has_caught_up_ = false;
+  std::string trouble_;
   std::shared_ptr<const SharedSettings> in_etcd_;  // as last seen; may be null
   std::jthread thread_;
 };

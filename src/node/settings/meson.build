@@ -1,5 +1,6 @@
 node_settings_lib = static_library('driftlock_node_settings',
   'cluster_keyring.cpp',
+  'etcd_settings.cpp',
   'node_settings.cpp',
   'shared_settings.cpp',
   'tenants.cpp',

@@ -198,6 +198,12 @@ void ClusterThread::drain(bool draining) {
   wake();
 }
 
+void ClusterThread::keep_out(std::optional<cluster::Note> why) {
+  const std::lock_guard held(mutex_);
+  commands_.emplace_back([this, why = std::move(why)] { node_.keep_out(why); });
+  wake();
+}
+
 void ClusterThread::remove(cluster::NodeId node) {
   const std::lock_guard held(mutex_);
   commands_.emplace_back([this, node] { node_.remove(node); });
