@@ -100,6 +100,7 @@ Status Node::open_parts() {
                   past_options(options_));
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
+  settings_.store_again();
   Result<cluster::KeptContent> kept = read_kept_file(life_->directory());
   if (!kept.ok()) return kept.error();
   kept_before_ = std::move(kept).value();

@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
-#include "src/command/admin/admin_link.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/setup/keygen.hpp"
@@ -115,26 +114,7 @@ int key_add_command(const KeySettings& settings, const Report& report) {
   return kExitOk;
 }
 
-// Whether the named key is the only one that may give orders from another machine.
-bool is_last_operator(const KeySettings& settings) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "keys"}});
-  std::vector<json> acting;
-  for (const json& key : answer.ok() ? member(answer.value(), "keys") : json()) {
-    if (member(member(key, "rights"), "operate") == "act") acting.push_back(key);
-  }
-  return acting.size() == 1 &&
-         (text(acting[0], "name") == settings.name || text(acting[0], "id") == settings.name);
-}
-
 int change_key(const KeySettings& settings, const Report& report, const std::string& action) {
-  const auto operate = settings.rights.find("operate");
-  const bool ends_right =
-      action == "revoke" || (operate != settings.rights.end() && operate->second != "act");
-  if (ends_right && settings.admin.starts_with(kRemoteAdmin) && is_last_operator(settings)) {
-    return report.fail(kExitRefused, "last_operator",
-                       "nothing was changed: no other key may give orders. First run `driftlock "
-                       "key add NAME --operate act`");
-  }
   const AdminAnswer answer = order_key(settings, action);
   if (!answer.ok()) return answer.fail(report);
   report.result(answer.value(), describe_key(answer.value()) + describe_spread(answer.value()));

@@ -16,7 +16,7 @@
 
 namespace driftlock {
 
-enum class AdminRole : std::uint8_t { kWatcher, kOperator };
+enum class AdminRole : std::uint8_t { kWatcher, kOperator, kRemoteOperator };
 
 class Admin {
  public:

@@ -268,6 +268,7 @@ struct Asked {
   const json& question;
   const std::string& metrics_url;
   const std::string& asker;
+  bool is_remote;
 };
 
 // One command of the admin socket.
@@ -310,7 +311,8 @@ constexpr AdminCommand kAdminCommands[] = {
      [](const Asked& a) { return predict_answer(a.view, a.question); }},
     {"cluster", only_asks_about_cluster,
      [](const Asked& a) { return cluster_answer(a.view, a.question, a.asker); }},
-    {"keys", only_lists, [](const Asked& a) { return keys_answer(a.view, a.question, a.asker); }},
+    {"keys", only_lists,
+     [](const Asked& a) { return keys_answer(a.view, a.question, a.asker, a.is_remote); }},
     {"namespaces", only_lists,
      [](const Asked& a) { return namespaces_answer(a.view, a.question); }},
     {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},
@@ -340,12 +342,13 @@ json answer_question(const json& question, const NodeView& view, const std::stri
   }
   try {
     const std::string command = question["command"].get<std::string>();
-    if (role != AdminRole::kOperator && !only_asks(question)) {
+    if (role == AdminRole::kWatcher && !only_asks(question)) {
       return {{"error", "this socket is for watching: orders go to admin.socket"},
               {"reason", "denied"}};
     }
     if (const AdminCommand* known = find_admin_command(command))
-      return known->answer({view, question, metrics_url, asker});
+      return known->answer(
+          {view, question, metrics_url, asker, role == AdminRole::kRemoteOperator});
     std::string names;
     for (const AdminCommand& each : kAdminCommands)
       names.append(names.empty() ? "" : ", ").append(each.name);

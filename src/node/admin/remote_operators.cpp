@@ -69,7 +69,7 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   }
   const bool acts = key->client.operate == OperatorRight::kAct;
   return answer_admin(line, view_, metrics_url_, asker,
-                      acts ? AdminRole::kOperator : AdminRole::kWatcher);
+                      acts ? AdminRole::kRemoteOperator : AdminRole::kWatcher);
 }
 
 void RemoteOperators::note_failed_handshake(const std::string& identity,

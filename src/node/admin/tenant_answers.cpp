@@ -118,25 +118,44 @@ json add_key(const NodeView& view, const json& order, const std::string& asker) 
   return added;
 }
 
-json change_key(const NodeView& view, const json& order, bool revokes) {
+bool is_last_operator(const Tenants& tenants, std::uint64_t id) {
+  const auto acts = [](const auto& each) {
+    return !each.second.is_revoked && each.second.client.operate == OperatorRight::kAct;
+  };
+  return acts(*tenants.keys.find(id)) && std::ranges::count_if(tenants.keys, acts) == 1;
+}
+
+json change_key(const NodeView& view, const json& order, bool revokes, bool is_remote) {
   std::uint64_t id = 0;
+  bool locks_out = false;
   json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
     const Result<std::uint64_t> found = find_key(tenants, order.value("name", ""));
     if (!found.ok()) return found.error();
     id = found.value();
     const Tenants::Key& key = tenants.keys.at(id);
+    KeyRights rights = order.value("rights", KeyRights());
+    locks_out = is_remote && is_last_operator(tenants, id) &&
+                (revokes || (rights.contains("operate") && rights["operate"] != "act"));
+    if (locks_out) {
+      return Error{
+          "nothing was changed: no other key may give orders. First run `driftlock key add NAME "
+          "--operate act`"};
+    }
     if (revokes) {
       return Changes{{key_setting(id, "revoked"), "yes"},
                      {key_setting(id, "name"), printable(key.client.name)},
                      {key_setting(id, "secret"), ""}};
     }
     if (key.is_revoked) return Error{"that key is revoked"};
-    KeyRights rights = order.value("rights", KeyRights());
     if (rights.empty()) return Error{"name a right or a quota to change"};
     if (!key.client.access.restricted() && (rights.contains("read") || rights.contains("watch")))
       rights.try_emplace("write", "*");  // a right that is not named stays
-    return change_rights(tenants, key.client, rights);
+    Result<Changes> changes = change_rights(tenants, key.client, rights);
+    if (changes.ok() && key.is_from_file)
+      changes->merge(claim_settings(*view.settings.shared(), key.client));
+    return changes;
   });
+  if (locks_out) answer["reason"] = "last_operator";
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
   if (answer.contains("error") || !tenants->keys.contains(id)) return answer;
   json changed = key_answer(tenants->keys.at(id));
@@ -175,13 +194,15 @@ Result<Changes> change_rule(const NodeView& view, const Tenants& tenants, std::u
 
 }  // namespace
 
-json keys_answer(const NodeView& view, const json& question, const std::string& asker) {
+json keys_answer(const NodeView& view, const json& question, const std::string& asker,
+                 bool is_remote) {
   const std::string action = question.value("action", "list");
   if (action == "add" || action == "set") {
     if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
   }
   if (action == "add") return add_key(view, question, asker);
-  if (action == "set" || action == "revoke") return change_key(view, question, action == "revoke");
+  if (action == "set" || action == "revoke")
+    return change_key(view, question, action == "revoke", is_remote);
   if (action != "list") return {{"error", "keys has list, add, set, revoke"}};
   json keys = json::array();
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();

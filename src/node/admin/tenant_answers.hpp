@@ -8,7 +8,7 @@
 namespace driftlock {
 
 [[nodiscard]] nlohmann::json keys_answer(const NodeView& view, const nlohmann::json& question,
-                                         const std::string& asker);
+                                         const std::string& asker, bool is_remote);
 [[nodiscard]] nlohmann::json namespaces_answer(const NodeView& view,
                                                const nlohmann::json& question);
 // Adds "namespace_name" to each object in `answer` whose "namespace" has a name.

@@ -1,6 +1,7 @@
 #include "src/node/settings/node_settings.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "src/node/state/keys.hpp"
 #include "src/node/state/state_file.hpp"
@@ -24,13 +25,17 @@ Status NodeSettings::load() {
   const std::string path = options_.node.state_directory + "/" + kSettingsFile;
   const Result<std::optional<std::string>> text = read_file_if_any(path);
   if (!text.ok()) return text.error();
-  const Result<SharedSettings> shared =
+  Result<SharedSettings> shared =
       text.value() ? SharedSettings::decode(*text.value()) : SharedSettings();
   if (!shared.ok()) {
     return Error{path + ": " + shared.error().message +
                  ". It has the keys and rules that operators have set. Restore it; in a cluster "
                  "delete it, and the node gets them from the others"};
   }
+  // The lowest version makes these changes the same at every node.
+  const SharedSettings::Changes claims = follow_key_file(shared.value(), *keys);
+  shared->change(claims, 0);
+  is_unstored_ = !claims.empty();
   const std::lock_guard held(mutex_);
   tenants_ = std::make_shared<Tenants>(Tenants::resolve(options_, *keys, shared.value()));
   file_keys_ = std::make_shared<std::vector<ClientKey>>(std::move(keys).value());
@@ -42,7 +47,13 @@ Status NodeSettings::reload_key_file() {
   const std::lock_guard one_at_a_time(changing_);
   Result<std::vector<ClientKey>> keys = load_clients(options_);
   if (!keys.ok()) return keys.error();
-  return adopt(std::move(keys).value(), *shared());
+  SharedSettings next = *shared();
+  next.change(follow_key_file(next, *file_keys()), 0);
+  next.change(follow_key_file(next, *keys), 0);
+  const bool has_changed = next != *shared();
+  Status adopted = adopt(std::move(keys).value(), std::move(next));
+  if (adopted.ok() && has_changed) store();
+  return adopted;
 }
 
 Result<SharedSettings::Changes> NodeSettings::change(const Decide& decide, std::uint64_t now_us) {
@@ -71,7 +82,7 @@ Status NodeSettings::merge(const SharedSettings& other) {
 
 void NodeSettings::store_again() {
   const std::lock_guard one_at_a_time(changing_);
-  if (!disk_trouble().empty()) store();
+  if (std::exchange(is_unstored_, false) || !disk_trouble().empty()) store();
 }
 
 Status NodeSettings::adopt(std::vector<ClientKey> file_keys, SharedSettings shared) {

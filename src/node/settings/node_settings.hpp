@@ -28,7 +28,7 @@ class NodeSettings {
   // Returns the changes. They hold even if the disk refuses them: see disk_trouble().
   [[nodiscard]] Result<SharedSettings::Changes> change(const Decide& decide, std::uint64_t now_us);
   [[nodiscard]] Status merge(const SharedSettings& other);
-  // Tries again after disk_trouble().
+  // Tries again after disk_trouble(), and stores what load() has added.
   void store_again();
 
   [[nodiscard]] std::shared_ptr<const Tenants> tenants() const;
@@ -44,6 +44,7 @@ class NodeSettings {
 
   const Options& options_;
   const Install install_;
+  bool is_unstored_ = false;
   std::mutex changing_;       // one change at a time; it may wait for the lcores and the disk
   mutable std::mutex mutex_;  // guards what follows
   std::shared_ptr<const std::vector<ClientKey>> file_keys_;

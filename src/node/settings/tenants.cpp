@@ -5,6 +5,7 @@
 #include <set>
 
 #include "hw/client/key_file.hpp"
+#include "src/base/printable.hpp"
 #include "src/node/state/keys.hpp"
 
 namespace driftlock {
@@ -32,8 +33,33 @@ std::string take_field(Fields& fields, const char* name) {
   return field.empty() ? "" : std::move(field.mapped());
 }
 
+// The value of a field that was set for another key with the same id.
+constexpr const char* kVoid = "void";
+
+std::string field_for(const SecretKey& secret) {
+  return "for_" + std::to_string(fingerprint(secret));
+}
+
+bool are_for(const ClientKey& key, Fields fields) {
+  const auto is_named = [&fields](const SecretKey& secret) {
+    return fields[field_for(secret)] == "yes";
+  };
+  if (!fields.contains("name") || is_named(key.key) ||
+      std::ranges::any_of(key.former_keys, is_named))
+    return true;
+  const bool has_default_name = key.name == "client" || key.name == std::to_string(key.id);
+  return !has_default_name && fields["name"] == printable(key.name);
+}
+
+SharedSettings::Changes name_key(const ClientKey& key) {
+  return {{key_setting(key.id, "name"), printable(key.name)},
+          {key_setting(key.id, field_for(key.key)), "yes"}};
+}
+
 // A right that is not valid must not leave the key without limits, so it leaves it without rights.
 void lay_over_key(const Options& options, std::uint64_t id, Fields fields, Tenants& tenants) {
+  if (tenants.keys.contains(id) && !are_for(tenants.keys[id].client, fields))
+    fields = {{"revoked", fields["revoked"]}};
   const Result<SecretKey> secret = parse_key(take_field(fields, "secret"));
   const std::string name = take_field(fields, "name");
   const bool encrypts = !take_field(fields, "encrypt").empty();
@@ -51,6 +77,7 @@ void lay_over_key(const Options& options, std::uint64_t id, Fields fields, Tenan
   key.is_revoked = is_revoked;
   key.added_by = take_field(fields, "added_by");
   for (const auto& [right, value] : fields) {
+    if (value == kVoid) continue;
     const bool is_list = right == "write" || right == "read" || right == "watch";
     if (!set_right(key.client, right, value).ok() && is_list)
       static_cast<void>(set_right(key.client, right, ""));
@@ -134,6 +161,28 @@ std::optional<std::uint16_t> Tenants::find_namespace(const std::string& word) co
 std::string Tenants::name_of_namespace(std::uint16_t id) const {
   const auto rule = rules.find(id);
   return rule != rules.end() && rule->second.contains("name") ? rule->second.at("name") : "";
+}
+
+SharedSettings::Changes claim_settings(const SharedSettings& shared, const ClientKey& key) {
+  SharedSettings::Changes changes = name_key(key);
+  const Fields fields = fields_by_id<std::uint64_t>(shared, "key/")[key.id];
+  if (are_for(key, fields)) return changes;
+  for (const auto& [field, value] : fields)
+    changes.try_emplace(key_setting(key.id, field), field == "added_by" ? "" : kVoid);
+  return changes;
+}
+
+SharedSettings::Changes follow_key_file(const SharedSettings& shared,
+                                        const std::vector<ClientKey>& keys) {
+  const std::map<std::uint64_t, Fields> by_id = fields_by_id<std::uint64_t>(shared, "key/");
+  SharedSettings::Changes changes;
+  for (const ClientKey& key : keys) {
+    const auto found = by_id.find(key.id);
+    if (found != by_id.end() && !found->second.contains(field_for(key.key)) &&
+        are_for(key, found->second))
+      changes.merge(name_key(key));
+  }
+  return changes;
 }
 
 std::string key_setting(std::uint64_t id, const std::string& field) {

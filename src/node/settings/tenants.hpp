@@ -38,9 +38,19 @@ struct Tenants {
   [[nodiscard]] std::string name_of_namespace(std::uint16_t id) const;
 };
 
-// The name of a shared setting. A key has the fields name, secret, encrypt, added_by, revoked, and
-// those of KeyRights. A namespace has those of its rule; an empty value leaves the field to the
-// node's file.
+// A key file may give a deleted key's id to a new key. So the settings of an id name their key, and
+// apply to a key of the file only if it has that name or that secret.
+// Returns the changes that make the settings of its id this key's, and void those of another key.
+[[nodiscard]] SharedSettings::Changes claim_settings(const SharedSettings& shared,
+                                                     const ClientKey& key);
+// The changes that keep settings with their keys: a key has a new secret beside its former one, or
+// an earlier release has made settings that name no key.
+[[nodiscard]] SharedSettings::Changes follow_key_file(const SharedSettings& shared,
+                                                      const std::vector<ClientKey>& keys);
+
+// The name of a shared setting. A key has the fields name, secret, for_FINGERPRINT, encrypt,
+// added_by, revoked, and those of KeyRights. A namespace has those of its rule; an empty value
+// leaves the field to the node's file.
 [[nodiscard]] std::string key_setting(std::uint64_t id, const std::string& field);
 [[nodiscard]] std::string namespace_setting(std::uint16_t id, const std::string& field);
 
