@@ -28,6 +28,7 @@ bool for_journal = false;   // by priorities at the beginnings of lines
 bool into_journal = false;  // by its own protocol
 
 LogBudget budget;
+std::atomic<spdlog::level::level_enum> least_level{spdlog::level::info};
 
 spdlog::level::level_enum level_of(LogLevel level) {
   switch (level) {
@@ -100,24 +101,26 @@ void start_log(const Options::Log& options) {
   auto logger = std::make_shared<spdlog::logger>("driftlock",
                                                  std::make_shared<spdlog::sinks::stderr_sink_mt>());
   logger->set_pattern(for_journal ? kJournalPattern : kTimePattern, spdlog::pattern_time_type::utc);
-  logger->set_level(spdlog::level::from_str(options.level));
+  logger->set_level(spdlog::level::debug);
+  least_level = spdlog::level::from_str(options.level);
   spdlog::set_default_logger(std::move(logger));
 }
 
 bool set_log_level(const std::string& level) {
   const auto known = spdlog::level::from_str(level);  // `off` for what it does not know
   if (known == spdlog::level::off && level != "off") return false;
-  spdlog::default_logger_raw()->set_level(known);
+  least_level = known;
   return true;
 }
 
 void log_line(LogLevel level, std::string_view message, std::span<const LogField> fields) {
   spdlog::logger* logger = spdlog::default_logger_raw();
-  if (!logger->should_log(level_of(level))) return;
+  const bool is_audit = message == "audit";
+  if (!is_audit && level_of(level) < least_level) return;
   if (BackgroundLog* background = BackgroundLog::of_this_thread())
     return background->add(level, message, fields);
   // The audit log has a budget for each kind of event.
-  const std::optional<std::uint64_t> left_out = message == "audit" ? 0 : budget.take(message);
+  const std::optional<std::uint64_t> left_out = is_audit ? 0 : budget.take(message);
   if (!left_out) return;
   std::string line = for_journal ? journal_priority(level) : "";
   line += message;
