@@ -87,6 +87,18 @@ int no_such_command(const CLI::App& app, const std::string& word) {
                             "there is no command \"" + printable(word) + "\": " + hint);
 }
 
+// The parser counts a variable of the environment like its option, but does not list it as parsed.
+void note_origins(const CLI::App& app, Settings& settings) {
+  const auto is_typed = [&app](const char* name) {
+    return std::ranges::count(app.parse_order(), app.get_option(name)) != 0;
+  };
+  if (app.count("--server") != 0)
+    settings.server_origin = is_typed("--server") ? Origin::kOption : Origin::kEnvironment;
+  if (is_typed("--admin")) settings.admin_origin = Origin::kOption;
+  settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
+  settings.has_namespace_option = is_typed("--namespace");
+}
+
 // `name` is empty unless --namespace has given one.
 int run_in_namespace(const CommandSyntax& line, Settings settings, const std::string& name) {
   const Report report(settings.json);
@@ -141,7 +153,7 @@ int main_with(int argc, char** argv) {
     return after_output(app.exit(error) == 0 ? kExitOk : kExitUsage);
   }
   settings.command = std::move(arguments.command);
-  settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
+  note_origins(app, settings);
   settings.timeout_behind = arguments.timeout_behind;
   return after_output(run_in_namespace(line, settings, namespace_name));
 }

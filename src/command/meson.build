@@ -4,6 +4,7 @@
 command_common_lib = static_library('driftlock_command_common',
   'admin/admin_link.cpp',
   'admin/admin_socket.cpp',
+  'admin/same_service.cpp',
   'report.cpp',
   'words.cpp',
   dependencies: [base_dep, json_dep, hw_client_dep, hw_tls_dep],

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/json_ids.hpp"
+#include "src/base/json_names.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/settings.hpp"
 
@@ -18,6 +19,7 @@ namespace {
 // same.
 std::string line_of(nlohmann::json object) {
   add_ids_as_text(object);
+  add_names_as_bytes(object);
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

@@ -13,6 +13,8 @@ Status load_settings(const std::string& path, bool required, Settings& settings)
   if (!file->server.empty()) settings.server = file->server;
   if (!file->key_file.empty()) settings.key_file = file->key_file;
   if (!file->admin.empty()) settings.admin = file->admin;
+  if (!file->server.empty()) settings.server_origin = Origin::kFile;
+  if (!file->admin.empty()) settings.admin_origin = Origin::kFile;
   if (file->client_id != 0) settings.client_id = file->client_id;
   settings.namespace_id = file->namespace_id;
   settings.tell = file->tell;

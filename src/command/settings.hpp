@@ -28,6 +28,9 @@ inline constexpr int kExitRunNotExecutable = 126;
 inline constexpr int kExitRunNotFound = 127;
 inline constexpr int kExitSignal = 128;
 
+// Where a setting comes from, in rising precedence.
+enum class Origin : std::uint8_t { kDefault, kFile, kEnvironment, kOption };
+
 struct Settings {
   std::string server = "127.0.0.1:4780";  // or several of a cluster, separated by commas
   std::string key_file = "/etc/driftlock/client.key";
@@ -36,6 +39,9 @@ struct Settings {
   bool has_namespace = false;  // the user has named one; false for the default
   Nanoseconds timeout_ns = 5 * kSecond;
   std::string admin = "/run/driftlock/admin.sock";
+  Origin server_origin = Origin::kDefault;
+  Origin admin_origin = Origin::kDefault;
+  bool has_namespace_option = false;
   bool timeout_behind = false;  // --timeout follows the subcommand
   bool json = false;
 

@@ -1,7 +1,8 @@
 #include "src/command/admin/admin_socket.hpp"
 
+#include "src/base/json_names.hpp"
 #include "src/base/printable.hpp"
-#include "src/command/admin/admin_link.hpp"
+#include "src/command/admin/same_service.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -17,6 +18,28 @@ bool changes_one_node(const json& question) {
          ((action == "drain" || action == "undrain") && !question.contains("node"));
 }
 
+bool gives_order(const json& question) {
+  const std::string command = question.value("command", "");
+  const std::string action = question.value("action", "list");
+  return changes_one_node(question) || command == "force_release" || command == "node_files" ||
+         (action != "list" && action != "show" && action != "where" && action != "busiest");
+}
+
+// An order that reaches further than `-n` says is refused. A default namespace is for locks only.
+Status check_scope(const Settings& settings, const json& order) {
+  const std::string command = order.value("command", "");
+  const bool is_for_all = (command == "keys" || command == "predict") && gives_order(order);
+  if (!is_for_all || !settings.has_namespace_option) return done();
+  return Error{std::string("nothing was changed: --namespace does not limit this command; ") +
+               (command == "keys" ? "a key's namespaces are set by --write, --read and --watch"
+                                  : "`driftlock namespace set` has a rule for one namespace")};
+}
+
+std::string question_line(json question) {
+  add_names_as_bytes(question);
+  return question.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+}
+
 }  // namespace
 
 AdminAnswer ask_admin(const Settings& settings, const json& question) {
@@ -28,14 +51,22 @@ AdminAnswer ask_admin(const Settings& settings, const json& question) {
                         "tls://HOST"},
             kExitUsage, "ambiguous"};
   }
+  if (const Status scope = check_scope(settings, question); !scope.ok())
+    return {scope.error(), kExitUsage, "usage"};
+  constexpr std::size_t kLineBytesMax = 8192;  // a node closes the connection beyond that
+  if (question_line(question).size() > kLineBytesMax)
+    return {Error{"the arguments are too long: a node takes 8 KiB at most"}, kExitUsage, "usage"};
   AdminLink link;
   if (const Status opened = link.open(settings); !opened.ok())
     return {opened.error(), link.exit_code(),
             link.exit_code() == kExitUsage ? "usage" : "no_answer"};
-  const Result<std::string> line =
-      link.exchange(question.dump(-1, ' ', false, json::error_handler_t::replace) + "\n");
+  if (const Status same = gives_order(question) ? check_same_service(settings, link) : done();
+      !same.ok())
+    return {Error{"nothing was changed: " + same.error().message}, kExitUsage, "ambiguous"};
+  const Result<std::string> line = link.exchange(question_line(question));
   if (!line.ok()) return {line.error(), kExitUnreachable, "no_answer"};
-  const Result<json> answer = json::parse(line.value(), nullptr, false);
+  Result<json> answer = json::parse(line.value(), nullptr, false);
+  take_names_from_bytes(*answer);
   if (answer->is_discarded())
     return {Error{"the node's answer is not JSON"}, kExitUnreachable, "no_answer"};
   if (!answer->is_object() || !answer->contains("error")) return {answer, kExitOk, ""};

@@ -8,13 +8,20 @@
 namespace driftlock::cli {
 namespace {
 
-// The reverse of printable(), for names that are UTF-8.
+// The reverse of printable().
 std::string unescaped(const std::string& text) {
   std::string name;
   for (std::size_t at = 0; at < text.size();) {
     const std::string_view rest = std::string_view(text).substr(at);
     const std::size_t length = rest.starts_with("\\n") ? 2 : rest.starts_with("\\x") ? 4 : 6;
     std::string escape(rest.substr(0, length));
+    if (std::uint8_t byte = 0;
+        length == 4 && escape.size() == 4 &&
+        std::from_chars(&escape[2], &escape[4], byte, 16).ptr == &escape[4] && byte >= 0x80) {
+      name += static_cast<char>(byte);
+      at += length;
+      continue;
+    }
     if (length == 4) escape.replace(0, 2, "\\u00");
     const nlohmann::json read = rest.front() == '\\'
                                     ? nlohmann::json::parse('"' + escape + '"', nullptr, false)

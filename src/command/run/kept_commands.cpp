@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "hw/client/server_names.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
 #include "src/client/blocking/kept.hpp"
@@ -27,6 +28,22 @@ int fail(const Report& report, const Taken& failure) {
   return report.fail(failure.exit_code, failure.reason, failure.message);
 }
 
+// A server that the user has named for this command must be one of the service that has the lock.
+Status check_server(const DetachedLock& lock, const Settings& settings) {
+  if (settings.server_origin < Origin::kEnvironment || lock.server == settings.server)
+    return done();
+  const Result<ServerNames> named = ServerNames::resolve(settings.server);
+  const Result<ServerNames> saved = ServerNames::resolve(lock.server);
+  if (!named.ok() || !saved.ok()) return (named.ok() ? saved : named).error();
+  for (const SocketAddress& each : named->addresses()) {
+    if (std::ranges::count(saved->addresses(), each.text(), &SocketAddress::text) != 0)
+      return done();
+  }
+  return Error{"nothing was changed: " + printable(lock.key) + " was detached at " + lock.server +
+               ", not at " + settings.server + "; give `--server " + lock.server +
+               "` if that is meant"};
+}
+
 // The lock that the options name: by its handle, or by what `lock --detach` has left here.
 Result<DetachedLock> named_lock(const KeptSettings& settings) {
   if (settings.key.empty() == settings.handle.empty())
@@ -34,7 +51,9 @@ Result<DetachedLock> named_lock(const KeptSettings& settings) {
   if (settings.handle.empty()) {
     if (KeptHandle::parse(settings.key).ok()) return Error{"give a handle with --handle"};
     if (const Status name = check_lock_name(settings.key); !name.ok()) return name.error();
-    return load_detached(settings.namespace_id, settings.key, settings.server);
+    Result<DetachedLock> lock = load_detached(settings.namespace_id, settings.key, settings.server);
+    const Status same = lock.ok() ? check_server(lock.value(), settings) : done();
+    return same.ok() ? lock : same.error();
   }
   const Result<KeptHandle> handle = KeptHandle::parse(settings.handle);
   if (!handle.ok()) return Error{"--handle: " + handle.error().message};

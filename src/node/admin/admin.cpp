@@ -24,7 +24,7 @@ namespace driftlock {
 namespace {
 
 constexpr std::size_t kPeersMax = 32;
-constexpr std::size_t kQuestionBytesMax = 4096;
+constexpr std::size_t kQuestionBytesMax = 8192;  // a name of 1 KiB, as text and as numbers
 constexpr auto kSilenceMax = std::chrono::seconds(30);
 constexpr auto kHandshakeSilenceMax = std::chrono::seconds(5);
 
@@ -226,7 +226,7 @@ bool Admin::read_from(Peer& peer) {
   }
   peer.unread.append(bytes.data(), static_cast<std::size_t>(count));
   std::size_t end = 0;
-  while ((end = peer.unread.find('\n')) <= 2 * kQuestionBytesMax) {
+  while ((end = peer.unread.find('\n')) <= kQuestionBytesMax) {
     const std::string line = peer.unread.substr(0, end);
     peer.unsent += peer.tls ? remote_.answer(line, peer.tls->identity(), peer.name)
                             : answer_admin(line, view_, metrics_url_, peer.name, role_);

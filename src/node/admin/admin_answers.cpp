@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/json_ids.hpp"
+#include "src/base/json_names.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/admin/admin_orders.hpp"
 #include "src/node/admin/client_answers.hpp"
@@ -358,8 +359,8 @@ json answer_question(const json& question, const NodeView& view, const std::stri
   }
 }
 
-// Keys are bytes; where they are not UTF-8 the odd ones are replaced.
-std::string json_line(const json& value) {
+std::string json_line(json value) {
+  add_names_as_bytes(value);
   return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
@@ -397,12 +398,13 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
 
 std::string answer_admin(const std::string& line, const NodeView& view,
                          const std::string& metrics_url, const std::string& asker, AdminRole role) {
-  const json question = json::parse(line, nullptr, false);
+  json question = json::parse(line, nullptr, false);
+  take_names_from_bytes(question);
   json answer = answer_question(question, view, metrics_url, asker, role);
   audit_order(view, question, answer, asker);
   add_ids_as_text(answer);
   add_namespace_names(*view.settings.tenants(), answer);
-  return json_line(answer) + "\n";
+  return json_line(std::move(answer)) + "\n";
 }
 
 bool is_order(const std::string& line) {
