@@ -8,6 +8,7 @@ subdir('fuzz')
 if not with_dpdk or not with_bpf
   subdir_done()
 endif
+subdir('budget')
 subdir('integration')
 subdir('clients')
 subdir('kubernetes')

@@ -17,6 +17,7 @@ struct Population {
   std::size_t locks = 1000;
   std::size_t sessions = kSampleOperations / LockLoad::kSlotsPerSession;  // or 1024 and more
   std::size_t batch = 1;  // operations in a datagram; a power of two, 8 at most
+  bool encrypts = false;
 
   [[nodiscard]] std::size_t datagrams() const { return kSampleOperations / batch; }  // of a sample
   [[nodiscard]] std::size_t lanes() const { return std::max(sessions, datagrams()); }
@@ -35,7 +36,8 @@ class MemoryRig {
                .batch = population.batch,
                .keys = std::max(population.locks, population.operations()),
                .client_key = kClientKey,
-               .lanes_per_session = population.lanes() / population.sessions}),
+               .lanes_per_session = population.lanes() / population.sessions,
+               .encrypt = population.encrypts}),
         server_(port_, population, std::forward<More>(more)...) {
     for (std::size_t i = 0; i < load_.sessions(); ++i) {
       while (!load_.is_open(i)) {  // the first answer may be a cookie
