@@ -18,14 +18,14 @@ lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [
 foreach kind : ['socket', 'af_xdp']
   test('lossy_network_' + kind, python,
     args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, kind, '20000'],
-    suite: 'integration', kwargs: alone, timeout: 600)
+    suite: kind == 'af_xdp' ? 'integration' : 'variants', kwargs: alone, timeout: 600)
 endforeach
 
 flooder = executable('flooder', 'programs/flooder.cpp', include_directories: root_include, dependencies: [datapath_dep])
 foreach kind : ['socket', 'af_xdp']
   test('flood_' + kind, python,
     args: [files('security/flood_test.py'), driftlockd, lock_storm, flooder, driftlock_exe, kind],
-    suite: 'integration', kwargs: alone, timeout: 300)
+    suite: kind == 'socket' ? 'integration' : 'variants', kwargs: alone, timeout: 300)
 endforeach
 
 probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
@@ -73,7 +73,7 @@ test('cluster', python, args: [files('failover/cluster_test.py'), driftlockd, dr
 
 test('cluster_lcores', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
     '--cases', 'killed,frozen', '--lcores', '2'],
-  suite: 'integration', kwargs: alone, timeout: 300)
+  suite: 'variants', kwargs: alone, timeout: 300)
 
 # For ThreadSanitizer, under which all takes longer, and no figure counts.
 test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm,
@@ -115,12 +115,12 @@ endforeach
 foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 'tap']
   test('lcores_' + case, python,
     args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, restart_storm, lock_storm],
-    kwargs: long_test, timeout: 400)
+    suite: case == 'locks' ? 'integration' : 'variants', timeout: 400)
 endforeach
 
 test('cluster_moves_lcores', python,
   args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, '--lcores', '2'],
-  suite: 'integration', kwargs: alone, timeout: 300)
+  suite: 'variants', kwargs: alone, timeout: 300)
 
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
@@ -247,10 +247,10 @@ foreach name, folder : {'addresses': 'ports', 'ip_host': 'ports', 'shared_interf
 endforeach
 test('cluster_ipv6', python,
   args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm, '--cases', 'killed'],
-  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', kwargs: alone, timeout: 300)
+  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'variants', kwargs: alone, timeout: 300)
 test('python_cluster_ipv6', python,
   args: [files('failover/python_cluster_test.py'), driftlockd, driftlock_exe, cluster_storm],
-  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'integration', timeout: 300)
+  env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'variants', timeout: 300)
 
 # A whole service on a loopback of its own.
 slow_log = shared_module('slow_log', 'programs/slow_log.c')
@@ -269,7 +269,7 @@ foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_pa
     env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)
 endforeach
 
-foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca': '-third'}
+foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca': '-third', 'a235db6d': '-fourth'}
   test('upgrade_from_' + release, python,
     args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm, '--release', release,
            '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],

@@ -81,6 +81,7 @@ def run_joined(tidy, top, build, commands, more):
     flags = [flag for command in dict.fromkeys(commands.values()) for flag in flags_of(command)]
     if len(paths) == 1:
         return [run_tidy(tidy, build, paths[0], flags, more)]
+    flags += [f"-iquote{folder}" for folder in dict.fromkeys(path.parent for path in paths)]
     with tempfile.NamedTemporaryFile(suffix=".cpp", buffering=0) as joined:
         joined.write(b"".join(path.read_bytes() for path in paths))
         done = subprocess.run([tidy, f"--config-file={top / '.clang-tidy'}", "--quiet", *more, joined.name, "--",

@@ -117,6 +117,7 @@ def main() -> int:
     parser.add_argument("models", nargs="*")
     parser.add_argument("--all", action="store_true")
     parser.add_argument("--variants", action="store_true")
+    parser.add_argument("--only", choices=("proofs", "guards"), help="the runs that must hold, or those that must fail")
     arguments = parser.parse_args()
     if shutil.which("spin") is None:
         print("spin is not installed: tools/install brings it")
@@ -124,6 +125,7 @@ def main() -> int:
     wrong = 0
     chosen = RUNS + VARIANTS + LONG_RUNS if arguments.all else VARIANTS if arguments.variants else RUNS
     runs = [run for run in chosen if not arguments.models or run.model in arguments.models]
+    runs = [run for run in runs if arguments.only in (None, "proofs" if run.holds else "guards")]
     pool = concurrent.futures.ThreadPoolExecutor(min(os.cpu_count() or 1, JOBS_MAX))
     for run, (verdict, states) in zip(runs, pool.map(check_apart, runs), strict=True):
         expected = "holds" if run.holds else "fails"

@@ -1,37 +1,35 @@
 # Seeds are the simulator's; a failing one prints the line that replays it. Every bug found is a
 # unit test, or a scenario (scenarios.txt).
-test('sim_all_faults', driftlock_sim, args: ['--seeds', '1000', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_predict', driftlock_sim,
-  args: ['--seeds', '1000', '--faults', 'all', '--predict', 'act', '--advances', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_no_faults', driftlock_sim, args: ['--seeds', '50', '--faults', 'none', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_cluster', driftlock_sim, args: ['--nodes', '5', '--seeds', '60', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_three_nodes', driftlock_sim, args: ['--nodes', '3', '--seeds', '200', '--faults', 'all', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_availability', driftlock_sim, args: ['--nodes', '3', '--seeds', '154', '--survive', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_safeguards', driftlock_sim, args: ['--nodes', '3', '--seeds', '72', '--compare', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_many_moves', driftlock_sim,
-  args: ['--nodes', '2', '--seeds', '150', '--faults', 'move,reorder', '--often', '20', '-j', '2'],
-  suite: 'sim', timeout: 900)
-test('sim_moved_grants', driftlock_sim,
-  args: ['--nodes', '2', '--seeds', '100', '--faults', 'grant-moved', '--often', '5', '--keys', '3', '-j', '2'],
-  suite: 'sim', timeout: 900)
-foreach nodes, seeds : {'1': '300', '3': '100'}
-  test('sim_kept_locks_' + nodes, driftlock_sim,
-    args: ['--nodes', nodes, '--seeds', seeds, '--faults', 'all', '--kept-locks', '--advances', '-j', '2'],
-    suite: 'sim', timeout: 900)
+#
+# Suite sim runs the first seeds of each search, and suite sweeps all of them: [first, all, options].
+searches = {
+  'all_faults': [150, 1000, '--faults all'],
+  'predict': [300, 1000, '--faults all --predict act --advances'],
+  'no_faults': [10, 50, '--faults none'],
+  'cluster': [10, 60, '--nodes 5 --faults all'],
+  'three_nodes': [60, 200, '--nodes 3 --faults all'],
+  'availability': [77, 154, '--nodes 3 --survive'],
+  'safeguards': [18, 72, '--nodes 3 --compare'],
+  'many_moves': [25, 150, '--nodes 2 --faults move,reorder --often 20'],
+  'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
+  'kept_locks_1': [80, 300, '--nodes 1 --faults all --kept-locks --advances'],
+  'kept_locks_3': [25, 100, '--nodes 3 --faults all --kept-locks --advances'],
+}
+sizes = {'sim': 0, 'sweeps': 1}
+foreach name, search : searches
+  foreach suite, size : sizes
+    test(suite + '_' + name, driftlock_sim, args: [search[2].split(), '--seeds', search[size].to_string(), '-j', '2'],
+      suite: suite, timeout: 900)
+  endforeach
 endforeach
-foreach language, seeds : {'python': '10', 'go': '30'}
+foreach language, seeds : {'python': ['3', '10'], 'go': ['8', '30']}
   cores = [files('cores.py'), driftlock_sim, language]
   foreach nodes : ['1', '3']
-    test('sim_@0@_@1@'.format(language, nodes), find_program('python3'),
-      args: cores + ['--nodes', nodes, '--seeds', seeds, '--faults', 'all', '--advances', '--kept-locks'],
-      suite: 'sim', timeout: 900)
+    foreach suite, size : sizes
+      test('_'.join(suite, language, nodes), find_program('python3'),
+        args: cores + ['--nodes', nodes, '--seeds', seeds[size], '--faults', 'all', '--advances', '--kept-locks'],
+        suite: suite, timeout: 900)
+    endforeach
   endforeach
   test('sim_@0@_mutations'.format(language), find_program('python3'), args: cores + ['--mutations'],
     suite: 'mutations', timeout: 900)

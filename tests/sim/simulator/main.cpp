@@ -25,6 +25,7 @@ struct Arguments {
   bool one = false;
   std::string faults = "all";
   std::set<std::string> reach;
+  std::vector<std::uint64_t> known;  // seeds that have reached those marks before
   std::string keep;
   std::string mutation;
   bool mutations = false;
@@ -202,8 +203,9 @@ int run_until_reached(const Arguments& arguments) {
     if (missing.erase(name) == 0) return;
     std::printf("seed %llu reaches %s\n", static_cast<unsigned long long>(options.seed), name);
   };
-  for (std::uint64_t i = 0; i < arguments.seeds && !missing.empty(); ++i) {
-    options.seed = arguments.first + i;
+  const std::size_t known = arguments.known.size();
+  for (std::uint64_t i = 0; i < known + arguments.seeds && !missing.empty(); ++i) {
+    options.seed = i < known ? arguments.known[i] : arguments.first + i - known;
     if (const Verdict verdict = run_seed(options); !verdict.ok) {
       print_failure(arguments, options.seed, verdict);
       return 1;
@@ -262,6 +264,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 100));
   app.add_option("--keep", arguments.keep, "of one seed's faults, inject only these numbers; none");
   app.add_option("--reach", arguments.reach, "run seeds until each of these marks was reached");
+  app.add_option("--try-first", arguments.known, "with --reach: seeds to run before the others");
   app.add_option("--clients", options.clients, "how many clients; 0: the seed's choice");
   app.add_option("--keys", options.keys, "how many locks; 0: the seed's choice");
   app.add_option("--nodes", options.nodes, "how many nodes; more than one: a cluster")
