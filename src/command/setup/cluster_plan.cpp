@@ -144,7 +144,7 @@ std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
   return std::string(
              "[global]\nslaveOnly 1\nnetwork_transport L2\ndelay_mechanism "
              "E2E\ntx_timestamp_timeout 50\nsummary_interval 6\ntime_stamping ") +
-         (ptp == "hardware" ? "hardware" : "software") +
+         (ptp == "hardware" ? "hardware\nstep_threshold 1.0" : "software") +
          (ptp == "measure" ? "\nfree_running 1" : "") + "\ndomainNumber " +
          std::to_string(std::max<std::int64_t>(clock.ptp4l_domain, 0)) + "\nuds_address " +
          clock.ptp4l_socket + "\n";
