@@ -100,6 +100,8 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
     lock = kNil;
   }
   if (lock == kNil) return note_size(ledger_.locks, key_hash, name, slot);
+  // An idle semaphore has forgotten its former size, which unchanged programs still state.
+  if ((asked.request.flags & wire::kResizes) != 0) resize(key_hash, name, permits.size, now);
   const std::uint32_t held = permits.size == kRwPermits ? taken_before(lock, asked) : kNil;
   if (held != kNil) {
     take_again(held, asked, slot, now);
@@ -132,8 +134,9 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, name);
   const std::uint16_t before = lock == kNil ? size : locks.lock(lock).permits_max;
-  if (before == size || before == kRwPermits || size == kRwPermits) return;
+  if (lock == kNil || before == kRwPermits || size == kRwPermits) return;
   ledger_.resize(lock, size);
+  if (before == size) return;
   for (std::uint32_t i = locks.first_waiter(lock); i != kNil;) {
     const std::uint32_t next = locks.next_waiter(i);
     if (locks.claim(i).permits > size) queues_.end(i, Status::kModeConflict, true);

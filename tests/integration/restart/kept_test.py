@@ -237,6 +237,8 @@ def case_a_semaphore_is_resized(service):
 
     def take(size, **options):
         return client.lock("pool", mode="semaphore", permits=1, permits_max=size, **options)
+    with take(4, resize=True, wait=30), take(2):  # a changed program is the first after an idle time
+        pass
     held = [take(2, wait=30), take(2)]
     raises(driftlock.Refused, "2", take, 3)
     held.append(take(3, resize=True))
