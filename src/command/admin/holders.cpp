@@ -63,7 +63,7 @@ Status check_own_filters(const HoldersSettings& settings) {
 bool filter_own(const HoldersSettings& settings, std::vector<OwnLock>& locks) {
   const std::string key = settings.key.empty() ? "" : client::LockName(0, settings.key).key();
   std::erase_if(locks, [&](const OwnLock& lock) {
-    const bool is_named = key.empty() || lock.key == key ||
+    const bool is_named = key.empty() || key_of_name(lock.key) == key ||
                           std::to_string(lock.namespace_id) + ":" + lock.key == settings.key;
     return !is_named || !lock.key.starts_with(settings.prefix) ||
            (settings.has_namespace && lock.namespace_id != settings.namespace_id);
@@ -77,6 +77,21 @@ bool filter_own(const HoldersSettings& settings, std::vector<OwnLock>& locks) {
   return is_cut;
 }
 
+// The list of held locks has a long name in its short form. The namespace's list has it whole.
+void complete_names(Client& client, std::uint16_t namespace_id, std::vector<OwnLock>& locks) {
+  const auto may_be_short = [namespace_id](const OwnLock& lock) {
+    return lock.namespace_id == namespace_id && lock.key.find('~') != std::string::npos;
+  };
+  if (std::ranges::none_of(locks, may_be_short)) return;
+  const Result<std::vector<LockInUse>> listed = client.list("");
+  if (!listed.ok()) return;  // an earlier node
+  std::map<std::string, std::string> names;
+  for (const LockInUse& each : listed.value()) names[key_of_name(each.name)] = each.name;
+  for (OwnLock& lock : locks) {
+    if (may_be_short(lock) && names.contains(lock.key)) lock.key = names[lock.key];
+  }
+}
+
 int own_locks(const HoldersSettings& settings, const Report& report) {
   if (const Status checked = check_own_filters(settings); !checked.ok())
     return report.fail(kExitUsage, "usage", checked.error().message);
@@ -87,6 +102,7 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
   }
   Result<std::vector<OwnLock>> locks = connection.client->held();
   if (!locks.ok()) return report.fail(kExitUnreachable, "no_answer", locks.error().message);
+  complete_names(*connection.client, settings.namespace_id, locks.value());
   const bool holds_any = !locks->empty();
   const bool is_cut = filter_own(settings, locks.value());
   const Nanoseconds now_ns = SystemClock().read().tai_ns;

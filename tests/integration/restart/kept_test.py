@@ -210,6 +210,13 @@ def case_many_values_leave_etcd_room_and_are_read_in_pages(service):
     until("all are loaded", lambda: service.ask(1, "status")["locks"] == len(names))
 
 
+def case_a_long_name_is_listed_whole(service):
+    service.start()
+    service.ask(1, "lock", name := "tenants/" + "é" * 60, "--detach", "--term", "1h")
+    for words in ((), (name,)):
+        assert name in service.command(1, "holders", "--mine", *words)[1]
+
+
 def case_values(service):
     service.start()
     client, longest = service.client(), "é" * 512
