@@ -66,6 +66,9 @@ def type_into(browser, field, text):
 
 
 def check_search_and_history(browser, site):
+    with site.client("lock", "gpj.\u202eexe\t") as disguised:
+        disguised.wait_for("token")
+        until("a name shows its escapes", lambda: r"0:gpj.\u202eexe\x09" in text_of(browser, "#holders"))
     markup = "<img src=x>&q=#"
     with site.client("--description", "<b>nightly</b>", "lock", markup) as odd, site.client("lock", "plain") as plain:
         token = odd.wait_for(r"token (\d+)")[1]

@@ -36,7 +36,7 @@ def is_refused(status, client, *arguments, **options):
 def case_one_node(service):
     service.write("keys", key_entry(name="first") + (old := key_entry(2, NEXT_KEY, name="old")))
     service.write("old", old)
-    service.start(auth__service="shop", port__lcores=2, namespaces__rules="7: name=billing, locks_max=9")
+    service.start(auth__service="shop", port__lcores=2, namespaces__rules="\n7: name=billing,\r\n  locks_max=9;\n")
     add_key(service, 1, "team", "--write", "billing", "--read", "8-9")
     team = service.client(key="team", namespace=8)
     assert is_refused("may not", team, "report", wait=30) and not is_refused("may not", team, "report", mode="shared")

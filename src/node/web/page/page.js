@@ -113,9 +113,15 @@ function who(claimant) {
   return `${claimant.name}${known ? ` (${known})` : ""}${kept}`;
 }
 
+// As the command prints them: control and direction characters could disguise a name.
+const escaped = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufeff]/gu, (found) => {
+  const digits = found.charCodeAt(0).toString(16).padStart(4, "0");
+  return found === "\n" ? "\\n" : found < "\x80" ? `\\x${digits.slice(2)}` : `\\u${digits}`;
+});
+
 // A link to the search for that lock.
 function name_of(lock) {
-  const link = element("a", { text: `${lock.namespace_name ?? lock.namespace}:${lock.key}`, className: "key" });
+  const link = element("a", { text: `${lock.namespace_name ?? lock.namespace}:${escaped(lock.key)}`, className: "key" });
   link.href = `${location.href.split("#")[0]}#${new URLSearchParams({ q: lock.key.slice(0, 200) })}`;
   return link;
 }
