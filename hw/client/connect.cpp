@@ -69,6 +69,14 @@ Result<ClientEnvironment> client_variables(ClientEnvironment defaults) {
   return found;
 }
 
+std::string ignored_namespace_warning(std::uint16_t namespace_id) {
+  const std::string named(variable("DRIFTLOCK_NAMESPACE"));
+  if (namespace_id != 0 || named.find_first_not_of('0') == std::string::npos) return "";
+  return "DRIFTLOCK_NAMESPACE=" + named +
+         " is ignored, because this program names its server or its namespace: it locks in "
+         "namespace 0";
+}
+
 void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session) {
   session.client_id = key.id;
   session.client_key = key.key;

@@ -25,6 +25,9 @@ struct ClientEnvironment {
 // The same without the settings file, for a program that has chosen its server.
 [[nodiscard]] Result<ClientEnvironment> client_variables(ClientEnvironment defaults = {});
 
+// A warning if DRIFTLOCK_NAMESPACE names a namespace, but the program locks in 0; else empty.
+[[nodiscard]] std::string ignored_namespace_warning(std::uint16_t namespace_id);
+
 // All that a key file says of a client. The file is read again before each new session.
 void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session);
 

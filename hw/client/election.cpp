@@ -17,7 +17,16 @@ void pause(Nanoseconds duration_ns) {
 // Whether a retry would get the same status.
 bool is_final(wire::Status status) {
   return status == wire::Status::kDenied || status == wire::Status::kBadRequest ||
-         status == wire::Status::kModeConflict;
+         status == wire::Status::kModeConflict || status == wire::Status::kBadVersion ||
+         status == wire::Status::kTooLong;
+}
+
+// Returns whether the work has ended by itself.
+bool serve_term(const Lock& lock, const std::function<void(const Lock&)>& lead,
+                const std::stop_token& stop) {
+  const std::stop_callback resign(stop, [&lock] { lock.tell_work_to_stop(); });
+  lead(lock);
+  return lock.still_held();
 }
 
 Result<LockClaims> claims_of(Client& client, std::string_view key,
@@ -61,26 +70,32 @@ class ChangeFilter {
 
 }  // namespace
 
-Status lead(Client& client, std::string_view key, const std::function<void(const Lock&)>& lead) {
+Status lead(Client& client, std::string_view key, const std::function<void(const Lock&)>& lead,
+            LockOptions options, Nanoseconds grace_ns) {
   constexpr Nanoseconds kPauseNs = 250 * kMillisecond;
   if (Status named = check_lock_name(key); !named.ok()) return named;
-  for (;;) {
-    Result<LockAnswer> answer =
-        client.lock(key, {.wait_ns = kNever, .reentrant = false, .stands_by = true});
-    if (!answer.ok() && !client.usable().ok()) return answer.error();
+  options.wait_ns = kNever;
+  options.reentrant = false;
+  options.stands_by = true;
+  while (!client.is_closing()) {
+    if (options.stop.stop_requested()) return done();
+    Result<LockAnswer> answer = client.lock(key, options);
     if (answer.ok() && is_final(answer->status)) {
       return Error{printable(key) + ": " + wire::to_string(answer->status)};
     }
-    if (!answer.ok() || !answer->lock) {
-      pause(kPauseNs);
+    Lock lock = answer.ok() && answer->lock ? std::move(*answer->lock) : Lock();
+    if (options.stop.stop_requested() ||
+        !lock.begin_work({grace_ns, true, std::this_thread::get_id()})) {
+      client.decline(lock);
+      if (!client.is_closing() && !options.stop.stop_requested()) pause(kPauseNs);
       continue;
     }
-    answer->lock->yield_when_asked();
-    lead(*answer->lock);
-    const bool led_on = answer->lock->still_held();
-    static_cast<void>(client.unlock(*answer->lock));
-    if (led_on) return done();
+    const bool is_done = serve_term(lock, lead, options.stop);
+    static_cast<void>(client.unlock(lock));
+    if (is_done) return done();
   }
+  client.close();  // a close that the leader itself has called is still under way
+  return client.is_ours() ? Error{"this client is closed"} : client.usable();
 }
 
 std::uint64_t holder_of(const Result<LockClaims>& claims) {

@@ -1,6 +1,5 @@
 // Leader election: the holder of a lock is the leader. Candidates wait for the lock, and observers
-// watch its holder. A failed or isolated leader stops leading when its lease ends, which is earlier
-// by its own clock than by the node's. So there are never two leaders.
+// watch its holder. A leader is work under that lock: see src/client/blocking/work.hpp.
 #pragma once
 
 #include <functional>
@@ -12,9 +11,11 @@ namespace driftlock {
 
 // Waits until this client leads, then calls lead(lock) on this thread. lead() must return when
 // lock.still_held() is false or its work is done. In the first case the client competes again; in
-// the second, this function returns. An Error means that this client may not have the lock.
+// the second, this function returns. An Error means that this client may not have the lock, or is
+// closed. `options.stop` tells the leader to stop, and ends the election without an Error.
 [[nodiscard]] Status lead(Client& client, std::string_view key,
-                          const std::function<void(const Lock&)>& lead);
+                          const std::function<void(const Lock&)>& lead, LockOptions options = {},
+                          Nanoseconds grace_ns = client::kElectionGraceNs);
 
 // Calls told(claims) at once and whenever the holder or its value changes, or becomes unknown (an
 // Error), until it returns false or `stop` is requested. It is told every change in order, or that

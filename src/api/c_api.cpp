@@ -11,6 +11,7 @@
 #include <mutex>
 
 #include "hw/client/connect.hpp"
+#include "hw/client/election.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/client/process_description.hpp"
 #include "hw/client/server_names.hpp"
@@ -86,7 +87,7 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   const driftlock_lock_options options = copy_of(given);
   if (options.mode < DRIFTLOCK_EXCLUSIVE || options.mode > DRIFTLOCK_SEMAPHORE ||
       options.wait_ns < 0 || options.hold_ns < 0 || options.hold_max_ns < 0 ||
-      options.hold_min_ns < 0) {
+      options.hold_min_ns < 0 || options.grace_ns < 0) {
     fail(DRIFTLOCK_INVALID, "lock options out of range");
     return false;
   }
@@ -104,7 +105,7 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   operation.stands_by = options.stands_by != 0;
   operation.hold_min_ns = options.hold_min_ns;
   operation.resizes = options.resizes != 0;
-  operation.patience_ns = owner.timeout_ns;
+  operation.patience_ns = client::patience_after(options.wait_ns, owner.timeout_ns);
   return true;
 }
 
@@ -190,7 +191,8 @@ int connect_by_environment(driftlock_options options, driftlock_client** out) {
   if (options.server == nullptr) options.server = told->server.c_str();
   if (options.key_file == nullptr) options.key_file = told->key_file.c_str();
   if (options.client_id == 0) options.client_id = told->client_id;
-  if (options.namespace_id == 0) options.namespace_id = told->namespace_id;
+  if (options.namespace_id == 0 && options.names_namespace == 0)
+    options.namespace_id = told->namespace_id;
   return driftlock_connect(&options, out);
 }
 
@@ -237,6 +239,9 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (options.client_id != 0) id = options.client_id;
   const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);
   if (!key.ok()) return fail(DRIFTLOCK_INVALID, key.error().message);
+  if (const std::string ignored = driftlock::ignored_namespace_warning(options.namespace_id);
+      !ignored.empty())
+    warn(ignored);
   auto made = std::make_unique<driftlock_client>();
   made->descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (made->descriptor < 0) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
@@ -253,6 +258,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
     return fail(DRIFTLOCK_INVALID, fits.error().message);
   client_options.session.description = description.lines();
+  client_options.short_waits_time_out = true;
   client_options.is_lazy = options.lazy != 0;
   client_options.patience_ns = made->timeout_ns;
   client_options.on_event = [owner = made.get(), callback = options.on_event,
@@ -305,6 +311,39 @@ int driftlock_acquire(driftlock_client* owner, const char* key, size_t key_lengt
   return given_up ? fail(DRIFTLOCK_INTERRUPTED, "a signal came") : outcome;
 }
 
+int driftlock_lead(driftlock_client* owner, const char* key, size_t key_length,
+                   void (*lead)(void* user, const driftlock_lock* lock), void* user) {
+  return driftlock_lead_with(owner, key, key_length, nullptr, lead, user);
+}
+
+int driftlock_lead_with(driftlock_client* owner, const char* key, size_t key_length,
+                        const driftlock_lock_options* given,
+                        void (*lead)(void* user, const driftlock_lock* lock), void* user) {
+  if (lead == nullptr) return fail(DRIFTLOCK_INVALID, "lead is null");
+  client::Operation asked;
+  if (!is_connected(owner) || !make_operation(*owner, key, key_length, given, asked) ||
+      !may_block(*owner))
+    return DRIFTLOCK_INVALID;
+  const driftlock::LockOptions options{
+      .mode = asked.mode,
+      .permits = asked.permits,
+      .permits_max = asked.permits_max,
+      .stop = given != nullptr ? stop_of_thread() : std::stop_token(),
+      .hold_max_ns = asked.hold_max_ns,
+      .hold_min_ns = asked.hold_min_ns,
+      .resizes = asked.resizes};
+  const auto work = [&](const Lock& lock) {
+    const driftlock_lock shown{owner, {}, &lock};
+    lead(user, &shown);
+  };
+  const std::int64_t grace_ns = copy_of(given).grace_ns;
+  const driftlock::Status led =
+      driftlock::lead(*owner->client, {key, key_length}, work, options,
+                      grace_ns != 0 ? grace_ns : client::kElectionGraceNs);
+  if (!led.ok()) return fail(DRIFTLOCK_INVALID, led.error().message);
+  return options.stop.stop_requested() ? DRIFTLOCK_CANCELLED : DRIFTLOCK_OK;
+}
+
 int driftlock_release(driftlock_lock* lock) {
   if (lock == nullptr) return DRIFTLOCK_NOT_HELD;
   if (!is_ours(*lock->owner->client)) return DRIFTLOCK_INVALID;
@@ -334,6 +373,7 @@ uint64_t driftlock_acquire_start(driftlock_client* owner, const char* key, size_
       [owner, operation, done, user, reentrant = is_reentrant(given)](
           const client::OperationId id, const Result<Client::Completion>& answer) {
         Outcome outcome = outcome_of(*owner, operation, reentrant, answer);
+        if (id == 0) return;  // the client is closed: the caller gets 0, and no callback
         outcome.operation = id;
         if (done != nullptr) {
           const InCallback marked(owner);

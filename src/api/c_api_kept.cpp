@@ -61,7 +61,7 @@ int driftlock_set_value(const driftlock_lock* lock, const char* value, size_t va
   if (value == nullptr && value_length != 0) return fail(DRIFTLOCK_INVALID, "value is null");
   if (const Status fits = check_value({value, value_length}); !fits.ok())
     return fail(DRIFTLOCK_INVALID, fits.error().message);
-  if (lock == nullptr || !lock->get().still_held()) return DRIFTLOCK_NOT_HELD;
+  if (lock == nullptr || !lock->get().is_granted()) return DRIFTLOCK_NOT_HELD;
   if (!may_block(*lock->owner)) return DRIFTLOCK_INVALID;
   return outcome_of_store(set_value(*lock->owner->client, lock->get().key(), lock->get().token(),
                                     {value, value_length}));

@@ -92,7 +92,7 @@ int acquire_group(driftlock_client& owner, std::span<const driftlock_group_membe
   operation.op = wire::Op::kAcquireGroup;
   operation.own_hold = true;
   operation.wait_ns = wait_ns;
-  operation.patience_ns = owner.timeout_ns;
+  operation.patience_ns = client::patience_after(wait_ns, owner.timeout_ns);
   for (const driftlock_group_member& member : members) {
     if (!add_member(member, owner.client->namespace_id(), operation)) return DRIFTLOCK_INVALID;
   }
@@ -118,23 +118,9 @@ int acquire_group(driftlock_client& owner, std::span<const driftlock_group_membe
 
 int convert(driftlock_client& owner, Lock& lock, wire::Mode mode, std::int64_t wait_ns) {
   if (!lock.still_held()) return DRIFTLOCK_NOT_HELD;
-  client::Operation operation;
-  operation.op = wire::Op::kConvert;
-  operation.name_lock(owner.client->namespace_id(), lock.key());
-  operation.mode = mode;
-  operation.token = lock.token();
-  operation.wait_ns = wait_ns;
-  operation.patience_ns = owner.timeout_ns;
-  Result<client::Completion> answer = owner.client->call(operation);
-  if (!answer.ok()) {
-    lock = Lock();  // give the lock up: its mode is unknown
-    return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
-  }
-  if (answer->reply.status != wire::Status::kOk) return outcome_in(answer->reply);
-  if (answer->lock == nullptr) return DRIFTLOCK_NOT_HELD;
-  lock.leave_held();
-  lock = owner.client->adopt(operation, *answer);
-  return DRIFTLOCK_OK;
+  const Result<wire::Reply> answer = owner.client->convert(lock, mode, wait_ns, stop_of_thread());
+  return answer.ok() ? outcome_in(answer.value())
+                     : fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
 }
 
 }  // namespace

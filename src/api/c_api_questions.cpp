@@ -1,4 +1,4 @@
-// The C interface: who holds which lock, and elections.
+// The C interface: who holds which lock.
 #include "hw/client/election.hpp"
 #include "src/api/c_handles.hpp"
 
@@ -78,18 +78,6 @@ int driftlock_list(driftlock_client* owner, const char* prefix, size_t prefix_le
     visit(user, &lock);
   }
   return DRIFTLOCK_OK;
-}
-
-int driftlock_lead(driftlock_client* owner, const char* key, size_t key_length,
-                   void (*lead)(void* user, const driftlock_lock* lock), void* user) {
-  if (!has_name(key, key_length) || !may_block(*owner)) return DRIFTLOCK_INVALID;
-  const Status led = driftlock::lead(*owner->client, {key, key_length}, [&](const Lock& lock) {
-    driftlock_lock shown;
-    shown.owner = owner;
-    shown.view = &lock;
-    lead(user, &shown);
-  });
-  return led.ok() ? DRIFTLOCK_OK : fail(DRIFTLOCK_INVALID, led.error().message);
 }
 
 int driftlock_watch(driftlock_client* owner, const char* key, size_t key_length,

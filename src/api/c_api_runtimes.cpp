@@ -1,5 +1,5 @@
 // The C interface for runtimes whose threads must not block, or must be interruptible: stops, a
-// release with a callback, and a close while other threads still call.
+// release with a callback, work that they call, and a close while other threads still call.
 #include "src/api/c_handles.hpp"
 
 namespace driftlock::c_api {
@@ -8,8 +8,24 @@ extern "C" {
 
 int driftlock_close(driftlock_client* owner) {
   if (!is_connected(owner) || !may_block(*owner)) return DRIFTLOCK_INVALID;
-  std::call_once(owner->closed, [owner] { owner->client->close(); });
+  owner->client->close();
   return DRIFTLOCK_OK;
+}
+
+int driftlock_work_begin(driftlock_lock* lock, int64_t grace_ns, int steps_down) {
+  return lock != nullptr &&
+                 lock->lock.begin_work({std::max<Nanoseconds>(grace_ns, 0), steps_down != 0})
+             ? 1
+             : 0;
+}
+
+void driftlock_work_abandon(driftlock_client* owner) {
+  if (owner != nullptr) owner->client->abandon_work();
+}
+
+void driftlock_decline(driftlock_lock* lock) {
+  if (lock != nullptr) lock->owner->client->decline(lock->lock);
+  delete lock;
 }
 
 driftlock_stop* driftlock_stop_new(void) {
@@ -37,7 +53,7 @@ void driftlock_release_then(driftlock_lock* lock, void (*done)(void* user, int o
     return done(user, fail(DRIFTLOCK_INVALID, "for a release with a callback, set exclude_own"));
   driftlock_client* const owner = lock->owner;
   if (!is_ours(*owner->client)) return done(user, DRIFTLOCK_INVALID);
-  if (!lock->lock.still_held()) {
+  if (!lock->lock.is_granted()) {
     delete lock;
     return done(user, DRIFTLOCK_NOT_HELD);
   }

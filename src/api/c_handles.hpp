@@ -58,7 +58,6 @@ struct driftlock_client {
   int descriptor = -1;
   std::int64_t timeout_ns = 0;
   bool disconnected = false;  // by a callback; writer and reader: the client's thread
-  std::once_flag closed;      // by driftlock_close()
   std::unique_ptr<driftlock::Client> client;
 
   // The client's thread writes to the descriptor until it ends, and its remaining locks refer to

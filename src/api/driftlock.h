@@ -97,6 +97,7 @@ typedef struct driftlock_options {
   int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
   size_t slots;        /* the most operations under way at once: 2 to 255; 0 = as needed */
   int64_t lazy;        /* 1: connecting succeeds while no node answers; later calls wait for one */
+  int64_t names_namespace; /* 1: the environment does not replace a namespace_id of 0 */
 } driftlock_options;
 
 typedef struct driftlock_lock_options {
@@ -114,6 +115,7 @@ typedef struct driftlock_lock_options {
   int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
   int64_t hold_min_ns;  /* least time from the grant until the lock is free; see driftlock_keep() */
   int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
+  int64_t grace_ns;     /* for driftlock_lead_with(): the leader's time to stop; 0 = 1 s */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -138,14 +140,16 @@ int driftlock_connect(const driftlock_options* options, driftlock_client** clien
  * DRIFTLOCK_CANCELLED. Null is allowed. */
 void driftlock_disconnect(driftlock_client* client);
 /* Blocking. Closes it likewise, but frees nothing, so other threads may still use it: their calls
- * end, and later calls fail. Free its locks and call driftlock_disconnect() afterwards. */
+ * end, and later calls fail. Free its locks and call driftlock_disconnect() afterwards.
+ * It first tells running work to stop, and waits for that work for its grace or timeout_ns,
+ * whichever is longer. If a leader calls it, it returns at once, and the close follows the work. */
 int driftlock_close(driftlock_client* client);
 
 /* A stop lets one thread end the waits of another. */
 driftlock_stop* driftlock_stop_new(void);
 /* From now on the stop applies to this thread; null ends that. Once it is requested,
- * driftlock_acquire() without `interruptible` and driftlock_acquire_group() are DRIFTLOCK_CANCELLED
- * unless the grant came first, and driftlock_watch() returns. */
+ * driftlock_acquire() without `interruptible`, driftlock_acquire_group() and driftlock_convert()
+ * are DRIFTLOCK_CANCELLED unless the grant came first, and driftlock_watch() returns. */
 void driftlock_stop_use(const driftlock_stop* stop);
 /* From any thread. A request cannot be taken back. */
 void driftlock_stop_request(driftlock_stop* stop);
@@ -187,8 +191,8 @@ int driftlock_try_each(driftlock_client* client, const driftlock_group_member* m
  * lock's client. DRIFTLOCK_OK if all were held until now, else the outcome of one that was not. */
 int driftlock_release_each(driftlock_lock** locks, size_t count);
 /* Blocking. Makes a lock shared or exclusive; an upgrade issues a new token. For locks taken with
- * exclude_own or in a group. No other thread may use the lock meanwhile. After a refusal it is held
- * as before; after DRIFTLOCK_NO_ANSWER it is given up, and still to be freed. */
+ * exclude_own or in a group. Other threads may only ask whether it is held meanwhile. After a
+ * refusal it is held as before; after DRIFTLOCK_NO_ANSWER it is given up, and still to be freed. */
 int driftlock_convert(driftlock_lock* lock, int mode, int64_t wait_ns);
 
 /* A lock that some program with this client's key holds. Later versions of the library only add to
@@ -241,6 +245,20 @@ int driftlock_set_value(const driftlock_lock* lock, const char* value, size_t va
  * client competes again; in the second, the result is DRIFTLOCK_OK. The library owns the lock. */
 int driftlock_lead(driftlock_client* client, const char* key, size_t key_length,
                    void (*lead)(void* user, const driftlock_lock* lock), void* user);
+/* The same with options, such as hold_max_ns and grace_ns. This thread's stop tells the leader to
+ * stop, and ends the election with DRIFTLOCK_CANCELLED. */
+int driftlock_lead_with(driftlock_client* client, const char* key, size_t key_length,
+                        const driftlock_lock_options* options,
+                        void (*lead)(void* user, const driftlock_lock* lock), void* user);
+
+/* For a binding that calls work under a lock by itself. Returns 0 if the work must not begin.
+ * Otherwise the lock is like a leader's until its release: driftlock_still_held() becomes 0 a grace
+ * before another client can get the lock, at a close, and, if `steps_down`, at a node's request. */
+int driftlock_work_begin(driftlock_lock* lock, int64_t grace_ns, int steps_down);
+/* The runtime has ended all work of this client by force, so a close need not wait for it. */
+void driftlock_work_abandon(driftlock_client* client);
+/* Like driftlock_release_start(), for a grant that is not used: its least hold ends too. */
+void driftlock_decline(driftlock_lock* lock);
 
 /* Who has a lock. Later versions of the library only add to the end. */
 typedef struct driftlock_holder {
@@ -270,8 +288,8 @@ int driftlock_query(driftlock_client* client, const char* key, size_t key_length
 int driftlock_expected_wait(driftlock_client* client, const char* key, size_t key_length,
                             int64_t* wait_ns);
 
-/* Without blocking. Returns the operation's number, 0 if an argument is wrong. With a null
- * callback the outcome waits for driftlock_next(). */
+/* Without blocking. Returns the operation's number, or 0 without a callback if an argument is wrong
+ * or the client is closed. With a null callback the outcome waits for driftlock_next(). */
 uint64_t driftlock_acquire_start(driftlock_client* client, const char* key, size_t key_length,
                                  const driftlock_lock_options* options,
                                  driftlock_lock_callback done, void* user);

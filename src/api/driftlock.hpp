@@ -104,6 +104,7 @@ class held_lock {
   }
 
  private:
+  friend class connection;
   api_detail::client_ptr owner_;
   driftlock_lock* lock_ = nullptr;
 };
@@ -254,6 +255,27 @@ class connection {
       if (taken[i] != nullptr) locks[i] = held_lock(owner_, taken[i]);
     }
     return locks;
+  }
+
+  // As driftlock_lead_with(). `work` must return once held() is false, and must not throw. The
+  // result says why the election has ended, unless the work has ended by itself.
+  std::error_code lead(std::string_view name, const lock_options& given,
+                       std::function<void(const held_lock&)> work) const {
+    const auto call = [](void* user, const driftlock_lock* lock) noexcept {
+      held_lock borrowed(nullptr, const_cast<driftlock_lock*>(lock));
+      (*static_cast<decltype(work)*>(user))(borrowed);
+      borrowed.lock_ = nullptr;
+    };
+    const std::shared_ptr<driftlock_stop> stop(driftlock_stop_new(), driftlock_stop_free);
+    const std::stop_callback resign(given.stop, [&stop] { driftlock_stop_request(stop.get()); });
+    const driftlock_lock_options options = api_detail::to_c(given);
+    driftlock_stop_use(stop.get());
+    return api_detail::code(
+        driftlock_lead_with(owner_.get(), name.data(), name.size(), &options, call, &work));
+  }
+  // As driftlock_close(), for all copies.
+  void close() const {
+    api_detail::check(api_detail::code(driftlock_close(owner_.get())), "close");
   }
 
   // Both return false if the kept lock has ended already.

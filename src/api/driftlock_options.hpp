@@ -109,6 +109,7 @@ struct lock_options {
   bool stands_by = false;  // as a candidate in an election: a long wait raises no alert
   std::chrono::nanoseconds hold_min{};  // least time from the grant until the lock is free
   bool resizes = false;  // a semaphore that is in use with another size gets permits_max
+  std::chrono::nanoseconds grace{};  // a leader's time to stop; 0: one second
 };
 
 // The state of a lock. The fields after `holders` and `waiters` describe the newest holder.
@@ -176,6 +177,7 @@ inline driftlock_lock_options to_c(const lock_options& given) {
   options.stands_by = given.stands_by;
   options.hold_min_ns = given.hold_min.count();
   options.resizes = given.resizes;
+  options.grace_ns = given.grace.count();
   return options;
 }
 

@@ -61,7 +61,6 @@ struct PythonConnection {
   std::condition_variable changed;
   std::deque<client::OperationId> answered;
   bool ended = false;
-  std::once_flag closed;
   std::atomic<int> refusal = kNoAnswer;
   Nanoseconds patience_ns = 0;
   std::shared_ptr<Client> client;
@@ -70,6 +69,7 @@ struct PythonConnection {
 struct Hold {
   client::LockName name;
   std::shared_ptr<client::LockView> view;
+  std::shared_ptr<client::Work> work;  // of a leader; set before the program has the lock
   std::atomic<std::uint64_t> token = 0;
   std::atomic<bool> given_up = false;
 };
@@ -86,6 +86,7 @@ class Call {
   }
 
   void give_up(Hold& hold) const {
+    if (const auto alive = hold.work ? client.lock() : nullptr) alive->end_work(hold.work);
     if (hold.given_up.exchange(true) || hold.view->lost()) return;
     client::Operation release;
     release.op = wire::Op::kRelease;
@@ -154,6 +155,8 @@ void read_question(const Question& asked, const PythonConnection& connection,
   operation.asks_who = asked.op == wire::Op::kQuery;
   if (operation.asks_who) operation.page_from = static_cast<std::uint64_t>(asked.hold_ns);
   const bool group = asked.op == wire::Op::kAcquireGroup;
+  if (group || asked.op == wire::Op::kAcquire)
+    operation.patience_ns = client::patience_after(asked.wait_ns, connection.patience_ns);
   operation.passes_release = asked.op == wire::Op::kAcquire && asked.mode != wire::Mode::kSemaphore;
   operation.own_hold = group || operation.passes_release;
   const std::uint16_t space = connection.client->namespace_id();
@@ -199,6 +202,7 @@ PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Hand
   options.session.description = settings->description;
   options.namespace_id = settings->namespace_id;
   options.patience_ns = connection->patience_ns = settings->patience_ns;
+  options.short_waits_time_out = true;
   options.on_event = [&refusal = connection->refusal](const client::Event& event) {
     if (event.kind == client::EventKind::kOpenRefused) refusal = static_cast<int>(event.status);
   };
@@ -230,7 +234,7 @@ void driftlock_python1_end(PythonConnection* connection) {
 }
 
 void driftlock_python1_close(PythonConnection* connection) {
-  std::call_once(connection->closed, [connection] { connection->client->close(); });
+  connection->client->close();
 }
 
 void driftlock_python1_disconnect(PythonConnection* connection) {
@@ -326,7 +330,15 @@ std::int64_t driftlock_python1_left_ns(const Handle* handle, int index) {
   const Hold& hold = (*handle->call)->holds[index];
   const Nanoseconds now_ns = SystemClock().local_ns();
   if (hold.given_up || hold.view->state(now_ns) == client::HolderState::kLost) return 0;
+  if (hold.work != nullptr) return hold.work->left_ns(now_ns);
   return std::max<Nanoseconds>(hold.view->safe_until_ns() - now_ns, 0);
+}
+
+bool driftlock_python1_begin_work(const Handle* handle, int index, std::int64_t grace_ns) {
+  Hold& hold = (*handle->call)->holds[index];
+  if (const auto alive = (*handle->call)->client.lock())
+    hold.work = alive->begin_work(hold.view, {grace_ns});
+  return hold.work != nullptr;
 }
 
 bool driftlock_python1_extend(const Handle* handle, int index) {

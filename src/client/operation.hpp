@@ -144,6 +144,7 @@ struct Completion {
   std::vector<Granted> group;      // acquire group: granted, in the order of the request
   std::vector<std::uint8_t> page;  // slot map, held, query: the continuation records
   bool passed_release = false;     // it was sent while a release of its lock was unanswered
+  std::uint64_t kept_secret = 0;   // of an acquire with a least hold: it ends that hold
 };
 
 enum class EventKind : std::uint8_t {

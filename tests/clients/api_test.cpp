@@ -79,6 +79,26 @@ TEST_F(Api, ALeastHoldIsStoredBeforeTheCallback) {
   EXPECT_TRUE(other.query("least").is_kept);
 }
 
+TEST_F(Api, AStopEndsAnElectionAfterItsLeader) {
+  std::stop_source resign;
+  const auto work = [&](const held_lock& lock) {
+    resign.request_stop();
+    EXPECT_FALSE(lock.held());
+    lock.set_value("still mine");
+    EXPECT_EQ(try_lock("office"), errc::busy);
+  };
+  EXPECT_EQ(service.lead("office", {.stop = resign.get_token()}, work), errc::cancelled);
+  EXPECT_FALSE(service.lead("office", {}, [](const held_lock& lock) { EXPECT_TRUE(lock.held()); }));
+}
+
+TEST_F(Api, AClosedConnectionCallsBackOnce) {
+  int errors = 0;
+  service.close();
+  service.async_lock("late", {},
+                     [&](std::error_code outcome, held_lock) { errors += outcome ? 1 : 0; });
+  EXPECT_EQ(errors, 1);
+}
+
 // The C library gives a new thread the stack, and so the id, of the one that was just joined.
 TEST_F(Api, ALaterThreadHasNoneOfAFinishedThreadsGrants) {
   driftlock::mutex table(service, "table");

@@ -3,11 +3,9 @@
 #include <driftlock.hpp>
 
 int main() {
-  const auto service = driftlock::connect();
-  for (std::error_code error; !error || error == driftlock::errc::no_answer;) {
-    const auto lock = service.lock("leader", {}, error);
+  const auto lead = [](const driftlock::held_lock& lock) {
     for (; lock.held(); std::this_thread::sleep_for(std::chrono::milliseconds(10)))
       dprintf(1, "%ju leads\n", lock.token());
-  }
-  return 1;
+  };
+  return driftlock::connect().lead("leader", {}, lead) ? 1 : 0;
 }

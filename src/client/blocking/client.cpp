@@ -74,21 +74,6 @@ Client::~Client() {
   static_cast<void>(std::make_unique<std::thread>(std::move(thread_)).release());
 }
 
-void Client::close() {
-  if (!is_ours()) return;
-  {
-    std::unique_lock held(mutex_);
-    if (thread_.joinable() && !stopping_ && core_.is_open()) {
-      core_.close(clock_->read());
-      ++unsent_;
-      pass_on(held);
-      wake_thread();
-      changed_.wait(held, [this] { return core_.is_closed(); });
-    }
-  }
-  stop();
-}
-
 Status Client::usable() const {
   if (!is_ours()) {
     return Error{
@@ -102,7 +87,9 @@ Status Client::usable() const {
 // An open is refused or unanswered for as long as the caller is patient: both may pass.
 Status Client::wait_until_open() {
   std::unique_lock held(mutex_);
-  const Nanoseconds deadline = clock_->local_ns() + options_.patience_ns;
+  const Nanoseconds limit_ns =
+      options_.connect_ns != 0 ? options_.connect_ns : options_.patience_ns;
+  const Nanoseconds deadline = saturating_add(clock_->local_ns(), limit_ns);
   const auto is_interrupted = [this] {
     return options_.is_interrupted && options_.is_interrupted();
   };
@@ -128,7 +115,7 @@ Status Client::wait_until_open() {
     return Error{who + " speaks another version of the protocol"};
   }
   if (!transport_error_.empty()) return Error{who + ": " + transport_error_};
-  return Error{"no answer from " + who + " within " + seconds(options_.patience_ns) +
+  return Error{"no answer from " + who + " within " + seconds(limit_ns) +
                ": is driftlockd running there, may UDP pass, and does it have the key of client " +
                std::to_string(options_.session.client_id) + "?"};
 }
@@ -231,6 +218,7 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
 void Client::cancel(client::OperationId id) {
   if (!usable().ok()) return;
   Held held(mutex_);
+  keeping_.erase(id);
   core_.cancel(id, clock_->read());
   ++unsent_;
   pass_on(held);
@@ -254,6 +242,8 @@ Result<LockAnswer> Client::lock(std::string_view key, const LockOptions& options
     operation.permits_max = options.permits_max;
   }
   operation.wait_ns = options.wait_ns;
+  if (options_.short_waits_time_out)
+    operation.patience_ns = client::patience_after(options.wait_ns, options_.patience_ns);
   operation.hold_ns = options.hold_ns;
   operation.hold_max_ns = options.hold_max_ns;
   operation.stands_by = options.stands_by;
@@ -281,12 +271,13 @@ Lock Client::adopt(Held& /*held*/, const Operation& operation, const Completion&
   lock.token_ = granted.reply.token;
   lock.lease_end_ns_ = granted.reply.lease_end_ns;
   lock.view_ = granted.lock;
+  lock.kept_secret_ = granted.kept_secret;
   return lock;
 }
 
 Result<wire::Status> Client::unlock(Lock& lock) {
   if (lock.client_ == nullptr) return wire::Status::kNotHeld;
-  lock.client_ = nullptr;
+  lock.leave_held();
   if (lock.view_->lost()) return wire::Status::kNoSession;
   return unlock(lock.key(), lock.token_);
 }
@@ -308,12 +299,34 @@ void Client::unlock_nowait(Lock& lock) {
 }
 
 void Client::release_later(const Lock& lock) {
+  end_work(lock.work_);
   if (lock.view_->lost() || !is_ours()) return;
   Held held(mutex_);
   if (stopping_ || !holds_.release(lock.token_)) return;
   Operation operation = named(wire::Op::kRelease, lock.key());
   operation.token = lock.token_;
   start(held, operation, nullptr);
+}
+
+Result<wire::Reply> Client::convert(Lock& lock, wire::Mode mode, Nanoseconds wait_ns,
+                                    const std::stop_token& stop) {
+  Operation operation = named(wire::Op::kConvert, lock.key());
+  operation.mode = mode;
+  operation.token = lock.token_;
+  operation.wait_ns = wait_ns;
+  Result<Completion> answer = call(operation, stop);
+  if (!answer.ok()) {  // its mode is unknown
+    release_later(lock);
+    lock.view_->lose();
+    return answer.error();
+  }
+  wire::Reply& reply = answer->reply;
+  if (reply.status == wire::Status::kOk && answer->lock == nullptr)
+    reply.status = wire::Status::kNotHeld;
+  if (reply.status != wire::Status::kOk) return reply;
+  lock.token_ = reply.token;
+  lock.lease_end_ns_ = reply.lease_end_ns;
+  return reply;
 }
 
 Result<wire::Reply> Client::query(std::string_view key) {

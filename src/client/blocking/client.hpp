@@ -28,6 +28,7 @@
 #include "src/client/blocking/pacing.hpp"
 #include "src/client/blocking/receive_buffers.hpp"
 #include "src/client/blocking/thread_holds.hpp"
+#include "src/client/blocking/work.hpp"
 #include "src/client/routing/cluster_core.hpp"
 #include "src/wire/client_description.hpp"
 
@@ -50,6 +51,10 @@ struct ClientOptions {
   bool polls_within_budget = false;  // see AnswerPolling; connect_udp() sets it if no spin is given
   std::function<bool()> is_interrupted;  // connect() gives up within a second once this is true
   bool is_lazy = false;                  // connect() does not wait for a node; the first calls do
+  Nanoseconds connect_ns = 0;            // how long connect() waits for a node; 0: patience_ns
+  // If an acquire ends unanswered within patience_ns while a session is open, its status is
+  // kTimeout. For callers that use client::patience_after().
+  bool short_waits_time_out = false;
 };
 
 struct LockOptions {
@@ -103,13 +108,22 @@ class Lock {
   // For a leader: a request to step down makes still_held() false. The lock stays taken until its
   // release.
   void yield_when_asked() { yields_ = true; }
+  // From now until the release, still_held() and remaining_ns() tell the work when to stop, and
+  // Client::close() waits for it. False if the work must not begin.
+  [[nodiscard]] bool begin_work(const client::WorkTerms& terms);
+  void tell_work_to_stop() const { work_->tell_to_stop(); }
+  // Like still_held(), but also true during the grace of work that was told to stop.
+  [[nodiscard]] bool is_granted() const;
+  [[nodiscard]] const std::shared_ptr<client::LockView>& view() const { return view_; }
   // Detaches this object. The lock stays held for as long as its session's lease lasts.
-  void leave_held() { client_ = nullptr; }
+  void leave_held();
 
  private:
   friend class Client;
   Client* client_ = nullptr;
   std::shared_ptr<client::LockView> view_;
+  std::shared_ptr<client::Work> work_;  // may be null
+  std::uint64_t kept_secret_ = 0;       // of its least hold
   std::uint16_t namespace_id_ = 0;
   bool yields_ = false;
   std::uint64_t token_ = 0;
@@ -195,8 +209,16 @@ class Client {
       ClientOptions options, const client::SavedSession& saved,
       std::unique_ptr<client::Transport> transport, std::unique_ptr<client::LocalClock> clock);
   ~Client();
-  // Closes the session, which releases all its locks. Later calls return an error.
+  // Closes the session, which releases all its locks. Later calls return an error. Running work is
+  // told to stop, and is waited for first. If the work's own thread calls, this returns at once.
   void close();
+  [[nodiscard]] bool is_closing() const;
+  // For a runtime that has ended the threads of all work: close() does not wait for that work.
+  void abandon_work();
+  // For a binding without Lock objects; see Lock::begin_work(). Null if the work must not begin.
+  [[nodiscard]] std::shared_ptr<client::Work> begin_work(
+      const std::shared_ptr<client::LockView>& view, const client::WorkTerms& terms);
+  void end_work(const std::shared_ptr<client::Work>& work);
   // False in a forked child: every call fails there, and the parent's locks are unaffected.
   [[nodiscard]] bool is_ours() const { return transport_->is_ours(); }
   // An Error after close(), and in a forked child.
@@ -210,6 +232,11 @@ class Client {
   // Returns at once, as a Lock's destructor does; the release is repeated until it is answered. The
   // lock may be asked for again right away.
   void unlock_nowait(Lock& lock);
+  // The same for a grant under which no work has begun: its least hold ends too.
+  void decline(Lock& lock);
+  // Changes the mode of a lock that is not re-entered. After an Error the lock is given up.
+  [[nodiscard]] Result<wire::Reply> convert(Lock& lock, wire::Mode mode, Nanoseconds wait_ns,
+                                            const std::stop_token& stop);
   [[nodiscard]] Result<wire::Reply> query(std::string_view key);
   // Who holds the lock and who waits for it. Takes the right to read in the namespace.
   [[nodiscard]] Result<LockClaims> who(std::string_view key);
@@ -331,6 +358,7 @@ class Client {
   void call_back(Held& held);
   void wake_thread();
   void stop();
+  void serve_work(const client::LocalTime& now);
 
   client::OperationId start(Held& held, const client::Operation& operation, Callback done);
   [[nodiscard]] Result<Completion> acquire(Held& held, client::Operation& operation, bool reentrant,
@@ -342,6 +370,8 @@ class Client {
                                                     bool reentrant, const std::stop_token& stop);
   client::OperationId start_acquire_and_keep(client::Operation operation, bool reentrant,
                                              Callback done);
+  void start_keep(const client::Operation& keep, Nanoseconds wait_until_ns,
+                  const Completion& granted, const Callback& done);
   [[nodiscard]] Result<Completion> if_kept(Held& held, const client::LockName& name,
                                            Completion granted, Result<Completion> kept);
   // client_lists.cpp: passes each page of each owner's answer to `read`.
@@ -369,7 +399,9 @@ class Client {
   std::vector<client::Event> to_tell_;
   client::ReceiveBuffers buffers_{options_.session.slots_max()};
   client::ThreadHolds holds_;
-  std::string transport_error_;  // the last one; empty once something has arrived
+  client::RunningWork work_;
+  std::set<client::OperationId> keeping_;  // acquires that store a least hold and are not cancelled
+  std::string transport_error_;            // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;
@@ -382,6 +414,7 @@ class Client {
   bool receiving_ = false;     // a caller is the receiver
   bool muted_ = false;         // the DatagramWatch is muted
   bool stopping_ = false;
+  std::mutex joining_;  // several threads may close
   std::thread thread_;
 };
 

@@ -65,6 +65,12 @@ void Client::hand_out(Held& held) {
     // The program that cancelled holds nothing, whether the node has heard it yet or not.
     if (completion.reply.status == wire::Status::kCancelled)
       completion.verdict = client::Verdict::kAnswered;
+    if (completion.verdict == client::Verdict::kUnreachable && options_.short_waits_time_out &&
+        (completion.op == wire::Op::kAcquire || completion.op == wire::Op::kAcquireGroup) &&
+        completion.took_ns < options_.patience_ns && core_.is_open()) {
+      completion.verdict = client::Verdict::kAnswered;
+      completion.reply.status = wire::Status::kTimeout;
+    }
     if (client::Caller* caller = callers_.of(completion.id)) {
       const std::size_t at = completion.id - caller->first;
       if (const std::size_t ahead = at + wire::kOpsSentMax; ahead < caller->answers.size())

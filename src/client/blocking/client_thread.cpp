@@ -24,6 +24,7 @@ void Client::stop() {
     callers_.notify(held);
     changed_.wait(held, [this] { return !callers_.any_of_another_thread(); });
   }
+  const std::lock_guard alone(joining_);
   if (thread_.joinable()) thread_.join();
   if (options_.agent != nullptr) options_.agent->withdraw();
 }
@@ -45,6 +46,7 @@ void Client::run() {
       core_.search(transport_->servers(), now);
     }
     if (options_.agent != nullptr) options_.agent->check();
+    serve_work(now);
     pump(held, now);
     call_back(held);
     if (is_drained && !stopping_ && to_call_back_.empty() && to_tell_.empty() &&
@@ -71,7 +73,8 @@ void Client::sleep(Held& held) {
   client::LocalTime now = clock_->read();
   const bool busy = now.local_ns - heard_at_ns_ < kBusyNs;
   const Nanoseconds longest = busy ? options_.session.retry_min_ns / 2 : kSleepMax;
-  sleeping_until_ns_ = std::min({core_.wake_at(), core_.search_at(), now.local_ns + longest});
+  sleeping_until_ns_ =
+      std::min({core_.wake_at(), core_.search_at(), work_.wake_at(), now.local_ns + longest});
   const Nanoseconds timeout_ns = std::max(sleeping_until_ns_, now.local_ns) - now.local_ns;
   if (watch_ == nullptr) {
     receive(held, timeout_ns, now);

@@ -88,7 +88,7 @@ std::string KeptHandle::text() const {
 }
 
 Result<wire::Reply> keep_lock(Client& client, const Lock& lock, Nanoseconds for_ns) {
-  if (!lock.still_held()) {
+  if (!lock.is_granted()) {
     wire::Reply lost;
     lost.status = wire::Status::kNotHeld;
     return lost;
@@ -117,6 +117,11 @@ Result<wire::Reply> release_kept(Client& client, const KeptHandle& handle) {
   if (after.ok() && after->status == wire::Status::kNotHeld && before->status == wire::Status::kOk)
     after->status = wire::Status::kOk;
   return after;
+}
+
+bool may_be_stored_later(const Result<wire::Reply>& answer) {
+  return answer.ok() && answer->status == wire::Status::kNotStored &&
+         wire::as<wire::StoreReply>(answer.value()).obstacle != wire::Obstacle::kOlderNode;
 }
 
 Status check_value(std::string_view value) {

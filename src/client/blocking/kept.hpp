@@ -33,4 +33,7 @@ struct KeptHandle {
 [[nodiscard]] Result<wire::Reply> set_value(Client& client, std::string_view key,
                                             std::uint64_t token, std::string_view value);
 
+// Whether the disk or etcd was too slow, or is away.
+[[nodiscard]] bool may_be_stored_later(const Result<wire::Reply>& answer);
+
 }  // namespace driftlock

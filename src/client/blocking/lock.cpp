@@ -11,6 +11,8 @@ Lock& Lock::operator=(Lock&& other) noexcept {
   if (client_ != nullptr) client_->release_later(*this);
   client_ = std::exchange(other.client_, nullptr);
   view_ = std::move(other.view_);
+  work_ = std::move(other.work_);
+  kept_secret_ = other.kept_secret_;
   namespace_id_ = other.namespace_id_;
   yields_ = other.yields_;
   token_ = other.token_;
@@ -31,18 +33,36 @@ client::HolderState Lock::state() const {
   // A forked child would not hear of its parent's release.
   if (client_ == nullptr || !client_->is_ours()) return client::HolderState::kLost;
   if (yields_ && should_step_down()) return client::HolderState::kLost;
+  if (work_ != nullptr && work_->left_ns(client_->local_ns()) == 0)
+    return client::HolderState::kLost;
   return view_->state(client_->clock_->local_ns());
 }
 
 Nanoseconds Lock::remaining_ns() const {
   if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down())) return 0;
   const Nanoseconds now = client_->clock_->local_ns();
+  if (work_ != nullptr) return work_->left_ns(now);
   if (view_->state(now) == client::HolderState::kLost) return 0;
   return std::max<Nanoseconds>(view_->safe_until_ns() - now, 0);
 }
 
 bool Lock::extend() const {
+  if (work_ != nullptr && !still_held()) return false;
   return client_ != nullptr && client_->is_ours() && view_->extend(client_->local_ns());
+}
+
+bool Lock::begin_work(const client::WorkTerms& terms) {
+  if (client_ != nullptr && work_ == nullptr) work_ = client_->begin_work(view_, terms);
+  return work_ != nullptr && still_held();
+}
+
+bool Lock::is_granted() const {
+  return still_held() || (work_ != nullptr && client_ != nullptr && client_->is_ours() &&
+                          !view_->lost() && !view_->is_overlong());
+}
+
+void Lock::leave_held() {
+  if (client_ != nullptr) std::exchange(client_, nullptr)->end_work(work_);
 }
 
 Nanoseconds Lock::hold_left_ns() const {

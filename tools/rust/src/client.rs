@@ -49,6 +49,7 @@ pub struct Client {
     handle: Arc<Handle>,
     hold_max: Duration,
     hold_min: Duration,
+    grace: Option<Duration>,
     stands_by: bool,
     resizes: bool,
 }
@@ -105,9 +106,18 @@ impl Client {
             handle: Arc::new(Handle(raw)),
             hold_max: Duration::ZERO,
             hold_min: Duration::ZERO,
+            grace: None,
             stands_by: false,
             resizes: false,
         })
+    }
+
+    /// Ends all waits and releases all locks, of all clones, blocking. It first tells leaders to stop,
+    /// and waits for them for their grace or [`Config::timeout`], whichever is longer. If a leader
+    /// calls it, it returns at once, and the close follows that leader's work.
+    pub fn close(&self) -> Result<()> {
+        // SAFETY: the call frees nothing.
+        check(unsafe { sys::driftlock_close(self.raw()) })
     }
 
     pub(crate) fn raw(&self) -> *mut sys::Client {
@@ -120,6 +130,7 @@ impl Client {
             stands_by: self.stands_by.into(),
             hold_min_ns: nanoseconds(self.hold_min),
             resizes: self.resizes.into(),
+            grace_ns: self.grace.map_or(0, |grace| nanoseconds(grace).max(1)),
             ..mode.options(wait)
         }
     }
@@ -137,6 +148,14 @@ impl Client {
     pub fn with_hold_min(&self, hold_min: Duration) -> Self {
         Self {
             hold_min,
+            ..self.clone()
+        }
+    }
+
+    /// A clone whose leaders get this time to stop, in place of one second; see [`Client::lead`].
+    pub fn with_grace(&self, grace: Duration) -> Self {
+        Self {
+            grace: Some(grace),
             ..self.clone()
         }
     }

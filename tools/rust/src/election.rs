@@ -1,7 +1,7 @@
 //! Who holds a lock, and the election of a leader.
 use crate::{
     error::{check, text},
-    sys, Client, Lock, Result,
+    sys, Client, Lock, Mode, Result, Wait,
 };
 use std::os::raw::{c_int, c_void};
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
@@ -118,16 +118,24 @@ impl Client {
 
     /// Leader election: waits for the lock, also through outages, and calls `lead`. That must return
     /// once [`Lock::is_held`] is false; the client then competes again. If `lead` returns while it
-    /// holds the lock, the lock is released and the election ends.
+    /// holds the lock, the lock is released and the election ends. `is_held` becomes false a grace
+    /// before another client can lead.
     pub fn lead(&self, name: impl AsRef<[u8]>, mut lead: impl FnMut(&Lock)) -> Result<()> {
-        let name = name.as_ref();
+        let (name, options) = (name.as_ref(), self.options(Mode::Exclusive, Wait::Forever));
         let mut closure = |raw| {
             lead(&Borrowed(ManuallyDrop::new(Lock::new(self, raw))).0);
             true
         };
         // SAFETY: the name outlives the call, and `on_lead` passes what the closure takes.
         Callback::during(&mut closure, |user| unsafe {
-            sys::driftlock_lead(self.raw(), name.as_ptr(), name.len(), on_lead, user)
+            sys::driftlock_lead_with(
+                self.raw(),
+                name.as_ptr(),
+                name.len(),
+                &options,
+                on_lead,
+                user,
+            )
         })
     }
 }

@@ -25,6 +25,14 @@ impl Shared {
     }
 }
 
+impl Drop for State {
+    fn drop(&mut self) {
+        if let Some(Ok(lock)) = self.outcome.take() {
+            lock.decline();
+        }
+    }
+}
+
 /// Asks for a lock when first polled. Dropping it leaves the queue, and releases a late grant.
 #[derive(Debug)]
 #[must_use = "a future does nothing until it is polled"]

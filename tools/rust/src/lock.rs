@@ -106,6 +106,11 @@ impl Lock {
         self.raw = ptr::null_mut();
     }
 
+    /// Releases a grant that has not reached the program. Its least hold ends too.
+    pub(crate) fn decline(mut self) {
+        unsafe { sys::driftlock_decline(mem::replace(&mut self.raw, ptr::null_mut())) }
+    }
+
     /// The fencing token, which rises with every grant. Pass it to the resource.
     pub fn token(&self) -> u64 {
         unsafe { sys::driftlock_token(self.raw) }

@@ -67,6 +67,7 @@ pub struct LockOptions {
     pub stands_by: i64,
     pub hold_min_ns: i64,
     pub resizes: i64,
+    pub grace_ns: i64,
 }
 
 #[repr(C)]
@@ -85,6 +86,7 @@ extern "C" {
     pub fn driftlock_last_refusal() -> *const c_char;
     pub fn driftlock_outcome_name(outcome: c_int) -> *const c_char;
     pub fn driftlock_connect(options: &Options, client: &mut *mut Client) -> c_int;
+    pub fn driftlock_close(client: *mut Client) -> c_int;
     pub fn driftlock_disconnect(client: *mut Client);
     pub fn driftlock_acquire(
         client: *mut Client,
@@ -112,6 +114,7 @@ extern "C" {
     pub fn driftlock_convert(lock: *mut Lock, mode: c_int, wait_ns: i64) -> c_int;
     pub fn driftlock_release(lock: *mut Lock) -> c_int;
     pub fn driftlock_release_start(lock: *mut Lock);
+    pub fn driftlock_decline(lock: *mut Lock);
     pub fn driftlock_still_held(lock: *const Lock) -> c_int;
     pub fn driftlock_remaining_ns(lock: *const Lock) -> i64;
     pub fn driftlock_report_usage(name: *const c_char, used: f64, limit: f64) -> c_int;
@@ -138,10 +141,11 @@ extern "C" {
         callback: unsafe extern "C" fn(*mut c_void, &Holder) -> c_int,
         user: *mut c_void,
     ) -> c_int;
-    pub fn driftlock_lead(
+    pub fn driftlock_lead_with(
         client: *mut Client,
         key: *const u8,
         length: usize,
+        options: &LockOptions,
         callback: unsafe extern "C" fn(*mut c_void, *mut Lock),
         user: *mut c_void,
     ) -> c_int;

@@ -153,6 +153,24 @@ fn a_watcher_sees_the_leader_come_and_go() -> Result<()> {
 }
 
 #[test]
+fn a_dropped_future_leaves_no_least_hold() -> Result<()> {
+    let client = Client::from_env()?;
+    let first = client.lock("daily")?;
+    let mut future = client
+        .with_hold_min(Duration::from_secs(600))
+        .lock_async("daily");
+    assert!(poll(&mut future).is_pending());
+    first.unlock()?;
+    while !client.query("daily")?.is_kept {
+        thread::sleep(Duration::from_millis(10));
+    }
+    drop(future);
+    client
+        .acquire("daily", Mode::Exclusive, Wait::For(Duration::from_secs(60)))?
+        .unlock()
+}
+
+#[test]
 fn a_leader_that_panics_releases_its_lock() -> Result<()> {
     let client = Client::from_env()?;
     let leader = client.clone();

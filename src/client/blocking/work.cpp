@@ -1,0 +1,66 @@
+#include "src/client/blocking/work.hpp"
+
+namespace driftlock::client {
+
+Work::Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns)
+    : view_(std::move(view)),
+      terms_(terms),
+      notice_ns_(notice_of(terms.grace_ns, term_ns)),
+      renewal_gap_ns_(notice_ns_ == 0
+                          ? kNever
+                          : std::max({term_ns / 3 - notice_ns_, term_ns / 20, 20 * kMillisecond})) {
+  const Nanoseconds limit_ns = view_->limit().at_ns();
+  if (limit_ns == kNever || terms.grace_ns == 0 || view_->lost()) return;
+  const Nanoseconds hold_max_ns = view_->lift_limit();
+  view_->set_limit(saturating_add(hold_max_ns, terms.grace_ns), limit_ns - hold_max_ns);
+}
+
+Nanoseconds Work::left_ns(Nanoseconds now_ns) {
+  if (view_->state(now_ns) == HolderState::kLost || is_told_) return 0;
+  const Nanoseconds limit_ns = view_->limit().at_ns();
+  const Nanoseconds hold_end_ns =
+      limit_ns == kNever ? kNever : saturating_add(limit_ns, -terms_.grace_ns);
+  const Nanoseconds end_ns =
+      std::min(hold_end_ns, saturating_add(view_->granted_until_ns(), -notice_ns_));
+  if (now_ns >= hold_end_ns) view_->mark_overlong();
+  if (now_ns >= end_ns || (terms_.steps_down && view_->should_step_down())) tell_to_stop();
+  return is_told_ ? 0 : end_ns - now_ns;
+}
+
+bool RunningWork::runs_on(std::thread::id thread) const {
+  return std::ranges::any_of(
+      all_, [thread](const auto& each) { return each.second->terms().thread == thread; });
+}
+
+void RunningWork::begin_close(Nanoseconds patience_ns, Nanoseconds now_ns) {
+  if (std::exchange(is_closing_, true)) return;
+  for (const auto& each : all_) {
+    each.second->tell_to_stop();
+    patience_ns = std::max(patience_ns, each.second->terms().grace_ns);
+  }
+  close_by_ns_ = saturating_add(now_ns, patience_ns);
+}
+
+bool RunningWork::take_renewal(Nanoseconds now_ns) {
+  if (now_ns < renew_at()) return false;
+  renewed_at_ns_ = now_ns;
+  return true;
+}
+
+bool RunningWork::take_close(Nanoseconds now_ns) {
+  if (now_ns < close_at()) return false;
+  has_closed_ = true;
+  forget_all();
+  return true;
+}
+
+Nanoseconds RunningWork::renew_at() const {
+  return all_.empty() ? kNever : saturating_add(renewed_at_ns_, all_.begin()->first);
+}
+
+Nanoseconds RunningWork::close_at() const {
+  if (!is_closing_ || has_closed_) return kNever;
+  return all_.empty() ? 0 : close_by_ns_;
+}
+
+}  // namespace driftlock::client

@@ -1,0 +1,89 @@
+// Work: what a program does under one lock, such as leading. This is the rule of docs/clients.md,
+// "Work under a lock", for the library and all its bindings.
+//
+// Invariant: work is told to stop once, and at least its notice before the lease ends. The client
+// releases the lock only after the work has ended or has had its whole grace.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "src/client/lease_view.hpp"
+
+namespace driftlock::client {
+
+inline constexpr Nanoseconds kElectionGraceNs = kSecond;
+
+// The part of the grace that work is sure to get if renewals go unanswered.
+[[nodiscard]] constexpr Nanoseconds notice_of(Nanoseconds grace_ns, Nanoseconds term_ns) {
+  return std::min(grace_ns, term_ns / 3);
+}
+
+// How long an acquire waits for its answer after the end of its wait. A limited wait leaves time
+// for one late answer, which a node may hold back for 500 ms until the lease is on disk.
+[[nodiscard]] constexpr Nanoseconds patience_after(Nanoseconds wait_ns, Nanoseconds timeout_ns) {
+  return wait_ns == 0 || wait_ns == kNever ? timeout_ns : std::min(timeout_ns, 750 * kMillisecond);
+}
+
+struct WorkTerms {
+  Nanoseconds grace_ns = 0;
+  bool steps_down = false;   // a node's request to step down tells the work to stop
+  std::thread::id thread{};  // the thread that does the work, if that is known
+};
+
+// Any thread.
+class Work {
+ public:
+  // Adds the grace to the lock's longest hold.
+  Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns);
+
+  // The time until the work must stop, without another renewal. Once 0, always 0.
+  [[nodiscard]] Nanoseconds left_ns(Nanoseconds now_ns);
+  void tell_to_stop() { is_told_ = true; }
+  [[nodiscard]] const WorkTerms& terms() const { return terms_; }
+  [[nodiscard]] LockView& view() const { return *view_; }
+  // Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock.
+  [[nodiscard]] Nanoseconds renewal_gap_ns() const { return renewal_gap_ns_; }
+
+ private:
+  const std::shared_ptr<LockView> view_;
+  const WorkTerms terms_;
+  const Nanoseconds notice_ns_;
+  const Nanoseconds renewal_gap_ns_;
+  std::atomic<bool> is_told_{false};
+};
+
+// The running work of one client, whose mutex guards it.
+class RunningWork {
+ public:
+  void add(const std::shared_ptr<Work>& work) { all_.emplace(work->renewal_gap_ns(), work); }
+  void remove(const std::shared_ptr<Work>& work) { all_.erase({work->renewal_gap_ns(), work}); }
+  [[nodiscard]] bool runs_on(std::thread::id thread) const;
+
+  // Tells all work to stop. It has its grace or `patience_ns` for that, whichever is longer.
+  void begin_close(Nanoseconds patience_ns, Nanoseconds now_ns);
+  void forget_all() { all_.clear(); }
+  [[nodiscard]] bool is_closing() const { return is_closing_; }
+
+  // Each is true once when its step is due.
+  [[nodiscard]] bool take_renewal(Nanoseconds now_ns);
+  [[nodiscard]] bool take_close(Nanoseconds now_ns);
+  [[nodiscard]] bool has_closed() const { return has_closed_; }
+  [[nodiscard]] Nanoseconds wake_at() const { return std::min(renew_at(), close_at()); }
+
+ private:
+  [[nodiscard]] Nanoseconds renew_at() const;
+  [[nodiscard]] Nanoseconds close_at() const;
+
+  std::set<std::pair<Nanoseconds, std::shared_ptr<Work>>> all_;  // by renewal gap
+  Nanoseconds renewed_at_ns_ = 0;
+  Nanoseconds close_by_ns_ = kNever;
+  bool is_closing_ = false;
+  bool has_closed_ = false;
+};
+
+}  // namespace driftlock::client
