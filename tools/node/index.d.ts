@@ -36,17 +36,25 @@ export interface LockOptions {
   size?: number;
   /** How many of them to take; 1 by default. */
   permits?: number;
+  /** Gives a semaphore that is in use with another size this `size`. */
+  resize?: boolean;
+  /** For `request`: `lock.signal` aborts this long before another client can get the lock; 0 by default. */
+  grace?: number;
   /** The lock stays taken for this time after its grant, even if the program ends. */
   holdMin?: number;
   /** The lock is lost after this time without `extend()`. */
   holdMax?: number;
 }
 
+export type GroupOptions = Pick<LockOptions, "mode" | "ifAvailable" | "signal" | "grace">;
+
 export interface LeadOptions {
   /** Ends the candidacy, and aborts the leader's `lock.signal`. */
   signal?: AbortSignal;
   /** What watchers get as the lock's value, such as the leader's address. */
   value?: string | Uint8Array;
+  /** The leader's time to stop after `lock.signal` has aborted; 1,000 by default. */
+  grace?: number;
   holdMax?: number;
 }
 
@@ -57,7 +65,7 @@ export interface Lock extends AsyncDisposable {
   readonly token: bigint;
   /** False from the moment at which a node might grant the lock to another client. */
   readonly held: boolean;
-  /** Aborts when the lock is lost or released. */
+  /** Aborts when the lock is lost or released, or when its callback must stop. */
   readonly signal: AbortSignal;
   /** How long the lock is sure to be held without another renewal. */
   readonly remaining: number;
@@ -69,6 +77,10 @@ export interface Lock extends AsyncDisposable {
   keep(duration: number): Promise<string>;
   /** Sets up to 1,024 bytes that `state()` and `watch()` give. */
   setValue(value: string | Uint8Array): Promise<void>;
+  /** Makes a shared lock exclusive, with a new token. After an abort or a refusal it is held as before. */
+  upgrade(options?: { signal?: AbortSignal }): Promise<void>;
+  /** Makes an exclusive lock shared. */
+  downgrade(): Promise<void>;
   /** Rejects with the code `lost` if the lock was lost before. Later calls give the same promise. */
   release(): Promise<void>;
 }
@@ -87,6 +99,10 @@ export interface LockState {
   followsGap: boolean;
 }
 
+export interface LockInUse extends Pick<LockState, "holders" | "waiters" | "token" | "kept"> {
+  name: string;
+}
+
 /** One session. It connects at its first call, and again at the next call if that fails. */
 export class LockManager implements AsyncDisposable {
   constructor(options?: ClientOptions);
@@ -94,9 +110,15 @@ export class LockManager implements AsyncDisposable {
   request<T>(name: string, callback: (lock: Lock) => T): Promise<Awaited<T>>;
   request<T>(name: string, options: LockOptions & { ifAvailable?: false }, callback: (lock: Lock) => T): Promise<Awaited<T>>;
   request<T>(name: string, options: LockOptions, callback: (lock: Lock | null) => T): Promise<Awaited<T>>;
+  /** A group of 1 to 16 locks: all or none. Groups do not deadlock with each other. */
+  request<T>(names: string[], callback: (locks: Lock[]) => T): Promise<Awaited<T>>;
+  request<T>(names: string[], options: GroupOptions & { ifAvailable?: false }, callback: (locks: Lock[]) => T): Promise<Awaited<T>>;
+  request<T>(names: string[], options: GroupOptions, callback: (locks: Lock[] | null) => T): Promise<Awaited<T>>;
   /** Gives a lock for `await using`, or to `release()`. */
   acquire(name: string, options?: LockOptions & { ifAvailable?: false }): Promise<Lock>;
   acquire(name: string, options: LockOptions): Promise<Lock | null>;
+  acquire(names: string[], options?: GroupOptions & { ifAvailable?: false }): Promise<Lock[]>;
+  acquire(names: string[], options: GroupOptions): Promise<Lock[] | null>;
   /**
    * Waits to be the leader, also through outages, and calls back. The callback must end when `lock.signal` aborts:
    * after a loss, or at a request to step down. The client then competes again. Otherwise the callback's result
@@ -104,13 +126,18 @@ export class LockManager implements AsyncDisposable {
    */
   lead<T>(name: string, callback: (lock: Lock) => T): Promise<Awaited<T>>;
   lead<T>(name: string, options: LeadOptions, callback: (lock: Lock) => T): Promise<Awaited<T>>;
+  /** The locks in use whose names begin with the prefix, sorted by name. */
+  list(prefix?: string): Promise<LockInUse[]>;
   /** Who has the lock now. */
   state(name: string): Promise<LockState>;
   /** The state at once, and after each change of holder or value. `null` says that no node can tell it now. */
   watch(name: string, options?: { signal?: AbortSignal }): AsyncGenerator<LockState | null, void>;
   extendKept(handle: string, duration: number): Promise<void>;
   releaseKept(handle: string): Promise<void>;
-  /** Ends all waits and watches, and releases all locks. */
+  /**
+   * Ends all waits and watches, and releases all locks. It first aborts the signals of running callbacks, and waits for
+   * those for their grace or `timeout`, whichever is longer. If a callback awaits it, the close follows that callback.
+   */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -2,6 +2,7 @@
 // acquire and a release use the library's callbacks, and each other call gets a thread.
 #include <system_error>
 #include <thread>
+#include <vector>
 
 #include "event_loop.hpp"
 
@@ -49,6 +50,16 @@ napi_value in_thread(const Values& values, std::function<void()> work) {
   return nullptr;
 }
 
+// The same for a call that waits. Returns the stop that ends the wait.
+napi_value in_stoppable_thread(const Values& values, const std::function<void()>& work) {
+  const Stop stop(driftlock_stop_new(), driftlock_stop_free);
+  in_thread(values, [stop, work] {
+    driftlock_stop_use(stop.get());
+    work();
+  });
+  return values.external(stop);
+}
+
 const char* null_if_empty(const std::string& text) {
   return text.empty() ? nullptr : text.c_str();
 }
@@ -72,7 +83,9 @@ napi_value connect(Arguments& given) {
   options.size = sizeof(options);
   options.use_environment = 1;
   options.client_id = given.take_bigint();
-  options.namespace_id = given.take_integer<std::uint16_t>();
+  const int namespace_id = given.take_integer<int>();  // negative: the program names none
+  options.names_namespace = namespace_id >= 0 ? 1 : 0;
+  options.namespace_id = static_cast<std::uint16_t>(std::max(namespace_id, 0));
   options.term_ns = given.take_duration_ns();
   options.timeout_ns = given.take_duration_ns();
   options.lock_delay_ms = given.take_integer<std::uint32_t>();
@@ -118,10 +131,45 @@ napi_value acquire(Arguments& given) {
   options.hold_min_ns = given.take_duration_ns();
   options.hold_max_ns = given.take_duration_ns();
   options.stands_by = given.take_integer<int>();
-  // The arguments are valid, so on_grant() is called in any case, and owns this.
-  auto asked = std::make_unique<SessionCall>(SessionCall{call, session});
-  return given.bigint(driftlock_acquire_start(session.get(), name.data(), name.size(), &options,
-                                              on_grant, asked.release()));
+  options.resizes = given.take_integer<int>();
+  auto* const asked = new SessionCall{call, session};  // on_grant() owns it
+  const std::uint64_t operation =
+      driftlock_acquire_start(session.get(), name.data(), name.size(), &options, on_grant, asked);
+  if (operation == 0) on_grant(asked, 0, DRIFTLOCK_INVALID, nullptr);
+  return given.bigint(operation);
+}
+
+napi_value acquire_group(Arguments& given) {
+  const Call call(given);
+  const Session session = given.take_external<driftlock_client>();
+  const int mode = given.take_integer<int>();
+  const std::int64_t wait_ns = given.take_duration_ns();
+  std::vector<std::string> names(given.take_integer<std::size_t>());
+  for (std::string& name : names) name = given.take_string();
+  return in_stoppable_thread(given, [=] {
+    std::vector<driftlock_group_member> members;
+    members.reserve(names.size());
+    for (const std::string& name : names) members.push_back({name.data(), name.size(), mode});
+    std::vector<driftlock_lock*> locks(names.size());
+    const int outcome = driftlock_acquire_group(session.get(), members.data(), members.size(),
+                                                wait_ns, locks.data());
+    std::vector<std::shared_ptr<Hold>> holds;
+    holds.reserve(locks.size());
+    for (driftlock_lock* lock : locks) holds.push_back(std::make_shared<Hold>(session, lock));
+    call.answer(outcome, [holds](const Values& values) {
+      return values.array(holds, [&](const auto& hold) { return values.external(hold); });
+    });
+  });
+}
+
+napi_value convert(Arguments& given) {
+  const Call call(given);
+  const std::shared_ptr<Hold> hold = given.take_external<Hold>();
+  const int mode = given.take_integer<int>();
+  return in_stoppable_thread(given, [=] {
+    call.answer(
+        driftlock_convert(hold->lock, mode, mode == DRIFTLOCK_SHARED ? 0 : DRIFTLOCK_FOREVER));
+  });
 }
 
 napi_value cancel(Arguments& given) {
@@ -144,8 +192,19 @@ napi_value release(Arguments& given) {
   return nullptr;
 }
 
-const driftlock_lock* take_lock(Arguments& given) {
+napi_value decline(Arguments& given) {
+  driftlock_decline(std::exchange(given.take_external<Hold>()->lock, nullptr));
+  return nullptr;
+}
+
+driftlock_lock* take_lock(Arguments& given) {
   return given.take_external<Hold>()->lock;
+}
+
+napi_value begin_work(Arguments& given) {
+  driftlock_lock* const lock = take_lock(given);
+  const std::int64_t grace_ns = given.take_duration_ns();
+  return given.boolean(driftlock_work_begin(lock, grace_ns, given.take_integer<int>()) != 0);
 }
 
 napi_value token(Arguments& given) {
@@ -232,18 +291,42 @@ napi_value query(Arguments& given) {
   });
 }
 
+using Listed = std::pair<std::string, driftlock_listed_lock>;
+
+napi_value listed_value(const Values& values, const Listed& listed) {
+  const auto& [name, lock] = listed;
+  return values.object({{"name", values.string(name)},
+                        {"holders", values.number(lock.holders)},
+                        {"waiters", values.number(lock.waiters)},
+                        {"token", values.bigint(lock.token)},
+                        {"kept", values.boolean(lock.is_kept != 0)}});
+}
+
+napi_value list(Arguments& given) {
+  const Call call(given);
+  const Session session = given.take_external<driftlock_client>();
+  return in_thread(given, [call, session, prefix = given.take_string()] {
+    std::vector<Listed> locks;
+    const auto visit = [](void* user, const driftlock_listed_lock* lock) {
+      static_cast<std::vector<Listed>*>(user)->emplace_back(
+          std::string(lock->key, lock->key_length), *lock);
+    };
+    const int outcome = driftlock_list(session.get(), prefix.data(), prefix.size(), visit, &locks);
+    call.answer(outcome, [locks = std::move(locks)](const Values& values) {
+      return values.array(locks, [&](const Listed& each) { return listed_value(values, each); });
+    });
+  });
+}
+
 // Its last answer is DRIFTLOCK_CANCELLED, or an error.
 napi_value watch(Arguments& given) {
   Call call(given);
   const Session session = given.take_external<driftlock_client>();
-  const Stop stop(driftlock_stop_new(), driftlock_stop_free);
-  in_thread(given, [call, session, stop, name = given.take_string()]() mutable {
-    driftlock_stop_use(stop.get());
+  return in_stoppable_thread(given, [call, session, name = given.take_string()]() mutable {
     const int outcome =
         driftlock_watch(session.get(), name.data(), name.size(), tell_holder, &call);
     call.answer(outcome == DRIFTLOCK_OK ? DRIFTLOCK_CANCELLED : outcome);
   });
-  return given.external(stop);
 }
 
 napi_value stop(Arguments& given) {
@@ -287,6 +370,11 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   add<connect>(env, exports, "connect");
   add<close>(env, exports, "close");
   add<acquire>(env, exports, "acquire");
+  add<acquire_group>(env, exports, "acquireGroup");
+  add<convert>(env, exports, "convert");
+  add<decline>(env, exports, "decline");
+  add<begin_work>(env, exports, "beginWork");
+  add<list>(env, exports, "list");
   add<cancel>(env, exports, "cancel");
   add<release>(env, exports, "release");
   add<token>(env, exports, "token");

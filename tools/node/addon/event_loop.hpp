@@ -93,7 +93,10 @@ class EventLoop {
       has_ended_ = true;
       open.swap(sessions_);
     }
-    for (const Session& session : open) driftlock_close(session.get());
+    for (const Session& session : open) {
+      driftlock_work_abandon(session.get());
+      driftlock_close(session.get());
+    }
   }
 
   napi_threadsafe_function deliver_ = nullptr;

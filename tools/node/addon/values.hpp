@@ -30,7 +30,13 @@ class Values {
   [[nodiscard]] napi_value buffer(const std::string& bytes) const {
     return made(napi_create_buffer_copy, bytes.size(), bytes.data(), nullptr);
   }
-  [[nodiscard]] napi_value array() const { return made(napi_create_array); }
+  template <typename Items, typename Convert>
+  [[nodiscard]] napi_value array(const Items& items, const Convert& convert) const {
+    napi_value result = made(napi_create_array);
+    std::uint32_t index = 0;
+    for (const auto& item : items) napi_set_element(env_, result, index++, convert(item));
+    return result;
+  }
   [[nodiscard]] napi_value object(
       std::initializer_list<std::pair<const char*, napi_value>> fields) const {
     napi_value result = made(napi_create_object);
@@ -111,7 +117,7 @@ class Arguments : public Values {
   }
 
  private:
-  std::array<napi_value, 12> values_{};
+  std::array<napi_value, 21> values_{};  // a group of 16 has the most
   std::size_t next_ = 0;
 };
 

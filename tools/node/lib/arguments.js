@@ -6,6 +6,7 @@ const UINT16_MAX = 65535;
 const LOCK_DELAY_MAX = 60000;
 const MODES = ["exclusive", "shared"];
 const SEMAPHORE = 2;
+const GROUP_MAX = 16;
 
 /** @param {string} message */
 function notSupported(message) {
@@ -20,6 +21,12 @@ function lockName(given) {
   const bytes = Buffer.byteLength(given);
   if (bytes === 0 || bytes > NAME_BYTES_MAX) throw notSupported(`a lock's name has 1 to ${NAME_BYTES_MAX} bytes, not ${bytes}`);
   return given;
+}
+
+/** @param {unknown[]} given */
+function groupNames(given) {
+  integer("the number of locks in a group", given.length, 1, GROUP_MAX);
+  return Array.from(given, lockName);
 }
 
 /**
@@ -90,16 +97,19 @@ function dictionary(given) {
  * @param {import("../index.js").LockOptions} [options]
  */
 function lockRequest(name, options) {
-  const { mode = "exclusive", ifAvailable, signal, steal, size, permits, holdMin, holdMax } = dictionary(options);
+  const { mode = "exclusive", ifAvailable, signal, steal, size, permits, resize, holdMin, holdMax, grace } = dictionary(options);
   if (!MODES.includes(mode)) throw new TypeError(`mode must be "exclusive" or "shared", not "${mode}"`);
   abortSignal(signal);
   if (options && "timeout" in options) throw new TypeError("a request has no timeout: pass signal: AbortSignal.timeout(ms)");
   if (steal) throw notSupported("steal would make two holders; an operator can run `driftlock force-release`");
   if (signal && ifAvailable) throw notSupported("signal and ifAvailable cannot be used together");
   if (size === undefined && permits !== undefined) throw new TypeError("permits needs the semaphore's size");
+  if (size === undefined && resize) throw new TypeError("resize needs the semaphore's new size");
+  if (Array.isArray(name) && (size || holdMin || holdMax)) throw new TypeError("a group has no size, holdMin or holdMax");
   if (size !== undefined && mode === "shared") throw new TypeError("a semaphore cannot be shared");
   return {
-    name: lockName(name),
+    names: Array.isArray(name) ? groupNames(name) : [lockName(name)],
+    isGroup: Array.isArray(name),
     mode,
     modeNumber: size === undefined ? MODES.indexOf(mode) : SEMAPHORE,
     size: integer("size", size ?? 1, 1, UINT16_MAX),
@@ -107,6 +117,8 @@ function lockRequest(name, options) {
     wait: ifAvailable ? 0 : Infinity,
     holdMin: duration("holdMin", holdMin),
     holdMax: duration("holdMax", holdMax),
+    grace: duration("grace", grace),
+    resize: Boolean(resize),
     signal,
     standsBy: false,
   };
@@ -122,7 +134,7 @@ function clientSettings(options) {
     keyFile: text("keyFile", given.keyFile),
     description: text("description", given.description),
     clientId,
-    namespace: integer("namespace", given.namespace ?? 0, 0, UINT16_MAX),
+    namespace: given.namespace === undefined || given.namespace === null ? -1 : integer("namespace", given.namespace, 0, UINT16_MAX),
     term: duration("term", given.term),
     timeout: duration("timeout", given.timeout),
     lockDelay: integer("lockDelay", given.lockDelay ?? 0, 0, LOCK_DELAY_MAX),
@@ -131,4 +143,4 @@ function clientSettings(options) {
   };
 }
 
-module.exports = { abortSignal, bytes, clientSettings, dictionary, duration, lockName, lockRequest, optionsAndCallback, text };
+module.exports = { MODES, abortSignal, bytes, clientSettings, dictionary, duration, lockName, lockRequest, optionsAndCallback, text };

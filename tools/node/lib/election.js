@@ -1,7 +1,6 @@
 // Leader election: the holder of a lock leads.
 "use strict";
 const { setTimeout: sleep } = require("node:timers/promises");
-const { stayAlive } = require("./calls.js");
 const { LockError, hasCode } = require("./errors.js");
 const { Lock } = require("./lock.js");
 
@@ -21,8 +20,9 @@ async function serve(lock, { signal, value }, callback) {
   signal?.addEventListener("abort", resign);
   try {
     if (value && !(await lock.setValue(value).then(() => true, pauseUnlessFinal))) return undefined;
-    if (signal?.aborted || !lock.held) return undefined;
-    const result = await stayAlive(() => callback(lock));
+    if (signal?.aborted) return undefined;
+    if (!Lock.beginWork(lock)) return await sleep(PAUSE_MS, undefined);
+    const result = await callback(lock);
     return lock.held ? { result } : undefined;
   } catch (error) {
     // If the lock's signal aborts a call, the error is the signal's reason, or has it as its cause.

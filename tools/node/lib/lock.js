@@ -12,12 +12,32 @@ const asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
 
 /** @typedef {import("../index.js").Lock} PublicLock */
 
+/**
+ * What the locks of one manager share.
+ * @typedef {object} Owner
+ * @property {LockError} [closed] Set by close().
+ * @property {Set<Lock>} watched The locks whose signals have not aborted.
+ */
+
+/** @type {Set<import("./addon.js").Hold>} Has each hold until its release, so that the collector ends none. */
+const unreleased = new Set();
+/** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string}>} */
+const forgotten = new FinalizationRegistry(({ hold, name }) => {
+  if (!unreleased.has(hold)) return;
+  if (addon.isHeld(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
+  else unreleased.delete(hold);
+});
+
 /** @implements {PublicLock} */
 class Lock {
   #hold;
   #request;
   #token;
-  #open;
+  #name;
+  #mode;
+  #owner;
+  /** @type {Set<() => void> | undefined} Each ends the wait of a conversion. */
+  #conversions;
   /** @type {AbortController | undefined} */
   #ended;
   /** @type {NodeJS.Timeout | undefined} */
@@ -32,21 +52,25 @@ class Lock {
   /**
    * @param {import("./addon.js").Hold} hold
    * @param {ReturnType<typeof check.lockRequest>} request
-   * @param {Set<Lock>} open Has the lock until its release, so that the collector does not end the hold.
+   * @param {string} name
+   * @param {Owner} owner
    */
-  constructor(hold, request, open) {
+  constructor(hold, request, name, owner) {
     this.#hold = hold;
     this.#request = request;
+    this.#name = name;
+    this.#mode = request.mode;
     this.#token = addon.token(hold);
-    this.#open = open.add(this);
+    this.#owner = owner;
+    unreleased.add(hold);
   }
 
   get name() {
-    return this.#request.name;
+    return this.#name;
   }
 
   get mode() {
-    return this.#request.mode;
+    return this.#mode;
   }
 
   get token() {
@@ -55,8 +79,8 @@ class Lock {
 
   get held() {
     if (this.#reason !== undefined || this.#released) return false;
-    if (!addon.isHeld(this.#hold)) this.#end(this.#lost());
-    else if (this.#request.standsBy && this.shouldStepDown) this.#end(new LockError("step_down", `the leader of ${this.name} is asked to step down`));
+    if (this.#owner.closed) this.#end(this.#owner.closed);
+    else if (!addon.isHeld(this.#hold)) this.#end(this.#request.standsBy && this.shouldStepDown ? this.#steppedDown() : this.#lost());
     return this.#reason === undefined;
   }
 
@@ -65,6 +89,7 @@ class Lock {
       this.#ended = new AbortController();
       if (this.#reason !== undefined) this.#ended.abort(this.#reason);
       else if (this.#released) this.#ended.abort(this.#wasReleased());
+      else this.#owner.watched.add(this);
     }
     if (this.#timer) void this.held;
     else this.#checkUntilEnd();
@@ -86,13 +111,22 @@ class Lock {
   /** @param {number} duration */
   async keep(duration) {
     check.duration("duration", duration);
-    return this.#use((call) => addon.keep(call, this.#hold, duration));
+    return this.#use(() => askInThread((call) => addon.keep(call, this.#hold, duration)));
   }
 
   /** @param {string | Uint8Array} value */
   async setValue(value) {
     const bytes = check.bytes(value);
-    await this.#use((call) => addon.setValue(call, this.#hold, bytes));
+    await this.#use(() => askInThread((call) => addon.setValue(call, this.#hold, bytes)));
+  }
+
+  /** @param {{signal?: AbortSignal}} [options] */
+  async upgrade(options) {
+    await this.#convert("exclusive", check.abortSignal(check.dictionary(options).signal));
+  }
+
+  async downgrade() {
+    await this.#convert("shared");
   }
 
   release() {
@@ -120,9 +154,62 @@ class Lock {
     lock.#end(reason);
   }
 
+  /**
+   * False if work must not begin under the lock.
+   * @param {Lock} lock
+   */
+  static beginWork(lock) {
+    return addon.beginWork(lock.#hold, lock.#request.grace, Number(lock.#request.standsBy)) && lock.held;
+  }
+
+  /**
+   * Releases a lock that the program has not got. Its least hold ends too.
+   * @param {Lock} lock
+   */
+  static decline(lock) {
+    lock.#released = Promise.resolve();
+    unreleased.delete(lock.#hold);
+    addon.decline(lock.#hold);
+  }
+
+  /** @param {Lock} lock */
+  static warnIfForgotten(lock) {
+    forgotten.register(lock, { hold: lock.#hold, name: lock.name });
+  }
+
+  /**
+   * @param {import("../index.js").LockMode} mode
+   * @param {AbortSignal} [signal]
+   */
+  async #convert(mode, signal) {
+    /** @type {import("./addon.js").Stop | undefined} */
+    let stop;
+    const cancel = () => stop && addon.stop(stop);
+    /** @param {number} call */
+    const begin = (call) => {
+      signal?.throwIfAborted();
+      if (this.#released) throw this.#wasReleased();
+      stop = addon.convert(call, this.#hold, check.MODES.indexOf(mode));
+    };
+    signal?.addEventListener("abort", cancel);
+    (this.#conversions ??= new Set()).add(cancel);
+    try {
+      await this.#use(async () => {
+        await ask(begin); // a long wait must not take one of the threads for short calls
+        [this.#mode, this.#token] = [mode, addon.token(this.#hold)];
+      });
+    } catch (error) {
+      throw signal?.aborted && hasCode(error, "cancelled") ? signal.reason : error;
+    } finally {
+      signal?.removeEventListener("abort", cancel);
+      this.#conversions.delete(cancel);
+    }
+  }
+
   async #release() {
+    this.#conversions?.forEach((cancel) => cancel());
     await this.#busy; // also lets the signal's listeners run before the release is sent
-    this.#open.delete(this);
+    unreleased.delete(this.#hold);
     try {
       await ask((call) => addon.release(call, this.#hold));
     } catch (error) {
@@ -131,11 +218,11 @@ class Lock {
     }
   }
 
-  /** @param {(call: number) => void} begin */
-  #use(begin) {
+  /** @param {() => Promise<any>} request */
+  #use(request) {
     if (this.#released) throw this.#wasReleased();
     const answer = Promise.resolve(this.#busy)
-      .then(() => askInThread(begin))
+      .then(request)
       .catch((error) => {
         if (!hasCode(error, "not_held")) throw error;
         this.#end(this.#lost());
@@ -154,11 +241,16 @@ class Lock {
     if (this.#reason !== undefined) return;
     this.#reason = reason;
     clearTimeout(this.#timer);
+    this.#owner.watched.delete(this);
     this.#ended?.abort(reason);
   }
 
   #lost() {
     return new LockError("lost", `the lock ${this.name} with token ${this.#token} was lost`);
+  }
+
+  #steppedDown() {
+    return new LockError("step_down", `the leader of ${this.name} is asked to step down`);
   }
 
   #wasReleased() {

@@ -1,17 +1,28 @@
 // A session with the service, in the shape of the Web Locks API. ../index.d.ts describes the calls.
 "use strict";
 const check = require("./arguments.js");
-const { addon, ask, askInThread, listen, stayAlive } = require("./calls.js");
+const { addon, ask, askInThread, listen } = require("./calls.js");
 const { lead } = require("./election.js");
 const { LockError, hasCode } = require("./errors.js");
 const { Lock, asyncDispose } = require("./lock.js");
 const { startHeapReports } = require("./reports.js");
 const { watch } = require("./watch.js");
+const { isAwaitedByWork, workUnderDriftlock } = require("./work.js");
 
 /** @typedef {import("./addon.js").Session} Session */
 /** @typedef {import("../index.js").LockOptions} LockOptions */
 
+const ELECTION_GRACE_MS = 1000;
 const closedError = () => new LockError("closed", "this lock manager is closed");
+
+/**
+ * @param {Lock[]} locks
+ * @param {{isGroup: boolean}} request
+ */
+function shaped(locks, { isGroup }) {
+  if (locks.length === 0) return null;
+  return isGroup ? [...locks] : locks[0];
+}
 
 class LockManager {
   #settings;
@@ -19,8 +30,11 @@ class LockManager {
   #session;
   /** @type {Promise<void> | undefined} */
   #closed;
-  /** @type {Set<Lock>} */
-  #locks = new Set();
+  /** @type {import("./lock.js").Owner} */
+  #owner = { watched: new Set() };
+  /** @type {Set<(reason: unknown) => void>} Each ends one wait. */
+  #waits = new Set();
+  #callbacks = 0;
 
   /** @param {import("../index.js").ClientOptions} [options] */
   constructor(options) {
@@ -28,31 +42,41 @@ class LockManager {
   }
 
   /**
-   * @param {string} name
+   * @param {string | string[]} name
    * @param {unknown[]} rest
    * @returns {Promise<any>}
    */
   async request(name, ...rest) {
     const [options, callback] = check.optionsAndCallback(rest);
-    const lock = await this.#acquire(check.lockRequest(name, /** @type {LockOptions} */ (options)));
+    const request = check.lockRequest(name, /** @type {LockOptions} */ (options));
+    const locks = await this.#acquire(request);
+    if (!locks.every(Lock.beginWork)) {
+      locks.forEach(Lock.decline);
+      throw this.#owner.closed ?? new LockError("lost", `the lock ${name} was lost before its callback could begin`);
+    }
+    const release = () => Promise.all(locks.map((lock) => lock.release()));
     let result;
     try {
-      result = await stayAlive(() => callback(lock));
+      result = await this.#work(callback, shaped(locks, request));
     } catch (error) {
-      await lock?.release().catch(() => {}); // the callback's error comes first
+      await release().catch(() => {}); // the callback's error comes first
       throw error;
     }
-    await lock?.release();
+    await release();
     return result;
   }
 
   /**
-   * @param {string} name
+   * @param {string | string[]} name
    * @param {LockOptions} [options]
    * @returns {Promise<any>}
    */
   async acquire(name, options) {
-    return this.#acquire(check.lockRequest(name, options));
+    const request = check.lockRequest(name, options);
+    if (request.grace) throw new TypeError("only a callback has a grace: use request()");
+    const locks = await this.#acquire(request);
+    locks.forEach(Lock.warnIfForgotten);
+    return shaped(locks, request);
   }
 
   /**
@@ -62,9 +86,17 @@ class LockManager {
    */
   async lead(name, ...rest) {
     const [options, callback] = check.optionsAndCallback(rest);
-    const { signal, value, holdMax } = check.dictionary(/** @type {import("../index.js").LeadOptions} */ (options));
-    const request = { ...check.lockRequest(name, { signal, holdMax }), standsBy: true };
-    return lead(() => this.#acquire(request), { signal, value: value === undefined ? value : check.bytes(value) }, callback);
+    const { signal, value, holdMax, grace = ELECTION_GRACE_MS } = check.dictionary(/** @type {import("../index.js").LeadOptions} */ (options));
+    const request = { ...check.lockRequest(check.lockName(name), { signal, holdMax, grace }), standsBy: true };
+    const acquire = async () => (await this.#acquire(request))[0];
+    return lead(acquire, { signal, value: value === undefined ? value : check.bytes(value) }, (lock) => this.#work(callback, lock));
+  }
+
+  /** @param {string} [prefix] */
+  async list(prefix) {
+    const given = check.text("prefix", prefix);
+    const session = await this.#connect();
+    return askInThread((call) => addon.list(call, session, given));
   }
 
   /** @param {string} name */
@@ -101,8 +133,9 @@ class LockManager {
     await askInThread((call) => addon.releaseKept(call, session, given));
   }
 
-  close() {
-    return (this.#closed ??= this.#close());
+  async close() {
+    this.#closed ??= this.#close();
+    if (this.#callbacks === 0 || !(await isAwaitedByWork())) await this.#closed;
   }
 
   [asyncDispose]() {
@@ -110,10 +143,25 @@ class LockManager {
   }
 
   async #close() {
+    const reason = (this.#owner.closed = closedError());
+    await null; // a listener may call close() again
+    for (const end of this.#waits) end(reason);
+    for (const lock of this.#owner.watched) Lock.end(lock, reason);
     const session = await this.#session?.catch(() => undefined);
-    for (const lock of this.#locks) Lock.end(lock, closedError());
-    this.#locks.clear();
     if (session) await ask((call) => addon.close(call, session));
+  }
+
+  /**
+   * @param {(granted: unknown) => unknown} callback
+   * @param {unknown} granted
+   */
+  async #work(callback, granted) {
+    ++this.#callbacks;
+    try {
+      return await workUnderDriftlock(() => callback(granted));
+    } finally {
+      --this.#callbacks;
+    }
   }
 
   #connect() {
@@ -130,45 +178,56 @@ class LockManager {
   }
 
   /**
-   * An abort rejects at once. A grant that crosses it is released.
+   * An abort or a close rejects at once. A grant that crosses it is declined.
    * @param {ReturnType<typeof check.lockRequest>} request
-   * @returns {Promise<Lock | null>}
+   * @returns {Promise<Lock[]>} Empty if the lock is not available.
    */
   #acquire(request) {
-    const { name, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, signal } = request;
+    const { names, wait, signal } = request;
     signal?.throwIfAborted();
-    let cancel = () => {};
-    let abort = () => {};
-    const granted = new Promise((resolve, reject) => {
-      abort = () => {
-        cancel();
-        reject(signal?.reason);
+    return new Promise((resolve, reject) => {
+      let cancel = () => {};
+      const leave = () => {
+        signal?.removeEventListener("abort", abort);
+        return this.#waits.delete(end);
       };
+      /** @param {unknown} reason */
+      const end = (reason) => {
+        if (leave()) cancel();
+        reject(reason);
+      };
+      const abort = () => end(signal?.reason);
       /** @type {import("./calls.js").Listener} */
-      const answered = (error, hold) => {
-        cancel = () => {};
-        if (!error && (signal?.aborted || this.#closed)) ask((call) => addon.release(call, hold)).catch(() => {});
-        if (signal?.aborted) reject(signal.reason);
-        else if (this.#closed) reject(closedError());
-        else if (!error) resolve(new Lock(hold, request, this.#locks));
-        else if (wait === 0 && hasCode(error, "busy")) resolve(null);
-        else reject(new LockError(error.code, `${name}: ${error.message}`));
+      const answered = (error, granted) => {
+        if (signal?.aborted) abort(); // another listener may have stopped the event
+        const holds = error ? [] : request.isGroup ? /** @type {any[]} */ (granted) : [granted];
+        if (!leave()) holds.forEach((hold) => addon.decline(hold));
+        else if (error && !(wait === 0 && hasCode(error, "busy"))) reject(new LockError(error.code, `${names}: ${error.message}`));
+        else resolve(holds.map((hold, index) => new Lock(hold, request, names[index], this.#owner)));
       };
-      /** @param {Session} session */
-      const send = (session) => {
-        signal?.throwIfAborted();
-        const operation = listen(
-          (call) => addon.acquire(call, session, name, modeNumber, permits, size, wait, holdMin, holdMax, Number(standsBy)),
-          answered,
-        );
-        cancel = () => addon.cancel(session, operation);
-      };
-      this.#connect().then(send).catch(reject);
+      this.#waits.add(end);
+      signal?.addEventListener("abort", abort);
+      this.#connect().then((session) => this.#waits.has(end) && (cancel = send(session, request, answered))).catch(end);
     });
-    if (!signal) return granted;
-    signal.addEventListener("abort", abort);
-    return granted.finally(() => signal.removeEventListener("abort", abort));
   }
+}
+
+/**
+ * Returns what cancels the request.
+ * @param {Session} session
+ * @param {ReturnType<typeof check.lockRequest>} request
+ * @param {import("./calls.js").Listener} answered
+ */
+function send(session, { names, isGroup, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, resize }, answered) {
+  if (isGroup) {
+    const stop = listen((call) => addon.acquireGroup(call, session, modeNumber, wait, names.length, ...names), answered);
+    return () => addon.stop(stop);
+  }
+  const operation = listen(
+    (call) => addon.acquire(call, session, names[0], modeNumber, permits, size, wait, holdMin, holdMax, Number(standsBy), Number(resize)),
+    answered,
+  );
+  return () => addon.cancel(session, operation);
 }
 
 module.exports = { LockManager };

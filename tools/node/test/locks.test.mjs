@@ -1,6 +1,6 @@
 // Needs a node: tests/clients/runtimes_test.py starts one, and names it in the environment.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { getEventListeners, once } from "node:events";
 import { createRequire } from "node:module";
@@ -26,6 +26,11 @@ const queued = (name, count) => until(async () => (await other.state(name)).wait
 function forceRelease(name) {
   const [command, ...words] = process.env.ADMIN_COMMAND.split(" ");
   return run(command, [...words, "force-release", name]);
+}
+
+function blockingCommand(...more) {
+  const [command, ...words] = process.env.ADMIN_COMMAND.split(" ");
+  return String(execFileSync(command, [...words, ...more]));
 }
 
 test("a request holds the lock until its callback settles", async () => {
@@ -152,6 +157,86 @@ test("kept locks outlast their release", async () => {
   assert.equal(await isFree(daily), false);
 });
 
+test("an abort that crosses the grant of a least hold keeps nothing", async () => {
+  const [name, stop] = [randomUUID(), new AbortController()];
+  const first = await other.acquire(name);
+  const request = locks.request(name, { holdMin: 600_000, signal: stop.signal }, never);
+  await queued(name, 1);
+  blockingCommand("force-release", name);
+  while (!/kept/.test(blockingCommand("list", name)));
+  stop.abort();
+  await assert.rejects(request, { name: "AbortError" });
+  await assert.rejects(first.release(), { code: "lost" });
+  await other.request(name, () => {});
+});
+
+test("no callback begins on a lock that was lost while the event loop was blocked", async () => {
+  const name = randomUUID();
+  const first = await other.acquire(name);
+  const request = locks.request(name, { holdMax: 20 }, never);
+  await queued(name, 1);
+  blockingCommand("force-release", name);
+  blockingCommand("run", name, "true");
+  await assert.rejects(request, { code: "lost" });
+  await assert.rejects(first.release(), { code: "lost" });
+});
+
+test("a close waits for the callback of a request", async () => {
+  const [name, own] = [randomUUID(), new LockManager({ timeout: 600_000 })];
+  let closed;
+  await own.request(name, async ({ signal }) => {
+    setImmediate(() => (closed = own.close()));
+    await once(signal, "abort");
+    await sleep(100);
+    assert.equal(await isFree(name), false);
+  });
+  await closed;
+  await other.request(name, () => {});
+});
+
+test("the collector releases no lock, and a forgotten one is logged", async () => {
+  const name = randomUUID();
+  const program = `const { LockManager, locks } = require(${JSON.stringify(ENTRY)});
+    new LockManager().acquire("${name}");
+    const collecting = setInterval(gc, 50);
+    process.on("warning", () => setTimeout(async () => {
+      console.log((await locks.state("${name}")).holders);
+      clearInterval(collecting);
+    }, 200));`;
+  const { stdout, stderr } = await run(process.execPath, ["--expose-gc", "-e", program]);
+  assert.deepEqual([stdout, /was forgotten/.test(stderr)], ["1\n", true]);
+});
+
+test("a group is all or nothing, and a list names its locks", async () => {
+  const [prefix, stop] = [randomUUID(), new AbortController()];
+  const names = Array.from("abcdefghijklmnop", (letter) => prefix + letter);
+  await locks.request(names, async (group) => {
+    const shown = ({ name, token }) => [name, token];
+    assert.deepEqual((await other.list(prefix)).map(shown), group.map(shown));
+    assert.equal(await isFree([prefix, names[0]]), false);
+    assert.ok(await isFree(prefix));
+    const waiter = other.acquire(names.slice(0, 2), { signal: stop.signal });
+    await queued(names[0], 1);
+    stop.abort();
+    await assert.rejects(waiter, { name: "AbortError" });
+    await queued(names[0], 0);
+  });
+  assert.equal(await other.request(names, (group) => group.length), 16);
+});
+
+test("a reader upgrades after the others, and a semaphore is resized", async () => {
+  const [name, pool, shared] = [randomUUID(), randomUUID(), { mode: "shared" }];
+  await locks.request(name, shared, async (lock) => {
+    const { token } = lock;
+    await other.request(name, shared, () => assert.rejects(lock.upgrade({ signal: AbortSignal.timeout(20) }), { name: "TimeoutError" }));
+    await lock.upgrade();
+    assert.deepEqual([lock.mode, lock.token > token, await isFree(name, shared)], ["exclusive", true, false]);
+    await lock.downgrade();
+    assert.deepEqual([lock.mode, await isFree(name, shared)], ["shared", true]);
+  });
+  assert.ok(await locks.request(pool, { size: 1 }, () => isFree(pool, { size: 2, resize: true })));
+});
+
 test("a leader competes again after a loss, and a watcher sees each", async () => {
   const name = randomUUID();
   const [resign, tokens] = [new AbortController(), []];
@@ -258,6 +343,9 @@ test("bad input names its cause", async () => {
   for (const [call, name, message] of [
     [() => locks.request("a"), "TypeError", /must be a function/],
     [() => request("a", { timeout: 1 }), "TypeError", /AbortSignal.timeout/],
+    [() => request([]), "RangeError", /locks in a group/],
+    [() => request(["a", "a"]), "LockError", /twice/],
+    [() => request("a", { resize: true }), "TypeError", /new size/],
     [() => request(7), "TypeError", /must be a string/],
     [() => request(""), "NotSupportedError", /1 to 1024 bytes, not 0/],
     [() => request("é".repeat(513)), "NotSupportedError", /not 1026/],
