@@ -3,6 +3,7 @@
 #include <jni.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <string>
@@ -60,9 +61,9 @@ bool check_grant(JNIEnv* env, jclass native, int outcome) {
 
 // The order is that of LockOptions.numbers().
 driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
-  std::array<jlong, 7> numbers{};
+  std::array<jlong, 8> numbers{};
   env->GetLongArrayRegion(given, 0, numbers.size(), numbers.data());
-  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by] = numbers;
+  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by, resizes] = numbers;
   driftlock_lock_options options{};
   options.size = sizeof(options);
   options.exclude_own = 1;  // Java's threads are not the system's
@@ -73,6 +74,7 @@ driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
   options.hold_min_ns = hold_min_ns;
   options.hold_max_ns = hold_max_ns;
   options.stands_by = stands_by;
+  options.resizes = resizes;
   return options;
 }
 
@@ -108,6 +110,16 @@ int tell(void* user, const driftlock_holder* holder) {
   return goes_on ? 1 : 0;
 }
 
+void tell_listed(void* user, const driftlock_listed_lock* lock) {
+  const auto [env, native, list] = *static_cast<const Listener*>(user);
+  jbyteArray name = bytes_of(env, {lock->key, lock->key_length});
+  if (name == nullptr) return;
+  jmethodID method = env->GetStaticMethodID(native, "add", "(Ljava/util/List;[BIIJZ)V");
+  env->CallStaticVoidMethod(native, method, list, name, lock->holders, lock->waiters, lock->token,
+                            lock->is_kept != 0);
+  env->DeleteLocalRef(name);
+}
+
 }  // namespace
 
 extern "C" {
@@ -126,7 +138,8 @@ JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteA
   options.key_file = null_if_empty(texts[1]);
   options.description = null_if_empty(texts[2]);
   options.client_id = client_id;
-  options.namespace_id = static_cast<std::uint16_t>(namespace_id);
+  options.namespace_id = static_cast<std::uint16_t>(std::max(namespace_id, 0));
+  options.names_namespace = namespace_id >= 0 ? 1 : 0;
   options.term_ns = term_ns;
   options.timeout_ns = timeout_ns;
   options.lock_delay_ms = lock_delay_ms;
@@ -230,8 +243,28 @@ JNIEXPORT jboolean Java_driftlock_Native_release(JNIEnv*, jclass, jlong address)
   return was_held && (outcome == DRIFTLOCK_OK || outcome == DRIFTLOCK_NO_ANSWER);
 }
 
-JNIEXPORT void Java_driftlock_Native_downgrade(JNIEnv* env, jclass native, jlong lock) {
-  check(env, native, driftlock_convert(pointer<driftlock_lock>(lock), DRIFTLOCK_SHARED, 0));
+JNIEXPORT void Java_driftlock_Native_decline(JNIEnv*, jclass, jlong lock) {
+  driftlock_decline(pointer<driftlock_lock>(lock));
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_beginWork(JNIEnv*, jclass, jlong lock, jlong grace_ns,
+                                                   jboolean steps_down) {
+  return driftlock_work_begin(pointer<driftlock_lock>(lock), grace_ns, steps_down) != 0;
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_convert(JNIEnv* env, jclass native, jlong lock, jint mode,
+                                                 jlong wait_ns, jlong stop) {
+  const UsingStop meanwhile(stop);
+  return check_grant(env, native, driftlock_convert(pointer<driftlock_lock>(lock), mode, wait_ns));
+}
+
+JNIEXPORT void Java_driftlock_Native_list(JNIEnv* env, jclass native, jlong client,
+                                          jbyteArray prefix, jobject list) {
+  const std::string text = string_of(env, prefix);
+  Listener listener{env, native, list};
+  check(env, native,
+        driftlock_list(pointer<driftlock_client>(client), text.data(), text.size(), tell_listed,
+                       &listener));
 }
 
 JNIEXPORT jlong Java_driftlock_Native_token(JNIEnv*, jclass, jlong lock) {

@@ -18,12 +18,12 @@ import java.util.function.LongFunction;
  * A session with the lock service. One serves all threads of a program, and its locks keep them apart as they keep
  * machines apart. Calls throw {@link DriftlockException} if no node answers, or if the node refuses.
  *
- * <p>If the node is silent, a limited wait lasts for the client's {@link ClientBuilder#timeout} beyond its limit.
+ * <p>If the node is silent, a limited wait ends within 750 ms of its limit.
  *
  * <p>If a grant comes just before an interrupt, the call returns the lock and the thread keeps its interrupt status.
  */
 public final class Client implements AutoCloseable {
-  private final Session session;
+  final Session session;
   private final Waits waits;
   private final Map<DistributedLock.Owner, DistributedLock.Hold> holds = new ConcurrentHashMap<>();
 
@@ -76,7 +76,8 @@ public final class Client implements AutoCloseable {
   /**
    * Waits for a lock without a thread. If the program cancels or completes this very future, as {@code orTimeout} does,
    * the wait leaves the queue, and a grant that crosses that is released. A timeout of {@code get}, or of a dependent
-   * future, leaves the wait in the queue, and nothing closes its lease: use {@link #tryAcquireAsync} instead.
+   * future, leaves the wait in the queue, and its lease is released only when the collector finds this future
+   * unreachable. So prefer {@link #tryAcquireAsync}.
    */
   public CompletableFuture<Lease> acquireAsync(String name, LockOptions options) {
     return startAsync(name, options, Arguments.FOREVER, lease -> lease.orElseThrow(() -> endedWait(name)));
@@ -110,7 +111,7 @@ public final class Client implements AutoCloseable {
       }
       List<Lease> leases = new ArrayList<>();
       for (int i = 0; i < locks.length; i++) {
-        leases.add(Lease.of(session, names.get(i), LockOptions.EXCLUSIVE, locks[i]).orElseThrow());
+        leases.add(Lease.of(session, names.get(i), locks[i]).orElseThrow());
       }
       return Optional.of(new LeaseGroup(List.copyOf(leases)));
     })));
@@ -124,7 +125,7 @@ public final class Client implements AutoCloseable {
     lead(name, LockOptions.EXCLUSIVE, leader);
   }
 
-  /** Takes part in an election, for example with a {@link LockOptions#holdMax}. */
+  /** Takes part in an election, with options such as {@link LockOptions#holdMax} or {@link LockOptions#grace}. */
   public void lead(String name, LockOptions options, Leader leader) throws InterruptedException {
     Election.run(this, name, options, Objects.requireNonNull(leader));
   }
@@ -136,6 +137,16 @@ public final class Client implements AutoCloseable {
     return call(client -> {
       Native.query(client, key, state::set);
       return state.get().orElseThrow();
+    });
+  }
+
+  /** Returns the locks in use whose names begin with the prefix, sorted by name. */
+  public List<LockInUse> list(String prefix) {
+    byte[] text = prefix.isEmpty() ? new byte[0] : Arguments.name(prefix);
+    return call(client -> {
+      List<LockInUse> locks = new ArrayList<>();
+      Native.list(client, text, locks);
+      return locks;
     });
   }
 
@@ -163,7 +174,11 @@ public final class Client implements AutoCloseable {
     });
   }
 
-  /** Ends all waits and watches, and releases all locks: their holders find them lost. */
+  /**
+   * Ends all waits and watches, and releases all locks: their holders find them lost. It first waits for leaders and
+   * scheduled jobs, for their grace or the client's timeout, whichever is longer. If one of them calls it, it returns
+   * at once, and the close follows that work.
+   */
   @Override
   public void close() {
     session.close();
@@ -181,19 +196,17 @@ public final class Client implements AutoCloseable {
     }
     byte[] key = Arguments.name(name);
     LongFunction<Optional<Lease>> acquire = stop -> session.use(
-        client -> Lease.of(session, name, options, Native.acquire(client, key, options.numbers(waitNanos), stop)));
+        client -> Lease.of(session, name, Native.acquire(client, key, options.numbers(waitNanos), stop)));
     return unlessClosed(isInterruptible ? Threads.callInterruptibly(acquire) : acquire.apply(0));
   }
 
   private <T> CompletableFuture<T> startAsync(
       String name, LockOptions options, long waitNanos, Function<Optional<Lease>, T> shape) {
     Waits.Wait wait = waits.start(name, options, waitNanos);
-    CompletableFuture<T> future = new CompletableFuture<>();
-    future.whenComplete((result, error) -> wait.cancel());
+    Grant<T> future = new Grant<>(wait::cancel);
     wait.result.thenAcceptAsync(lease -> {
-      if (!future.complete(shape.apply(lease))) {
-        lease.ifPresent(Lease::release);
-      }
+      T result = shape.apply(lease);
+      lease.ifPresentOrElse(granted -> future.deliver(result, granted), () -> future.complete(result));
     }, Threads.POOL).whenCompleteAsync((nothing, error) -> {
       if (error != null) {
         future.completeExceptionally(error.getCause());

@@ -12,7 +12,7 @@ public final class ClientBuilder {
   private byte[] keyFile = {};
   private byte[] description = {};
   private long clientId;
-  private int namespace;
+  private int namespace = -1; // the environment decides
   private long termNanos;
   private long timeoutNanos;
   private int lockDelayMillis;
@@ -82,7 +82,7 @@ public final class ClientBuilder {
     return this;
   }
 
-  /** Sets whether this client starts the JVM's reports of its heap to the host's agent; true by default. */
+  /** Sets whether this client has the JVM report its heap to the host's agent; true by default. */
   public ClientBuilder reportHeap(boolean isOn) {
     reportHeap = isOn;
     return this;
@@ -92,9 +92,6 @@ public final class ClientBuilder {
   public Client connect() {
     long client = Threads.call(() -> Native.connect(server, keyFile, description, clientId, namespace,
         termNanos, timeoutNanos, lockDelayMillis, earlyGrants, lazy));
-    if (reportHeap) {
-      HeapReports.start();
-    }
-    return new Client(new Session(client));
+    return new Client(new Session(client, reportHeap));
   }
 }

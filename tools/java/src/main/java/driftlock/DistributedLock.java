@@ -76,7 +76,7 @@ public final class DistributedLock implements Lock {
       holds.remove(owner());
       hold.lease.close();
     } else if (isWriter && hold.writes == 0) {
-      hold.lease = hold.lease.downgrade();
+      hold.lease.downgrade();
     }
   }
 

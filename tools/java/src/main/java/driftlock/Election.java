@@ -7,8 +7,7 @@ final class Election {
   private static final long PAUSE_MILLIS = 250;
   // Another try would fail in the same way.
   private static final Set<String> FINAL =
-      Set.of("closed", "invalid", "denied", "bad_request", "bad_version", "mode_conflict");
-  private static final System.Logger LOG = System.getLogger("driftlock");
+      Set.of("closed", "invalid", "denied", "bad_request", "bad_version", "mode_conflict", "too_long");
 
   private Election() {}
 
@@ -31,17 +30,21 @@ final class Election {
   private static Lease win(Client client, String name, LockOptions options) throws InterruptedException {
     for (boolean isFirst = true; ; isFirst = false) {
       try {
-        return client.acquire(name, options);
+        Lease lease = client.acquire(name, options);
+        if (lease.beginWork(options.graceNanos(), true)) {
+          return lease;
+        }
+        lease.decline();
       } catch (DriftlockException error) {
         if (FINAL.contains(error.code())) {
           throw error;
         }
         if (isFirst) {
-          LOG.log(System.Logger.Level.WARNING, "the election for {0} goes on after an error: {1}",
+          Session.LOG.log(System.Logger.Level.WARNING, "the election for {0} goes on after an error: {1}",
               name, error.getMessage());
         }
-        Thread.sleep(PAUSE_MILLIS);
       }
+      Thread.sleep(PAUSE_MILLIS);
     }
   }
 }

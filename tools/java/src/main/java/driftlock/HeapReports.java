@@ -5,18 +5,25 @@ import com.sun.management.GcInfo;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryPoolMXBean;
 import java.lang.management.MemoryType;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Reports the heap that the latest collection has left, once a second. It needs the module jdk.management. */
 final class HeapReports {
-  private static final AtomicBoolean STARTED = new AtomicBoolean();
+  private static int clients;
+  private static Future<?> reports;
 
   private HeapReports() {}
 
-  static void start() {
-    if (!STARTED.getAndSet(true) && ModuleLayer.boot().findModule("jdk.management").isPresent()) {
-      Threads.TIMER.scheduleWithFixedDelay(HeapReports::report, 1, 1, TimeUnit.SECONDS);
+  static synchronized void addClient() {
+    if (clients++ == 0 && ModuleLayer.boot().findModule("jdk.management").isPresent()) {
+      reports = Threads.TIMER.scheduleWithFixedDelay(HeapReports::report, 1, 1, TimeUnit.SECONDS);
+    }
+  }
+
+  static synchronized void removeClient() {
+    if (--clients == 0 && reports != null) {
+      reports.cancel(false);
     }
   }
 

@@ -2,6 +2,7 @@ package driftlock;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -23,29 +24,30 @@ public final class Lease implements AutoCloseable {
 
   private final Session session;
   private final String name;
-  private final boolean isLeader;
+  private final Forgotten forgotten;
   // The write lock is never held during a call that blocks, so the timer may take the read lock.
   private final ReentrantReadWriteLock guard = new ReentrantReadWriteLock();
   // Read-locked by calls that block; write-locked by those that change or free the library's lock.
   private final ReentrantReadWriteLock calls = new ReentrantReadWriteLock();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final AtomicBoolean isChecked = new AtomicBoolean();
-  private final long token;
+  private volatile long token;
+  private volatile Thread worker; // null unless work runs under this lease
   private long lock; // 0 after its release
 
-  private Lease(Session session, String name, boolean isLeader, long lock) {
+  private Lease(Session session, String name, long lock) {
     this.session = session;
     this.name = name;
-    this.isLeader = isLeader;
     this.lock = lock;
     token = Native.token(lock);
     session.share();
+    forgotten = new Forgotten(this, session, name, lock);
     RELEASES.get();
   }
 
   /** The caller has entered the session. */
-  static Optional<Lease> of(Session session, String name, LockOptions options, long lock) {
-    return lock == 0 ? Optional.empty() : Optional.of(new Lease(session, name, options.isCandidate(), lock));
+  static Optional<Lease> of(Session session, String name, long lock) {
+    return lock == 0 ? Optional.empty() : Optional.of(new Lease(session, name, lock));
   }
 
   /** Returns the lock's name. */
@@ -55,16 +57,16 @@ public final class Lease implements AutoCloseable {
 
   /** Returns the fencing token, which rises with every grant. Pass it to what the lock guards. */
   public long token() {
+    setUnseen(false);
     return token;
   }
 
   /**
-   * Returns false from the moment at which a node might grant the lock to another client, and for a leader that is
-   * asked to step down. It makes no system call.
+   * Returns false from the moment at which a node might grant the lock to another client. For a leader it is
+   * false as soon as the leader must stop. It makes no system call.
    */
   public boolean isHeld() {
-    return !session.isClosed()
-        && read(held -> Native.isHeld(held) && !(isLeader && Native.shouldStepDown(held)), false);
+    return !session.isClosed() && read(Native::isHeld, false);
   }
 
   /** Returns how long the lock is sure to be held without another renewal. */
@@ -106,6 +108,38 @@ public final class Lease implements AutoCloseable {
   }
 
   /**
+   * Makes a shared lock exclusive, with a new token. Returns false if other holders remain after that time; the lock is
+   * then held as before. Other calls that block, and {@link #close}, wait for this one.
+   */
+  public boolean tryUpgrade(Duration wait) throws InterruptedException {
+    Threads.throwIfInterrupted();
+    long nanos = Arguments.waitNanos(wait);
+    if (convert(held -> Threads.callInterruptibly(
+        stop -> Native.convert(held, LockOptions.EXCLUSIVE.mode(), nanos, stop)))) {
+      return true;
+    }
+    Threads.throwIfInterrupted();
+    return false;
+  }
+
+  /**
+   * Makes an exclusive lock shared.
+   *
+   * @throws LockLostException if that fails; the lock is then released
+   */
+  public void downgrade() {
+    RELEASES.incrementAndGet();
+    try {
+      if (!convert(held -> Threads.call(() -> Native.convert(held, LockOptions.SHARED.mode(), 0, 0)))) {
+        throw Client.endedWait(name);
+      }
+    } catch (DriftlockException error) {
+      release();
+      throw lostBy(error);
+    }
+  }
+
+  /**
    * Releases the lock. Later calls do nothing.
    *
    * @throws LockLostException if the lock was lost before
@@ -119,7 +153,7 @@ public final class Lease implements AutoCloseable {
 
   /** Like {@link #close}, without blocking. */
   public CompletableFuture<Void> closeAsync() {
-    return CompletableFuture.runAsync(this::close, Threads.POOL);
+    return Threads.runQueued(this::close);
   }
 
   @Override
@@ -140,20 +174,40 @@ public final class Lease implements AutoCloseable {
     }
   }
 
-  /** Returns a shared lease in place of this one, which ends. If that fails, the lock is released. */
-  Lease downgrade() {
+  /** Releases a lease under which no work has begun. Its least hold ends too. */
+  void decline() {
     long held = detach();
-    if (held == 0) {
-      throw new LockLostException(name, token);
-    }
-    try {
-      Threads.run(() -> Native.downgrade(held));
-      return new Lease(session, name, false, held);
-    } catch (DriftlockException error) {
-      Threads.call(() -> Native.release(held));
-      throw lostBy(error);
-    } finally {
+    if (held != 0) {
+      Native.decline(held);
       session.leave();
+    }
+  }
+
+  /** Returns false if this thread must not begin its work. Otherwise a close of the client waits for the release. */
+  boolean beginWork(long graceNanos, boolean stepsDown) {
+    worker = Thread.currentThread();
+    session.workers.add(worker);
+    return read(held -> Native.beginWork(held, graceNanos, stepsDown), false) && !session.isClosed();
+  }
+
+  void setUnseen(boolean isSo) {
+    forgotten.setUnseen(isSo);
+  }
+
+  private boolean convert(LongFunction<Boolean> conversion) {
+    calls.writeLock().lock();
+    try {
+      if (lock == 0) {
+        throw new LockLostException(name, token);
+      }
+      boolean isConverted = conversion.apply(lock);
+      token = Native.token(lock);
+      RELEASES.get();
+      return isConverted;
+    } catch (DriftlockException error) {
+      throw isHeld() ? error : lostBy(error);
+    } finally {
+      calls.writeLock().unlock();
     }
   }
 
@@ -165,20 +219,26 @@ public final class Lease implements AutoCloseable {
     try {
       held = lock;
       lock = 0;
+      forgotten.dismiss();
+      session.workers.remove(worker);
+      worker = null;
     } finally {
       guard.writeLock().unlock();
       calls.writeLock().unlock();
     }
     RELEASES.incrementAndGet();
+    Reference.reachabilityFence(this);
     return held;
   }
 
   private <T> T read(LongFunction<T> question, T afterRelease) {
+    setUnseen(false);
     guard.readLock().lock();
     try {
       return lock == 0 ? afterRelease : question.apply(lock);
     } finally {
       guard.readLock().unlock();
+      Reference.reachabilityFence(this);
     }
   }
 
@@ -194,6 +254,7 @@ public final class Lease implements AutoCloseable {
       throw "not_held".equals(error.code()) ? lostBy(error) : error;
     } finally {
       calls.readLock().unlock();
+      Reference.reachabilityFence(this);
     }
   }
 

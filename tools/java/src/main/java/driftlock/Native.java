@@ -2,6 +2,7 @@ package driftlock;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -41,7 +42,14 @@ final class Native {
   /** Frees the lock, and tells whether it was held until now. */
   static native boolean release(long lock);
 
-  static native void downgrade(long lock);
+  /** Frees a lock that the program has not used, and ends its least hold. It does not block. */
+  static native void decline(long lock);
+
+  static native boolean beginWork(long lock, long graceNanos, boolean stepsDown);
+
+  static native boolean convert(long lock, int mode, long waitNanos, long stop);
+
+  static native void list(long client, byte[] prefix, List<LockInUse> locks);
 
   static native long token(long lock);
 
@@ -69,7 +77,11 @@ final class Native {
 
   static native void reportProgress(long withinNanos);
 
-  // Native code calls the next two.
+  // Native code calls the next three.
+  private static void add(List<LockInUse> locks, byte[] name, int holders, int waiters, long token, boolean kept) {
+    locks.add(new LockInUse(new String(name, UTF_8), holders, waiters, token, kept));
+  }
+
   private static void fail(byte[] code, byte[] cause) {
     throw new DriftlockException(new String(code, UTF_8), new String(cause.length == 0 ? code : cause, UTF_8));
   }

@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 
-/** Locks for scheduled jobs that are to run on one host, with the rules of ShedLock. */
+/**
+ * Locks for scheduled jobs that are to run on one host, with the rules of ShedLock. Such a job cannot be told to stop,
+ * so its lock is kept until it is released or its time is over, whatever becomes of the host or the network.
+ */
 public final class ScheduledLocks {
   private final Client client;
 
@@ -24,9 +27,7 @@ public final class ScheduledLocks {
     if (!atMostUntil.isAfter(now)) {
       return Optional.empty(); // the job would run without a lock
     }
-    LockOptions options = LockOptions.EXCLUSIVE
-        .holdMax(Duration.between(now, atMostUntil))
-        .holdMin(atLeastUntil.isAfter(now) ? Duration.between(now, atLeastUntil) : Duration.ZERO);
-    return client.tryAcquire(name, options).map(lease -> lease::release);
+    return client.tryAcquire(name, LockOptions.EXCLUSIVE).flatMap(lease -> ScheduledJob.begin(
+        client.session, lease, Duration.between(now, atLeastUntil), Duration.between(now, atMostUntil)));
   }
 }

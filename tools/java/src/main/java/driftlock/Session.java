@@ -1,17 +1,32 @@
 package driftlock;
 
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
 
 /** The library's client. It is freed once it is closed, and no call or lease uses it. */
 final class Session {
+  static final System.Logger LOG = System.getLogger("driftlock");
+
+  /** The threads that run work, for which a close waits. */
+  final Queue<Thread> workers = new ConcurrentLinkedQueue<>();
+  final Set<Forgotten> leases = ConcurrentHashMap.newKeySet();
+  private final boolean reportsHeap;
   private final long client;
   private final AtomicLong users = new AtomicLong(1);
   private final AtomicBoolean closed = new AtomicBoolean();
 
-  Session(long client) {
+  Session(long client, boolean reportsHeap) {
     this.client = client;
+    this.reportsHeap = reportsHeap;
+    if (reportsHeap) {
+      HeapReports.addClient();
+    }
   }
 
   static DriftlockException closedError() {
@@ -20,7 +35,7 @@ final class Session {
 
   /** Gives the library's client, which is valid until {@link #leave}. */
   long enter() {
-    if (closed.get() || users.getAndUpdate(count -> count == 0 ? 0 : count + 1) == 0) {
+    if (closed.get() || !tryToShare()) {
       throw closedError();
     }
     return client;
@@ -52,13 +67,37 @@ final class Session {
     return closed.get();
   }
 
-  void close() {
-    if (closed.compareAndSet(false, true)) {
+  /** Makes a call that belongs to the end of work, and so is allowed while the client closes. */
+  void useWhileClosing(LongConsumer call) {
+    if (tryToShare()) {
       try {
-        Threads.run(() -> Native.close(client));
+        Threads.run(() -> call.accept(client));
       } finally {
         leave();
       }
     }
+  }
+
+  void close() {
+    boolean isFirst = closed.compareAndSet(false, true);
+    Runnable close = () -> {
+      useWhileClosing(Native::close);
+      if (isFirst) {
+        leases.forEach(Forgotten::dismiss);
+        leave();
+      }
+    };
+    if (isFirst && reportsHeap) {
+      HeapReports.removeClient();
+    }
+    if (workers.contains(Thread.currentThread())) {
+      Threads.POOL.execute(close);
+    } else {
+      close.run();
+    }
+  }
+
+  private boolean tryToShare() {
+    return users.getAndUpdate(count -> count == 0 ? 0 : count + 1) != 0;
   }
 }

@@ -7,23 +7,54 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
 /**
  * The threads of this package, which never keep a JVM alive, and the ways to block in the library. A virtual thread
  * would pin its carrier there, so it lets a thread of the pool make the call.
+ *
+ * <p>Every thread ends after an idle second. Otherwise it would keep the class loader of an undeployed application.
  */
 final class Threads {
-  static final Executor POOL = Executors.newCachedThreadPool(daemons("driftlock"));
+  static final Executor POOL =
+      new ThreadPoolExecutor(0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS, new SynchronousQueue<>(), daemons("driftlock"));
   /** For work that neither blocks nor runs the program's code. */
-  static final ScheduledExecutorService TIMER = Executors.newSingleThreadScheduledExecutor(daemons("driftlock-timer"));
+  static final ScheduledThreadPoolExecutor TIMER = new ScheduledThreadPoolExecutor(1, daemons("driftlock-timer"));
+  private static final ThreadPoolExecutor FEW =
+      new ThreadPoolExecutor(8, 8, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons("driftlock-call"));
+  private static final long HAND_OVER_MILLIS = 100;
   private static final MethodHandle IS_VIRTUAL = findIsVirtual();
 
+  static {
+    TIMER.setKeepAliveTime(1, TimeUnit.SECONDS);
+    TIMER.allowCoreThreadTimeOut(true);
+    TIMER.setRemoveOnCancelPolicy(true);
+    FEW.allowCoreThreadTimeOut(true);
+  }
+
   private Threads() {}
+
+  /**
+   * Makes a short call on one of a few threads. The program's code, which may block, gets the result on the pool. The
+   * caller waits briefly for that code, so that a burst of results does not start a thread for each.
+   */
+  static CompletableFuture<Void> runQueued(Runnable call) {
+    CompletableFuture<Void> result = new CompletableFuture<>();
+    FEW.execute(() -> {
+      CompletableFuture<Boolean> passed = CompletableFuture.runAsync(call, Runnable::run).handleAsync(
+          (nothing, error) -> error == null ? result.complete(null) : result.completeExceptionally(error), POOL).copy();
+      TIMER.schedule(() -> passed.complete(false), HAND_OVER_MILLIS, TimeUnit.MILLISECONDS);
+      passed.join();
+    });
+    return result;
+  }
 
   static boolean isVirtual() {
     try {

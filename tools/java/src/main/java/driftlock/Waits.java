@@ -12,12 +12,10 @@ final class Waits {
   final class Wait {
     final CompletableFuture<Optional<Lease>> result = new CompletableFuture<>();
     private final String name;
-    private final LockOptions options;
     private long operation;
 
-    private Wait(String name, LockOptions options) {
+    private Wait(String name) {
       this.name = name;
-      this.options = options;
     }
 
     /** The result follows: empty, or a grant that came first. */
@@ -44,7 +42,7 @@ final class Waits {
 
   Wait start(String name, LockOptions options, long waitNanos) {
     byte[] key = Arguments.name(name);
-    Wait wait = new Wait(name, options);
+    Wait wait = new Wait(name);
     return session.use(entered -> {
       guard.lock();
       try {
@@ -83,20 +81,19 @@ final class Waits {
       } finally {
         guard.unlock();
       }
-      if (wait != null) { // else a start that found the client closed
-        finish(wait, lock, failure);
-      }
+      finish(wait, lock, failure);
     }
     session.leave();
   }
 
   private void finish(Wait wait, long lock, DriftlockException failure) {
-    if (lock == 0 && session.isClosed()) {
+    if (session.isClosed()) {
+      Native.decline(lock);
       wait.result.completeExceptionally(Session.closedError());
     } else if (failure != null) {
       wait.result.completeExceptionally(failure);
     } else {
-      wait.result.complete(Lease.of(session, wait.name, wait.options, lock));
+      wait.result.complete(Lease.of(session, wait.name, lock));
     }
   }
 }

@@ -17,7 +17,7 @@ public final class Watch implements AutoCloseable {
         Native.watch(client, name, listener, token);
         return null;
       } catch (RuntimeException error) {
-        System.getLogger("driftlock").log(System.Logger.Level.WARNING, "a watch has ended", error);
+        Session.LOG.log(System.Logger.Level.WARNING, "a watch has ended", error);
         throw error;
       } finally {
         session.leave();

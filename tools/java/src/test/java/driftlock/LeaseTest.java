@@ -67,6 +67,20 @@ final class LeaseTest extends WithNode {
   }
 
   @Test
+  void aReaderUpgradesAndASemaphoreIsResized() throws Exception {
+    try (Lease lease = client.acquire(name, SHARED)) {
+      Lease second = other.acquire(name, SHARED);
+      assertFalse(lease.tryUpgrade(SHORT));
+      second.close();
+      assertTrue(lease.tryUpgrade(LONG) && lease.token() > second.token() && !isFree(name, SHARED));
+      assertEquals(List.of(new LockInUse(name, 1, 0, lease.token(), false)), other.list(name));
+    }
+    try (Lease only = client.acquire(name, LockOptions.semaphore(1, 1))) {
+      assertTrue(isFree(only.name(), LockOptions.semaphore(1, 2).resizing()));
+    }
+  }
+
+  @Test
   void aGroupIsAllOrNothing() throws Exception {
     String second = name + " too";
     try (LeaseGroup group = client.tryAcquireAll(List.of(name), List.of(second), LONG).orElseThrow()) {
@@ -174,12 +188,15 @@ final class LeaseTest extends WithNode {
     assertTrue(locks.tryLock(name, now, now, now).isEmpty());
     Runnable release = locks.tryLock(name, now.minusSeconds(1), late, now).orElseThrow();
     assertTrue(locks.tryLock(name, now, late, now).isEmpty());
+    assertTrue(other.query(name).kept(), "it does not end with the lease");
     release.run();
     Runnable overdue = locks.tryLock(name, now, now.plus(SHORT), now).orElseThrow();
     try (Lease next = other.acquire(name)) {
       overdue.run();
       assertEquals(next.token(), other.query(name).token());
     }
+    locks.tryLock(name, now.plusSeconds(1), late, now).orElseThrow().run();
+    other.acquire(name).close();
     locks.tryLock(name, late, late, now).orElseThrow().run();
     assertFalse(isFree());
   }

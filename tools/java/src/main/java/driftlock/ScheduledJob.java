@@ -1,0 +1,124 @@
+package driftlock;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** The lock of one run of a job; see {@link ScheduledLocks}. */
+final class ScheduledJob {
+  private static final Duration PAUSE = Duration.ofMillis(500);
+  // The node or the namespace never keeps a lock for that long.
+  private static final Set<String> NEVER_KEPT = Set.of("too_long", "bad_version");
+
+  private final Session session;
+  private final Lease lease;
+  private final Duration atLeast;
+  private final Duration atMost;
+  private final long beganNanos = System.nanoTime();
+  private final AtomicBoolean isUnlocked = new AtomicBoolean();
+  private final String handle; // null if only the lease guards the job
+  private final Future<?> expiry;
+
+  private ScheduledJob(Session session, Lease lease, Duration atLeast, Duration atMost) {
+    this.session = session;
+    this.lease = lease;
+    this.atLeast = atLeast;
+    this.atMost = atMost.compareTo(atLeast) > 0 ? atMost : atLeast;
+    handle = keep();
+    expiry = later(restOf(atMost), lease::release);
+  }
+
+  /** Returns what unlocks, unless the job must not begin. */
+  static Optional<Runnable> begin(Session session, Lease lease, Duration atLeast, Duration atMost) {
+    ScheduledJob job = null;
+    try {
+      job = lease.beginWork(0, false) ? new ScheduledJob(session, lease, atLeast, atMost) : null;
+      return job == null ? Optional.empty() : Optional.of(job::unlock);
+    } finally {
+      if (job == null) {
+        lease.decline();
+      }
+    }
+  }
+
+  private String keep() {
+    try {
+      return lease.keep(atMost);
+    } catch (DriftlockException error) {
+      if (!NEVER_KEPT.contains(error.code())) {
+        throw error;
+      }
+      Session.LOG.log(System.Logger.Level.WARNING,
+          "the job {0} is guarded only by its lease, not for lockAtMostFor: {1}", lease.name(), error.getMessage());
+      keepForLeastTime();
+      return null;
+    }
+  }
+
+  /** A kept lock cannot be shortened. So the keeping ends and begins anew, while the lease holds the lock. */
+  private void unlock() {
+    if (isUnlocked.getAndSet(true)) {
+      return;
+    }
+    expiry.cancel(false);
+    try {
+      if (handle != null && !restOf(atMost).isZero()) {
+        keepForLeastTime(); // throws if the lease is lost
+        endKeeping();
+        keepForLeastTime();
+      }
+      lease.release();
+    } catch (DriftlockException | IllegalStateException unreachable) {
+      finishLater();
+    }
+  }
+
+  /** After an outage, the lock ends once its least time is over and a node answers. */
+  private void finishLater() {
+    if (session.isClosed() || restOf(atMost).isZero()) {
+      lease.release();
+      return;
+    }
+    later(PAUSE, () -> {
+      if (!restOf(atLeast).isZero()) {
+        finishLater();
+        return;
+      }
+      try {
+        lease.release();
+        endKeeping();
+      } catch (DriftlockException error) {
+        finishLater();
+      }
+    });
+  }
+
+  private void keepForLeastTime() {
+    Duration rest = restOf(atLeast);
+    if (!rest.isZero()) {
+      lease.keep(rest);
+    }
+  }
+
+  private void endKeeping() {
+    try {
+      session.useWhileClosing(client -> Native.releaseKept(client, Arguments.text("the handle", handle)));
+    } catch (DriftlockException error) {
+      if (!"not_held".equals(error.code())) {
+        throw error;
+      }
+    }
+  }
+
+  private Duration restOf(Duration time) {
+    Duration rest = time.minusNanos(System.nanoTime() - beganNanos);
+    return rest.isNegative() ? Duration.ZERO : rest;
+  }
+
+  private static Future<?> later(Duration delay, Runnable call) {
+    return Threads.TIMER.schedule(() -> Threads.POOL.execute(call), Arguments.waitNanos(delay), TimeUnit.NANOSECONDS);
+  }
+}
