@@ -10,7 +10,7 @@ import os
 import signal
 import sys
 import threading
-import unittest
+import unittest.mock
 
 from harness import until
 from service import Service, driftlock, run_cases
@@ -83,6 +83,23 @@ def case_an_interrupt_leaves_nothing(service: Service) -> None:
             signal.setitimer(signal.ITIMER_REAL, 0)  # getitimer() rounds its last microsecond down to 0
         gc.collect()
         other.lock("job", wait=30).release()
+
+
+def case_a_cancelled_least_hold_is_not_kept(service: Service) -> None:
+    service.start()
+    client, other = service.client(), service.client()
+    keep = driftlock.Lock.keep_async
+
+    async def keep_and_be_cancelled(lock: driftlock.Lock, seconds: float) -> None:
+        await keep(lock, seconds)
+        raise asyncio.CancelledError
+
+    async def take() -> None:
+        await client.lock_async("daily", wait=30, hold_min=600)
+
+    with unittest.mock.patch.object(driftlock.Lock, "keep_async", keep_and_be_cancelled):
+        raises(asyncio.CancelledError, asyncio.run, take())
+    other.lock("daily", wait=30).release()
 
 
 def case_frameworks(service: Service) -> None:

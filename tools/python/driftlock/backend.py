@@ -29,7 +29,7 @@ class Backend(Protocol):
     """Any thread. It does not refer to its Client, so that a forgotten client is freed. `hold` is a Grant's."""
 
     def end(self) -> None:
-        """Begins to close, without blocking. A forked child ends nothing of its parent's."""
+        """Begins to close, after running work, without blocking. A forked child ends nothing of its parent's."""
 
     def join(self, timeout_s: float) -> None: ...
     def lock(self, request: LockRequest, wrap: Wrap) -> Lock: ...

@@ -53,6 +53,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "token": (c_uint64, _CALL, c_int),
     "left_ns": (c_int64, _CALL, c_int),
     "extend": (ctypes.c_bool, _CALL, c_int),
+    "begin_work": (ctypes.c_bool, _CALL, c_int, c_int64),
     "limit": (None, _CALL, c_int, c_int64),
     "should_step_down": (ctypes.c_bool, _CALL, c_int),
     "give_up": (None, _CALL, c_int),

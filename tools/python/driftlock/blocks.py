@@ -58,6 +58,9 @@ class Reusable:
         return found if found and found() and found().manager is self else None
 
     def _keep(self, statement: "weakref.ref[_Exit] | None", lock: Lock) -> Lock:
+        if not lock.still_held():  # the program was paused after the grant
+            lock._give_up()
+            lock.check()
         if statement is not None and (bound := statement()) is not None:
             bound.lock = lock
         else:

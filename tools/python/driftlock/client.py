@@ -8,10 +8,10 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
-from . import election, green, kept, split_group, wire
+from . import election, green, kept, least_hold, split_group, wire
 from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
@@ -23,7 +23,7 @@ from .keys import ClientKey, load_key
 from .locked import Locked
 from .locks import Lock, Locks, Residuals  # noqa: F401
 from .pure import PureBackend
-from .settings import host_settings
+from .settings import host_settings, warn_of_ignored_namespace
 from .state import LockInUse, LockState
 from .wire import Mode, Op, Status
 
@@ -38,6 +38,9 @@ _open_clients = weakref.WeakSet()
 @atexit.register
 def _close_all():
     for client in list(_open_clients):
+        for leader in list(client._leaders):
+            if leader.thread == threading.get_ident():
+                leader.end_term()
         client._close(_AT_EXIT_S)
 
 
@@ -79,6 +82,7 @@ class Client:
         else:
             own = ClientKey(client_id, key)
         namespace = number(namespace or 0, 0xFFFF, "a namespace")
+        warn_of_ignored_namespace(namespace)
         patience_ns = duration_ns(patience, "patience")
         delay_ms = duration_ns(lock_delay, "lock_delay") // 1_000_000
         if delay_ms > _LOCK_DELAY_MS_MAX:
@@ -87,6 +91,7 @@ class Client:
         self._closed = False
         self._connecting = threading.RLock()
         self._grants = Grants()
+        self._leaders: set[election.Candidate] = set()
         self._options = Options(
             servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
             delay_ms, bool(early_grants), b"")
@@ -149,13 +154,14 @@ class Client:
         if hold_min is None:
             return self._take(request, reentrant)
         kept.kept_ns(hold_min, "hold_min")
+        deadline = least_hold.deadline_of(wait)
         lock = self._take(request, reentrant)
-        try:
-            lock.keep(hold_min)
-            return lock
-        except BaseException:
-            lock._give_up()
-            raise
+        with least_hold.storing(lock):
+            while True:
+                with least_hold.attempt(deadline):
+                    lock.keep(hold_min)
+                    return lock
+                time.sleep(least_hold.PAUSE_S)
 
     def _take(self, request: LockRequest, reentrant: bool) -> Lock:
         runner = current_runner() if reentrant else None
@@ -176,27 +182,35 @@ class Client:
         async def take() -> Lock:
             left = await self._open_within_async(wait)
             request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by, resize)
-            if hold_min is not None:
-                kept.kept_ns(hold_min, "hold_min")
-            lock = await self._backend.lock_async(request, functools.partial(self._new_lock, None))
-            try:
-                if hold_min is not None:
-                    await lock.keep_async(hold_min)
-                return lock
-            except BaseException:
-                lock._give_up()
-                raise
+            wrap = functools.partial(self._new_lock, None)
+            if hold_min is None:
+                return await self._backend.lock_async(request, wrap)
+            kept.kept_ns(hold_min, "hold_min")
+            deadline = least_hold.deadline_of(left)
+            lock = await self._backend.lock_async(request, wrap)
+            with least_hold.storing(lock):
+                while True:
+                    with least_hold.attempt(deadline):
+                        await lock.keep_async(hold_min)
+                        return lock
+                    await asyncio.sleep(least_hold.PAUSE_S)
         return AsyncRequest(take)
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
         """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it."""
         return Locked(self.lock, self.lock_async, text_name(key), wait, options)
 
-    def lead(self, key: str, *, value: str | bytes = "") -> Iterator[Lock]:
+    def lead(self, key: str, *, value: str | bytes = "", grace: float = 1.0,
+             hold_max: float | None = None) -> Iterator[Lock]:
         """Leader election: `for lead in client.lead("leader"):` runs its body each time this client leads. The body is
         to end when lead.still_held() is false. The loop ends where the body has ended by itself. While this client
-        leads, the lock has `value`, such as its address."""
-        return election.lead(self.lock, text_name(key), kept.value_bytes(value))
+        leads, the lock has `value`, such as its address. The body has `grace` seconds to end."""
+        return election.Candidate(self, text_name(key), value, grace, hold_max).lead()
+
+    def lead_async(self, key: str, *, value: str | bytes = "", grace: float = 1.0,
+                   hold_max: float | None = None) -> AsyncIterator[Lock]:
+        """The same for an event loop: `async for lead in client.lead_async("leader"):`."""
+        return election.Candidate(self, text_name(key), value, grace, hold_max).lead_async()
 
     def watch(self, key: str) -> Iterator[LockState]:
         """Who has a lock and with which value, at once and whenever that changes, without standing for it. `status` is
@@ -299,19 +313,23 @@ class Client:
 
     def close(self):
         """Ends its sessions, which releases all locks. In a process that was forked nothing of the parent's is
-        ended."""
+        ended. Leaders are told to stop, and are waited for first. On a leader's own thread it returns at once, and the
+        close follows that leader's work."""
         self._close(2.0)
 
     def _close(self, timeout_s):
-        if self._closed:
-            return
-        self._closed = True
+        was_closed, self._closed = self._closed, True
         if not self._process:
             return
-        self._end.detach()
-        self._backend.end()
-        if not self._is_forked():
-            self._backend.join(timeout_s)
+        leaders = list(self._leaders)
+        if not was_closed:
+            self._end.detach()
+            self._backend.end()
+        if self._is_forked() or any(each.thread == threading.get_ident() for each in leaders):
+            return
+        _open_clients.discard(self)
+        work_ns = max((max(each.grace_ns, self._options.patience_ns) for each in leaders), default=0)
+        self._backend.join(min(timeout_s + work_ns / 1e9, threading.TIMEOUT_MAX))
 
     def __enter__(self):
         return self

@@ -22,6 +22,7 @@ from .core.operation import Operation
 from .keys import ClientKey
 from .path import Path
 from .wire import Op, Status
+from .work import NO_WORK, Work, work_of
 
 _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
@@ -34,7 +35,7 @@ _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_s
 class Share(weakref.ref[Any]):
     """One lock of an acquire; implements grants.Held. It is a weak reference to the lock's Grant, and goes into the
     driver's mailbox when that is freed."""
-    __slots__ = "driver", "acquire", "index", "is_over", "hold_max_ns", "limit_ns"
+    __slots__ = "driver", "acquire", "index", "is_over", "hold_max_ns", "limit_ns", "work"
     __hash__, __eq__ = object.__hash__, object.__eq__
     driver: "Driver"
     acquire: Operation
@@ -42,6 +43,7 @@ class Share(weakref.ref[Any]):
     is_over: bool
     hold_max_ns: int
     limit_ns: int  # local time at which the longest hold ends
+    work: Work
 
     @property
     def token(self) -> int:
@@ -50,7 +52,14 @@ class Share(weakref.ref[Any]):
     def left_ns(self) -> int:
         if self.is_over:
             return 0
-        return max(min(self.acquire.holds[self.index].deadline.until_ns, self.limit_ns) - clocks.local_ns(), 0)
+        until_ns = self.acquire.holds[self.index].deadline.until_ns - self.work.notice_ns
+        return max(min(until_ns, self.limit_ns - self.work.grace_ns) - clocks.local_ns(), 0)
+
+    def begin_work(self, grace_ns: int) -> bool:
+        self.work = work_of(grace_ns, self.acquire.holds[self.index].place.session.term_ns)
+        if self.limit_ns != NEVER:  # the grace follows the longest hold
+            self.hold_max_ns, self.limit_ns = self.hold_max_ns + grace_ns, self.limit_ns + grace_ns
+        return self.driver.add_work(self) and self.left_ns() > 0
 
     def extend(self) -> None:
         """If the driver has just seen the old limit pass, it sets is_over before it releases."""
@@ -70,7 +79,8 @@ class Share(weakref.ref[Any]):
         self.is_over = True
         if not self.driver.has_share(self):
             return
-        if self.limit_ns != NEVER and self.limit_ns <= clocks.local_ns():
+        if self.limit_ns != NEVER and self.limit_ns - self.work.grace_ns <= clocks.local_ns():
+            self.limit_ns = min(self.limit_ns, clocks.local_ns())
             self.acquire.holds[self.index].is_overlong = True
         self.driver.post(self)
 
@@ -87,6 +97,9 @@ class Driver:
         self._limited: set[Share] = set()  # those with a longest hold
         self._limit_ns = NEVER  # when to check them
         self._agent = AgentLink()
+        self._working: set[Share] = set()  # any thread adds to it
+        self._close_ns = NEVER  # after close(): until when running work is waited for
+        self._farewell_ns = 0  # how long the nodes' answers to the close are waited for
         self._end_ns = NEVER
         self._process = os.getpid()
         self._wake_read, self._wake_write = socket.socketpair()
@@ -98,7 +111,7 @@ class Driver:
     def share(self, grant: object, acquire: Operation, index: int, hold_max_ns: int) -> Share:
         share = Share(grant, self._mailbox.put)
         share.driver, share.acquire, share.index, share.is_over = self, acquire, index, False
-        share.hold_max_ns, share.limit_ns = hold_max_ns or NEVER, NEVER
+        share.hold_max_ns, share.limit_ns, share.work = hold_max_ns or NEVER, NEVER, NO_WORK
         self._shares.add(share)
         return share
 
@@ -137,6 +150,26 @@ class Driver:
         self._limit_ns = max(min((share.limit_ns for share in self._limited), default=NEVER) + delay_ns,
                              now_ns + _POLL_NS)
 
+    def add_work(self, share: Share) -> bool:
+        """Any thread. False if the client closes."""
+        self._working.add(share)
+        self.post(lambda: self._renew_by(share, 0))
+        return self._close_ns == NEVER
+
+    def _renew_by(self, share: Share, at_ns: int) -> None:
+        share.acquire.holds[share.index].place.session.renew_by(at_ns)
+
+    def _serve_work(self) -> None:
+        now_ns = self.core.context.now_ns
+        for share in list(self._working):
+            if share.is_over or share not in self._shares:
+                self._working.discard(share)
+            else:
+                self._renew_by(share, now_ns + share.work.renewal_gap_ns)
+        if self._close_ns != NEVER and self._end_ns == NEVER and (not self._working or now_ns >= self._close_ns):
+            self._end_ns = now_ns + self._farewell_ns
+            self.core.close()
+
     def post(self, work: Share | Callable[[], None]) -> None:
         self._mailbox.put(work)
         try:
@@ -144,12 +177,13 @@ class Driver:
         except OSError:  # it is full, or closed
             pass
 
-    def close(self, timeout_s: float) -> None:
+    def close(self, timeout_s: float, patience_ns: int = 0) -> None:
         """Does not block. In a forked child it only closes the child's descriptors."""
         if os.getpid() != self._process:
             return self._close_sockets()
-        self._end_ns = clocks.local_ns() + int(timeout_s * 1e9)
-        self.post(self.core.close)
+        self._farewell_ns = int(timeout_s * 1e9)
+        self._close_ns = clocks.local_ns() + max([patience_ns, *(each.work.grace_ns for each in list(self._working))])
+        self.post(self._serve_work)
 
     def trouble(self) -> str:
         """For people: which node does not answer, and why."""
@@ -182,6 +216,7 @@ class Driver:
         if context.now_ns >= self._limit_ns:
             self._end_overlong_holds()
         self._take_work()
+        self._serve_work()
         self._agent.follow(core)
         wake_ns = min(core.step(), self._end_ns, context.now_ns + (_POLL_NS if self._shares else _IDLE_NS))
         for address, datagram in context.datagrams:

@@ -1,50 +1,94 @@
 """Leader election: the lock's holder leads, candidates wait for the lock, and others watch it."""
 
+import asyncio
+import contextlib
 import math
+import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
 
+from .arguments import duration_ns
 from .errors import DriftlockError, LockLost, NodeSilent, Refused
+from .kept import value_bytes
 from .locks import Lock
 from .state import LockState, lock_state
 from .wire import Mode, Op, Reply, Status
 
 _PAUSE_S = 0.25
 _WATCH_NS = 1_000_000_000  # then a watch asks again, in case a push was lost
+_GRACE_NS_MAX = 1 << 58
 _FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST, Status.BAD_VERSION
 
 
-def _win(take: Callable[..., Lock], key: str, value: bytes) -> Lock:
-    lock = take(key, wait=math.inf, reentrant=False, stands_by=True)
-    try:
-        if value:
-            lock.set_value(value)
-        return lock
-    except BaseException as error:
-        lock.__exit__(type(error), error, None)
-        raise
+class Candidate:
+    """One client's part in one election."""
 
+    def __init__(self, client: Any, key: str, value: str | bytes, grace: float, hold_max: float | None) -> None:
+        self._client, self._key, self._value = client, key, value_bytes(value)
+        self._options = {"wait": math.inf, "stands_by": True, "hold_max": hold_max}
+        self.grace_ns = min(duration_ns(grace, "grace"), _GRACE_NS_MAX)
+        self.thread = 0  # the one that leads
+        self._lock: Lock | None = None
 
-def lead(take: Callable[..., Lock], key: str, value: bytes = b"") -> Iterator[Lock]:
-    while True:
+    def lead(self) -> Iterator[Lock]:
         try:
-            lock = _win(take, key, value)
-        except (LockLost, NodeSilent, Refused) as error:
-            if isinstance(error, Refused) and error.status in _FINAL:
-                raise
-            time.sleep(_PAUSE_S)
-            continue
-        try:
-            lock.yields = True
-            yield lock
-            led_on = lock.still_held()
+            while True:
+                with _unless_final():
+                    lock = self._lock = self._client.lock(self._key, reentrant=False, **self._options)
+                    if self._value:
+                        lock.set_value(self._value)
+                    self._begin(lock)
+                    yield lock
+                    if lock.still_held():
+                        return
+                time.sleep(self.end_term())
         finally:
-            try:
-                lock.__exit__(None, None, None)
-            except DriftlockError:
-                pass  # lost, or the node is silent: its lease ends by itself
-        if led_on:
-            return
+            with contextlib.suppress(DriftlockError):  # lost, or the node is silent: its lease ends by itself
+                if self._lock is not None:
+                    self._lock.release()
+            self.end_term()
+
+    async def lead_async(self) -> AsyncIterator[Lock]:
+        try:
+            while True:
+                with _unless_final():
+                    lock = self._lock = await self._client.lock_async(self._key, **self._options)
+                    if self._value:
+                        await lock.set_value_async(self._value)
+                    self._begin(lock)
+                    yield lock
+                    if lock.still_held():
+                        return
+                await asyncio.sleep(self.end_term())
+        finally:
+            self.end_term()
+
+    def _begin(self, lock: Lock) -> None:
+        self.thread = threading.get_ident()
+        self._client._leaders.add(self)
+        if not lock._begin_work(self.grace_ns):
+            self.thread = 0
+            raise LockLost(self._key)
+
+    def end_term(self) -> float:
+        """Releases the lock in the background. Returns the pause before the next attempt."""
+        lock, has_led = self._lock, self.thread != 0
+        self._lock, self.thread = None, 0
+        self._client._leaders.discard(self)
+        if lock is not None:
+            lock._give_up()
+        return 0 if has_led else _PAUSE_S
+
+
+@contextlib.contextmanager
+def _unless_final() -> Iterator[None]:
+    """A candidate never gives up for a reason that may pass."""
+    try:
+        yield
+    except (LockLost, NodeSilent, Refused) as error:
+        if isinstance(error, Refused) and error.status in _FINAL:
+            raise
 
 
 def watch(next_change: Callable[[str, int, int], LockState], key: str) -> Iterator[LockState]:

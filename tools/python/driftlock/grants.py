@@ -29,6 +29,9 @@ class Held(Protocol):
     def limit(self, hold_max_ns: int) -> None:
         """Starts a longest hold, unless there is one."""
 
+    def begin_work(self, grace_ns: int) -> bool:
+        """From now on left_ns() ends a grace early, and a close waits for the release. False if it is too late."""
+
     def should_step_down(self) -> bool:
         """Whether a node has asked for its release."""
 

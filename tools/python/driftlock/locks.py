@@ -29,7 +29,7 @@ class Lock:
     resource, which refuses a lower one than it has seen. One that is forgotten is released, as a file is
     closed."""
 
-    yields = False  # of a leader: a request to step down makes still_held() false
+    yields = False  # of a leader: a request to step down, or a close, makes still_held() false
 
     def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
         self._client, self.key = client, key
@@ -48,11 +48,15 @@ class Lock:
         left_ns = 0 if self._over or grant is None or grant.process != os.getpid() else grant.hold.left_ns()
         if left_ns == 0 and not self._over and grant is not None and self._client._is_open():
             _LOG.warning("the lock %r with token %d is lost", self.key, grant.hold.token)
-        if self.yields and self.should_step_down():
+        if self.yields and (self.should_step_down() or not self._client._is_open()):
             left_ns = 0
         if left_ns == 0:
             self._over = True
         return left_ns
+
+    def _begin_work(self, grace_ns: int) -> bool:
+        self.yields = True
+        return self._grant is not None and self._grant.hold.begin_work(grace_ns) and self.still_held()
 
     def still_held(self) -> bool:
         """Sure to be held now. Once false, never true again."""

@@ -51,6 +51,9 @@ class _Hold:
         if self.call.call:
             library.limit(self.call, self.index, hold_max_ns)
 
+    def begin_work(self, grace_ns: int) -> bool:
+        return library.begin_work(self.call, self.index, grace_ns) if self.call.call else False
+
     def should_step_down(self) -> bool:
         return library.should_step_down(self.call, self.index) if self.call.call else False
 

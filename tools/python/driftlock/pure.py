@@ -9,6 +9,7 @@ from . import clocks, protocol, wire
 from .answered import Answered
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
+from .core.call import local_reply
 from .core.context import Settings
 from .core.hold import Claim
 from .core.operation import Operation
@@ -22,6 +23,7 @@ from .seal import KeyShare
 from .slots import slot_of
 from .state import LockInUse, LockState, lock_state, parse_listed
 from .wire import Mode, Op, Reply, Status
+from .work import patience_after
 
 _LEARN = 0.25
 _HOLDS_KNOWN = 4096
@@ -50,7 +52,7 @@ class PureBackend:
             raise
 
     def end(self) -> None:
-        self._driver.close(min(self._patience_ns / 1e9, 2))
+        self._driver.close(min(self._patience_ns / 1e9, 2), self._patience_ns)
 
     def join(self, timeout_s: float) -> None:
         self._driver.thread.join(timeout_s)
@@ -179,8 +181,14 @@ class PureBackend:
     def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None,
                shares: Sequence[Any] = (), patience_ns: int = 0) -> Answered:
         done, driver = Answered(), self._driver
+        if shares:
+            patience_ns = patience_after(operation.wait_ns, self._patience_ns)
 
         def on_done(ended: Operation) -> None:
+            # A short wait ends before the nodes count as silent.
+            if (ended.reply is None and shares and ended.wait_ns + patience_ns < self._patience_ns and
+                    any(link.session for link in driver.core.router.links.values())):
+                ended.reply = local_reply(Status.TIMEOUT)
             for share in shares if ended.holds else ():
                 driver.start_limit(share)
             done.set()

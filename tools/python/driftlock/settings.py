@@ -47,6 +47,13 @@ def host_settings(namespace: int | None) -> HostSettings:
                         None if key_file else file.get("client_id") or None, namespace or 0)
 
 
+def warn_of_ignored_namespace(namespace: int) -> None:
+    named = os.environ.get("DRIFTLOCK_NAMESPACE", "")
+    if namespace == 0 and named.strip("0"):
+        _LOG.warning("DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server or its namespace: "
+                     "it locks in namespace 0", named)
+
+
 def _read(path: str) -> dict[str, Any]:
     try:
         with open(path, "rb") as file:

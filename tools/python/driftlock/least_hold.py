@@ -1,0 +1,50 @@
+"""The least hold of a new lock. The program gets the lock only after that hold is stored."""
+
+import contextlib
+import math
+import threading
+import time
+from collections.abc import Iterator
+
+from .errors import DriftlockError, Refused
+from .locks import Lock
+from .wire import Status
+
+PAUSE_S = 0.25
+
+
+def deadline_of(wait: float | None) -> float:
+    """A limited wait covers the storing too. Without a limit, a broken store is reported."""
+    return time.monotonic() + (0 if wait is None or wait == math.inf else wait)
+
+
+@contextlib.contextmanager
+def attempt(deadline: float) -> Iterator[None]:
+    """Suppresses a refusal that may pass before the deadline."""
+    try:
+        yield
+    except Refused as error:
+        if error.status != Status.NOT_STORED or time.monotonic() >= deadline:
+            raise
+
+
+@contextlib.contextmanager
+def storing(lock: Lock) -> Iterator[None]:
+    """Releases the lock if the block fails."""
+    try:
+        yield
+    except DriftlockError:
+        lock._give_up()
+        raise
+    except BaseException:  # a cancellation or an interrupt, which the request to keep may have crossed
+        if lock._grant is not None and len(lock._grant.locks) == 1:
+            threading.Thread(target=_decline, args=(lock,), name="driftlock-decline").start()
+        else:
+            lock._give_up()
+        raise
+
+
+def _decline(lock: Lock) -> None:
+    """The job will not run here, so another host must get its turn. Keeping the lock again tells its handle."""
+    with contextlib.suppress(DriftlockError), lock:
+        lock._client.release_kept(lock.keep(PAUSE_S))
