@@ -17,6 +17,7 @@ type wish struct {
 	standsBy  bool
 	resizes   bool
 	holdMin   time.Duration
+	grace     time.Duration
 	value     string
 }
 
@@ -155,7 +156,7 @@ func (c *Client) claimOf(name string) (claim, error) {
 }
 
 func (c *Client) wishOf(name string, options []Option) (wanted wish, err error) {
-	wanted.namespace = c.config.Namespace
+	wanted.namespace, wanted.grace = c.config.Namespace, defaultGrace
 	wanted.key, err = keyOf(name)
 	for i := 0; i < len(options) && err == nil; i++ {
 		err = options[i](&wanted)

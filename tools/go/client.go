@@ -26,6 +26,7 @@ const requestSlotsWanted = 32
 type Client struct {
 	config      Config
 	isClosed    atomic.Bool
+	closing     sync.Once
 	isResolving atomic.Bool
 	callers     atomic.Int64  // the goroutines in run
 	reached     chan struct{} // see await
@@ -39,6 +40,7 @@ type Client struct {
 	timer     *time.Timer
 	timerNs   int64 // when it fires; never once it has fired
 	isAwaited func() bool
+	working   []*work
 }
 
 // Connect opens a session with the first server that answers. The context limits only this call.
@@ -74,15 +76,22 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 }
 
 // Close releases all locks and ends all waits. After ErrNoAnswer the locks end with their leases.
-func (c *Client) Close() error {
-	if c.isClosed.Swap(true) {
+// It first tells leaders to stop, and waits for them for their Grace or Config.Timeout, whichever is longer.
+// If a leader's callback calls Close, it returns at once, and the close follows the callback.
+func (c *Client) Close() (err error) {
+	c.isClosed.Store(true)
+	told := c.stopWork()
+	if len(told) > 0 && isCalledByWork() {
+		go c.Close()
 		return nil
 	}
-	defer c.stop()
-	if !c.await(context.Background(), c.core.close, c.core.isClosed) {
-		return fmt.Errorf("driftlock: close: %w", ErrNoAnswer)
-	}
-	return nil
+	c.closing.Do(func() {
+		defer c.stop()
+		if c.awaitWork(told); !c.await(context.Background(), c.core.close, c.core.isClosed) {
+			err = fmt.Errorf("driftlock: close: %w", ErrNoAnswer)
+		}
+	})
+	return err
 }
 
 // run waits for the outcome of an operation. If onDone is not nil, it is called with Client.mu.

@@ -37,7 +37,7 @@ type Config struct {
 	EarlyGrants bool
 	// Lazy lets Connect succeed while no node answers. Later calls wait for one.
 	Lazy bool
-	// Logf gets warnings of lost locks and ignored settings; nil means log.Printf.
+	// Logf gets warnings of lost or forgotten locks and ignored settings; nil means log.Printf.
 	Logf func(format string, arguments ...any)
 }
 
@@ -82,6 +82,8 @@ func (c *Config) complete() (err error) {
 		if file, err = c.hostSettings(); err != nil {
 			return err
 		}
+	} else if named := os.Getenv("DRIFTLOCK_NAMESPACE"); c.Namespace == 0 && strings.Trim(named, "0") != "" {
+		c.Logf("driftlock: DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server: it locks in namespace 0", named)
 	}
 	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"), file.KeyFile, "/etc/driftlock/client.key"))
 	if err != nil || c.Servers != "" {

@@ -1,5 +1,10 @@
 package driftlock
 
+import (
+	"hash/crc32"
+	"sort"
+)
+
 func acquires(op uint8) bool { return op == opAcquire || op == opAcquireGroup }
 func mayWait(op uint8) bool  { return acquires(op) || op == opConvert }
 
@@ -18,6 +23,7 @@ type call struct {
 	prepare  func() *request // called just before the first sending; nil drops the call
 	onAnswer func(reply)     // called with the final answer; may be nil
 	names    []lockName
+	hashes   []int // see sortedHashes
 	waits    bool
 
 	isInFlight     bool
@@ -66,10 +72,46 @@ func (c *call) noteGrants(r reply) {
 // would bring a released hold back, and an early try would meet the client's own former hold.
 func (c *call) excludes(later *call) bool {
 	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || isUnnumbered(c.op) || c.queuedNs != 0)
-	for _, name := range later.names {
-		if changesAHold && later.op != opPlace && among(name, c.names...) {
+	if changesAHold && later.op != opPlace {
+		return c.sharesAName(later)
+	}
+	return false
+}
+
+// sharesAName takes linear time for two batches of reclaims, which have dozens of names each.
+func (c *call) sharesAName(other *call) bool {
+	if len(c.names) <= 1 || len(other.names) <= 1 {
+		return c.hasANameOf(other)
+	}
+	for ours, theirs := c.sortedHashes(), other.sortedHashes(); len(ours) > 0 && len(theirs) > 0; {
+		switch {
+		case ours[0] < theirs[0]:
+			ours = ours[1:]
+		case ours[0] > theirs[0]:
+			theirs = theirs[1:]
+		default:
+			return c.hasANameOf(other)
+		}
+	}
+	return false
+}
+
+func (c *call) hasANameOf(other *call) bool {
+	for _, name := range other.names {
+		if among(name, c.names...) {
 			return true
 		}
 	}
 	return false
+}
+
+// sortedHashes follows names, which only grows.
+func (c *call) sortedHashes() []int {
+	if len(c.hashes) < len(c.names) {
+		for _, name := range c.names[len(c.hashes):] {
+			c.hashes = append(c.hashes, int(crc32.ChecksumIEEE([]byte(name.key))))
+		}
+		sort.Ints(c.hashes)
+	}
+	return c.hashes
 }

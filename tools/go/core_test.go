@@ -137,6 +137,16 @@ func TestAReleaseWaitsForTheReclaim(t *testing.T) {
 	s.sent(t, 0, opRelease)
 }
 
+func TestBatchesExcludeEachOtherOnlyByACommonName(t *testing.T) {
+	first := &call{op: opReclaim, names: []lockName{{0, "a"}, {0, "b"}, {0, "c"}}}
+	second := &call{op: opReclaim, names: []lockName{{0, "d"}, {1, "a"}}}
+	equal(t, first.excludes(second), false)
+	third := &call{op: opReclaim, names: []lockName{{0, "d"}, {0, "e"}}}
+	equal(t, first.excludes(third), false)
+	third.names = append(third.names, lockName{0, "b"})
+	equal(t, first.excludes(third), true)
+}
+
 func TestASuccessorIsToldAfterTheLastReclaim(t *testing.T) {
 	s := newScript()
 	s.hold(t)

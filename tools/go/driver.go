@@ -36,7 +36,7 @@ func (c *Client) turn(work func()) {
 		return
 	}
 	// Setting a timer wakes a thread of the runtime. A timer that fires too early does no harm.
-	if dueNs := least(c.core.step(), c.checkLoan(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
+	if dueNs := least(c.serveWork(), c.core.step(), c.checkLoan(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
 		c.timerNs = dueNs
 		c.timer.Reset(time.Duration(dueNs - env.nowNs))
 	}

@@ -4,15 +4,22 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
+)
+
+const (
+	stoppedAhead = 100 * time.Millisecond // OnStoppedLeading comes this long before another client can lead
+	lastStep     = 300 * time.Millisecond // what OnStartedLeading gets to return if the lock is gone without notice
 )
 
 // LeaderCallbacks are those of an election. Only OnStartedLeading is required.
 type LeaderCallbacks struct {
 	// OnStartedLeading runs in a goroutine of its own. Its context is cancelled when this client must stop leading,
-	// and the lock is not released before it returns. If it returns earlier, the client still leads.
-	// Pass the fencing token to whatever the leader writes to.
+	// a Grace before another can lead. The lock is not released before it returns. If it returns earlier, the client
+	// still leads. Pass the fencing token to whatever the leader writes to.
 	OnStartedLeading func(ctx context.Context, token uint64)
 	// OnStoppedLeading is called at the end of each leadership, after OnStartedLeading has returned.
+	// If that does not return, OnStoppedLeading is called at the end of the Grace, and should end the process.
 	OnStoppedLeading func()
 	// OnNewLeader is called for each leader that this client observes, itself included, and again when that leader's
 	// Value is set or changes. It needs the right to watch.
@@ -45,7 +52,8 @@ func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbac
 		} else if err != nil {
 			return ctx.Err()
 		}
-		lead(ctx, lock, callbacks)
+		wanted, _ := c.wishOf(name, options)
+		c.lead(ctx, lock, callbacks, wanted.grace)
 	}
 }
 
@@ -59,24 +67,52 @@ func (c *Client) observe(ctx context.Context, name string, onNewLeader func(Clai
 	}
 }
 
-func lead(ctx context.Context, lock *Lock, callbacks LeaderCallbacks) {
+func (c *Client) lead(ctx context.Context, lock *Lock, callbacks LeaderCallbacks, grace time.Duration) {
 	leading, stop := context.WithCancel(ctx)
+	defer stop()
+	var w *work
+	if ctx.Err() == nil {
+		w = c.beginWork(lock, grace, stop)
+	}
+	if w == nil {
+		lock.decline()
+		sleep(ctx, retryPause)
+		return
+	}
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
-		callbacks.OnStartedLeading(leading, lock.Token())
+		asWork(func() { callbacks.OnStartedLeading(leading, lock.Token()) })
 	}()
 	select {
-	case <-ctx.Done():
+	case <-leading.Done():
 	case <-lock.Context().Done():
 	case <-lock.StepDown():
 	}
 	stop()
-	<-returned
+	awaitGrace(w, returned)
 	if callbacks.OnStoppedLeading != nil {
-		callbacks.OnStoppedLeading()
+		asWork(callbacks.OnStoppedLeading)
 	}
-	lock.Unlock() // after an error the lock is lost already, or is released in the background
+	<-returned
+	c.endWork(w)
+}
+
+// awaitGrace waits until the work has returned, its grace is over, or its lock is about to end.
+func awaitGrace(w *work, returned <-chan struct{}) {
+	endNs := after(localNs(), w.graceNs)
+	leftNs := func() int64 { return least(endNs-localNs(), int64(w.timeLeft()-stoppedAhead), int64(stoppedAhead)) }
+	waitNs := leftNs()
+	if w.timeLeft() <= 0 {
+		waitNs = least(w.graceNs, int64(lastStep))
+	}
+	for ; waitNs > 0; waitNs = leftNs() {
+		select {
+		case <-returned:
+			return
+		case <-time.After(time.Duration(waitNs)):
+		}
+	}
 }
 
 // insist is Lock, repeated after refusals that may pass.

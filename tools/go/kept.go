@@ -126,13 +126,64 @@ func (l *Lock) storeTerms(ctx context.Context, wanted wish) (err error) {
 	if wanted.value != "" {
 		err = l.store(ctx, &operation{op: opSetValue, argument: uint64(localNs()), text: wanted.value})
 	}
-	if wanted.holdMin != 0 && err == nil {
-		err = l.store(ctx, &operation{op: opKeepFor, argument: uint64(wanted.holdMin)})
-	}
 	if err != nil {
-		l.client.turn(func() { l.client.core.submit(&operation{op: opRelease, hold: l.hold}) })
+		l.decline()
+	} else if wanted.holdMin != 0 {
+		return l.storeLeastHold(ctx, wanted.holdMin)
 	}
 	return err
+}
+
+// storeLeastHold does not cancel its request, because only the answer has the secret that ends the hold.
+// A deadline of ctx covers a slow store. Without a deadline, a broken store is reported.
+func (l *Lock) storeLeastHold(ctx context.Context, duration time.Duration) error {
+	outcome := make(chan error)
+	go func() {
+		err := l.keepLeast(duration)
+		for _, isLimited := ctx.Deadline(); isLimited && errors.Is(err, ErrNotStored); err = l.keepLeast(duration) {
+			if sleep(ctx, retryPause); ctx.Err() != nil {
+				break
+			}
+		}
+		select {
+		case outcome <- err:
+		case <-ctx.Done():
+			l.decline()
+		}
+	}()
+	select {
+	case err := <-outcome:
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			l.decline()
+		}
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (l *Lock) keepLeast(duration time.Duration) error {
+	o := &operation{op: opKeepFor, argument: uint64(duration)}
+	err := l.store(context.Background(), o)
+	if err == nil {
+		l.leastHold = &operation{op: opEndKept, claims: o.claims, token: o.token,
+			argument: decodeStoreReply(o.reply.record[:]).secret, patienceNs: o.patienceNs}
+	}
+	return err
+}
+
+// decline releases a grant under which no work has begun, in the background. Its least hold ends too.
+func (l *Lock) decline() {
+	l.cancel()
+	l.client.turn(func() {
+		if l.leastHold != nil {
+			l.client.core.submit(l.leastHold)
+		}
+		l.client.core.submit(&operation{op: opRelease, hold: l.hold})
+	})
 }
 
 func (l *Lock) store(ctx context.Context, o *operation) error {

@@ -3,27 +3,33 @@ package driftlock
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"time"
 )
 
 // A Lock is held until Unlock, or until it is lost. Any goroutine may use it.
-type Lock struct {
-	client   *Client
-	name     string
-	ctx      context.Context
-	cancel   func()
-	stepDown chan struct{}
+type Lock struct{ *heldLock }
+
+// The client refers only to this part of a Lock, so that the collector can find a forgotten Lock.
+type heldLock struct {
+	client    *Client
+	name      string
+	ctx       context.Context
+	cancel    func()
+	stepDown  chan struct{}
+	leastHold *operation // ends what HoldMin has stored; may be nil
 
 	// Guarded by Client.mu.
 	hold               *hold
 	holdMaxNs, limitNs int64       // the longest hold, and the local time at which it ends
 	timer              *time.Timer // nil without a longest hold
+	graceNs            int64       // of work under this lock; it follows the longest hold
 	isLogged           bool
 }
 
 // newLock needs Client.mu.
 func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
-	l := &Lock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
+	l := &heldLock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
 		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	h.onEnd, h.onStepDown = l.cancel, func() { close(l.stepDown) }
@@ -32,26 +38,34 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 		l.timer = time.AfterFunc(time.Duration(l.holdMaxNs), func() { c.turn(l.checkLimit) })
 		h.onEnd = func() { l.cancel(); l.timer.Stop() }
 	}
-	return l
+	given := &Lock{l}
+	runtime.SetFinalizer(given, logIfForgotten)
+	return given
+}
+
+func logIfForgotten(l *Lock) {
+	if l.ctx.Err() == nil {
+		go l.client.config.Logf("driftlock: the lock %q was forgotten without Unlock; it stays held until Close", l.name)
+	}
 }
 
 // logLoss needs Client.mu. The log may be slow, and must not delay renewals.
-func (l *Lock) logLoss(cause string) {
+func (l *heldLock) logLoss(cause string) {
 	if !l.isLogged {
 		l.isLogged = true
 		go l.client.config.Logf("driftlock: the lock %q with token %d is lost: %s", l.name, l.hold.token, cause)
 	}
 }
 
-// checkLimit needs Client.mu. A lock that has passed its limit is released after the lock delay.
-func (l *Lock) checkLimit() {
+// checkLimit needs Client.mu. A lock that has passed its limit is released after the grace and the lock delay.
+func (l *heldLock) checkLimit() {
 	leftNs := l.limitNs - l.client.core.env.nowNs
 	if leftNs <= 0 {
 		l.hold.isOverlong = true
 		if l.cancel(); !l.hold.hasEnded {
 			l.logLoss("its longest hold is over")
 		}
-		leftNs += int64(l.client.config.LockDelay)
+		leftNs += after(l.graceNs, int64(l.client.config.LockDelay))
 	}
 	if leftNs > 0 && !l.hold.hasEnded {
 		l.timer.Reset(time.Duration(leftNs))
@@ -102,6 +116,7 @@ func (l *Lock) Remaining() time.Duration {
 // Unlock releases the lock. It returns ErrLost if the lock was not held until now.
 // After ErrNoAnswer the release goes on in the background.
 func (l *Lock) Unlock() error {
+	defer runtime.KeepAlive(l)
 	err := ErrLost
 	if l.Held() {
 		err = l.client.run(context.Background(), &operation{op: opRelease, hold: l.hold}, nil)

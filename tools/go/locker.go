@@ -2,6 +2,8 @@ package driftlock
 
 import (
 	"context"
+	"errors"
+	"runtime"
 	"sync"
 	"sync/atomic"
 )
@@ -21,11 +23,16 @@ func (c *Client) Locker(name string, options ...Option) *Locker {
 }
 
 // Lock waits for the lock, also through outages. It panics on an error that will not pass, such as ErrDenied.
+// If the client is closed, the caller must not go on without the lock. So its goroutine ends, as by runtime.Goexit.
 func (l *Locker) Lock() {
 	l.turn.Lock()
 	lock, err := l.client.insist(context.Background(), l.name, l.options)
 	if err != nil {
 		l.turn.Unlock()
+		if errors.Is(err, ErrClosed) {
+			l.client.config.Logf("%v; the goroutine that waits in Locker.Lock ends", err)
+			runtime.Goexit()
+		}
 		panic(err)
 	}
 	l.current.Store(lock)
@@ -37,6 +44,9 @@ func (l *Locker) Current() *Lock { return l.current.Load() }
 // Unlock releases the lock. If the lock was lost meanwhile, only the log says so.
 func (l *Locker) Unlock() {
 	lock := l.current.Swap(nil)
+	if lock == nil && l.client.isClosed.Load() {
+		return // a deferred call of a goroutine that Lock has ended
+	}
 	if lock == nil {
 		panic("driftlock: unlock of an unlocked Locker")
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -87,20 +88,60 @@ func TestElectionHandsOverOnlyAfterTheLeaderHasReturned(t *testing.T) {
 				},
 				OnStoppedLeading: func() { events <- who + " has stopped" },
 				OnNewLeader:      onNewLeader,
-			})
+			}, Grace(time.Minute))
 		}()
 		return func() { cancel(); equal(t, <-ended, context.Canceled) }
 	}
 	stopA := stand("a", nil)
 	equal(t, <-events, "a leads")
-	revoke(t, "leader")
-	equal(t, []string{<-events, <-events, <-events}, []string{"a returns", "a has stopped", "a leads"})
 	stopB := stand("b", func(leader Claimant) { leaders <- leader.Token })
 	first := <-leaders
 	stopA()
 	equal(t, []string{<-events, <-events, <-events}, []string{"a returns", "a has stopped", "b leads"})
 	equal(t, <-leaders > first, true)
 	stopB()
+}
+
+func TestALeaderThatNeverReturnsIsStopped(t *testing.T) {
+	ctx, cancel := context.WithCancel(background)
+	c, events, ended := connect(t), make(chan string), make(chan error)
+	go func() {
+		ended <- c.Elect(ctx, "deaf", LeaderCallbacks{
+			OnStartedLeading: func(context.Context, uint64) { events <- "leads"; <-ctx.Done() },
+			OnStoppedLeading: func() { events <- "has stopped" },
+		})
+	}()
+	equal(t, <-events, "leads")
+	revoke(t, "deaf")
+	equal(t, <-events, "has stopped")
+	cancel()
+	equal(t, <-ended, context.Canceled)
+}
+
+func TestCloseEndsTheGoroutineOfAWaitingLocker(t *testing.T) {
+	c, ended := connect(t), make(chan any)
+	defer must(connect(t).Lock(background, "door")).Unlock()
+	go func() {
+		defer func() { ended <- recover() }()
+		c.Locker("door").Lock()
+		t.Error("it goes on without the lock")
+	}()
+	for must(c.Query(background, "door")).Waiters == 0 {
+	}
+	c.Close()
+	equal(t, <-ended, nil)
+}
+
+func TestAForgottenLockIsLoggedAndStaysHeld(t *testing.T) {
+	lines := make(chan string, 4)
+	c := must(Connect(background, Config{Logf: func(format string, all ...any) { lines <- fmt.Sprintf(format, all...) }}))
+	defer c.Close()
+	must(c.Lock(background, "mislaid"))
+	for ; len(lines) == 0; time.Sleep(10 * time.Millisecond) {
+		runtime.GC()
+	}
+	equal(t, strings.Contains(<-lines, `"mislaid" was forgotten`), true)
+	equal(t, isBusy(c, "mislaid"), true)
 }
 
 func TestLockersExcludeEachOther(t *testing.T) {
@@ -127,11 +168,11 @@ func TestOnlyALostLockIsLogged(t *testing.T) {
 	lines := make(chan string, 4)
 	c := must(Connect(background, Config{Logf: func(format string, all ...any) { lines <- fmt.Sprintf(format, all...) }}))
 	equal(t, must(c.Lock(background, "released")).Unlock(), nil)
-	must(c.Lock(background, "closed"))
+	defer runtime.KeepAlive(must(c.Lock(background, "closed")))
 	lost := must(c.Lock(background, "logged"))
 	revoke(t, "logged")
 	equal(t, strings.Contains(<-lines, fmt.Sprintf(`"logged" with token %d is lost`, lost.Token())), true)
-	must(c.Lock(background, "overdue", HoldMax(time.Millisecond)))
+	defer runtime.KeepAlive(must(c.Lock(background, "overdue", HoldMax(time.Millisecond))))
 	equal(t, strings.Contains(<-lines, "longest hold"), true)
 	c.Close()
 	equal(t, len(lines), 0)

@@ -52,6 +52,14 @@ func TestALeastHoldOutlastsTheUnlock(t *testing.T) {
 	revoke(t, "least")
 }
 
+func TestACancelThatCrossesALeastHoldKeepsNothing(t *testing.T) {
+	c := connect(t)
+	ctx, cancel := context.WithCancel(background)
+	cancel()
+	equal(t, must(c.Lock(background, "crossed")).storeLeastHold(ctx, time.Hour), context.Canceled)
+	equal(t, must(c.Lock(background, "crossed")).Unlock(), nil)
+}
+
 func TestFollowersLearnTheLeadersAddress(t *testing.T) {
 	ctx, cancel := context.WithCancel(background)
 	defer cancel()
