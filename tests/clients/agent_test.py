@@ -6,6 +6,7 @@ Leases last ten minutes here, so a lock that comes free was freed by the agent.
 """
 import collections
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import random
@@ -149,6 +150,12 @@ def case_death_during_a_failover(service):
     kill_and_take(holders, client)
 
 
+def kill_unless_gone(pidfd):
+    with contextlib.suppress(ProcessLookupError):
+        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+    os.close(pidfd)
+
+
 def case_run(service):
     """The lock of `run` is free only if its whole command is gone. A lock delay and a detached lock stay."""
     service.start(**LONG_TERM)
@@ -162,7 +169,7 @@ def case_run(service):
         front = command(service, "run", name, "--", "sh", "-c", "setsid sleep 100 >&- 2>&- & echo pids $PPID $!; wait")
         keeper, left = map(int, front.wait_for(r"pids (\d+) (\d+)").groups())
         if name == "both":
-            service.callback(os.kill, left, signal.SIGKILL)
+            service.callback(kill_unless_gone, os.pidfd_open(left))
             front.send_signal(signal.SIGSTOP)
         os.kill(keeper, signal.SIGKILL)
         if name == "both":

@@ -11,6 +11,7 @@
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
+#include "src/client/blocking/answer_pages.hpp"
 #include "src/client/blocking/kept.hpp"
 #include "src/client/refusal.hpp"
 #include "src/command/commands.hpp"
@@ -18,6 +19,8 @@
 #include "src/command/run/enclosing.hpp"
 #include "src/command/run/kept_commands.hpp"
 #include "src/command/run/left_lease.hpp"
+#include "src/command/run/process_tree.hpp"
+#include "src/command/run/watchdog.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -27,6 +30,27 @@ struct Mailbox {
   std::mutex mutex;
   std::optional<Result<client::Completion>> answer;
 };
+
+bool has_limited_wait(const HoldSettings& settings) {
+  return settings.wait_ns != 0 && settings.wait_ns != kNever;
+}
+
+bool is_passing(wire::Status status) {
+  using enum wire::Status;
+  return status == kFull || status == kQuota || status == kClockLost || status == kMoving ||
+         status == kWrongOwner || status == kNotHeld || status == kNoSession;
+}
+
+Taken unanswered(const std::string& message) {
+  Taken taken{std::nullopt, kExitUnreachable, "no_answer", message};
+  taken.may_pass = true;
+  return taken;
+}
+
+Taken interrupted_by(const Signals::Arrived& signal) {
+  return {std::nullopt, kExitSignal + signal.number, "interrupted", "interrupted",
+          !signal.by_process};
+}
 
 client::Operation acquire_of(const HoldSettings& settings) {
   client::Operation operation;
@@ -41,16 +65,32 @@ client::Operation acquire_of(const HoldSettings& settings) {
   operation.wait_ns = settings.wait_ns;
   // The grace between SIGTERM and SIGKILL comes after --hold-max.
   operation.hold_max_ns =
-      saturating_add(settings.hold_max_ns, std::min(settings.grace_ns, settings.hold_max_ns / 9));
+      settings.hold_max_ns == 0
+          ? 0
+          : saturating_add(settings.hold_max_ns, std::min(settings.grace_ns, kNever / 2));
   operation.stands_by = settings.lead;
   operation.resizes = settings.resizes;
-  operation.patience_ns = settings.timeout_ns;
+  operation.patience_ns = client::patience_after(settings.wait_ns, settings.timeout_ns);
   return operation;
+}
+
+// No signal is heard meanwhile, so a silent node gets little time.
+Result<LockClaims> claims_for_message(Client& client, const HoldSettings& settings) {
+  client::Operation query;
+  query.op = wire::Op::kQuery;
+  query.name_lock(settings.namespace_id, settings.key);
+  query.asks_who = true;
+  query.patience_ns = std::min(settings.timeout_ns, kSecond);
+  const Result<client::Completion> answer = client.call(query);
+  if (!answer.ok()) return answer.error();
+  if (answer->reply.status != wire::Status::kOk)
+    return Error{client::explain_refusal(answer->reply)};
+  return claims_in(answer.value());
 }
 
 // Names the lock's current holder; "another" if the node does not say.
 std::string holder_of(Client& client, const HoldSettings& settings) {
-  const Result<LockClaims> claims = client.who(settings.key);
+  const Result<LockClaims> claims = claims_for_message(client, settings);
   if (!claims.ok() || claims->holders == 0 || claims->claimants.empty()) return "another";
   return describe_claimant(claims->claimants.front()) +
          (claims->holders > 1 ? " and " + std::to_string(claims->holders - 1) + " more" : "") +
@@ -66,6 +106,7 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
   Taken taken;
   taken.exit_code = kExitRefused;
   taken.reason = wire::to_string(status);
+  taken.may_pass = is_passing(status);
   taken.is_held_by_another = status == wire::Status::kBusy || status == wire::Status::kTimeout ||
                              status == wire::Status::kNotReady;
   switch (status) {
@@ -135,6 +176,10 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   options.session.description = description.lines();
   options.namespace_id = settings.namespace_id;
   options.patience_ns = settings.timeout_ns;
+  const Nanoseconds began_ns = local_now_ns();
+  if (has_limited_wait(settings))
+    options.connect_ns = saturating_add(
+        settings.wait_ns, client::patience_after(settings.wait_ns, settings.timeout_ns));
   options.agent = std::move(agent);
   options.on_event = [&signals](const client::Event&) { signals.wake(); };
   options.is_interrupted = [] { return Signals::ending_signal() != 0; };
@@ -142,7 +187,7 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   if (const int signal = Signals::ending_signal(); signal != 0 && !client.ok())
     return {nullptr, kExitSignal + signal, "interrupted"};
   if (!client.ok()) return {nullptr, kExitUnreachable, client.error().message};
-  return {std::move(client).value(), kExitOk, ""};
+  return {std::move(client).value(), kExitOk, "", began_ns};
 }
 
 namespace {
@@ -157,6 +202,11 @@ Taken with_terms(Client& client, Lock lock, const HoldSettings& settings) {
   if (settings.hold_min_ns != 0) {
     const Result<wire::Reply> kept = keep_lock(client, lock, settings.hold_min_ns);
     if (!is_stored(kept)) return not_stored(key + " cannot be kept for --hold-min", kept);
+    // The job will not run here, so another host must get its turn.
+    if (const int signal = Signals::ending_signal(); signal != 0) {
+      static_cast<void>(release_kept(client, handle_of(client, lock, kept.value())));
+      return interrupted_by({signal, true});
+    }
   }
   Taken taken;
   taken.lock = std::move(lock);
@@ -166,7 +216,7 @@ Taken with_terms(Client& client, Lock lock, const HoldSettings& settings) {
 // Whoever looks on wants to know what takes so long. Asked once, while the request waits on.
 void tell_who_holds(Client& client, const HoldSettings& settings, const Report& report) {
   std::string note = "still waiting for " + printable(settings.key);
-  const Result<LockClaims> claims = client.who(settings.key);
+  const Result<LockClaims> claims = claims_for_message(client, settings);
   if (claims.ok() && !claims->claimants.empty()) {
     note += ", which is held by " + describe_claimant(claims->claimants.front());
   }
@@ -178,9 +228,13 @@ void tell_who_holds(Client& client, const HoldSettings& settings, const Report& 
   report.note(note);
 }
 
-}  // namespace
+bool is_front_stopped(const HoldSettings& settings) {
+  return settings.process != 0 && is_stopped(static_cast<pid_t>(settings.process));
+}
 
-Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report) {
+// Ctrl-Z interrupts an attempt too: a suspended program leaves the queue.
+Taken take_once(Client& client, const HoldSettings& settings, Signals& signals,
+                const Report& report) {
   const bool is_enclosed = must_not_wait_for_enclosing_hold(client, settings);
   client::Operation operation = acquire_of(settings);
   if (is_enclosed) operation.wait_ns = 0;
@@ -207,30 +261,59 @@ Taken take(Client& client, const HoldSettings& settings, Signals& signals, const
       continue;
     }
     const auto signal = signals.wait(told ? -1 : left);
-    if (!signal || !ends_program(signal->number) || interrupted != 0) continue;
+    if (!signal || ends_program(interrupted)) continue;
+    if (!ends_program(signal->number) && signal->number != SIGTSTP) continue;
     interrupted = signal->number;
     from_terminal = !signal->by_process;
     client.cancel(id);
   }
   const Result<client::Completion>& answer = *mailbox->answer;
-  if (!answer.ok()) return {std::nullopt, kExitUnreachable, "no_answer", answer.error().message};
+  Lock lock = answer.ok() && answer->reply.status == wire::Status::kOk
+                  ? client.adopt(operation, answer.value())
+                  : Lock();
+  if (interrupted != 0) return interrupted_by({interrupted, !from_terminal});
+  if (!answer.ok()) return unanswered(answer.error().message);
+  if (lock.valid() && is_front_stopped(settings)) return interrupted_by({SIGTSTP});
   const wire::Status status = answer.value().reply.status;
-  if (interrupted != 0) {
-    if (status == wire::Status::kOk) static_cast<void>(client.adopt(operation, answer.value()));
-    return {std::nullopt, kExitSignal + interrupted, "interrupted", "interrupted", from_terminal};
-  }
   if (is_enclosed && status == wire::Status::kBusy) {
     return {std::nullopt, kExitRefused, "enclosed",
             printable(settings.key) + " is held by the `driftlock run` or `lead` that has " +
                 "started this command, so a wait for it would never end"};
   }
   if (status != wire::Status::kOk) return refused(client, answer->reply, settings);
-  return with_terms(client, client.adopt(operation, answer.value()), settings);
+  return with_terms(client, std::move(lock), settings);
+}
+
+// Lasts for as long as the front is stopped. Returns a signal that ends the program, if one comes.
+std::optional<Signals::Arrived> pause_between_attempts(const HoldSettings& settings,
+                                                       Signals& signals) {
+  constexpr Nanoseconds kPauseNs = 250 * kMillisecond;
+  const Nanoseconds end_ns = local_now_ns() + kPauseNs;
+  while (local_now_ns() < end_ns || is_front_stopped(settings)) {
+    const auto signal = signals.wait(kPauseNs);
+    if (signal && ends_program(signal->number)) return signal;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report,
+           Nanoseconds began_ns) {
+  const bool is_limited = has_limited_wait(settings);
+  const Nanoseconds end_ns = saturating_add(began_ns, is_limited ? settings.wait_ns : 0);
+  for (HoldSettings attempt = settings;;) {
+    if (is_limited) attempt.wait_ns = std::max<Nanoseconds>(end_ns - local_now_ns(), 1);
+    Taken taken = take_once(client, attempt, signals, report);
+    const bool is_suspended = taken.exit_code == kExitSignal + SIGTSTP;
+    if (!is_suspended && (!taken.may_pass || local_now_ns() >= end_ns)) return taken;
+    if (const auto signal = pause_between_attempts(settings, signals))
+      return interrupted_by(*signal);
+  }
 }
 
 Taken not_stored(const std::string& what, const Result<wire::Reply>& answer) {
-  if (!answer.ok())
-    return {std::nullopt, kExitUnreachable, "no_answer", what + ": " + answer.error().message};
+  if (!answer.ok()) return unanswered(what + ": " + answer.error().message);
   const wire::Status status = answer->status;
   const bool may_pass = status == wire::Status::kNotStored || status == wire::Status::kClockLost ||
                         status == wire::Status::kMoving || status == wire::Status::kWrongOwner;
@@ -239,8 +322,10 @@ Taken not_stored(const std::string& what, const Result<wire::Reply>& answer) {
   if (status == wire::Status::kDenied)
     why = "this client may not take such a lock in its namespace";
   if (status == wire::Status::kFull) why += " (limits.kept_max)";
-  return {std::nullopt, may_pass ? kExitUnreachable : kExitRefused, wire::to_string(status),
-          what + ": " + why};
+  Taken taken{std::nullopt, may_pass ? kExitUnreachable : kExitRefused, wire::to_string(status),
+              what + ": " + why};
+  taken.may_pass = may_be_stored_later(answer) || is_passing(status);
+  return taken;
 }
 
 namespace {
@@ -280,7 +365,7 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
   if (const Status vacant = settings.detach ? check_not_kept_here(client, settings) : done();
       !vacant.ok())
     return report.fail(kExitUsage, "state_file", vacant.error().message);
-  Taken taken = take(client, settings, signals, report);
+  Taken taken = take(client, settings, signals, report, connection.began_ns);
   if (!taken.lock) {
     const int code = report.fail(taken.exit_code, taken.reason, taken.message);
     client.close();

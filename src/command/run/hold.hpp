@@ -17,6 +17,7 @@ struct Connection {
   std::unique_ptr<Client> client;
   int exit_code = kExitOk;  // why there is no client
   std::string message;
+  Nanoseconds began_ns = 0;  // local time; --wait counts from then
 };
 // Every event of the session wakes `signals`.
 [[nodiscard]] Connection connect(const HoldSettings& settings, Signals& signals,
@@ -35,9 +36,11 @@ struct Taken {
   std::string message;
   bool from_terminal = false;       // interrupted by a key
   bool is_held_by_another = false;  // or may still be, after a restart or a failover
+  bool may_pass = false;            // a later attempt may succeed
 };
+// A limited wait, which has begun at the local time `began_ns`, covers every failure that may pass.
 [[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
-                         const Report& report);
+                         const Report& report, Nanoseconds began_ns);
 
 // For the answers of kept.hpp.
 [[nodiscard]] inline bool is_stored(const Result<wire::Reply>& answer) {

@@ -2,10 +2,12 @@
 
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <spawn.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -117,6 +119,30 @@ bool JobGroup::enter() const {
 
 void JobGroup::kill_members() const {
   write_control(folder_.get(), "cgroup.kill", '1');
+}
+
+// The guard is a shell in a session of its own. So whatever kills `run` by its name, its command
+// line, its file or its process group misses the guard.
+pid_t JobGroup::start_guard(int alive) const {
+  const Descriptor control(openat(folder_.get(), "cgroup.kill", O_WRONLY | O_CLOEXEC));
+  if (!control.is_open()) return 0;
+  std::array<std::string, 3> words{"sh", "-c",
+                                   "trap '' HUP INT QUIT TERM USR1 USR2; read _; echo 1"};
+  const std::array<char*, 4> arguments{words[0].data(), words[1].data(), words[2].data(), nullptr};
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_adddup2(&files, alive, STDIN_FILENO);
+  posix_spawn_file_actions_adddup2(&files, control.get(), STDOUT_FILENO);
+  posix_spawn_file_actions_addclose(&files, STDERR_FILENO);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+  pid_t guard = 0;
+  const int error =
+      posix_spawn(&guard, "/bin/sh", &files, &attributes, arguments.data(), &arguments.back());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  return error == 0 ? guard : 0;
 }
 
 void JobGroup::remove() const {

@@ -20,6 +20,9 @@ class JobGroup {
   [[nodiscard]] bool enter() const;
   // Does nothing before Linux 5.14.
   void kill_members() const;
+  // Starts a process that kills the members once the pipe of the end `alive` has no writer. Returns
+  // its id, or 0.
+  [[nodiscard]] pid_t start_guard(int alive) const;
   // Removes the group and those below it, if they are empty.
   void remove() const;
 

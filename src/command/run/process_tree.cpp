@@ -81,7 +81,8 @@ void signal_descendants(pid_t root, int signal, pid_t group) {
     const StatFields status = read_stat_fields(child.pid);
     if (!folder.is_open() || (status.parent != child.parent && status.parent != root)) continue;
     add_children(child.pid, found);
-    if (group == 0 || status.group == group) signal_process(folder, child.pid, signal);
+    if (group == 0 || (group > 0 ? status.group == group : status.group != -group))
+      signal_process(folder, child.pid, signal);
   }
 }
 

@@ -11,8 +11,9 @@ namespace driftlock::cli {
 // An Error if this process cannot find its descendants.
 [[nodiscard]] Status check_process_tree();
 
-// Signals all below `root`, or only those in the process group `group`. One pass can miss a process
-// that starts meanwhile, so a caller that kills repeats it.
+// Signals all below `root`, or only those in the process group `group`, or, if that is negative,
+// outside the group `-group`. One pass can miss a process that starts meanwhile, so a caller that
+// kills repeats it.
 void signal_descendants(pid_t root, int signal, pid_t group = 0);
 
 // Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.

@@ -135,7 +135,10 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
                    {"pid", child}},
                   "");
   }
+  // The library renews a leader's lease earlier by its notice.
+  const auto work = settings.lead ? client.begin_work(lock.view(), {settings.grace_ns}) : nullptr;
   const int status = supervisor.watch(child, signals, *front.extensions);
+  client.end_work(work);
   if (is_failure(status) && !supervisor.stepped_down()) agent.report_failure();
   const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
   if (is_lost || supervisor.was_orphaned())
@@ -181,8 +184,9 @@ int keep(HoldSettings settings, const Front& front, bool persists, Signals& sign
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(kExitRunFailed, "no_session", connection.message);
   }
-  Taken taken = take(*connection.client, settings, signals, report);
-  if (!taken.lock && persists && taken.exit_code == kExitUnreachable) stand_again(front);
+  Taken taken = take(*connection.client, settings, signals, report, connection.began_ns);
+  if (!taken.lock && persists && (taken.may_pass || taken.exit_code == kExitUnreachable))
+    stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken), taken.reason, taken.message);
   return run_with_lock(*connection.client, *agent, *taken.lock, settings, front, signals, report);
 }
@@ -265,6 +269,7 @@ Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
     std::exit(code);
   }
   close(life[0]);
+  front.watchdog->start_guard();
   bool told_to_end = false;
   const int code = stand_in_front(front, keeper, signals, report, told_to_end);
   char byte = 0;

@@ -15,6 +15,21 @@ namespace {
 // Others may have the lock when the lease is over: by then nothing may run any more.
 constexpr Nanoseconds kKillAheadNs = 100 * kMillisecond;
 constexpr Nanoseconds kKillAgainNs = 2 * kMillisecond;
+// One request to stop can reach both processes of `run`, or reach the front twice.
+constexpr Nanoseconds kSameRequestNs = kSecond;
+constexpr Nanoseconds kSendCheckNs = 20 * kMillisecond;
+constexpr Nanoseconds kSendPatienceNs = 10 * kSecond;
+
+// The grace follows --hold-max. A namespace's limit includes the grace, and gives it a tenth.
+Nanoseconds grace_within(Nanoseconds limit_ns, const HoldSettings& settings) {
+  const Nanoseconds spare_ns = settings.hold_max_ns == 0 ? 0 : limit_ns - settings.hold_max_ns;
+  return std::min(settings.grace_ns, std::max(spare_ns, limit_ns / 10));
+}
+
+// A program gives these signals a meaning, such as a reload. Its workers would die of them.
+bool is_for_command_alone(int signal) {
+  return signal == SIGHUP || signal == SIGUSR1 || signal == SIGUSR2 || signal == SIGALRM;
+}
 
 }  // namespace
 
@@ -29,15 +44,17 @@ Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Na
       step_down_signal_(settings.lead ? settings.step_down_signal
                                       : settings.step_down_signal.value_or(0)),
       term_ns_(term_ns),
-      grace_ns_(std::min({settings.grace_ns, term_ns / 3, lock.hold_left_ns() / 10})),
+      grace_ns_(settings.grace_ns),
+      notice_ns_(client::notice_of(grace_ns_, term_ns)),
       kill_ahead_ns_(std::min(kKillAheadNs, term_ns / 3)),
       hold_ends_at_ns_(saturating_add(local_now_ns(), lock.hold_left_ns())),
-      hold_max_ns_(lock.lift_longest_hold()) {}
+      hold_max_ns_(lock.lift_longest_hold()),
+      hold_grace_ns_(grace_within(hold_max_ns_, settings)) {}
 
 Watchdog::Deadlines Supervisor::deadlines() const {
   const Nanoseconds now_ns = local_now_ns();  // first, so that a pause makes the end earlier
   const Nanoseconds end_ns = now_ns + lock_.remaining_ns();
-  return {end_ns - std::max(grace_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2, end_ns};
+  return {end_ns - std::max(notice_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2, end_ns};
 }
 
 int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
@@ -72,6 +89,7 @@ bool Supervisor::is_over() {
   if (!ended_) return false;
   const bool made_to_end = asked_ || ending_ || WIFSIGNALED(status_);
   if (!has_children() || (children_ == HoldSettings::Children::kLeave && !made_to_end)) {
+    if (is_sending()) return false;
     watchdog_.end_job();
     return true;
   }
@@ -81,6 +99,20 @@ bool Supervisor::is_over() {
     note("the command has ended; " + printable(lock_.key()) +
          " stays held until its background processes end (see --children)");
   }
+  return false;
+}
+
+// The cut-off would drop what the kernel still has to send for the job. So the lock stays held for
+// as long as the peers take that data.
+bool Supervisor::is_sending() {
+  const std::uint64_t bytes = lost_lease_ ? 0 : watchdog_.unsent_bytes();
+  const Nanoseconds now_ns = local_now_ns();
+  if (std::exchange(unsent_bytes_, bytes) != bytes)
+    sends_until_ns_ = saturating_add(now_ns, std::max(grace_ns_, kSendPatienceNs));
+  if (bytes == 0) return false;
+  if (now_ns < std::min(sends_until_ns_, kill_at_ns_)) return true;
+  note("--cut-off drops " + std::to_string(bytes) +
+       " bytes of the command that its peers have not taken");
   return false;
 }
 
@@ -96,15 +128,24 @@ void Supervisor::heed(const Signals::Arrived& signal) {
   asked_ |= ends_program(signal.number) && (signal.number != SIGHUP || ended_);
   // The command has succeeded, but not the job.
   if (waits_ && ends_program(signal.number) && status_ == 0) status_ = W_EXITCODE(0, signal.number);
-  // The terminal signals the command directly.
-  if (signal.by_process) signal_descendants(getpid(), signal.number, group_);
-  if (signal.by_process && !ended_ && getpgid(child_) != group_) kill(child_, signal.number);
+  if (signal.by_process) pass_on(signal.number);  // the terminal signals the command directly
+  if (unsent_bytes_ != 0 && ends_program(signal.number)) end_all();
+}
+
+void Supervisor::pass_on(int signal) {
+  if (signal == SIGTERM) {
+    if (ending_ || local_now_ns() < told_at_ns_ + kSameRequestNs) return;
+    told_at_ns_ = local_now_ns();
+  }
+  const bool is_for_group = ended_ || !is_for_command_alone(signal);
+  if (is_for_group) signal_descendants(getpid(), signal, group_);
+  if (!ended_ && (!is_for_group || getpgid(child_) != group_)) kill(child_, signal);
 }
 
 void Supervisor::end_all() {
   if (std::exchange(ending_, true)) return;
-  kill_at_ns_ = local_now_ns() + grace_ns_;
-  signal_descendants(getpid(), SIGTERM);
+  kill_at_ns_ = saturating_add(local_now_ns(), grace_ns_);
+  signal_descendants(getpid(), SIGTERM, told_at_ns_ == kLongAgo ? 0 : -group_);
   signal_descendants(getpid(), SIGCONT);  // a stopped process handles no signal
 }
 
@@ -145,14 +186,15 @@ void Supervisor::step_down_if_asked() {
 }
 
 void Supervisor::check_lease() {
-  if (!lost_lease_ && local_now_ns() >= hold_ends_at_ns_ - grace_ns_) {
+  if (!lost_lease_ && local_now_ns() >= hold_ends_at_ns_ - hold_grace_ns_) {
     was_overlong_ = true;
     lock_.mark_overlong();
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
+    kill_at_ns_ = std::min(kill_at_ns_, saturating_add(local_now_ns(), hold_grace_ns_));
   }
   const Nanoseconds left_ns = lock_.remaining_ns();
   const bool is_safe = lock_.state() == client::HolderState::kSafe;
-  if (lost_lease_ || (left_ns > kill_ahead_ns_ && (is_safe || left_ns > grace_ns_))) return;
+  if (lost_lease_ || (left_ns > kill_ahead_ns_ && (is_safe || left_ns > notice_ns_))) return;
   lose_lease("the lease of " + printable(lock_.key()) + " is being lost");
 }
 
@@ -172,11 +214,12 @@ void Supervisor::kill_if_due() {
 Nanoseconds Supervisor::next_check_ns() const {
   const Nanoseconds now_ns = local_now_ns();
   if (now_ns >= kill_at_ns_) return out_of_reach_ ? kill_ahead_ns_ : kKillAgainNs;
-  const Nanoseconds grace_ns = lost_lease_ ? 0 : grace_ns_;
-  const Nanoseconds hold_left_ns = lost_lease_ ? kNever : hold_ends_at_ns_ - now_ns;
+  const Nanoseconds notice_ns = lost_lease_ ? 0 : notice_ns_;
+  const Nanoseconds hold_left_ns =
+      lost_lease_ ? kNever : hold_ends_at_ns_ - hold_grace_ns_ - now_ns;
   const Nanoseconds due_ns =
-      std::min({lock_.remaining_ns() - std::max(grace_ns, kill_ahead_ns_), hold_left_ns - grace_ns,
-                kill_at_ns_ - now_ns, term_ns_ / 4});
+      std::min({lock_.remaining_ns() - std::max(notice_ns, kill_ahead_ns_), hold_left_ns,
+                kill_at_ns_ - now_ns, unsent_bytes_ != 0 ? kSendCheckNs : term_ns_ / 4});
   return std::max(due_ns, kMillisecond);
 }
 

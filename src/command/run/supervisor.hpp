@@ -33,6 +33,7 @@ class Supervisor {
 
  private:
   void heed(const Signals::Arrived& signal);
+  void pass_on(int signal);
   void end_all();
   void lose_lease(const std::string& why);
   void check_front();
@@ -42,6 +43,7 @@ class Supervisor {
   void reap();
   void note(const std::string& text) const;
   [[nodiscard]] bool is_over();
+  [[nodiscard]] bool is_sending();
   [[nodiscard]] Nanoseconds next_check_ns() const;
 
   const pid_t front_;
@@ -52,9 +54,11 @@ class Supervisor {
   const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
   const Nanoseconds term_ns_;
   const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL
+  const Nanoseconds notice_ns_;      // between SIGTERM and the end of the lease
   const Nanoseconds kill_ahead_ns_;  // between SIGKILL and the end of the lease
   Nanoseconds hold_ends_at_ns_;      // local, as all times here
   const Nanoseconds hold_max_ns_;
+  const Nanoseconds hold_grace_ns_;  // the part of the longest hold that follows SIGTERM
   pid_t child_ = 0;
   pid_t group_ = 0;  // the command's process group
   int status_ = 0;
@@ -68,6 +72,9 @@ class Supervisor {
   bool was_overlong_ = false;
   bool was_orphaned_ = false;
   bool stepped_down_ = false;
+  Nanoseconds told_at_ns_ = kLongAgo;  // when the command's process group last got SIGTERM
+  std::uint64_t unsent_bytes_ = 0;     // of a job that has ended under --cut-off
+  Nanoseconds sends_until_ns_ = kNever;
   Nanoseconds kill_at_ns_ = kNever;
   Nanoseconds front_stopped_at_ns_ = kNever;
 };

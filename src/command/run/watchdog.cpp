@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/wait.h>
 
 #include <algorithm>
 #include <csignal>
@@ -11,6 +12,7 @@
 
 #include "hw/os/errno_error.hpp"
 #include "hw/os/monotonic_time.hpp"
+#include "src/command/run/job_sockets.hpp"
 #include "src/command/run/process_tree.hpp"
 
 namespace driftlock::cli {
@@ -52,7 +54,8 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
   if (page == MAP_FAILED) return errno_error("mmap");
   made->shared_ = new (page) Shared();
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_))
+  if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_) ||
+      !open_pipe(made->guard_input_))
     return errno_error("pipe");
   if (settings.children == HoldSettings::Children::kLeave) return made;
   if (const Status grouped = made->make_group(settings.cut_off); !grouped.ok() && settings.cut_off)
@@ -72,6 +75,10 @@ Status Watchdog::make_group(bool cuts_off) {
 }
 
 Watchdog::~Watchdog() {
+  if (guard_ != 0 && waitpid(guard_, nullptr, WNOHANG) == 0) {
+    kill(guard_, SIGKILL);
+    waitpid(guard_, nullptr, 0);
+  }
   clean_up();
   if (shared_ != nullptr) munmap(shared_, sizeof(Shared));
 }
@@ -115,12 +122,23 @@ void Watchdog::kill_with_both(pid_t process_group) const {
 
 // The kernel goes on sending what a closed socket had queued.
 void Watchdog::end_job() {
-  if (cut_off_) cut_off_->allow_until(0);
+  if (cut_off_) {
+    cut_off_->allow_until(0);
+    reset_unsent_of(group_->descriptor());
+  }
   shared_->front_kills_at_ns = kNever;
   for (const int end : {keeper_alive_[0].get(), both_alive_[0].get(), both_alive_[1].get()})
     fcntl(end, F_SETFL, 0);
   if (alarm_) timer_delete(*alarm_);
   alarm_.reset();
+}
+
+std::uint64_t Watchdog::unsent_bytes() const {
+  return cut_off_ ? unsent_bytes_of(group_->descriptor()) : 0;
+}
+
+void Watchdog::start_guard() {
+  if (group_) guard_ = group_->start_guard(guard_input_[0].get());
 }
 
 bool Watchdog::enter_job() const {

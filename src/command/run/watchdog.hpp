@@ -5,7 +5,7 @@
 //   keeper stuck                 the front kills the job at the deadline that the keeper shares
 //   keeper killed                the kernel continues the front, which kills the job
 //   front stopped or killed      the keeper ends the job (Supervisor)
-//   both killed                  the kernel kills the job's process group
+//   both killed                  a guard kills the control group, the kernel the process group
 //   both frozen, or killed       with --cut-off, the kernel drops the job's packets
 #pragma once
 
@@ -53,12 +53,15 @@ class Watchdog {
   void move(const Deadlines& deadlines);
   void kill_with_both(pid_t process_group) const;
   [[nodiscard]] bool has_front_killed() const { return shared_->has_front_killed; }
+  // What an ended job has sent, and end_job() would drop.
+  [[nodiscard]] std::uint64_t unsent_bytes() const;
 
   // For the job, between fork() and exec(). False if it must not start.
   [[nodiscard]] bool enter_job() const;
 
-  // For the front. Call check() after the fork, if descriptor() is readable, and after the time
-  // that it returns (< 0: no limit).
+  // For the front. Call start_guard() after the fork. Call check() then, if descriptor() is
+  // readable, and after the time that it returns (< 0: no limit).
+  void start_guard();
   [[nodiscard]] int descriptor() const { return news_.get(); }
   [[nodiscard]] Nanoseconds check(pid_t keeper);
 
@@ -76,6 +79,8 @@ class Watchdog {
   Descriptor news_;           // eventfd: the deadline is earlier than before
   Pipe keeper_alive_;         // only the keeper keeps the end for writing
   Pipe both_alive_;
+  Pipe guard_input_;
+  pid_t guard_ = 0;
   std::optional<timer_t> alarm_;
   std::optional<JobGroup> group_;
   std::optional<CutOff> cut_off_;

@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import select
 import signal
 import socket
 import sys
@@ -51,6 +52,7 @@ def frozen(name, *processes):
     finally:
         for pid in (group / "cgroup.procs").read_text().split():
             (own_group() / "cgroup.procs").write_text(pid)
+        until("the group is empty", lambda: "populated 0" in (group / "cgroup.events").read_text())
         group.rmdir()
 
 
@@ -60,6 +62,15 @@ def written_times(source):
         while more := source.recv(65536, socket.MSG_DONTWAIT):
             data += more
     return [int(data[at:at + 20]) for at in range(0, len(data) - 19, 20)]
+
+
+def bytes_until_end(tcp):
+    tcp.settimeout(60)
+    count = 0
+    with contextlib.suppress(ConnectionResetError):
+        while more := tcp.recv(65536):
+            count += len(more)
+    return count
 
 
 def late_writes(service, client, name, address, options, namespace):
@@ -79,7 +90,10 @@ def late_writes(service, client, name, address, options, namespace):
                 written_times(udp)
                 until("it tries again", lambda: sum(int(line[6:]) > granted_ns for line in front.output.splitlines()
                                                     if line.startswith("wrote ")) >= 10)
-                return [sum(each > granted_ns for each in written_times(source)) for source in (udp, tcp)]
+                late = [sum(each > granted_ns for each in written_times(source)) for source in (udp, tcp)]
+            if options and not namespace:
+                assert bytes_until_end(tcp) == 0, "the resource sees the end of the connection, and nothing else"
+            return late
 
 
 def need_cut_off(service):
@@ -127,10 +141,37 @@ def case_queued_data_stays_behind(service):
                 os.kill(keeper, signal.SIGKILL)
                 tcp.settimeout(2)
                 arrived = 0
-                with contextlib.suppress(TimeoutError):
+                with contextlib.suppress(TimeoutError, ConnectionResetError):
                     while more := tcp.recv(65536):
                         arrived += len(more)
             assert arrived <= 16384 < queued, (arrived, queued)
+
+
+def case_a_healthy_job_sends_all_before_the_release(service):
+    need_cut_off(service)
+    fill = ("import os, socket, sys; tcp = socket.create_connection(('::1', int(sys.argv[1]))); tcp.setblocking(False);"
+            "print('job', os.getpid(), 'queued', tcp.send(bytes(1 << 24)))")
+    with socket.create_server(("::1", 0), family=socket.AF_INET6) as listener:
+        front = service.spawn(service.command_line(1, "run", "job", "--cut-off", "--grace", "10m", "--", sys.executable,
+                                                   "-c", fill, listener.getsockname()[1]))
+        job, queued = map(int, front.wait_for(r"job (\d+) queued (\d+)").groups())
+        until("the job has ended", lambda: not os.path.exists(f"/proc/{job}"))
+        assert service.command(1, "run", "job", "--try", "--", "true")[0] == 124
+        with listener.accept()[0] as tcp:
+            assert (bytes_until_end(tcp), front.wait()) == (queued, 0)
+
+
+def case_the_control_group_ends_with_both_processes(service):
+    need_cut_off(service)  # and so a control group
+    front = service.spawn(service.command_line(1, "run", "job", "--cut-off", "--", "sh", "-c",
+                                               "setsid sh -c 'echo pids $0 $$; exec sleep 100' $PPID & wait"))
+    keeper, escaped = map(int, front.wait_for(r"pids (\d+) (\d+)").groups())
+    ended = os.pidfd_open(escaped)
+    with frozen("both", front.pid, keeper):
+        both = [os.pidfd_open(each) for each in (front.pid, keeper)]
+        for each in both:
+            signal.pidfd_send_signal(each, signal.SIGKILL)
+        assert all(select.select([each], [], [], 60)[0] for each in (*both, ended))
 
 
 def case_refused_without_the_privileges(service):

@@ -17,6 +17,7 @@ import tempfile
 import time
 
 from harness import Site, until
+from jobs_test import keeper_of
 from netns import Process
 
 COMMAND = sys.argv[2]
@@ -116,14 +117,30 @@ def keys_suspend(bench):
     terminal.end()
 
 
+def a_suspended_wait_starts_nothing(bench):
+    with bench.client("lock", "w") as holder:
+        holder.wait_for("locked")
+        terminal = Terminal(bench, """"$D" run w -- sh -c 'echo ran-$((1 + 1))'""", interactive=True)
+        bench.wait_for_a_waiter()
+        terminal.type("\x1a")
+        terminal.read_until("Stopped")
+    bench.call("run", "w", "--", "true")
+    terminal.type("echo looked-$((1 + 1))\n")
+    terminal.read_until("looked-2")
+    assert "ran-2" not in terminal.output
+    terminal.type("fg; exit\n")
+    terminal.read_until("ran-2")
+    terminal.end()
+
+
 def ends_with_its_supervisor(bench):
     """Whichever of the two processes is killed outright."""
     script = "setsid sleep 300 & sleep 300 | cat; true"
     for victim in ("front", "keeper"):
         with bench.client("run", "v", "--term", "2s", "--", "sh", "-c", f"echo ready; {script}") as running:
             running.wait_for("ready")
-            until("all of it runs", lambda: len(below(running.pid)) >= 6)  # noqa: B023
-            all_of_it = below(running.pid)[1:]
+            until("all of it runs", lambda: len(below(keeper_of(running.pid))) >= 5)  # noqa: B023
+            all_of_it = below(keeper_of(running.pid))
             os.kill(running.pid if victim == "front" else all_of_it[0], signal.SIGKILL)
             bench.call("run", "v", "--", "true")
             left = [pid for pid in all_of_it if runs(pid)]
@@ -134,7 +151,7 @@ def signals_end_all(bench):
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
         with bench.client("run", "s", "--", "sh", "-c", "echo ready; setsid sleep 300 & sleep 300; true") as running:
             running.wait_for("ready")
-            until("all of it runs", lambda: len(below(running.pid)) >= 5)  # noqa: B023
+            until("all of it runs", lambda: len(below(keeper_of(running.pid))) >= 4)  # noqa: B023
             all_of_it = below(running.pid)
             os.kill(running.pid, number)
             until(f"{number}: all ends", lambda: not any(runs(pid) for pid in all_of_it))  # noqa: B023
@@ -188,6 +205,15 @@ def a_reload_ends_nothing(bench):
         running.wait_for("ready")
         os.kill(running.pid, signal.SIGHUP)
         assert running.wait() == 0 and "finished" in running.output, running.output
+
+
+def a_reload_spares_the_workers(bench):
+    script = 'sleep 300 & trap "sleep 0.2; kill -9 $!; wait $!; echo worker \\$?; exit" HUP USR1; echo ready; wait'
+    for number in signal.SIGHUP, signal.SIGUSR1:
+        with bench.client("run", "h", "--", "sh", "-c", script) as running:
+            running.wait_for("ready")
+            os.kill(running.pid, number)
+            assert int(running.wait_for(r"worker (\d+)")[1]) == 128 + signal.SIGKILL
 
 
 def an_interrupted_wait_for_children_fails(bench):
@@ -305,7 +331,8 @@ def main():
                          does_not_wait_for_itself, tells_a_held_lock_from_a_wrong_request, is_extended_by_another_user,
                          leads_once_whatever_the_status, a_reload_ends_nothing, an_interrupted_wait_for_children_fails,
                          a_signal_ends_the_wait_for_a_node, passes_on_no_signal_state_of_its_own,
-                         removes_what_a_killed_run_has_left):
+                         removes_what_a_killed_run_has_left, a_suspended_wait_starts_nothing,
+                         a_reload_spares_the_workers):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
 
