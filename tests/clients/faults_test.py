@@ -1,6 +1,6 @@
 """A client against real nodes: its own tests over a lossy path, then restarts, failovers and new keys.
 
-usage: CLIENT=go|rust|node|java WORK=DIR faults_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+usage: CLIENT=go|rust|node|java WORK=DIR [GOFLAGS=-race] faults_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import contextlib
 import functools
@@ -31,8 +31,9 @@ def holder_program() -> list[object]:
     if IS_RUNTIME:
         return runtimes.holder(WORK, CLIENT)
     if IS_GO:
-        go(WORK, "build", "-race", "-o", WORK / "holder", "./examples/holder")
-        return [WORK / "holder"]
+        own = WORK / f"holder{'_race' * ('-race' in os.environ.get('GOFLAGS', ''))}"  # tests run beside each other
+        go(WORK, "build", "-o", own, "./examples/holder")
+        return [own]
     cargo(WORK, "build", "--example", "holder")
     return [WORK / "rust/debug/examples/holder"]
 
@@ -72,7 +73,7 @@ def case_own_tests(service: Service) -> None:
     point_at(service)
     with lossy():
         if IS_GO:
-            print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node"))
+            print(go(WORK, "test", "-vet=off", "-count=1", "-timeout=200s", "-tags", "node"))
         else:
             print(runtimes.own_tests(WORK, CLIENT) if IS_RUNTIME else cargo(WORK, "test"))
 
@@ -82,7 +83,7 @@ def case_groups_over_three_nodes(service: Service) -> None:
     service.three_nodes()
     point_at(service)
     if IS_GO:
-        print(go(WORK, "test", "-race", "-count=1", "-timeout=200s", "-tags", "node", "-run", "Transfers|Watch"))
+        print(go(WORK, "test", "-vet=off", "-count=1", "-timeout=200s", "-tags", "node", "-run", "Transfers|Watch"))
     elif IS_RUNTIME:
         print(runtimes.own_tests(WORK, CLIENT))
     else:

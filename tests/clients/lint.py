@@ -5,10 +5,11 @@ import sys
 from toolchains import TOP, call, cargo, go
 
 work = pathlib.Path(sys.argv[1])
-unformatted = call("gofmt", "-l", TOP / "tools/go", TOP / "tools/bench", TOP / "docs/examples")
+unformatted = call("gofmt", "-l", TOP / "tools/go", TOP / "tools/bench", TOP / "docs/examples", TOP / "tests/clients")
 assert not unformatted, f"run gofmt -w on\n{unformatted}"
 go(work, "vet", "-tags", "node", "./...")
 go(work, "vet", TOP / "docs/examples/turn/turn.go")
 go(work, "vet", TOP / "tools/bench/go_pairs/main.go")
+go(work, "vet", TOP / "tests/clients/worker/worker.go")
 cargo(work, "fmt", "--check", "--", TOP / "docs/examples/turn/turn.rs")
 cargo(work, "clippy", "--all-targets", "--", "-D", "warnings")

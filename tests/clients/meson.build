@@ -7,21 +7,38 @@ client_environment = {
   'LD_LIBRARY_PATH': meson.project_build_root() / 'hw',
   'PROGRAM': test_api.full_path(),
 }
-foreach client, script : {'cpp': 'api_test.py', 'go': 'faults_test.py', 'rust': 'faults_test.py',
-                          'tooz': 'tooz_test.py'}
+foreach client, script : {'cpp': 'api_test.py', 'tooz': 'tooz_test.py'}
   test('client_' + client, python, args: [files(script), driftlockd, driftlock_exe], depends: test_api,
     env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
 endforeach
+# Go has a core of its own, so it meets a restart and a failover at every change. Suite runtimes has all faults.
+faults_test = [files('faults_test.py'), driftlockd, driftlock_exe]
+foreach client, cases : {'go': ['own_tests', 'restart_with_a_new_key', 'cluster'], 'rust': ['own_tests']}
+  test('client_' + client, python, args: faults_test + cases, depends: libdriftlock,
+    env: client_environment + {'CLIENT': client}, kwargs: long_test, timeout: 600)
+  test(client + '_faults', python, args: faults_test, depends: libdriftlock,
+    env: client_environment + {'CLIENT': client, 'GOFLAGS': '-race'}, suite: 'runtimes', timeout: 900)
+endforeach
+workers = portable + [
+  executable('worker_c', 'worker/worker.c', c_args: '-D_GNU_SOURCE', dependencies: libdriftlock_dep),
+  executable('worker_cpp', 'worker/worker.cpp', override_options: ['optimization=0'], dependencies: libdriftlock_dep)]
+test('scenarios', python, args: [files('scenarios_test.py'), driftlockd, driftlock_exe], depends: workers,
+  env: client_environment, kwargs: long_test, timeout: 900)
+test('election_storm', python, args: [files('election_storm_test.py'), driftlockd, driftlock_exe], depends: workers,
+  env: client_environment, suite: 'chaos', kwargs: alone, timeout: 1200)
+test('cut_off_database', python, suite: 'chaos', timeout: 300,
+  args: [files('../integration/command/cut_off_database_test.py'), driftlockd, driftlock_exe])
+test('patient_command', python, kwargs: long_test, timeout: 300,
+  args: [files('../integration/command/patient_test.py'), driftlockd, driftlock_exe])
 # Node.js and the JVM: one run at every change, and the rest in suite runtimes.
-runtime_cases = ['pause_of_twice_the_lease', 'death', 'step_down', 'leak']
+runtime_cases = ['pause_of_twice_the_lease', 'step_down', 'leak']
 foreach client, cases : {'node': ['from_git'], 'java': []}
   runtime = {'env': client_environment + {'CLIENT': client}, 'depends': portable + libdriftlock, 'timeout': 900}
   runtimes_test = [files('runtimes_test.py'), driftlockd, driftlock_exe]
   test('client_' + client, python, args: runtimes_test + ['first_program', 'own_tests'], kwargs: long_test + runtime)
   test(client + '_runtime', python, args: runtimes_test + cases + runtime_cases,
     suite: 'runtimes', is_parallel: false, kwargs: runtime)
-  test(client + '_faults', python, args: [files('faults_test.py'), driftlockd, driftlock_exe],
-    suite: 'runtimes', kwargs: runtime)
+  test(client + '_faults', python, args: faults_test, suite: 'runtimes', kwargs: runtime)
 endforeach
 test('java_virtual_threads', python, args: runtimes_test + ['virtual_threads'], suite: 'runtimes', kwargs: runtime,
   is_parallel: false)

@@ -6,7 +6,6 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import tempfile
 
 import runtimes
@@ -93,16 +92,6 @@ def case_pause_of_twice_the_lease(service: Service) -> None:
     assert "locked" not in waiter.output
     assert ask(holder, "unlock") == 1
     waiter.wait_for("locked")
-
-
-def case_death(service: Service) -> None:
-    """The lease lasts ten minutes, so it is the agent that frees the lock."""
-    start(service, **LONG_TERM)
-    service.start_agent()
-    holder = start_holder(service)
-    until("it is watched", lambda: count(service, "driftlock_sessions_with_agent") == 1)
-    holder.send_signal(signal.SIGKILL)
-    service.client().lock("job", wait=60).release()
 
 
 def case_step_down(service: Service) -> None:

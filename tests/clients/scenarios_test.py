@@ -1,0 +1,235 @@
+"""Work under a lock follows one rule in every client: one table of scenarios by client. See workers.py.
+
+usage: WORK=DIR [CLIENTS=a,b] scenarios_test.py DRIFTLOCKD DRIFTLOCK
+"""
+import concurrent.futures
+import contextlib
+import os
+import selectors
+import socket
+import threading
+import time
+
+from harness import until
+from service import run_cases
+from workers import CLIENTS, Journal, Worker, program
+
+LONG = 600_000  # milliseconds: longer than the test waits for anything
+
+
+class Path(contextlib.ExitStack):
+    """Another address of the node. It drops every datagram while `is_cut`."""
+
+    def __init__(self):
+        super().__init__()
+        self.is_cut, self._is_open = False, True
+        self._selector = self.enter_context(selectors.DefaultSelector())
+        self._front, self._backs = self._socket(None), {}
+        self.address = f"127.0.0.1:{self._front.getsockname()[1]}"
+        self._thread = threading.Thread(target=self._relay)
+        self._thread.start()
+
+    def _socket(self, client):
+        made = self.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        made.bind(("127.0.0.1", 0))
+        self._selector.register(made, selectors.EVENT_READ, client)
+        return made
+
+    def _relay(self):
+        while self._is_open:
+            for key, _ in self._selector.select():
+                data, sender = key.fileobj.recvfrom(65536)
+                if self.is_cut:
+                    continue
+                if key.data:
+                    self._front.sendto(data, key.data)
+                    continue
+                if sender not in self._backs:
+                    self._backs[sender] = self._socket(sender)
+                self._backs[sender].sendto(data, ("127.0.0.1", 4780))
+
+    def __exit__(self, *error):
+        self.is_cut, self._is_open = True, False
+        self._front.sendto(b"", self._front.getsockname())
+        self._thread.join()
+        return super().__exit__(*error)
+
+
+class Cell:
+    """One scenario for one client, with a lock and a path of its own."""
+
+    def __init__(self, service, journal, rival, worker, lock, path):
+        self.service, self.journal, self.rival, self.worker, self.path = service, journal, rival, worker, path
+        self.lock, self.who = lock, f"{lock}/worker"
+
+    def use_own_process(self, *before):
+        self.worker = Worker(self.service, self.journal, self.worker.client, before)
+
+    def open(self, term=0, timeout=60_000):
+        self.worker.say("open", self.who, self.path.address, term, timeout)
+        self.expect("opened")
+
+    def lead(self, step, grace=0, hold_max=0, closes=0):
+        self.worker.say("lead", self.who, self.lock, step, grace, hold_max, closes)
+        self.expect("begin")
+
+    def close(self):
+        self.worker.say("close", self.who)
+
+    def expect(self, word, count=1):
+        self.journal.expect(self.who, word, count)
+
+    def succeed(self):
+        """Another client works as soon as it can."""
+        with self.rival.lock(self.lock, wait=60):
+            self.journal.add(f"{self.lock}/rival", "begin")
+            self.journal.add(f"{self.lock}/rival", "end")
+        self.journal.check(self.lock)
+
+
+def cut_off_leader_stops_in_time(cell):
+    cell.open()
+    cell.lead(step=100)
+    cell.path.is_cut = True
+    cell.succeed()
+    cell.path.is_cut = False
+    cell.expect("begin", 2)
+
+
+def cut_off_leader_gets_its_grace(cell):
+    cell.open(term=12_000)
+    cell.lead(step=1500, grace=4000)
+    cell.path.is_cut = True
+    cell.succeed()
+
+
+def leader_outlasts_an_outage(cell):
+    """A plain lock outlasts 12 s. With the usual renewal after 6 s, this leader would be told 7 s into the cut."""
+    cell.open(term=18_000)
+    cell.lead(step=0, grace=6000)
+    time.sleep(5)
+    cell.path.is_cut = True
+    time.sleep(8)
+    cell.path.is_cut = False
+    assert not cell.journal.count(cell.who, "told"), "it was told to stop"
+
+
+def close_gives_the_whole_grace(cell):
+    """The step is longer than the lease and than the client's timeout."""
+    cell.open(timeout=0)
+    cell.lead(step=6000, grace=LONG)
+    cell.close()
+    cell.succeed()
+    cell.expect("closed")
+    cell.expect("over")
+
+
+def leader_closes_its_client(cell):
+    cell.open(term=LONG)
+    cell.lead(step=1000, grace=LONG, closes=1)
+    cell.succeed()
+    cell.expect("over")
+
+
+def close_has_a_limit(cell):
+    cell.open(term=LONG, timeout=0)
+    cell.lead(step=LONG)
+    cell.close()
+    cell.expect("closed")
+    cell.expect("told")
+    cell.rival.lock(cell.lock, wait=60).release()
+
+
+def grace_follows_the_longest_hold(cell):
+    cell.open(term=LONG)
+    cell.lead(step=1000, grace=LONG, hold_max=3000)
+    cell.succeed()
+
+
+def revoked_leader_competes_again(cell):
+    cell.open()
+    cell.lead(step=100, grace=LONG)
+    cell.service.ask(1, "force-release", cell.lock)
+    cell.expect("begin", 2)
+    if cell.worker.client != "command":  # which kills a job that has no lock
+        cell.journal.check(cell.lock)
+
+
+def agent_replaces_a_killed_leader(cell):
+    cell.use_own_process("env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
+    cell.open(term=LONG)
+    cell.lead(step=0, grace=LONG)
+    cell.journal.add(cell.who, "killed")
+    cell.worker.kill()
+    cell.succeed()
+
+
+def wait_ends_by_its_limit(cell):
+    cell.open(term=LONG, timeout=LONG)
+    cell.path.is_cut = True
+    cell.worker.say("wait", cell.who, cell.lock, 100)
+    cell.expect("over")
+
+
+def close_ends_a_wait_in_an_outage(cell):
+    cell.open(term=2000, timeout=LONG)
+    with cell.rival.lock(cell.lock, wait=60):
+        cell.worker.say("wait", cell.who, cell.lock, LONG)
+        until("it waits", lambda: cell.rival.query(cell.lock).waiters)
+        cell.path.is_cut = True
+        until("its session ends", lambda: not cell.rival.query(cell.lock).waiters)
+        cell.close()
+        cell.expect("over")
+        cell.expect("closed")
+
+
+def namespace_in_code_wins(cell):
+    cell.use_own_process("env", "DRIFTLOCK_NAMESPACE=7")
+    cell.open(term=LONG)
+    cell.lead(step=0)
+    assert cell.rival.query(cell.lock).holders == 1, "it locks in another namespace"
+    # On a command line, an option overrides its variable in plain sight.
+    assert cell.worker.client == "command" or "DRIFTLOCK_NAMESPACE=7" in cell.worker.log.read_text(), "no warning"
+
+
+# The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
+ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
+          (revoked_leader_competes_again, wait_ends_by_its_limit, leader_closes_its_client,
+           close_ends_a_wait_in_an_outage),
+          (cut_off_leader_stops_in_time, cut_off_leader_gets_its_grace, leader_outlasts_an_outage,
+           close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
+
+
+def case_table(service):
+    clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
+    for client in clients:
+        program(client)
+    service.start(lease__term_max_ms=LONG)
+    service.start_agent()
+    os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
+    journal, rival = Journal(service), service.client(term=60, patience=60)
+    rival.lock("ready", wait=60).release()
+    workers = [Worker(service, journal, client) for client in clients]
+
+    def play(scenario, worker):
+        with Path() as path:
+            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path)
+            try:
+                scenario(cell)
+            finally:
+                cell.close() if cell.worker is worker else cell.worker.kill()
+
+    failures = []
+    print(" " * 32, *(f"{client:6}" for client in clients))
+    for scenarios in ROUNDS:
+        with concurrent.futures.ThreadPoolExecutor(len(scenarios) * len(workers)) as pool:
+            rows = {each.__name__: [pool.submit(play, each, worker) for worker in workers] for each in scenarios}
+        for name, row in rows.items():
+            errors = {client: cell.exception() for client, cell in zip(clients, row, strict=True)}
+            print(f"{name:32}", *(("FAILED" if errors[each] else "ok").ljust(max(len(each), 6)) for each in clients))
+            failures += [f"{name}, {client}: {error!r}" for client, error in errors.items() if error]
+    assert not failures, "\n".join(failures + [each.log.read_text()[-1000:] for each in workers])
+
+
+if __name__ == "__main__":
+    run_cases(globals())

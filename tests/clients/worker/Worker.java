@@ -1,0 +1,78 @@
+import driftlock.Client;
+import driftlock.DriftlockException;
+import driftlock.Lease;
+import driftlock.LockOptions;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The program of ../workers.py for the JVM. An instance is one command. */
+final class Worker {
+  private static final Map<String, Client> CLIENTS = new ConcurrentHashMap<>();
+
+  private final String[] words;
+  private final Client client;
+
+  private Worker(String line) {
+    words = line.split(" ");
+    client = CLIENTS.get(words[1]);
+  }
+
+  public static void main(String[] arguments) {
+    new BufferedReader(new InputStreamReader(System.in)).lines()
+        .forEach(line -> new Thread(new Worker(line)::obey).start());
+    System.exit(0);
+  }
+
+  private void obey() {
+    switch (words[0]) {
+      case "open" -> open();
+      case "lead" -> lead();
+      case "wait" -> client.tryAcquireAsync(words[2], LockOptions.EXCLUSIVE, time(0))
+          .whenComplete((lease, error) -> say(error == null && lease.isPresent() ? "granted" : "over"));
+      default -> close();
+    }
+  }
+
+  private void open() {
+    CLIENTS.put(words[1], Client.builder().server(words[2]).keyFile(Path.of(System.getenv("DRIFTLOCK_KEY_FILE")))
+        .namespace(0).term(time(0)).timeout(time(1)).connect());
+    say("opened");
+  }
+
+  private void lead() {
+    LockOptions options = LockOptions.EXCLUSIVE.holdMax(time(2));
+    try {
+      client.lead(words[2], time(1).isZero() ? options : options.grace(time(1)), this::work);
+    } catch (DriftlockException | InterruptedException closed) {
+      say("over");
+    }
+  }
+
+  private void work(Lease lease) throws InterruptedException {
+    say("begin");
+    if (!time(3).isZero()) {
+      close();
+    }
+    lease.ended().join();
+    say("told");
+    Thread.sleep(time(0).toMillis());
+    say("end");
+  }
+
+  private void close() {
+    client.close();
+    say("closed");
+  }
+
+  private Duration time(int index) {
+    return Duration.ofMillis(Long.parseLong(words[3 + index]));
+  }
+
+  private void say(String word) {
+    System.out.print(words[1] + " " + word + "\n");
+  }
+}

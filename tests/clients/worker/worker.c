@@ -1,0 +1,87 @@
+/* The program of ../workers.py for C. */
+#include <driftlock.h>
+#include <pthread.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { kMillisecondNs = 1000000, kPollUs = 20000, kClientsMax = 256 };
+
+typedef struct {
+  char verb[8], who[128], text[128];
+  long numbers[4];
+  driftlock_client* client;
+} Command;
+
+static void say(const Command* command, const char* word) {
+  dprintf(STDOUT_FILENO, "%s %s\n", command->who, word);
+}
+
+static void* close_client(void* user) {
+  const Command* command = user;
+  if (driftlock_close(command->client) == DRIFTLOCK_OK) say(command, "closed");
+  return NULL;
+}
+
+static void work(void* user, const driftlock_lock* lock) {
+  const Command* command = user;
+  say(command, "begin");
+  if (command->numbers[3]) close_client(user);
+  while (driftlock_still_held(lock)) usleep(kPollUs);
+  say(command, "told");
+  usleep((useconds_t)command->numbers[0] * 1000);
+  say(command, "end");
+}
+
+static void* lead(void* user) {
+  const Command* command = user;
+  driftlock_lock_options options = {.size = sizeof(options)};
+  options.grace_ns = command->numbers[1] * kMillisecondNs;
+  options.hold_max_ns = command->numbers[2] * kMillisecondNs;
+  driftlock_lead_with(command->client, command->text, strlen(command->text), &options, work, user);
+  say(command, "over");
+  return NULL;
+}
+
+static void answered(void* user, uint64_t operation, int outcome, driftlock_lock* lock) {
+  (void)operation;
+  say(user, outcome == DRIFTLOCK_OK ? "granted" : "over");
+  driftlock_release_start(lock);
+}
+
+static void obey(Command* command) {
+  ENTRY* const known = hsearch((ENTRY){command->who, NULL}, ENTER);
+  command->client = known->data;
+  if (strcmp(command->verb, "open") == 0) {
+    const driftlock_options options = {.size = sizeof(options),
+                                       .server = command->text,
+                                       .key_file = getenv("DRIFTLOCK_KEY_FILE"),
+                                       .term_ns = command->numbers[0] * kMillisecondNs,
+                                       .timeout_ns = command->numbers[1] * kMillisecondNs};
+    if (driftlock_connect(&options, &command->client) == DRIFTLOCK_OK) say(command, "opened");
+    known->data = command->client;
+  } else if (strcmp(command->verb, "wait") == 0) {
+    const driftlock_lock_options options = {.size = sizeof(options),
+                                            .wait_ns = command->numbers[0] * kMillisecondNs};
+    driftlock_acquire_start(command->client, command->text, strlen(command->text), &options,
+                            answered, command);
+  } else {
+    pthread_t thread;
+    pthread_create(&thread, NULL, strcmp(command->verb, "lead") == 0 ? lead : close_client,
+                   command);
+  }
+}
+
+int main(void) {
+  hcreate(kClientsMax);
+  for (char line[512]; fgets(line, sizeof(line), stdin) != NULL;) {
+    Command* const command = calloc(1, sizeof(Command));
+    long* const numbers = command->numbers;
+    sscanf(line, "%7s %127s %127s %ld %ld %ld %ld", command->verb, command->who, command->text,
+           numbers, numbers + 1, numbers + 2, numbers + 3);
+    obey(command);
+  }
+  return 0;
+}

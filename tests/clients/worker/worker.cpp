@@ -1,0 +1,66 @@
+// The program of ../workers.py for C++.
+#include <unistd.h>
+
+#include <driftlock.hpp>
+#include <iostream>
+#include <sstream>
+
+namespace {
+
+using std::chrono::milliseconds;
+
+struct Command {
+  std::string verb, who, text;
+  std::array<int, 4> numbers{};
+  driftlock::connection service;
+
+  [[nodiscard]] milliseconds time(std::size_t index) const { return milliseconds(numbers[index]); }
+  void say(const char* word) const { dprintf(STDOUT_FILENO, "%s %s\n", who.c_str(), word); }
+};
+
+void close_client(const Command& command) {
+  command.service.close();
+  command.say("closed");
+}
+
+void lead(const Command& command) {
+  const auto work = [&command](const driftlock::held_lock& lock) {
+    command.say("begin");
+    if (command.numbers[3] != 0) close_client(command);
+    while (lock.held()) std::this_thread::sleep_for(milliseconds(20));
+    command.say("told");
+    std::this_thread::sleep_for(command.time(0));
+    command.say("end");
+  };
+  command.service.lead(command.text, {.hold_max = command.time(2), .grace = command.time(1)}, work);
+  command.say("over");
+}
+
+}  // namespace
+
+int main() {
+  std::map<std::string, driftlock::connection> services;
+  for (std::string line; std::getline(std::cin, line);) {
+    Command command;
+    std::istringstream words(line);
+    words >> command.verb >> command.who >> command.text;
+    for (int& number : command.numbers) words >> number;
+    command.service = services[command.who];
+    if (command.verb == "open") {
+      std::error_code error;
+      services[command.who] = driftlock::connect({.server = command.text,
+                                                  .key_file = std::getenv("DRIFTLOCK_KEY_FILE"),
+                                                  .term = command.time(0),
+                                                  .timeout = command.time(1)},
+                                                 error);
+      if (!error) command.say("opened");
+    } else if (command.verb == "wait") {
+      command.service.async_lock(command.text, {.wait = command.time(0)},
+                                 [command](std::error_code error, driftlock::held_lock) {
+                                   command.say(error ? "over" : "granted");
+                                 });
+    } else {
+      std::thread(command.verb == "lead" ? lead : close_client, command).detach();
+    }
+  }
+}

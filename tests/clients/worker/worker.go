@@ -1,0 +1,76 @@
+// The program of ../workers.py for Go.
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"time"
+
+	"driftlock"
+)
+
+type command struct {
+	verb, who, text string
+	times           [4]time.Duration
+	client          *driftlock.Client
+}
+
+func (c command) close() {
+	c.client.Close()
+	fmt.Println(c.who, "closed")
+}
+
+func (c command) work(ctx context.Context, _ uint64) {
+	if fmt.Println(c.who, "begin"); c.times[3] != 0 {
+		c.close()
+	}
+	<-ctx.Done()
+	fmt.Println(c.who, "told")
+	time.Sleep(c.times[0])
+	fmt.Println(c.who, "end")
+}
+
+func (c command) lead() {
+	options := []driftlock.Option{driftlock.HoldMax(c.times[2])}
+	if c.times[1] != 0 {
+		options = append(options, driftlock.Grace(c.times[1]))
+	}
+	c.client.Elect(context.Background(), c.text, driftlock.LeaderCallbacks{OnStartedLeading: c.work}, options...)
+	fmt.Println(c.who, "over")
+}
+
+func (c command) wait() {
+	ctx, cancel := context.WithTimeout(context.Background(), c.times[0])
+	defer cancel()
+	if lock, err := c.client.Lock(ctx, c.text); err != nil {
+		fmt.Println(c.who, "over")
+	} else {
+		fmt.Println(c.who, "granted")
+		lock.Unlock()
+	}
+}
+
+func main() {
+	clients := map[string]*driftlock.Client{}
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var c command
+		fmt.Sscan(input.Text(), &c.verb, &c.who, &c.text, &c.times[0], &c.times[1], &c.times[2], &c.times[3])
+		for i := range c.times {
+			c.times[i] *= time.Millisecond
+		}
+		if c.client = clients[c.who]; c.verb != "open" {
+			go map[string]func(){"lead": c.lead, "wait": c.wait, "close": c.close}[c.verb]()
+			continue
+		}
+		client, err := driftlock.Connect(context.Background(), driftlock.Config{
+			Servers: c.text, KeyFile: os.Getenv("DRIFTLOCK_KEY_FILE"), Term: c.times[0], Timeout: c.times[1]})
+		if err != nil {
+			log.Fatal(err)
+		}
+		clients[c.who] = client
+		fmt.Println(c.who, "opened")
+	}
+}

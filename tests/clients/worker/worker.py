@@ -1,0 +1,91 @@
+"""The program of ../workers.py for Python. usage: worker.py python|pure-python|asyncio"""
+import asyncio
+import contextlib
+import os
+import sys
+import threading
+import time
+
+import driftlock
+
+POLL_S = 0.02
+clients = {}
+
+
+def say(who, word):
+    os.write(1, f"{who} {word}\n".encode())
+
+
+def given(**named):
+    return {name: value for name, value in named.items() if value}
+
+
+def connect(who, server, term, timeout):
+    clients[who] = driftlock.Client(server, key_file=os.environ["DRIFTLOCK_KEY_FILE"],
+                                    **given(term=term, patience=timeout))
+    say(who, "opened")
+
+
+def close(who):
+    clients[who].close()
+    say(who, "closed")
+
+
+def lead(who, name, step, grace, hold_max, closes):
+    with contextlib.suppress(driftlock.DriftlockError):
+        for lock in clients[who].lead(name, **given(grace=grace, hold_max=hold_max)):
+            say(who, "begin")
+            if closes:
+                close(who)
+            while lock.still_held():
+                time.sleep(POLL_S)
+            say(who, "told")
+            time.sleep(step)
+            say(who, "end")
+    say(who, "over")
+
+
+async def lead_async(who, name, step, grace, hold_max, closes):
+    with contextlib.suppress(driftlock.DriftlockError):
+        async for lock in clients[who].lead_async(name, **given(grace=grace, hold_max=hold_max)):
+            say(who, "begin")
+            if closes:
+                close(who)
+            while lock.still_held():
+                await asyncio.sleep(POLL_S)
+            say(who, "told")
+            await asyncio.sleep(step)
+            say(who, "end")
+    say(who, "over")
+
+
+def wait(who, name, limit):
+    try:
+        with clients[who].lock(name, wait=limit):
+            say(who, "granted")
+    except driftlock.DriftlockError:
+        say(who, "over")
+
+
+async def wait_async(who, name, limit):
+    try:
+        async with clients[who].lock_async(name, wait=limit):
+            say(who, "granted")
+    except driftlock.DriftlockError:
+        say(who, "over")
+
+
+def main():
+    calls = {"open": connect, "close": close, "lead": lead, "wait": wait}
+    coroutines = {"lead": lead_async, "wait": wait_async} if sys.argv[1] == "asyncio" else {}
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    for verb, *words in map(str.split, sys.stdin):
+        arguments = *words[:2], *(int(each) / 1000 for each in words[2:])
+        if verb in coroutines:
+            asyncio.run_coroutine_threadsafe(coroutines[verb](*arguments), loop)
+        else:
+            threading.Thread(target=calls[verb], args=arguments, daemon=True).start()
+
+
+main()

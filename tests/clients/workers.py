@@ -1,0 +1,107 @@
+"""One small program for each client, which does work under locks through public calls, and the checker of that work.
+
+A program reads commands from its input. ID names one of its clients, and times are in milliseconds (0: the default).
+
+    open ID SERVER TERM TIMEOUT             connects with the server, the key and namespace 0 named in code: `opened`
+    lead ID LOCK STEP GRACE HOLD_MAX CLOSES takes part in an election. A leader says `begin`, closes its client if
+                                            CLOSES is 1, says `told` once it must stop, finishes its step, and says
+                                            `end`. `over` is the end of the election
+    wait ID LOCK LIMIT                      waits for a lock, without a thread if it can: `granted` or `over`
+    close ID                                `closed`
+
+It answers with lines `ID WORD`. All programs append them to one file, so their order needs no clock."""
+import functools
+import os
+import pathlib
+import subprocess
+import sys
+
+import runtimes
+from harness import until
+from toolchains import TOP, call, cargo, go
+
+CLIENTS = "c", "cpp", "python", "pure-python", "asyncio", "go", "rust", "java", "node", "command"
+SOURCES = TOP / "tests/clients/worker"
+WORK = pathlib.Path(os.environ["WORK"])
+
+
+@functools.cache
+def program(client):
+    if client == "go":
+        own = WORK / f"worker_go_{pathlib.Path(sys.argv[0]).stem}"  # tests run beside each other
+        go(WORK, "build", "-o", own, SOURCES / "worker.go")
+        return [own]
+    if client == "rust":
+        cargo(WORK, "build", "--example", "worker")
+        return [WORK / "rust/debug/examples/worker"]
+    if client == "java":
+        classes = WORK / f"worker_java_{pathlib.Path(sys.argv[0]).stem}"
+        call("javac", f"-J{runtimes.QUICK_START}", "-d", classes, SOURCES / "Worker.java",
+             *runtimes.JAVA.glob("src/main/java/driftlock/*.java"))
+        return ["java", runtimes.QUICK_START, "-XX:-UsePerfData", "-cp", classes,
+                f"-Ddriftlock.native={WORK.parents[1]}/tools/portable", "Worker"]
+    if client == "node":
+        return [*runtimes.node(WORK), SOURCES / "worker.mjs"]
+    if client == "command":
+        return [sys.executable, SOURCES / "command.py", sys.argv[2]]
+    if client in ("c", "cpp"):
+        return [WORK / f"worker_{client}"]
+    library = "none" if client == "pure-python" else WORK.parents[1] / "hw/libdriftlock.so"
+    return ["env", f"PYTHONPATH={TOP}/tools/python", f"DRIFTLOCK_LIBRARY={library}", sys.executable,
+            SOURCES / "worker.py", client]
+
+
+class Journal:
+    """The file of answers. An ID is LOCK/WHO."""
+
+    def __init__(self, service):
+        self.path = service.folder / "journal"
+        self.file = service.enter_context(self.path.open("ab", buffering=0))
+
+    def add(self, who, word):
+        self.file.write(f"{who} {word}\n".encode())
+
+    def count(self, who, word):
+        return self.path.read_text().count(f"{who} {word}\n")
+
+    def expect(self, who, word, count=1):
+        until(f"{who} says {word}", lambda: self.count(who, word) >= count)
+
+    def check(self, lock):
+        """No work begins while other work runs, and none is told twice. Returns who works now, or None."""
+        working, is_told, killed = None, False, set()
+        for line in self.path.read_text().split("\n")[:-1]:
+            who, word = line.split()
+            if not who.startswith(f"{lock}/") or who in killed:
+                continue
+            if word == "begin":
+                assert working is None, f"{who} began while {working} still worked"
+                working, is_told = who, False
+            elif word == "told":
+                assert who == working and not is_told, f"{who} was told twice"
+                is_told = True
+            elif word == "killed":
+                killed.add(who)
+            if word in ("end", "killed") and who == working:
+                working = None
+        return working
+
+
+class Worker:
+    """One process of a client's program."""
+
+    def __init__(self, service, journal, client, before=()):
+        self.client, self.log = client, service.folder / f"{client}.log"
+        with self.log.open("ab") as log:
+            self._process = subprocess.Popen(
+                [*before, *program(client)], stdin=subprocess.PIPE, stdout=journal.file, stderr=log, bufsize=0,
+                env={**os.environ, "DRIFTLOCK_KEY_FILE": str(service.folder / "client")})
+        service.callback(self.kill)
+
+    def say(self, *words):
+        self._process.stdin.write(" ".join(map(str, words)).encode() + b"\n")
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait()
+        self._process.stdin.close()
