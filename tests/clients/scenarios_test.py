@@ -22,7 +22,7 @@ class Path(contextlib.ExitStack):
 
     def __init__(self):
         super().__init__()
-        self.is_cut, self._is_open = False, True
+        self.is_cut, self._is_open, self.asked_at = False, True, 0
         self._selector = self.enter_context(selectors.DefaultSelector())
         self._front, self._backs = self._socket(None), {}
         self.address = f"127.0.0.1:{self._front.getsockname()[1]}"
@@ -46,6 +46,7 @@ class Path(contextlib.ExitStack):
                     continue
                 if sender not in self._backs:
                     self._backs[sender] = self._socket(sender)
+                self.asked_at = time.monotonic()
                 self._backs[sender].sendto(data, ("127.0.0.1", 4780))
 
     def __exit__(self, *error):
@@ -107,7 +108,8 @@ def leader_outlasts_an_outage(cell):
     """A plain lock outlasts 12 s. With the usual renewal after 6 s, this leader would be told 7 s into the cut."""
     cell.open(term=18_000)
     cell.lead(step=0, grace=6000)
-    time.sleep(5)
+    latest = time.monotonic() + 9
+    until("a usual renewal is near", lambda: time.monotonic() > min(cell.path.asked_at + 5, latest))
     cell.path.is_cut = True
     time.sleep(8)
     cell.path.is_cut = False
@@ -167,20 +169,27 @@ def agent_replaces_a_killed_leader(cell):
 def wait_ends_by_its_limit(cell):
     cell.open(term=LONG, timeout=LONG)
     cell.path.is_cut = True
-    cell.worker.say("wait", cell.who, cell.lock, 100)
+    cell.worker.say("wait", cell.who, cell.lock, 100, 0)
     cell.expect("over")
 
 
 def close_ends_a_wait_in_an_outage(cell):
     cell.open(term=2000, timeout=LONG)
     with cell.rival.lock(cell.lock, wait=60):
-        cell.worker.say("wait", cell.who, cell.lock, LONG)
+        cell.worker.say("wait", cell.who, cell.lock, LONG, 0)
         until("it waits", lambda: cell.rival.query(cell.lock).waiters)
         cell.path.is_cut = True
         until("its session ends", lambda: not cell.rival.query(cell.lock).waiters)
         cell.close()
         cell.expect("over")
         cell.expect("closed")
+
+
+def wait_covers_a_full_table(cell):
+    """The table has room for two kept locks, so the last client waits for longer than its timeout."""
+    cell.open(term=LONG, timeout=0)
+    cell.worker.say("wait", cell.who, cell.lock, LONG, 1500)
+    cell.expect("granted")
 
 
 def namespace_in_code_wins(cell):
@@ -195,7 +204,7 @@ def namespace_in_code_wins(cell):
 # The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
 ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
           (revoked_leader_competes_again, wait_ends_by_its_limit, leader_closes_its_client,
-           close_ends_a_wait_in_an_outage),
+           close_ends_a_wait_in_an_outage, wait_covers_a_full_table),
           (cut_off_leader_stops_in_time, cut_off_leader_gets_its_grace, leader_outlasts_an_outage,
            close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
 
@@ -204,7 +213,7 @@ def case_table(service):
     clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
     for client in clients:
         program(client)
-    service.start(lease__term_max_ms=LONG)
+    service.start(lease__term_max_ms=LONG, limits__kept_max=2)
     service.start_agent()
     os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
     journal, rival = Journal(service), service.client(term=60, patience=60)

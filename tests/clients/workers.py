@@ -6,7 +6,7 @@ A program reads commands from its input. ID names one of its clients, and times 
     lead ID LOCK STEP GRACE HOLD_MAX CLOSES takes part in an election. A leader says `begin`, closes its client if
                                             CLOSES is 1, says `told` once it must stop, finishes its step, and says
                                             `end`. `over` is the end of the election
-    wait ID LOCK LIMIT                      waits for a lock, without a thread if it can: `granted` or `over`
+    wait ID LOCK LIMIT HOLD_MIN             waits for a lock, without a thread if it can: `granted` or `over`
     close ID                                `closed`
 
 It answers with lines `ID WORD`. All programs append them to one file, so their order needs no clock."""

@@ -135,12 +135,12 @@ func (l *Lock) storeTerms(ctx context.Context, wanted wish) (err error) {
 }
 
 // storeLeastHold does not cancel its request, because only the answer has the secret that ends the hold.
-// A deadline of ctx covers a slow store. Without a deadline, a broken store is reported.
+// A deadline of ctx covers a slow store and a full table. Without a deadline, they are reported.
 func (l *Lock) storeLeastHold(ctx context.Context, duration time.Duration) error {
 	outcome := make(chan error)
 	go func() {
 		err := l.keepLeast(duration)
-		for _, isLimited := ctx.Deadline(); isLimited && errors.Is(err, ErrNotStored); err = l.keepLeast(duration) {
+		for _, isLimited := ctx.Deadline(); isLimited && mayBeKeptLater(err); err = l.keepLeast(duration) {
 			if sleep(ctx, retryPause); ctx.Err() != nil {
 				break
 			}
@@ -163,6 +163,10 @@ func (l *Lock) storeLeastHold(ctx context.Context, duration time.Duration) error
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func mayBeKeptLater(err error) bool {
+	return errors.Is(err, ErrNotStored) || errors.Is(err, ErrFull) || errors.Is(err, ErrQuota)
 }
 
 func (l *Lock) keepLeast(duration time.Duration) error {

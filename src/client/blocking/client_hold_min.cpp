@@ -19,6 +19,7 @@ client::Operation keep_of(const client::Operation& acquire, Nanoseconds for_ns, 
   keep.token = token;
   keep.page_from = static_cast<std::uint64_t>(for_ns);
   keep.patience_ns = patience_ns;
+  keep.stands_by = acquire.wait_ns != 0 && acquire.wait_ns != kNever;
   return keep;
 }
 
@@ -28,7 +29,9 @@ Nanoseconds storing_ends_at(const client::Operation& acquire, Nanoseconds now_ns
 }
 
 bool is_worth_repeating(const Result<client::Completion>& kept) {
-  return kept.ok() && may_be_stored_later(kept->reply);
+  return kept.ok() &&
+         (may_be_stored_later(kept->reply) || kept->reply.status == wire::Status::kFull ||
+          kept->reply.status == wire::Status::kQuota);
 }
 
 }  // namespace

@@ -223,6 +223,7 @@ bool Operations::settle(Link& link, Completion& completion, const LocalTime& now
   if (try_again(routed, completion, now)) return false;
   if (completion.reply.status == wire::Status::kNotStored && await_store(routed, completion, now))
     return false;
+  if (completion.op == wire::Op::kKeepFor && await_room(routed, completion, now)) return false;
   if (routed->was_not_stored && completion.op == wire::Op::kEndKept &&
       completion.reply.status == wire::Status::kNotHeld) {
     completion.reply.status = wire::Status::kOk;
@@ -346,6 +347,19 @@ bool Operations::await_store(Route routed, const Completion& completion, const L
   dispatch_deferred(now);
   dispatch(routed_.add(++last_id_, undo, now.local_ns), now);
   return false;
+}
+
+// A request to keep that stands by asks again while the table or a quota is full. True if it does.
+bool Operations::await_room(Route routed, const Completion& completion, const LocalTime& now) {
+  constexpr Nanoseconds kPauseNs = 250 * kMillisecond;
+  const wire::Status status = completion.reply.status;
+  if ((status != wire::Status::kFull && status != wire::Status::kQuota) ||
+      !routed->operation().stands_by || router_.is_closing() ||
+      now.local_ns >= routed->give_up_ns())
+    return false;
+  routed->link = nullptr;
+  routed_.retry_at(*routed, now.local_ns + kPauseNs);
+  return true;
 }
 
 // A conversion is sent again. Takes back the acquires behind it, which would otherwise go first.

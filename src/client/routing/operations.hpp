@@ -63,6 +63,7 @@ class Operations {
   [[nodiscard]] bool release_homeless(Route routed);
   [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
   [[nodiscard]] bool await_store(Route routed, const Completion& completion, const LocalTime& now);
+  [[nodiscard]] bool await_room(Route routed, const Completion& completion, const LocalTime& now);
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   [[nodiscard]] bool is_overlong_conversion(const Routed& routed) const;
   void end_overlong_holds(const LocalTime& now);

@@ -82,6 +82,8 @@ std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation
   if (found == unused_.end()) return std::nullopt;
   const EarlyLock early = found->second;
   unused_.erase(found);  // taken now, or the request will find it at the node
+  if (operation.stands_by && early.until_ns != kNever)
+    return std::nullopt;  // too short for a grace
   const NodeClock& clock = lease_.node_clock();
   const Nanoseconds round_trips_ns = 4 * (clock.round_trip_ns() + 4 * clock.deviation_ns());
   if (early.grant.token == 0 || operation.mode != wire::Mode::kExclusive || operation.take_over ||

@@ -31,8 +31,9 @@ final class Worker {
     switch (words[0]) {
       case "open" -> open();
       case "lead" -> lead();
-      case "wait" -> client.tryAcquireAsync(words[2], LockOptions.EXCLUSIVE, time(0))
-          .whenComplete((lease, error) -> say(error == null && lease.isPresent() ? "granted" : "over"));
+      case "wait" -> client.tryAcquireAsync(words[2], LockOptions.EXCLUSIVE.holdMin(time(1)), time(0))
+          .thenAccept(lease -> lease.orElseThrow().close())
+          .whenComplete((nothing, error) -> say(error == null ? "granted" : "over"));
       default -> close();
     }
   }

@@ -48,6 +48,6 @@ for verb, who, *rest in map(str.split, sys.stdin):
         start(who, "lead", lock, *times(grace=grace, hold_max=hold_max), "--", "sh", "-c", WRAPPER, "sh", JOB, who,
               str(int(step) / 1000), closes)
     elif verb == "wait":
-        start(who, "run", rest[0], *times(wait=rest[1]), "--", "true")
+        start(who, "run", rest[0], *times(wait=rest[1], hold_min=rest[2]), "--", "true")
     else:
         threading.Thread(target=close, args=(who,)).start()

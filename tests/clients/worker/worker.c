@@ -64,7 +64,8 @@ static void obey(Command* command) {
     known->data = command->client;
   } else if (strcmp(command->verb, "wait") == 0) {
     const driftlock_lock_options options = {.size = sizeof(options),
-                                            .wait_ns = command->numbers[0] * kMillisecondNs};
+                                            .wait_ns = command->numbers[0] * kMillisecondNs,
+                                            .hold_min_ns = command->numbers[1] * kMillisecondNs};
     driftlock_acquire_start(command->client, command->text, strlen(command->text), &options,
                             answered, command);
   } else {

@@ -55,7 +55,8 @@ int main() {
                                                  error);
       if (!error) command.say("opened");
     } else if (command.verb == "wait") {
-      command.service.async_lock(command.text, {.wait = command.time(0)},
+      command.service.async_lock(command.text,
+                                 {.wait = command.time(0), .hold_min = command.time(1)},
                                  [command](std::error_code error, driftlock::held_lock) {
                                    command.say(error ? "over" : "granted");
                                  });

@@ -45,7 +45,11 @@ func (c command) lead() {
 func (c command) wait() {
 	ctx, cancel := context.WithTimeout(context.Background(), c.times[0])
 	defer cancel()
-	if lock, err := c.client.Lock(ctx, c.text); err != nil {
+	var options []driftlock.Option
+	if c.times[1] != 0 {
+		options = append(options, driftlock.HoldMin(c.times[1]))
+	}
+	if lock, err := c.client.Lock(ctx, c.text, options...); err != nil {
 		fmt.Println(c.who, "over")
 	} else {
 		fmt.Println(c.who, "granted")

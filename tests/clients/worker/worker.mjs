@@ -25,8 +25,8 @@ const commands = {
     await managers.get(who).lead(name, { grace: grace || undefined, holdMax }, work).catch(() => console.log(who, "over"));
   },
 
-  async wait(who, name, limit) {
-    console.log(who, await managers.get(who).request(name, { signal: AbortSignal.timeout(limit) }, () => "granted").catch(() => "over"));
+  async wait(who, name, limit, holdMin) {
+    console.log(who, await managers.get(who).request(name, { signal: AbortSignal.timeout(limit), holdMin }, () => "granted").catch(() => "over"));
   },
 
   async close(who) {

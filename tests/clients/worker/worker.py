@@ -59,17 +59,17 @@ async def lead_async(who, name, step, grace, hold_max, closes):
     say(who, "over")
 
 
-def wait(who, name, limit):
+def wait(who, name, limit, hold_min):
     try:
-        with clients[who].lock(name, wait=limit):
+        with clients[who].lock(name, wait=limit, hold_min=hold_min or None):
             say(who, "granted")
     except driftlock.DriftlockError:
         say(who, "over")
 
 
-async def wait_async(who, name, limit):
+async def wait_async(who, name, limit, hold_min):
     try:
-        async with clients[who].lock_async(name, wait=limit):
+        async with clients[who].lock_async(name, wait=limit, hold_min=hold_min or None):
             say(who, "granted")
     except driftlock.DriftlockError:
         say(who, "over")

@@ -7,6 +7,8 @@ const LOCK_DELAY_MAX = 60000;
 const MODES = ["exclusive", "shared"];
 const SEMAPHORE = 2;
 const GROUP_MAX = 16;
+// Only a limited wait covers the storing of a least hold. The signal is the real limit; this is 30 years.
+const UNTIL_ABORT = 1e12;
 
 /** @param {string} message */
 function notSupported(message) {
@@ -114,7 +116,7 @@ function lockRequest(name, options) {
     modeNumber: size === undefined ? MODES.indexOf(mode) : SEMAPHORE,
     size: integer("size", size ?? 1, 1, UINT16_MAX),
     permits: integer("permits", permits ?? 1, 1, size ?? 1),
-    wait: ifAvailable ? 0 : Infinity,
+    wait: ifAvailable ? 0 : signal && holdMin ? UNTIL_ABORT : Infinity,
     holdMin: duration("holdMin", holdMin),
     holdMax: duration("holdMax", holdMax),
     grace: duration("grace", grace),

@@ -24,7 +24,7 @@ def attempt(deadline: float) -> Iterator[None]:
     try:
         yield
     except Refused as error:
-        if error.status != Status.NOT_STORED or time.monotonic() >= deadline:
+        if error.status not in (Status.NOT_STORED, Status.FULL, Status.QUOTA) or time.monotonic() >= deadline:
             raise
 
 

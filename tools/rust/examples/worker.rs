@@ -43,6 +43,7 @@ impl Command {
                 self.say("over");
             }
             "wait" => {
+                let client = client.with_hold_min(self.time(1));
                 let lock = client.acquire(&self.0[2], Mode::Exclusive, Wait::For(self.time(0)));
                 self.say(if lock.is_ok() { "granted" } else { "over" });
             }
