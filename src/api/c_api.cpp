@@ -334,7 +334,11 @@ int driftlock_lead_with(driftlock_client* owner, const char* key, size_t key_len
       .resizes = asked.resizes};
   const auto work = [&](const Lock& lock) {
     const driftlock_lock shown{owner, {}, &lock};
+    if (given == nullptr) return lead(user, &shown);
+    // The election's stop must not cancel the calls of the leader's last step.
+    const driftlock_stop* const stop = std::exchange(stop_in_use, nullptr);
     lead(user, &shown);
+    stop_in_use = stop;
   };
   const std::int64_t grace_ns = copy_of(given).grace_ns;
   const driftlock::Status led =

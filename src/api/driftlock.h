@@ -245,8 +245,8 @@ int driftlock_set_value(const driftlock_lock* lock, const char* value, size_t va
  * client competes again; in the second, the result is DRIFTLOCK_OK. The library owns the lock. */
 int driftlock_lead(driftlock_client* client, const char* key, size_t key_length,
                    void (*lead)(void* user, const driftlock_lock* lock), void* user);
-/* The same with options, such as hold_max_ns and grace_ns. This thread's stop tells the leader to
- * stop, and ends the election with DRIFTLOCK_CANCELLED. */
+/* The same with options, such as hold_max_ns and grace_ns. Unless they are null, this thread's stop
+ * tells the leader to stop, and ends the election with DRIFTLOCK_CANCELLED. */
 int driftlock_lead_with(driftlock_client* client, const char* key, size_t key_length,
                         const driftlock_lock_options* options,
                         void (*lead)(void* user, const driftlock_lock* lock), void* user);
