@@ -186,9 +186,9 @@ def close_ends_a_wait_in_an_outage(cell):
 
 
 def wait_covers_a_full_table(cell):
-    """The table has room for two kept locks, so the last client waits for longer than its timeout."""
+    """The rival has filled the table of kept locks for longer than the client's timeout."""
     cell.open(term=LONG, timeout=0)
-    cell.worker.say("wait", cell.who, cell.lock, LONG, 1500)
+    cell.worker.say("wait", cell.who, cell.lock, LONG, 100)
     cell.expect("granted")
 
 
@@ -213,7 +213,8 @@ def case_table(service):
     clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
     for client in clients:
         program(client)
-    service.start(lease__term_max_ms=LONG, limits__kept_max=2)
+    # A predictor that acts would ask for renewals, and so hide a leader that renews too late.
+    service.start(lease__term_max_ms=LONG, limits__kept_max=1, predict__mode="shadow")
     service.start_agent()
     os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
     journal, rival = Journal(service), service.client(term=60, patience=60)
@@ -231,6 +232,8 @@ def case_table(service):
     failures = []
     print(" " * 32, *(f"{client:6}" for client in clients))
     for scenarios in ROUNDS:
+        if wait_covers_a_full_table in scenarios:
+            rival.lock("filler", hold_min=7).release()
         with concurrent.futures.ThreadPoolExecutor(len(scenarios) * len(workers)) as pool:
             rows = {each.__name__: [pool.submit(play, each, worker) for worker in workers] for each in scenarios}
         for name, row in rows.items():
