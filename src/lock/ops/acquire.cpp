@@ -216,7 +216,13 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
   const bool parks = !tries && (asked.request.flags & wire::kMayPark) != 0;
   const bool for_early = tries && claims_.early.on(lock) != kNil;
-  const Nanoseconds wait_ns = !tries      ? duration_of(asked.request.wait_ns)
+  // A short wait for a free lock must not fail where a try would succeed.
+  const LockRecord& state = ledger_.locks.lock(lock);
+  const bool lacks_only_cover =
+      asked.granting == Status::kOk && !ledger_.locks.has_waiters(lock) &&
+      state.permits_used + asked.wanted <= std::min(state.permits_max, asked.size);
+  const Nanoseconds least_ns = lacks_only_cover ? kCoverNs : 0;
+  const Nanoseconds wait_ns = !tries      ? std::max(duration_of(asked.request.wait_ns), least_ns)
                               : for_early ? kTryWaitNs
                                           : kCoverNs;
   const std::uint32_t claim = claims_.waits.add(

@@ -311,5 +311,14 @@ TEST_F(RosterEngine, AWaiterHearsOfItsDeadlockAndIsStillGranted) {
   EXPECT_EQ(pushed().status, Status::kOk);
 }
 
+TEST_F(RosterEngine, AShortWaitForAFreeLockOutlastsTheStandbysReceipt) {
+  Client client = open();
+  pass_confirming(3 * kSecond);
+  ASSERT_EQ(acquire(client, "x", kMillisecond).status, Status::kQueued);
+  pass(50 * kMillisecond);
+  confirm();
+  EXPECT_EQ(pushed().status, Status::kOk);
+}
+
 }  // namespace engine_roster_test
 }  // namespace driftlock::test
