@@ -230,7 +230,8 @@ int stand_in_front(const Front& front, pid_t keeper, Signals& signals, const Rep
     Signals::pass_on(keeper, *signal);
     if (signal->number == SIGTSTP) {
       Signals::suspend();
-      Signals::pass_on(keeper, {SIGCONT, false, false});
+      // The real SIGCONT merges with this one at the keeper, so this one must reach the job.
+      Signals::pass_on(keeper, {.number = SIGCONT, .by_process = true});
     }
   }
 }
@@ -281,7 +282,7 @@ Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
 void add_job_options(CommandSyntax& line, HoldSettings& own) {
   add_lock_options(line, own);
   line.duration("--grace", own.grace_ns,
-                "the time between SIGTERM and SIGKILL if the job must end [1s]");
+                "the time between SIGTERM and SIGKILL if driftlock ends the job [1s]");
   line.duration("--hold-max", own.hold_max_ns,
                 "stop the command and release the lock after this time without `driftlock extend` "
                 "[no limit]");

@@ -117,6 +117,24 @@ def keys_suspend(bench):
     terminal.end()
 
 
+def one_sigcont_continues_the_job(bench):
+    def is_stopped(pid):
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] == "T"
+
+    # The kernel discards SIGTSTP in an orphaned process group, so `run` gets a group in this session.
+    with subprocess.Popen([COMMAND, "run", "c", "--", "sh", "-c", "echo $$; exec sleep 300"], stdout=subprocess.PIPE,
+                          env={**os.environ, **bench.environment}, preexec_fn=os.setpgrp) as front:
+        try:
+            both = front.pid, int(front.stdout.readline())
+            for _ in range(10):
+                front.send_signal(signal.SIGTSTP)
+                until("both are stopped", lambda: all(map(is_stopped, both)))
+                front.send_signal(signal.SIGCONT)
+                until("both run", lambda: not any(map(is_stopped, both)))
+        finally:
+            front.kill()
+
+
 def a_suspended_wait_starts_nothing(bench):
     with bench.client("lock", "w") as holder:
         holder.wait_for("locked")
@@ -332,7 +350,7 @@ def main():
                          leads_once_whatever_the_status, a_reload_ends_nothing, an_interrupted_wait_for_children_fails,
                          a_signal_ends_the_wait_for_a_node, passes_on_no_signal_state_of_its_own,
                          removes_what_a_killed_run_has_left, a_suspended_wait_starts_nothing,
-                         a_reload_spares_the_workers):
+                         a_reload_spares_the_workers, one_sigcont_continues_the_job):
                 case(bench)
                 print(f"{case.__name__}: ok", flush=True)
 
