@@ -17,8 +17,9 @@ import subprocess
 import sys
 
 import runtimes
+from actors import compiled
 from harness import until
-from toolchains import TOP, call, cargo, go
+from toolchains import TOP, call
 
 CLIENTS = "c", "cpp", "python", "pure-python", "asyncio", "go", "rust", "java", "node", "command"
 SOURCES = TOP / "tests/clients/worker"
@@ -27,13 +28,8 @@ WORK = pathlib.Path(os.environ["WORK"])
 
 @functools.cache
 def program(client):
-    if client == "go":
-        own = WORK / f"worker_go_{pathlib.Path(sys.argv[0]).stem}"  # tests run beside each other
-        go(WORK, "build", "-o", own, SOURCES / "worker.go")
-        return [own]
-    if client == "rust":
-        cargo(WORK, "build", "--example", "worker")
-        return [WORK / "rust/debug/examples/worker"]
+    if client in ("go", "rust"):
+        return [compiled(WORK, client, "worker")]
     if client == "java":
         classes = WORK / f"worker_java_{pathlib.Path(sys.argv[0]).stem}"
         call("javac", f"-J{runtimes.QUICK_START}", "-d", classes, SOURCES / "Worker.java",
