@@ -53,7 +53,7 @@ class Watchdog {
   void move(const Deadlines& deadlines);
   void kill_with_both(pid_t process_group) const;
   [[nodiscard]] bool has_front_killed() const { return shared_->has_front_killed; }
-  // What an ended job has sent, and end_job() would drop.
+  // The bytes that are still in the send queues of the job's TCP sockets. end_job() drops them.
   [[nodiscard]] std::uint64_t unsent_bytes() const;
 
   // For the job, between fork() and exec(). False if it must not start.
