@@ -65,6 +65,9 @@ RUNS = [
     *(Run("agent", guard, False) for guard in ("NO_PIDFD", "NO_DRAINING", "NO_DELAY", "NO_LIFE")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
+    Run("steps"),
+    *(Run("steps", guard, False) for guard in (
+        "NO_STEADY_TIME", "NO_BEHIND", "NO_AHEAD", "NO_DURATION", "NO_STEPS_ON_DISK")),
     Run("survivor"),
     *(Run("survivor", guard, False) for guard in ("NO_SPARING", "NO_UNANSWERED")),
 ]
