@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <map>
 
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/clock/output.hpp"
@@ -46,6 +47,38 @@ Result<ClockRecords> read_files(const ReportOptions& options) {
   return all;
 }
 
+// An NTP daemon also logs its offset from sources that it rejects. That is not its clock's error.
+// If no log names the selected source, the nearest one is the likeliest, since the clock follows
+// it.
+void put_selected_first(std::vector<Assessment>& clocks) {
+  std::set<std::string> selected;
+  std::map<std::string, int> sources;  // by file
+  for (const Assessment& clock : clocks) {
+    selected.insert(clock.record.selected.begin(), clock.record.selected.end());
+    sources[clock.record.file] += clock.record.is_of_source ? 1 : 0;
+  }
+  const auto is_doubted = [&](const ClockRecord& record) {
+    return record.is_of_source && sources[record.file] > 1 && !selected.contains(record.name);
+  };
+  std::ranges::stable_sort(clocks, {}, [&](const Assessment& clock) {
+    return is_doubted(clock.record) ? std::fabs(clock.error.constant) : -1.0;
+  });
+  for (Assessment& clock : clocks) {
+    if (!is_doubted(clock.record)) continue;
+    LeaseVerdict& verdict = clock.verdict;
+    if (selected.empty()) {
+      verdict.reasons.emplace_back(
+          "This holds only if the daemon has selected this source. The log does not say so: add "
+          "chrony's tracking.log.");
+      continue;
+    }
+    verdict.good.reset();
+    verdict.headline = "No verdict";
+    verdict.reasons = {"The daemon never selected this source, which was up to " +
+                       time_text(clock.error.max_abs) + " from its clock."};
+  }
+}
+
 std::vector<Assessment> assess_all(ClockRecords& records, double lease_ns) {
   const std::size_t share = std::max<std::size_t>(kForecastValuesMax / records.size(), 1000);
   std::vector<Assessment> clocks;
@@ -54,6 +87,7 @@ std::vector<Assessment> assess_all(ClockRecords& records, double lease_ns) {
     const std::size_t stride = (record.readings.size() + share - 1) / share;
     clocks.push_back(assess(std::move(record), lease_ns, stride));
   }
+  put_selected_first(clocks);
   return clocks;
 }
 

@@ -252,6 +252,19 @@ class Report(Case):
                 self.assertIs(clock["good_enough"], good, loss)
                 self.assertIn("lost its master", str(clock["reasons"]))
 
+    def test_a_daemon_is_judged_by_the_source_that_it_has_selected(self) -> None:
+        far, near = "203.0.113.9", "203.0.113.5"
+        rows = [logs.statistics(k, ns + off_ns, server)
+                for k, ns in enumerate(VALUES) for server, off_ns in ((far, 3e8), (near, 0))]
+        likeliest = self.report(rows)
+        self.assertTrue(likeliest["good_enough"])
+        self.assertIn("tracking.log", str(likeliest["reasons"]))
+        for selected, verdicts in ((near, [True, True, None]), (far, [False, True, None])):
+            tracked = [logs.tracking(k, ns, selected) for k, ns in enumerate(VALUES)]
+            noisy = [logs.statistics(k, 3e8 + k * 1e6, far) for k in range(len(VALUES))]
+            clocks = self.ask("report", noisy + rows[1::2] + tracked, "--no-png")["clocks"]
+            self.assertEqual([clock["good_enough"] for clock in clocks], verdicts)
+
     def test_no_verdict_without_evidence(self) -> None:
         self.assertIsNone(self.report(logs.ptp4l(k, 0) for k in range(50))["good_enough"])
         self.assertIsNone(self.report(map(str, VALUES))["good_enough"])

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -78,6 +79,8 @@ struct ClockRecord {
   double unlocked_ns = 0.0;        // largest |offset| left out because a servo had lost its lock
   std::size_t times_lost = 0;      // how often a node lost its bound
   bool ends_unreferenced = false;  // it lost its master or server after the last reading
+  bool is_of_source = false;       // one of an NTP daemon's sources
+  std::set<std::string> selected;  // the sources that the daemon followed, as far as the log says
   bool unit_assumed = false;
   bool from_table = false;         // nothing but a column's name says that the values are a clock's
   std::vector<std::string> notes;  // what was assumed or left out

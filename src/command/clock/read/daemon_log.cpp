@@ -17,11 +17,13 @@ class LoggedClock {
       : process_(line.process), first_line_(number) {
     record_.name = line.clock;
     record_.format = line.format;
+    record_.is_of_source = line.is_of_source;
     record_.unit = find_unit(line.unit);
   }
 
   void add(const LogLine& line, std::size_t number) {
     last_line_ = number;
+    if (!line.selected.empty()) record_.selected.insert(line.selected);
     record_.ends_unreferenced = record_.ends_unreferenced || line.unreferenced;
     const bool resumes = std::exchange(interrupted_, line.kind == LogKind::kState);
     if (line.kind == LogKind::kState) return record_.add_event(ClockEvent::Kind::kState, line.text);

@@ -62,7 +62,7 @@ LogLine chrony_tracking(const Fields& fields) {
     line.kind = LogLine::Kind::kState;
     line.text = "not synchronized";
   } else {
-    line.text = fields[2];
+    line.text = line.selected = fields[2];
   }
   return line;
 }
@@ -100,6 +100,7 @@ std::optional<LogLine> parse_chrony(const Fields& fields) {
   std::optional<LogLine> line = tracks ? chrony_tracking(fields) : chrony_source(fields);
   if (line) line->date = date;
   if (line && !tracks) line->clock = fields[2];
+  if (line) line->is_of_source = !tracks;
   return line;
 }
 
@@ -113,6 +114,10 @@ std::optional<LogLine> parse_ntpd(const Fields& fields) {
   } else if (std::isnan(fields.number(2)) && fields[3].size() <= 4 && fields.has_decimals(4, 6)) {
     line = offset_line("ntpd peerstats", "offset (negated)", fields, 4, -1.0);
     line.clock = fields[2];
+    line.is_of_source = true;
+    // In the select field of the peer status word, 6 is the system peer and 7 the PPS peer.
+    if ((std::strtoul(std::string(fields[3]).c_str(), nullptr, 16) >> 8 & 7) >= 6)
+      line.selected = line.clock;
     line.reading.delay_ns = fields.number(5) * 1e9 / 2;
   } else {
     return std::nullopt;

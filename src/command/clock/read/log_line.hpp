@@ -26,6 +26,8 @@ struct LogLine {
   bool unreferenced = false;  // the line says that the clock follows no master or server
   bool is_for_all = false;    // it is about every clock of its process, and names none
   Servo servo = Servo::kLocked;
+  bool is_of_source = false;  // the offset is from one of an NTP daemon's sources
+  std::string selected;       // the source that this daemon follows, if the line says so
 };
 
 // Rewrites an entry of `journalctl -o json` as a plain line. Other lines lose their quotes.
