@@ -31,16 +31,18 @@ void SourceList::read(Entry& entry) {
   } else if (entry.evidence.basis == ErrorBasis::kStated) {
     traceable_ticks_ = sample->ticks_after;
     const auto& reference = entry.evidence.reference;
-    entry.had_traceable_master = entry.had_traceable_master || (reference && reference->by_ptp);
+    if (reference && reference->by_ptp && !std::exchange(options_.had_traceable_master, true))
+      options_.note_traceable_master();
   }
 }
 
 void SourceList::judge_free_master(Entry& entry) const {
   if (!entry.sample || entry.evidence.basis != ErrorBasis::kFreeMaster) return;
-  if (entry.had_traceable_master) {
+  if (options_.had_traceable_master) {
     entry.refute(
         "ptp4l has lost its traceable grandmaster, and follows one that runs free: bring the first "
-        "back, or restart the node to accept the second");
+        "back. To accept the second, remove the file `traceable` from the state directory and "
+        "restart the node");
   } else if (is_within(options_.holdover_ns, traceable_ticks_, entry)) {
     entry.refute(
         "ptp4l's grandmaster runs free, and another source is traceable: if the grandmaster has a "

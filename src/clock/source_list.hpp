@@ -6,6 +6,7 @@
 //  - a master that runs free never overrules a traceable source, or the holdover after one.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,11 +22,14 @@ struct SourceListOptions {
   // The first source is a PHC. The kernel's clock is then a second clock, but may be a copy of the
   // first. Otherwise the first source measures the kernel's clock, and refutes an assumed error.
   bool first_is_phc = false;
+  // Whether the node had a traceable grandmaster before its start, and how to note that it has one.
+  bool had_traceable_master = false;
+  std::function<void()> note_traceable_master = [] {};
 };
 
 class SourceList final : public ClockSource {
  public:
-  explicit SourceList(const SourceListOptions& options) : options_(options) {}
+  explicit SourceList(SourceListOptions options) : options_(std::move(options)) {}
   // Add the configured source first.
   void add(std::unique_ptr<ClockSource> source) { entries_.push_back({std::move(source)}); }
 
@@ -40,8 +44,6 @@ class SourceList final : public ClockSource {
     std::optional<ClockSample> sample{};  // none if the source gives none, or is refuted
     ClockEvidence evidence{};
     std::string trouble{};  // why it cannot serve; empty if it can
-    bool had_traceable_master = false;
-
     void refute(std::string why);
   };
 

@@ -194,7 +194,8 @@ std::vector<std::string> Node::edited_options() const {
 }
 
 Status Node::open_clock() {
-  Result<std::unique_ptr<ClockSource>> source = open_clock_source(options_.clock);
+  Result<std::unique_ptr<ClockSource>> source =
+      open_clock_source(options_.clock, life_->directory());
   if (!source.ok()) return source.error();
   if (!ticks_are_invariant()) {
     log_line(LogLevel::kWarning,

@@ -1,6 +1,7 @@
 #include "src/node/threads/clock_sources.hpp"
 
 #include <algorithm>
+#include <fstream>
 
 #include "hw/clock/clockbound_source.hpp"
 #include "hw/clock/kept_clock_source.hpp"
@@ -145,12 +146,14 @@ class NamedPhc final : public ClockSource {
 };
 
 // The configured source, and the kernel's clock if that is not the same.
-Opened open_list(const Options::Clock& options) {
+Opened open_list(const Options::Clock& options, const std::string& state_directory) {
+  const std::string mark = state_directory + "/traceable";
   const double holdover_ns = 1e9 * static_cast<double>(options.lost_half_width_ns) /
                              std::max(1.0, static_cast<double>(options.worst_case_drift_ppb));
   const bool has_phc = options.source == "phc";
   auto list = std::make_unique<SourceList>(
-      SourceListOptions{nominal_ns_per_tick(), std::llround(std::min(holdover_ns, 1e18)), has_phc});
+      SourceListOptions{nominal_ns_per_tick(), std::llround(std::min(holdover_ns, 1e18)), has_phc,
+                        std::ifstream(mark).is_open(), [mark] { std::ofstream(mark).flush(); }});
   if (has_phc) {
     auto phc = std::make_unique<NamedPhc>(options);
     if (const Status opened = phc->follow(); !opened.ok()) return opened.error();
@@ -176,7 +179,7 @@ TimeSource time_source_of(const Options::Clock& options) {
   return options.source == "phc" ? TimeSource::kPhc : TimeSource::kSystem;
 }
 
-Opened open_clock_source(const Options::Clock& options) {
+Opened open_clock_source(const Options::Clock& options, const std::string& state_directory) {
   if (options.source == "clockbound") {
     return std::unique_ptr<ClockSource>(std::make_unique<ClockBoundSource>(
         bare_system_clock(options),
@@ -194,7 +197,7 @@ Opened open_clock_source(const Options::Clock& options) {
     return std::unique_ptr<ClockSource>(
         std::make_unique<ChronySource>(bare_system_clock(options), chrony_options(options)));
   }
-  return open_list(options);
+  return open_list(options, state_directory);
 }
 
 }  // namespace driftlock

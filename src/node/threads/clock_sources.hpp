@@ -13,6 +13,7 @@ namespace driftlock {
 [[nodiscard]] TimeSource time_source_of(const Options::Clock& options);
 
 // The source that the options name.
-[[nodiscard]] Result<std::unique_ptr<ClockSource>> open_clock_source(const Options::Clock& options);
+[[nodiscard]] Result<std::unique_ptr<ClockSource>> open_clock_source(
+    const Options::Clock& options, const std::string& state_directory);
 
 }  // namespace driftlock
