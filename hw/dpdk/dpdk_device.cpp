@@ -146,6 +146,7 @@ Status DpdkDevice::configure(const DpdkPortOptions& options, std::uint16_t queue
     if (result != 0) return device_error(device, "cannot leave the kernel its traffic", result);
   }
   rules_ = stamp_rules(info.driver_name);
+  traits_.is_bond = std::strcmp(info.driver_name, "net_bonding") == 0;
   rte_eth_conf conf{};
   std::uint64_t wanted = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
   if ((info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_TIMESTAMP) != 0 && rules_.has_stamps &&

@@ -63,6 +63,7 @@ class DpdkDevice {
     StampSource stamp_source = StampSource::kTsc;
     int stamp_offset = -1;  // of the mbuf's dynamic field
     std::uint64_t stamp_flag = 0;
+    bool is_bond = false;
   };
 
   [[nodiscard]] static Result<std::shared_ptr<DpdkDevice>> open(

@@ -171,6 +171,8 @@ std::size_t DpdkPort::receive(std::span<Datagram> out) {
     counters_.hops.add(received);
   }
   while (posted_.pop(last_posted_)) send_control(last_posted_);
+  // A bond sends its LACP frames only within a burst, and needs one at least every 100 ms.
+  if (traits_.is_bond) rte_eth_tx_burst(traits_.port_id, queue_, mbufs.data(), 0);
   const std::span<rte_mbuf*> free = std::span(mbufs).first(room).subspan(received);
   const std::span<rte_mbuf*> fresh = free.first(poll_queues(free));
   if (self_.vlan != 0) {

@@ -13,6 +13,10 @@ foreach kind : ['socket', 'af_packet', 'af_xdp']
     suite: 'integration', timeout: 180)
 endforeach
 
+test('idle_bond', executable('idle_bond', 'programs/idle_bond.cpp', override_options: wiring,
+    dependencies: [hw_rings_dep, dpdk_dep]),
+  suite: 'integration', timeout: 120)
+
 relay = executable('relay', 'programs/relay.cpp')
 lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
 foreach kind : ['socket', 'af_xdp']
