@@ -14,12 +14,14 @@
 #include "bpf/port_steering.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/os/cpu_binding.hpp"
+#include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 #include "hw/os/tick_counter.hpp"
 #include "src/cluster/duties.hpp"
 #include "src/node/admin/health.hpp"
 #include "src/node/capabilities.hpp"
 #include "src/node/config/phc_device.hpp"
+#include "src/node/config/port_device.hpp"
 #include "src/node/lcore/port_check.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/state/state_file.hpp"
@@ -217,6 +219,7 @@ Status Node::make_lcores() {
   }
   EngineOptions options = engine_options();
   const KeepAffinity keep_affinity;
+  prefer_cpus(PortDevice(options_.port).near_cpus());
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     Lcore& lcore = *lcores_[i];
     // The kernel puts a page near to the processor that first touches it (NUMA).

@@ -43,10 +43,10 @@ unit_modules = {
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching',
-       'kept_deadlines', 'kept_formats'],
+       'kept_deadlines', 'kept_formats', 'steady_time'],
       [cluster_dep]],
     'hw': [
-      ['flow_rules', 'gossip_socket', 'key_file', 'network', 'polling', 'port'],
+      ['flow_rules', 'gossip_socket', 'key_file', 'network', 'numa', 'polling', 'port'],
       [hw_dep, hw_client_dep]],
     'node': [
       ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options',

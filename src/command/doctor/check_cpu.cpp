@@ -1,8 +1,11 @@
 // A processor for the lcore alone, at full speed.
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/node/config/port_device.hpp"
 
 namespace driftlock::doctor {
 namespace {
@@ -28,6 +31,27 @@ Finding check_isolation(int cpu) {
            "update-grub   # then reboot"}};
 }
 
+// The last processors, on the NIC's NUMA node if that is known.
+std::string advise_cpu(const Site& site, const std::vector<int>& near) {
+  const std::int64_t last = near.empty() ? sysconf(_SC_NPROCESSORS_ONLN) - 1 : near.back();
+  return "printf '[port]\\ncpu = " +
+         std::to_string(std::max<std::int64_t>(0, last + 1 - site.options.port.lcores)) +
+         "\\n'   # in " + (site.config.empty() ? std::string("driftlockd.toml") : site.config);
+}
+
+void check_numa(const Site& site, const std::vector<int>& near, Findings& findings) {
+  const Options::Port& port = site.options.port;
+  for (std::int64_t cpu = port.cpu; !near.empty() && cpu < port.cpu + port.lcores; ++cpu) {
+    if (std::ranges::count(near, cpu) != 0) continue;
+    return findings.push_back(
+        {kCpuCheck,
+         Level::kWarning,
+         "processor " + std::to_string(cpu) + " is not on the NIC's NUMA node",
+         "every datagram of that lcore crosses between two sockets",
+         {advise_cpu(site, near)}});
+  }
+}
+
 }  // namespace
 
 Findings check_cpu(const Site& site) {
@@ -35,14 +59,14 @@ Findings check_cpu(const Site& site) {
     return {{kCpuCheck, Level::kNote, "a socket's thread needs none of its own", "", {}}};
   const auto cpu = static_cast<int>(site.options.port.cpu);
   const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+  const std::vector<int> near = PortDevice(site.options.port).near_cpus();
   if (cpu < 0) {
     return {
         {kCpuCheck,
          Level::kWarning,
          "port.cpu is not set",
          "the thread that polls moves from processor to processor, and loses its caches each time",
-         {"printf '[port]\\ncpu = " + std::to_string(processors - 1) + "\\n'   # in " +
-          (site.config.empty() ? std::string("driftlockd.toml") : site.config)}}};
+         {advise_cpu(site, near)}}};
   }
   if (cpu >= processors) {
     return {{kCpuCheck,
@@ -53,6 +77,7 @@ Findings check_cpu(const Site& site) {
              {"lscpu -e"}}};
   }
   Findings findings{check_isolation(cpu)};
+  check_numa(site, near, findings);
   const std::string governor =
       "/sys/devices/system/cpu/cpu" + std::to_string(cpu) + "/cpufreq/scaling_governor";
   if (const auto chosen = read_line(governor); chosen && *chosen != "performance") {

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "hw/os/interface.hpp"
+#include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 
 namespace driftlock {
@@ -64,6 +65,14 @@ std::vector<std::string> PortDevice::pci_addresses() const {
     if (member) members.push_back(with_domain(each.substr(each.find('=') + 1)));
   }
   return members;
+}
+
+std::vector<int> PortDevice::near_cpus() const {
+  const std::vector<std::string> addresses = pci_addresses();
+  std::vector<int> cpus = cpus_near(addresses.empty() ? "/sys/class/net/" + interface() + "/device"
+                                                      : pci_path(addresses.front()));
+  if (std::ssize(cpus) < options_.lcores) cpus.clear();
+  return cpus;
 }
 
 bool PortDevice::is_bifurcated() const {

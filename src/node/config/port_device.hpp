@@ -28,6 +28,8 @@ class PortDevice {
   [[nodiscard]] std::string interface() const;
   // The device's own address, or those of the members of a DPDK bond.
   [[nodiscard]] std::vector<std::string> pci_addresses() const;
+  // The processors on the NIC's NUMA node. Empty if they are unknown, or too few for the lcores.
+  [[nodiscard]] std::vector<int> near_cpus() const;
   // The kernel drives it beside DPDK (mlx4, mlx5).
   [[nodiscard]] bool is_bifurcated() const;
 

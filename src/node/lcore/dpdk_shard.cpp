@@ -4,6 +4,7 @@
 #include "hw/clock/ptp/phc_source.hpp"
 #include "hw/dpdk/dpdk_port.hpp"
 #include "hw/dpdk/dpdk_runtime.hpp"
+#include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/node/lcore/dpdk_watch.hpp"
 #include "src/node/lcore/quiet_spell.hpp"
@@ -19,6 +20,7 @@ class DpdkShard final : public Shard {
       : runtime_(std::move(runtime)),
         port_(std::move(port)),
         thread_(*port_, static_cast<std::size_t>(options.buffers), parts, cpu),
+        near_cpus_(PortDevice(options).near_cpus()),
         interrupts_(options.interrupts),
         idle_sleep_ns_(options.idle_sleep_us * kMicrosecond),
         quiet_(options.idle_after_us) {}
@@ -66,6 +68,7 @@ class DpdkShard final : public Shard {
  private:
   // The lcore's, as rest().
   [[nodiscard]] Status enter() {
+    prefer_cpus(near_cpus_);  // changes nothing for a thread that port.cpu has bound
     Status registered = DpdkRuntime::register_thread();
     if (!registered.ok() || idle_sleep_ns_ == 0 || !interrupts_) return registered;
     if (!port_->get_woken()) {
@@ -84,6 +87,7 @@ class DpdkShard final : public Shard {
   const std::shared_ptr<DpdkRuntime> runtime_;
   const std::unique_ptr<DpdkPort> port_;
   ShardThread<DpdkPort> thread_;
+  const std::vector<int> near_cpus_;
   const bool interrupts_;
   const Nanoseconds idle_sleep_ns_;
   QuietSpell quiet_;
@@ -163,7 +167,10 @@ Result<std::unique_ptr<DpdkRuntime>> start_dpdk(const Options::Port& options,
                                                 const SharedInterface* shared) {
   const PortDevice device(options);
   DpdkOptions dpdk;
-  dpdk.cpu = options.cpu < 0 ? 0 : static_cast<unsigned>(options.cpu);
+  // DPDK takes its memory from that processor's NUMA node, as long as there is any.
+  const std::vector<int> near = device.near_cpus();
+  dpdk.cpu =
+      static_cast<unsigned>(near.empty() ? std::max<std::int64_t>(options.cpu, 0) : near.front());
   dpdk.memory_mib = static_cast<unsigned>(device.memory_mib());
   dpdk.huge_pages = options.huge_pages;
   if (device.is_pci()) {
