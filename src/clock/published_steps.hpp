@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdlib>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -15,8 +16,18 @@
 
 namespace driftlock {
 
+// What a clock that has shown `then` shows after `passed_ns` of the machine's uptime.
+[[nodiscard]] inline Interval after_uptime(const Interval& then, Nanoseconds passed_ns) {
+  const Nanoseconds drift_ns = passed_ns / 1000;
+  return {saturating_add(then.earliest, passed_ns - drift_ns),
+          saturating_add(then.latest, passed_ns + drift_ns)};
+}
+
 class PublishedSteps {
  public:
+  // Also counts a step from before the first snapshot. `expected` tells what the clock would show
+  // now without one.
+  void continue_from(std::function<Interval()> expected) { expected_ = std::move(expected); }
   // Sets `published.jumped_ahead_ns`. `own` is the same snapshot before its adjustment.
   void count(const ClockSnapshot& own, ClockSnapshot& published) {
     const ClockReading now = read_clock(published, published.anchor_ticks);
@@ -24,6 +35,8 @@ class PublishedSteps {
       const Nanoseconds own_ns = own.jumped_ahead_ns - std::exchange(own_ns_, own.jumped_ahead_ns);
       const bool is_ahead = published.hard_earliest_ns > own.hard_latest_ns;
       const bool moves_ahead = !std::exchange(is_ahead_of_source_, is_ahead) && is_ahead;
+      if (const auto expected = std::exchange(expected_, nullptr))
+        sum_ns_ = step_ns(expected(), now.tai, 0, false) - own_ns;
       sum_ns_ += last_ ? step_ns(read_clock(*last_, published.anchor_ticks).tai, now.tai, own_ns,
                                  moves_ahead)
                        : own_ns;
@@ -37,14 +50,15 @@ class PublishedSteps {
  private:
   [[nodiscard]] static Nanoseconds step_ns(const Interval& expected, const Interval& found,
                                            Nanoseconds own_ns, bool moves_ahead) {
-    if (found.latest < expected.earliest) return found.latest - expected.earliest;
-    if (found.earliest > expected.latest || (moves_ahead && found.earliest > expected.earliest))
+    if (!found.overlaps(expected)) return found.latest - expected.earliest;
+    if (moves_ahead && found.earliest > expected.earliest)
       return found.earliest - expected.earliest;
     // A small step hides in a bound that has covered both times.
-    const Nanoseconds hidden_max_ns = 2 * (expected.half_width() + found.half_width());
-    return std::abs(own_ns) <= hidden_max_ns ? own_ns : 0;
+    const Nanoseconds half_widths_ns = saturating_add(expected.half_width(), found.half_width());
+    return std::abs(own_ns) / 2 <= half_widths_ns ? own_ns : 0;
   }
 
+  std::function<Interval()> expected_;
   std::optional<ClockSnapshot> last_;  // the latest one that had a bound
   Nanoseconds own_ns_ = 0;             // the source's count at that time
   Nanoseconds sum_ns_ = 0;

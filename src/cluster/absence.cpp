@@ -28,9 +28,9 @@ std::optional<Unheard> unheard_during(const Absence& absence, const NodeRecord& 
   std::vector<NodeId> missing;
   for (const auto& [id, peer] : peers) {
     const NodeRecord& record = peer.record;
-    if (peer.heard || record.lease_end_tai_ns >= long_ago_ns) continue;
+    if (peer.heard || record.earliest_lease_end() >= long_ago_ns) continue;
     missing.push_back(id);
-    since_ns = std::min(since_ns, record.lease_end_tai_ns);
+    since_ns = std::min(since_ns, record.earliest_lease_end());
     if (record.lease_end_tai_ns == kLongAgo || record.horizon_tai_ns == kLongAgo) continue;
     term_ns = std::max(term_ns, record.horizon_tai_ns - record.lease_end_tai_ns);
   }

@@ -16,7 +16,9 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       has_safeguards_(options.has_safeguards),
       host_(host),
       engines_(std::move(lcores), options.slicing),
-      member_(options.member, self, [&host] { return host.now(); }),
+      member_(
+          options.member, self, [&host] { return host.now(); }, [&host] { return host.uptime(); }),
+      message_times_(member_.time(), self.identity.start),
       channel_(member_, options.keys, options.encrypts),
       reach_(options.silence_ns),
       disk_(options.member.term_default_ns),
@@ -24,25 +26,28 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       standby_(member_),
       kept_writer_(member_, engines_, options.kept_alone),
       kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
-  engines_.set_serve_until(kLongAgo);
+  set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);
 }
 
 void ClusterNode::answered(const CoordinatorAnswer& answer) {
-  if ((answer.id & KeptWriter::kIdBit) != 0) return kept_writer_.answered(answer, host_.now());
-  if ((answer.id & KeptLoader::kIdBit) != 0) return kept_loader_.answered(answer, host_.now());
+  if ((answer.id & KeptWriter::kIdBit) != 0) return kept_writer_.answered(answer, member_.now());
+  if ((answer.id & KeptLoader::kIdBit) != 0) return kept_loader_.answered(answer, member_.now());
   if (answer.id == 0) kept_loader_.answered(answer, now_);
   member_.answered(answer);
   was_answered_ = true;
 }
 
 Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& from) {
-  const ClockReading now = host_.now();
-  const Arrival arrival = channel_.admit(datagram, now);
+  const ClockReading now = member_.now();
+  const SteadyTime& time = member_.time();
+  const Arrival arrival =
+      channel_.admit(datagram, later_by(now, time.jumped() - time.recent().ahead_ns));
+  if (!time.has_begun()) return arrival;  // its deadlines cannot be dated
   if (const auto message = message_for(member_, datagram, arrival)) {
-    member_.received(*message);
+    member_.received(message_times_.as_read(*message, shift_in(datagram, time)));
     if (const auto news = member_.news_for(*message))
-      host_.send(from, channel_.protect(write(*news, now)));
+      host_.send(from, channel_.protect(dated(*news)));
   } else if (arrival == Arrival::kFresh) {
     route(datagram, now);
   }
@@ -51,17 +56,18 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
 
 void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReading& now) {
   const NodeId self = member_.self().id;
+  const Nanoseconds shift_ns = shift_in(datagram, member_.time());
   if (const auto table = read_table_message(datagram, self)) {
     member_.heard_of_map(table->map_version);
     sender_.received(*table, now);  // each of the two takes one direction
-    receiver_.received(*table, member_, now);
+    receiver_.received(later_by(*table, shift_ns), member_, now);
     if (const auto busy = receiver_.put_off(*table, member_, now))
       send(busy->to, write(*busy, now));
   } else if (const auto receipt = read_roster_receipt(datagram, self)) {
     roster_.received(*receipt);
   } else if (auto update = read_roster_update(datagram, self)) {
     if (!lcore_of(0).engine->options().has_standby) return;
-    const auto answer = standby_.received(*std::move(update));
+    const auto answer = standby_.received(later_by(*std::move(update), shift_ns));
     if (answer) send(answer->to, write(*answer, now));
   }
 }
@@ -100,14 +106,14 @@ bool ClusterNode::step() {
 
 Nanoseconds ClusterNode::wait_ns() const {
   if (engines_.has_work() || listed_move_ || kept_loader_.has_work()) return 0;
-  const ClockReading now = host_.now();
+  const ClockReading now = member_.now();
   if (now.state == ClockState::kLost) return kLongestWaitNs;
   const Nanoseconds wake_ns = std::min({member_.wake_at(), roster_.wake_at(), sender_.wake_at()});
   return std::clamp<Nanoseconds>(saturating_add(wake_ns, -now.tai.middle()), 0, kLongestWaitNs);
 }
 
 void ClusterNode::decide() {
-  now_ = host_.now();
+  now_ = member_.now();
   if (std::exchange(was_answered_, false)) follow_coordinator();
   member_.know_disk_horizon(host_.disk_horizon());
   const std::vector<std::uint64_t> reporters = member_.take_reporters();
@@ -183,11 +189,11 @@ void ClusterNode::watch_disk() {
 
 void ClusterNode::follow_stop() {
   if (stops_by_ns_ == kNever) {
-    stops_by_ns_ = saturating_add(now_.tai.middle(), drain_ns_);
+    stops_by_ns_ = saturating_add(host_.uptime(), drain_ns_);
     member_.drain(true);
   }
   if (!owns_slots_) member_.leave();
-  has_stopped_ = !member_.is_member() || now_.tai.middle() >= stops_by_ns_;
+  has_stopped_ = !member_.is_member() || host_.uptime() >= stops_by_ns_;
 }
 
 void ClusterNode::tell_duties() {
@@ -217,8 +223,7 @@ void ClusterNode::tell_limits() {
 }
 
 void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {
-  serve_until_ns_ = until_tai_ns;
-  engines_.set_serve_until(until_tai_ns);
+  engines_.set_serve_until(until_tai_ns, member_.steps_followed());
 }
 
 // The slots stay frozen for as long as the move keeps its id.
@@ -232,7 +237,7 @@ void ClusterNode::list_holders() {
     const bool has_lapsed = member_.lapsed();
     if (!listing_->is_done() && !has_lapsed) return;
     if (listing_->whole() && !has_lapsed) {
-      now_ = host_.now();  // the receiver's time to answer begins after the scan
+      now_ = member_.now();  // the receiver's time to answer begins after the scan
       sender_.give(listing_->take(), now_);
     } else {
       member_.transferred(order->id, HandOver::kByReclaim);
@@ -255,15 +260,15 @@ void ClusterNode::hand_over() {
     if (const auto answer = receiver_.answer(task.taken(), member_))
       send(answer->to, write(*answer, now_));
   }
-  for (TableMessage message; sender_.next(message, now_);) send(message.to, write(message, now_));
+  for (TableMessage message; sender_.next(message, now_);) send_dated(message);
   if (const auto end = sender_.take_end(now_)) member_.transferred(end->first, end->second);
 }
 
 // Runs before a renewal is sent, because a standby's copy is valid only for a record that it was
 // told of.
 void ClusterNode::stand_by() {
-  for (const RosterUpdate& update : roster_.step(now_)) send(update.to, write(update, now_));
-  for (Standby::Window& each : standby_.step(host_.now())) {
+  for (const RosterUpdate& update : roster_.step(now_)) send_dated(update);
+  for (Standby::Window& each : standby_.step(member_.now())) {
     WindowTask task(each.window);
     lcore_of(each.lcore).run(task);
     ++windows_;
@@ -274,14 +279,16 @@ void ClusterNode::stand_by() {
 
 void ClusterNode::store_kept() {
   if (const auto batch = kept_writer_.step(now_)) host_.ask_coordinator(*batch);
-  for (const CoordinatorRequest& read : kept_loader_.step(now_)) host_.ask_coordinator(read);
+  for (const CoordinatorRequest& read : kept_loader_.step(member_.now()))
+    host_.ask_coordinator(read);
   for (const Note& note : kept_loader_.take_notes()) host_.log(note);
 }
 
 void ClusterNode::speak() {
   if (lcore_of(0).engine->options().has_standby) stand_by();
   for (CoordinatorRequest request; member_.next_request(request);) host_.ask_coordinator(request);
-  for (PeerMessage message; member_.next_message(message);) send(message.to, write(message, now_));
+  for (PeerMessage message; member_.next_message(message);) send(message.to, dated(message));
+  message_times_.all_sent();
   for (Note note; member_.next_note(note);) host_.log(note);
   engines_.work();
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "src/cluster/client_reach.hpp"
+#include "src/cluster/deadlines.hpp"
 #include "src/cluster/disk_watch.hpp"
 #include "src/cluster/engines.hpp"
 #include "src/cluster/hand_over.hpp"
@@ -33,11 +34,12 @@ class ClusterHost {
 
   virtual ~ClusterHost() = default;
   [[nodiscard]] virtual ClockReading now() const = 0;
+  [[nodiscard]] virtual Nanoseconds uptime() const = 0;  // never steps
   virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
   virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
   virtual void log(const Note& note) = 0;
   // The lease horizon that is on the disk, and what to write there. The horizon of the peers raises
-  // this node's.
+  // this node's. Both are steady times.
   [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
   virtual void remember(std::uint32_t epoch, std::uint64_t map_version,
                         Nanoseconds horizon_of_peers_ns) = 0;
@@ -93,7 +95,6 @@ class ClusterNode {
   [[nodiscard]] const RosterSender& roster() const { return roster_; }
   [[nodiscard]] const KeptWriter& kept_writer() const { return kept_writer_; }
   [[nodiscard]] const KeptLoader& kept_loader() const { return kept_loader_; }
-  [[nodiscard]] Nanoseconds serve_until() const { return serve_until_ns_; }  // as the engines know
   [[nodiscard]] bool has_yielded() const { return reach_.has_yielded(); }
   [[nodiscard]] bool disk_is_behind() const { return disk_.is_behind(); }
   [[nodiscard]] std::uint64_t windows() const { return windows_; }
@@ -118,6 +119,13 @@ class ClusterNode {
   void speak();
 
   void route(std::span<const std::uint8_t> datagram, const ClockReading& now);
+  template <typename Message>
+  void send_dated(const Message& message) {
+    send(message.to, write(later_by(message, member_.time().shift_out()), member_.time().stamp()));
+  }
+  [[nodiscard]] std::vector<std::uint8_t> dated(const PeerMessage& message) const {
+    return write(message_times_.as_written(message), member_.time().stamp());
+  }
   void follow_coordinator();
   void watch_clients(std::span<const std::uint64_t> reporters);
   void pass_reports_on();
@@ -134,6 +142,7 @@ class ClusterNode {
   ClusterHost& host_;
   Engines engines_;
   Member member_;
+  MessageTimes message_times_;
   PeerChannel channel_;
   ClientReach reach_;
   ReportingHosts reporters_;
@@ -149,7 +158,6 @@ class ClusterNode {
   ClockReading now_;  // when the turn began; Member reads the clock itself
   Told told_;
   PeerList told_gossip_;
-  Nanoseconds serve_until_ns_ = kLongAgo;
   bool was_answered_ = false;  // since the last turn
   bool owns_slots_ = false;
   std::optional<std::uint64_t> listed_move_;  // the move whose holders are being listed

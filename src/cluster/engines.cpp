@@ -61,8 +61,8 @@ Nanoseconds Engines::lease_end_wanted() const {
   return wanted_ns;
 }
 
-void Engines::set_serve_until(Nanoseconds until_tai_ns) const {
-  for (const EngineAccess& lcore : lcores_) lcore.engine->set_serve_until(until_tai_ns);
+void Engines::set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns) const {
+  for (const EngineAccess& lcore : lcores_) lcore.engine->set_serve_until(until_ns, jumped_ns);
 }
 
 void Engines::set_lease_horizon(Nanoseconds horizon_tai_ns) const {

@@ -24,7 +24,6 @@ void KeptDeadlines::turn(const ClockReading& now) {
       std::exchange(jumped_ns_, now.jumped_ahead_ns).value_or(now.jumped_ahead_ns);
   if (const Nanoseconds by_ns = now.jumped_ahead_ns - before_ns; shifts_kept_in_cluster(by_ns)) {
     set_ns_ += by_ns;
-    least_set_ns_ = std::min(least_set_ns_, set_ns_);
     was_set_ = true;
   }
   const Nanoseconds steady_ns = now.tai.latest - set_ns_;
@@ -39,16 +38,16 @@ void KeptDeadlines::turn(const ClockReading& now) {
   swept_at_ns_ = steady_ns;
 }
 
-Nanoseconds KeptDeadlines::end_of(const std::string& key, const StoredHold& hold) const {
+Nanoseconds KeptDeadlines::end_of(const std::string& key, const StoredHold& hold,
+                                  Nanoseconds ahead_ns) const {
   if (hold.until_ns == 0) return 0;
   const auto found = seen_.find(key);
-  // An unseen record may date from when the clock was furthest behind.
-  if (found == seen_.end() || found->second.until_ns != hold.until_ns)
-    return saturating_add(hold.until_ns, set_ns_ - least_set_ns_);
+  const Nanoseconds stated_ns = saturating_add(hold.until_ns, ahead_ns);
+  if (found == seen_.end() || found->second.until_ns != hold.until_ns) return stated_ns;
   const Seen& seen = found->second;
   const Nanoseconds end_ns = saturating_add(saturating_add(seen.steady_ns, seen.left_ns), set_ns_);
   // The time of day is more exact, because the watch may have been late.
-  return was_set_ ? end_ns : std::min(end_ns, hold.until_ns);
+  return was_set_ ? end_ns : std::min(end_ns, stated_ns);
 }
 
 }  // namespace driftlock::cluster

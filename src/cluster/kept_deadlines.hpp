@@ -26,8 +26,9 @@ class KeptDeadlines {
   // Call it with a reading that is newer than the calls above.
   void turn(const ClockReading& now);
 
-  // The end of a kept lock, by this node's clock at the last turn.
-  [[nodiscard]] Nanoseconds end_of(const std::string& key, const StoredHold& hold) const;
+  // The end of a kept lock, by this node's clock at the last turn. `ahead_ns`: see RecentSteps.
+  [[nodiscard]] Nanoseconds end_of(const std::string& key, const StoredHold& hold,
+                                   Nanoseconds ahead_ns) const;
 
  private:
   struct Seen {
@@ -40,7 +41,6 @@ class KeptDeadlines {
   std::vector<std::string> undated_;      // keys that wait for that turn
   std::optional<Nanoseconds> jumped_ns_;  // of the last reading
   Nanoseconds set_ns_ = 0;                // the clock less the steady time
-  Nanoseconds least_set_ns_ = 0;
   bool was_set_ = false;
   Nanoseconds swept_at_ns_ = kLongAgo;  // steady
 };

@@ -23,7 +23,7 @@ bool KeptLoader::owns(std::uint16_t slot, std::uint32_t epoch) const {
 std::vector<CoordinatorRequest> KeptLoader::step(const ClockReading& now) {
   std::erase_if(found_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
   if (!brought_.empty()) take_brought();
-  deadlines_.turn(now);
+  deadlines_.turn(later_by(now, now.jumped_ahead_ns));
   is_paused_ = !member_.is_member() || now.state == ClockState::kLost ||
                !is_due(failed_at_ns_, kReadRetryNs, now);
   if (is_paused_) return {};
@@ -158,7 +158,8 @@ void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
     slots.set(next_slot_);
     for (const std::string& record : found->second.records) {
       StoredHold& hold = holds.emplace_back(decode_stored_hold(record).value());
-      const Nanoseconds end_ns = deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold);
+      const Nanoseconds end_ns = deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold,
+                                                   member_.time().recent().ahead_ns);
       are_corrected = are_corrected || end_ns > saturating_add(hold.until_ns, kSecond);
       hold.until_ns = end_ns;
     }

@@ -51,6 +51,20 @@ void KeptWriter::follow_member() {
   failed_at_ns_ = kLongAgo;
 }
 
+// After a step, a node knows a kept lock's exact end only if it has seen it being written. So all
+// records are written again for a node that starts then, and once more when the step is forgotten.
+void KeptWriter::follow_clock() {
+  std::uint64_t witnesses = 0;
+  if (member_.time().spread() > kSecond) {
+    witnesses = member_.self().start;
+    for (const auto& [id, peer] : member_.peers()) witnesses += peer.record.start;
+  }
+  const std::uint64_t before = std::exchange(witnesses_, witnesses);
+  if (before == 0 || before == witnesses) return;
+  StoreAllTask store_all;
+  engines_.run_on_all(store_all);
+}
+
 void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockReading& now) {
   const std::uint64_t token = change.hold.token;
   const auto [place, is_new] = unwritten_.try_emplace(token);
@@ -60,7 +74,12 @@ void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockRe
     next.may_be_stored = !change.is_first;
   }
   next.slot = slot_of(change.hold.name());
-  next.record = change.is_deleted ? "" : encode(change.hold);
+  StoredHold written = change.hold;
+  if (written.until_ns != 0) {
+    const Nanoseconds behind_ns = member_.time().shift_out() - change.jumped_ns;
+    written.until_ns = saturating_add(written.until_ns, std::max<Nanoseconds>(0, behind_ns));
+  }
+  next.record = change.is_deleted ? "" : encode(written);
   next.epoch = change.epoch;
   next.lcore = lcore;
   next.receipt = {token, change.version, change.hold.until_ns};
@@ -94,6 +113,7 @@ wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
 
 std::optional<CoordinatorRequest> KeptWriter::step(const ClockReading& now) {
   follow_member();
+  follow_clock();
   for (std::size_t i = 0; i < changes_seen_.size(); ++i) take_changes(i, now);
   if (const wire::Obstacle found = find_obstacle(now); std::exchange(obstacle_, found) != found) {
     for (const EngineAccess& lcore : engines_.all()) lcore.engine->kept().set_obstacle(found);

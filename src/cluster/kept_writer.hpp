@@ -60,6 +60,7 @@ class KeptWriter {
   };
 
   void follow_member();
+  void follow_clock();
   void take_changes(std::size_t lcore, const ClockReading& now);
   void note(const KeptChange& change, std::size_t lcore, const ClockReading& now);
   [[nodiscard]] bool is_void(const Unwritten& change) const;
@@ -80,6 +81,7 @@ class KeptWriter {
   Nanoseconds failed_at_ns_ = kLongAgo;
   std::uint64_t map_changes_ = 0;
   std::uint64_t put_backs_ = 0;
+  std::uint64_t witnesses_ = 0;  // a digest of the incarnations that know of a recent step; or 0
   wire::Obstacle obstacle_ = wire::Obstacle::kNone;
 };
 

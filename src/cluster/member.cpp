@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include "src/base/mark.hpp"
+#include "src/cluster/deadlines.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -19,10 +20,15 @@ bool take(std::deque<T>& from, T& to) {
 
 }  // namespace
 
-Member::Member(const MemberOptions& options, const Incarnation& self, Clock clock)
+Member::Member(const MemberOptions& options, const Incarnation& self, Clock clock,
+               std::function<Nanoseconds()> uptime)
     : options_(options),
       keys_{options.prefix},
-      clock_(std::move(clock)),
+      time_(self.steps),
+      clock_([this, clock = std::move(clock), uptime = std::move(uptime)] {
+        const Nanoseconds uptime_ns = uptime();
+        return time_.read(clock(), uptime_ns);
+      }),
       identity_(self.identity),
       self_(self.record),
       past_{.highest_epoch = self.epoch_seen, .map_version = self.map_version},
@@ -46,10 +52,6 @@ void Member::step(Nanoseconds lease_end_wanted_tai_ns) {
   check_lease(now);
   due_.step_ns = saturating_add(middle, kIdleNs);
   if (now.state == ClockState::kLost) return;  // without a clock, the present lease runs out
-  // After a step back, the node must not fall silent until its clock has caught up.
-  for (Nanoseconds* const due_ns : {&due_.request_ns, &due_.question_ns, &due_.vote_ns}) {
-    if (*due_ns > saturating_add(now.tai.latest, options_.renew_ns + kIdleNs)) *due_ns = middle;
-  }
   switch (phase_) {
     case MemberPhase::kReading:
       if (!open_.waits_for(Purpose::kRead) && middle >= due_.request_ns) begin_read(now);
@@ -103,6 +105,11 @@ Nanoseconds Member::serve_until() const {
 void Member::check_lease(const ClockReading& now) {
   const bool has_stalled = now.tai.middle() > saturating_add(due_.step_ns, options_.renew_ns);
   if (has_stalled || now.tai.latest < running_since_ns_) running_since_ns_ = now.tai.latest;
+  if (const Nanoseconds error_ns = time_.take_error(); error_ns != 0) {
+    lease_.follow_step(time_.jumped(), error_ns);
+    open_.follow_step(error_ns);
+    due_ = {.renewal = true};
+  }
   if (lease_.check_lapse(now)) {
     ++counters_.absences;
     quorum_.begin_round();
@@ -140,10 +147,10 @@ CoordinatorRequest& Member::ask(Purpose purpose, const ClockReading& now) {
   for (const auto& [id, peer] : peers_) open.known.push_back({keys_.node(id), peer.mod_revision});
   open.map_version = past_.map_version;
   open.outdated = past_.is_ahead_of(map_.version);
-  request.then = request.otherwise = {keys_.map(), keys_.nodes(), identity};
+  request.then = request.otherwise = {keys_.map(), keys_.map_written(), keys_.nodes(), identity};
   if (purpose == Purpose::kRead) return request;
   DRIFTLOCK_ASSERT(is_member() || phase_ == MemberPhase::kJoining);
-  request.then.erase(request.then.begin());  // the map is the old one, or this request's
+  request.then = {keys_.nodes(), identity};  // the map is the old one, or this request's
   request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};
   return request;
 }
@@ -175,7 +182,7 @@ CoordinatorRequest& Member::write_record(Purpose purpose, const ClockReading& no
   lease_.extend(self_, round_trip_ns_, now);
   CoordinatorRequest& request = ask(purpose, now);
   request.expected.push_back({keys_.node(self_.id), revisions_.self});
-  request.puts = {{keys_.node(self_.id), encode(self_), 0}};
+  request.puts = {{keys_.node(self_.id), encode(as_written(self_, time_)), 0}};
   PendingRequest& open = open_.begin(request.id);
   open.lease_end_ns = self_.lease_end_tai_ns;
   open.stands_until_ns = self_.stands_until();
@@ -189,7 +196,7 @@ void Member::answered(const CoordinatorAnswer& answer) {
   const ClockReading now = clock_();
   check_lease(now);
   if (answer.id == 0) {
-    if (phase_ != MemberPhase::kPutBack) absorb(answer);
+    if (phase_ != MemberPhase::kPutBack && time_.has_begun()) absorb(answer);
     return;
   }
   const std::optional<PendingRequest> asked = open_.answered(answer);

@@ -8,7 +8,8 @@
 // Vouching whether other nodes may still serve without the coordinator.
 //
 // Time. Member reads its clock once for everything it is told, after it was told. So nothing is
-// judged by a reading older than itself, however long the thread stood still.
+// judged by a reading older than itself, however long the thread stood still. All its times are
+// steady (steady_time.hpp); only the coordinator's values are times of day.
 //
 // A request that was not answered may be applied at any time (pending_requests.hpp): until a newer
 // map is known, slots that it gives away are not served. Every write is on condition that nobody
@@ -52,10 +53,14 @@ class Member {
  public:
   using Clock = std::function<ClockReading()>;
 
-  Member(const MemberOptions& options, const Incarnation& self, Clock clock);
+  // `uptime`: a clock that never steps.
+  Member(const MemberOptions& options, const Incarnation& self, Clock clock,
+         std::function<Nanoseconds()> uptime);
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
+  [[nodiscard]] ClockReading now() const { return clock_(); }
+  [[nodiscard]] const SteadyTime& time() const { return time_; }
   // Time has passed. lease_end_wanted: the latest lease end any client has asked for.
   void step(Nanoseconds lease_end_wanted_tai_ns);
   void answered(const CoordinatorAnswer& answer);
@@ -89,6 +94,8 @@ class Member {
   [[nodiscard]] std::uint64_t map_changes() const { return map_changes_; }
   [[nodiscard]] std::int64_t map_revision() const { return revisions_.map; }
   [[nodiscard]] Nanoseconds serve_until() const;
+  // ClockReading::jumped_ahead_ns for which serve_until() holds.
+  [[nodiscard]] Nanoseconds steps_followed() const { return lease_.steps_followed(); }
   [[nodiscard]] Nanoseconds horizon() const { return lease_.horizon(); }
   [[nodiscard]] const MoveOrder* moving() const {
     return stands_still(moves_.stage()) ? &moves_.order() : nullptr;
@@ -236,7 +243,7 @@ class Member {
 
   // member_reading.cpp: the coordinator's answers and events
   void absorb(const CoordinatorAnswer& answer);
-  void absorb_map(const KeyValue& pair);
+  void absorb_map(const KeyValue& pair, const KeyValue* written);
   void take_map(const SlotMap& map, std::int64_t revision);
   void absorb_nodes(const CoordinatorAnswer& answer);
   void absorb_self(const NodeRecord& record, std::int64_t revision);
@@ -256,6 +263,7 @@ class Member {
   void consider_take_over(const ClockReading& now);
   void begin_take_over(NodeId gone, const ClockReading& now);
   PendingRequest& begin_map_change(Purpose purpose, const SlotMap& map, const ClockReading& now);
+  PendingRequest& put_map(const SlotMap& map, CoordinatorRequest& request);
   void begin_yield(const ClockReading& now);
   void consider_move(const ClockReading& now);
   void carry_on_move(const ClockReading& now);
@@ -263,7 +271,8 @@ class Member {
 
   const MemberOptions options_;
   const StoreKeys keys_;
-  const Clock clock_;
+  SteadyTime time_;
+  const Clock clock_;  // steady
   const Identity identity_;
   NodeRecord self_;
   NodeState recorded_state_ = NodeState::kUp;  // in its record, as last read

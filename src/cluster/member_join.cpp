@@ -63,7 +63,7 @@ void Member::begin_join(const ClockReading& now) {
   Unheard given = joining_.inherited(has_map, now);
   past_.highest_epoch = std::max(past_.highest_epoch, given.epoch);
   const std::optional<NodeRecord>& before = joining_.predecessor();
-  resumption_.absent_since(before ? before->lease_end_tai_ns : kLongAgo);
+  resumption_.absent_since(before ? before->earliest_lease_end() : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
   const bool is_agreed = !(unheard || past_.skips_epochs) || agree_on_gap(unheard, now);
   const std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
@@ -82,10 +82,7 @@ void Member::begin_join(const ClockReading& now) {
   CoordinatorRequest& request = write_record(Purpose::kJoin, now);
   request.puts.push_back({keys_.identity(self_.id), encode(identity_), 0});
   if (joining_.announced(self_.id, 0)) request.deletes.push_back(keys_.announcement(self_.id));
-  if (!map) return;
-  DRIFTLOCK_ASSERT_IN_TESTS(may_follow(*map, map_));
-  request.puts.push_back({keys_.map(), encode(*map), 0});
-  open_.begin(request.id).map = *map;
+  if (map) put_map(*map, request);
 }
 
 // The peers that this node waits for may be waiting too, and may all have new addresses.

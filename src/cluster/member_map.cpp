@@ -2,6 +2,7 @@
 // over. Each is a swap on condition that the map is as it was known.
 #include <algorithm>
 
+#include "src/cluster/deadlines.hpp"
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
@@ -130,14 +131,20 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
 PendingRequest& Member::begin_map_change(Purpose purpose, const SlotMap& map,
                                          const ClockReading& now) {
   DRIFTLOCK_ASSERT(is_member());
-  DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, map_));
   CoordinatorRequest& request = ask(purpose, now);
-  request.puts = {{keys_.map(), encode(map), 0}};
+  PendingRequest& open = put_map(map, request);
   // Peers learn of the drain with the map, or they would give the slots back to balance it.
   if (self_.state == NodeState::kDraining && recorded_state_ != NodeState::kDraining) {
     request.expected.push_back({keys_.node(self_.id), revisions_.self});
-    request.puts.push_back({keys_.node(self_.id), encode(self_), 0});
+    request.puts.push_back({keys_.node(self_.id), encode(as_written(self_, time_)), 0});
   }
+  return open;
+}
+
+PendingRequest& Member::put_map(const SlotMap& map, CoordinatorRequest& request) {
+  DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, map_));
+  request.puts.push_back({keys_.map(), encode(later_by(map, time_.shift_out())), 0});
+  request.puts.push_back({keys_.map_written(), std::to_string(time_.stamp().tai.earliest), 0});
   PendingRequest& open = open_.begin(request.id);
   open.map = map;
   return open;

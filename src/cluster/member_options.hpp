@@ -8,6 +8,7 @@
 
 #include "src/cluster/records/identity.hpp"
 #include "src/cluster/records/node_record.hpp"
+#include "src/cluster/steady_time.hpp"
 
 namespace driftlock::cluster {
 
@@ -47,6 +48,7 @@ struct Incarnation {
   std::uint32_t unknown_epoch = 0;
   Nanoseconds unknown_leases_ns = 0;
   Voters voters{};
+  RecentSteps steps{};
 };
 
 }  // namespace driftlock::cluster

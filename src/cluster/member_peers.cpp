@@ -133,7 +133,8 @@ void Member::received(const PeerMessage& message) {
   const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
   lease_.promised(peer, message.sequence, knows_its_map, now);
   if (message.vouches && knows_its_map && now.state != ClockState::kLost && may_be_vouched_for())
-    lease_.vouched(peer, message.sequence, message.vouched.horizon_ns);
+    lease_.vouched(peer, message.sequence,
+                   saturating_add(message.vouched.horizon_ns, -message.spread_ns));
   if (may_serve()) lease_.raise_horizon();
   check_lease(now);
 }

@@ -1,7 +1,9 @@
 // Member: handles the coordinator's answers and watch events.
 #include <algorithm>
+#include <charconv>
 
 #include "src/base/mark.hpp"
+#include "src/cluster/deadlines.hpp"
 #include "src/cluster/member.hpp"
 
 namespace driftlock::cluster {
@@ -35,12 +37,31 @@ bool contradicts(const SlotMap& newer, const SlotMap& older) {
   return newer.version < older.version;
 }
 
+// 0 if the map's writer has not said when.
+Nanoseconds time_of_writing(const KeyValue& map, const KeyValue* written) {
+  Nanoseconds time_ns = 0;
+  if (written != nullptr && written->mod_revision == map.mod_revision)
+    std::from_chars(written->value.data(), written->value.data() + written->value.size(), time_ns);
+  return time_ns;
+}
+
+// A record that is read again counts from its first arrival. Its deadlines never fall, but they
+// rise if this node's clock was ahead from its start and has been corrected.
+void take_record(const NodeRecord& written, std::int64_t revision, const SteadyTime& time,
+                 PeerState& peer) {
+  const bool is_new = revision != peer.mod_revision || written.renewal() != peer.record.renewal();
+  if (is_new) peer.read_at_ns = time.arrival();
+  NodeRecord record = as_read(written, peer.read_at_ns, time);
+  if (is_new || record.shift_ns >= peer.record.shift_ns) peer.record = std::move(record);
+  peer.mod_revision = revision;
+}
+
 }  // namespace
 
 void Member::absorb(const CoordinatorAnswer& answer) {
   revisions_.newest = std::max(revisions_.newest, answer.revision);
   if (const KeyValue* map = find(answer, keys_.map())) {
-    absorb_map(*map);
+    absorb_map(*map, find(answer, keys_.map_written()));
     if (phase_ == MemberPhase::kPutBack) return;
   } else if (reads(answer, keys_.map()) && revisions_.map == 0) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
@@ -62,7 +83,7 @@ void Member::absorb(const CoordinatorAnswer& answer) {
   });
 }
 
-void Member::absorb_map(const KeyValue& pair) {
+void Member::absorb_map(const KeyValue& pair, const KeyValue* written) {
   if (pair.mod_revision < revisions_.map) return;
   Result<SlotMap> map = decode_slot_map(pair.value);
   if (!map.ok()) return notes_.add(keys_.map() + ": " + map.error().message, true);
@@ -82,7 +103,8 @@ void Member::absorb_map(const KeyValue& pair) {
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
   }
-  take_map(*map, pair.mod_revision);
+  const Nanoseconds shift_ns = time_.shift_in(time_of_writing(pair, written), time_.arrival());
+  take_map(later_by(*map, shift_ns), pair.mod_revision);
 }
 
 // Whatever was bound to the map before can no longer be applied.
@@ -131,7 +153,7 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
     }
     seen.push_back(record.value().id);
     if (record.value().id == self_.id) {
-      absorb_self(record.value(), pair.mod_revision);
+      absorb_self(as_read(record.value(), time_.arrival(), time_), pair.mod_revision);
       continue;
     }
     PeerState& peer = peers_[record.value().id];
@@ -140,8 +162,7 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
       peer.promised_end_ns = peer.promised_horizon_ns = kLongAgo;
     }
     if (peer.mod_revision != 0 && pair.mod_revision > peer.mod_revision) peer.seen_to_renew = true;
-    peer.record = record.value();
-    peer.mod_revision = pair.mod_revision;
+    take_record(record.value(), pair.mod_revision, time_, peer);
   }
   if (!all) return;
   if (std::find(seen.begin(), seen.end(), self_.id) == seen.end()) {

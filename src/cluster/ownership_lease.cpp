@@ -22,11 +22,7 @@ Nanoseconds OwnershipLease::carried_until() const {
 
 OwnershipLease::Change OwnershipLease::check(const ClockReading& now) {
   const bool in_force = is_in_force(now);
-  if (in_force == (steady_from_ns_ != kNever)) {
-    if (in_force)  // the clock may have been set back
-      steady_from_ns_ = std::min(steady_from_ns_, saturating_add(now.tai.latest, kUnsteadyMaxNs));
-    return Change::kNone;
-  }
+  if (in_force == (steady_from_ns_ != kNever)) return Change::kNone;
   if (!in_force) {
     steady_from_ns_ = kNever;
     gap_since_ns_ = now.tai.latest;
@@ -60,6 +56,17 @@ void OwnershipLease::forget() {
   standing_since_ns_ = kNever;
   standing_revision_ = 0;
   uncap_horizon();
+}
+
+void OwnershipLease::follow_step(Nanoseconds jumped_ns, Nanoseconds error_ns) {
+  jumped_ns_ = jumped_ns;
+  void_through_ns_ = last_asked_.lease_end_tai_ns;
+  for (Nanoseconds* const time_ns :
+       {&written_.asked_at_ns, &written_.stands_until_ns, &vouched_at_ns_}) {
+    *time_ns = saturating_add(*time_ns, -error_ns);
+  }
+  asked_.clear();
+  for (auto& [id, peer] : peers_) peer.got_end_ns = peer.vouched_at_ns = kLongAgo;
 }
 
 bool OwnershipLease::has_news(const NodeRecord& self) const {

@@ -46,7 +46,10 @@ class OwnershipLease {
 
   OwnershipLease(const MemberOptions& options, Peers& peers) : options_(options), peers_(peers) {}
 
-  [[nodiscard]] Nanoseconds end() const { return std::max(written_.lease_end_ns, carried_until()); }
+  [[nodiscard]] Nanoseconds end() const {
+    const bool is_void = written_.lease_end_ns <= void_through_ns_;
+    return std::max(is_void ? kLongAgo : written_.lease_end_ns, carried_until());
+  }
   [[nodiscard]] bool is_in_force(const ClockReading& now) const {
     return !lapsed_ && now.tai.latest < end();
   }
@@ -59,6 +62,10 @@ class OwnershipLease {
   void resume() { lapsed_ = false; }
   // The coordinator was restored: nothing that it confirmed counts.
   void forget();
+  // The clock has stepped, and the steady time may have fallen behind by `error_ns`. The lease is
+  // interrupted until it is renewed or promised anew, which tells the others of the horizon too.
+  void follow_step(Nanoseconds jumped_ns, Nanoseconds error_ns);
+  [[nodiscard]] Nanoseconds steps_followed() const { return jumped_ns_; }
 
   // The written lease. `round_trip_ns`: of the last request to the coordinator.
   [[nodiscard]] bool has_news(const NodeRecord& self) const;
@@ -107,7 +114,9 @@ class OwnershipLease {
   const MemberOptions& options_;
   Peers& peers_;
   Renewal written_;
-  Nanoseconds vouched_at_ns_ = kLongAgo;  // by all peers with standing
+  Nanoseconds jumped_ns_ = 0;
+  Nanoseconds void_through_ns_ = kLongAgo;  // the last lease end that was written before a step
+  Nanoseconds vouched_at_ns_ = kLongAgo;    // by all peers with standing
   Nanoseconds vouched_horizon_ns_ = kLongAgo;
   std::uint16_t majority_ = 0;
   NodeRecord last_asked_;  // the record of the latest renewal

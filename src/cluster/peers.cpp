@@ -44,7 +44,7 @@ Nanoseconds longest_grace(const Peers& peers, Nanoseconds own_ns) {
 
 bool misses_a_peer(const Peers& peers, const ClockReading& now) {
   return std::any_of(peers.begin(), peers.end(), [&now](const auto& each) {
-    return !each.second.heard && each.second.record.lease_end_tai_ns < now.tai.earliest;
+    return !each.second.heard && each.second.record.earliest_lease_end() < now.tai.earliest;
   });
 }
 

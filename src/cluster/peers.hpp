@@ -14,7 +14,8 @@ namespace driftlock::cluster {
 struct PeerState {
   NodeRecord record;
   std::int64_t mod_revision = 0;
-  bool lapsed = true;  // as of this node's last renewal; its promise is not required
+  Nanoseconds read_at_ns = kNever;  // when that revision first arrived
+  bool lapsed = true;               // as of this node's last renewal; its promise is not required
   Nanoseconds promised_end_ns = kLongAgo;  // promised by this node to the peer
   Nanoseconds promised_horizon_ns = kLongAgo;
   Nanoseconds got_end_ns = kLongAgo;  // promised by the peer to this node

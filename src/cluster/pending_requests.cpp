@@ -51,6 +51,13 @@ void PendingRequests::settle(const std::function<std::int64_t(const std::string&
   });
 }
 
+void PendingRequests::follow_step(Nanoseconds error_ns) {
+  for (auto& [id, request] : waiting_) {
+    request.begun_earliest_ns = saturating_add(request.begun_earliest_ns, -error_ns);
+    request.stands_until_ns = saturating_add(request.stands_until_ns, -error_ns);
+  }
+}
+
 void PendingRequests::clear() {
   waiting_.clear();
   lost_.clear();

@@ -64,6 +64,8 @@ class PendingRequests {
   // Drops what can no longer be applied. `known`: the newest revision known of a key, 0: it is
   // gone.
   void settle(const std::function<std::int64_t(const std::string&)>& known);
+  // See OwnershipLease::follow_step().
+  void follow_step(Nanoseconds error_ns);
   void clear();
 
   [[nodiscard]] bool waits_for(Purpose purpose) const;

@@ -49,6 +49,9 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
     receiver.node = id;
     receiver.start = peer.record.start;
     if (now.state != ClockState::kLost) serve(receiver, now.tai.middle(), updates);
+    // An earlier release would match the copy to a later record than it was made for.
+    if (peer.record.written_ns == 0 && member_.time().shift_out() < 0)
+      std::erase_if(updates, [&](const RosterUpdate& each) { return each.to == receiver.node; });
   }
   if (receivers_.size() > member_.peers().size()) {
     std::erase_if(receivers_, [this](const auto& each) {

@@ -23,6 +23,7 @@ std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
         if (!entry.empty()) copy.entries.emplace(place, std::move(entry));
       }
       copy.version = update.through;
+      if (update.record_end_ns > copy.record_end_ns) copy.renewed_at_ns = member_.time().arrival();
       copy.record_end_ns = std::max(copy.record_end_ns, update.record_end_ns);
       copy.slots = update.slots;
     }
@@ -82,8 +83,10 @@ const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) c
   const NodeRecord& record = peer->second.record;
   const Nanoseconds end_ns = copy->second.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
-                        record.lease_end_tai_ns <= end_ns;
-  const bool is_recent = now.tai.earliest <= saturating_add(end_ns, record.grace_ns * 5 / 6);
+                        record.renewal() <= end_ns;
+  const Nanoseconds since_ns =
+      record.spread_ns == 0 ? saturating_add(end_ns, record.shift_ns) : copy->second.renewed_at_ns;
+  const bool is_recent = now.tai.earliest <= saturating_add(since_ns, record.grace_ns * 5 / 6);
   return is_whole && is_recent ? &copy->second : nullptr;
 }
 

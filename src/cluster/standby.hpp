@@ -35,7 +35,8 @@ class Standby {
   struct Copy {
     std::uint64_t start = 0;  // of its node's incarnation
     std::uint64_t version = 0;
-    Nanoseconds record_end_ns = kLongAgo;
+    Nanoseconds record_end_ns = kLongAgo;  // see NodeRecord::renewal()
+    Nanoseconds renewed_at_ns = kLongAgo;  // when that end arrived
     ListedSlots slots;
     std::map<RosterPlace, RosterEntry> entries;
     // Changes are buffered until the last update, because a partial set is not a consistent roster.

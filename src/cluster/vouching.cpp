@@ -54,6 +54,8 @@ void Vouching::heard(const PeerMessage& message, const ClockReading& now) {
   if (now.state == ClockState::kLost) return;
   VouchStatement said = message.vouched;
   if (said.stated_at_ns == 0) said = {now.tai.earliest, kLongAgo, kLongAgo};  // it never vouches
+  said.stated_at_ns = saturating_add(said.stated_at_ns, -message.spread_ns);
+  said.vouched_at_ns = saturating_add(said.vouched_at_ns, -message.spread_ns);
   said.stated_at_ns = std::min(said.stated_at_ns, now.tai.latest);  // its clock may be wrong
   Heard& known = heard_[message.from];
   const bool is_outdated = said.stated_at_ns < known.statement.stated_at_ns &&

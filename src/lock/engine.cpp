@@ -59,11 +59,13 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
                    options.term_default_ns <= options.term_max_ns);
 }
 
-void Engine::advance(const ClockReading& now, bool saturated) {
+void Engine::advance(const ClockReading& reading, bool saturated) {
+  // A lost bound may cover a step that is not counted yet, so no timer goes by it.
+  static constexpr ClockReading kNoTime;
+  const ClockReading& now = reading.state == ClockState::kLost ? kNoTime : reading;
   ledger_.trail.turn(now);
   authority_.ownership.count_first_jumps(now);
-  const Nanoseconds set_by_ns = authority_.leases.look_at_clock(
-      now, [this] { return authority_.ownership.last_handed_over_end(); });
+  const Nanoseconds set_by_ns = authority_.leases.look_at_clock(now);
   if (set_by_ns != 0) {
     authority_.ownership.clock_was_set(set_by_ns);
     sessions_.clock_was_set(set_by_ns);

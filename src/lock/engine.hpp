@@ -47,7 +47,7 @@ class Engine {
 
   // Cleans up: ended sessions' claims, expired leases, passed deadlines. Bounded work per call; to
   // be called every turn of the loop. `saturated`: requests wait behind this turn's.
-  void advance(const ClockReading& now, bool saturated = false);
+  void advance(const ClockReading& reading, bool saturated = false);
 
   // Sessions, for the caller to authenticate with.
   [[nodiscard]] const SessionTable& sessions() const { return ledger_.sessions; }
@@ -166,7 +166,7 @@ class Engine {
   [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) const {
     LeaseHorizon given = authority_.leases.given();
     authority_.ownership.add_leases_before(now, given);
-    return given;
+    return given.later_by(-authority_.leases.jumped());
   }
 
   // A single node's hand-over to its next incarnation. After the lcore has ended, bequeath() adds
@@ -189,6 +189,9 @@ class Engine {
   [[nodiscard]] bool inherit(std::uint16_t slot, std::span<const HandedClaim> holders,
                              Duties* duties, const ClockReading& now);
 
+  // The number of the clock's steps so far.
+  [[nodiscard]] unsigned clock_steps() const { return authority_.leases.clock_steps(); }
+
   // For the tasks of whoever stores kept locks.
   [[nodiscard]] KeptLocks& kept() { return kept_; }
   // Called by a task. The engine has loaded the kept locks of `slots`, and grants there from now
@@ -197,8 +200,8 @@ class Engine {
 
   // In a cluster: nothing is served and no lease extended after this time. writer: the cluster
   // thread; reader: the lcore.
-  void set_serve_until(Nanoseconds until_tai_ns) {
-    authority_.ownership.set_serve_until(until_tai_ns);
+  void set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns = 0) {
+    authority_.ownership.set_serve_until(until_ns, jumped_ns);
   }
   // Called by a task. The caller owns the duties and keeps them alive until the next call. A full
   // pass of drop_foreign() must follow: a slot whose epoch changed has had other owners, and is

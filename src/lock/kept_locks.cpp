@@ -82,13 +82,12 @@ void KeptLocks::end(KeptHold& hold, HoldStep how, const ClockReading& now) {
 
 void KeptLocks::turn(const ClockReading& now) {
   if (now.state == ClockState::kLost) return;
-  ledger_.kept.visit_due(authority_.leases.earliest_for_others(now),
-                         [&](KeptHold& hold) { check(hold, now); });
+  ledger_.kept.visit_due(now.tai.earliest, [&](KeptHold& hold) { check(hold, now); });
 }
 
 // A record lasts while it is kept, or has a value and may have a holder.
 void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
-  const Nanoseconds now_ns = authority_.leases.earliest_for_others(now);
+  const Nanoseconds now_ns = now.tai.earliest;
   if (hold.is_kept()) {
     if (hold.stored.until_ns < now_ns) return end(hold, HoldStep::kExpired, now);
     return ledger_.kept.set_due(hold, hold.stored.until_ns);
@@ -205,8 +204,7 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_
   // The clock may have been set back since, by any amount.
   const Nanoseconds until_ns =
       std::min(stored.until_ns, saturating_add(now.tai.latest, stored.length_ns));
-  if (until_ns <= hold->stored.until_ns || until_ns < authority_.leases.earliest_for_others(now))
-    return true;
+  if (until_ns <= hold->stored.until_ns || until_ns < now.tai.earliest) return true;
   if (!hold->is_kept()) {
     if (!make_way(stored, now)) return true;
     if (!occupy(*hold, now)) {
@@ -240,6 +238,7 @@ bool KeptLocks::take_change(KeptChange& change, const ClockReading& now) {
   change.is_first = std::exchange(hold->is_new, false);
   change.is_last = hold->is_deleted;
   change.epoch = hold->epoch;
+  change.jumped_ns = authority_.leases.jumped();
   change.version = hold->version;
   if (hold->is_deleted) ledger_.kept.erase(*hold);
   out_.gauges.kept.set(ledger_.kept.count());

@@ -43,31 +43,11 @@ class LeaseClock {
     return saturating_add(tai_ns, -set_ns_);
   }
 
-  // Other nodes' lease ends do not move when this clock jumps. So while leases from before a jump
-  // may run, they are judged by the time without the jump. Later leases then end late by that
-  // amount, which is safe. last_end() returns the end of the last lease.
-  template <typename LastEnd>
-  void follow_others(Nanoseconds set_by_ns, const ClockReading& now, const LastEnd& last_end) {
-    if (now.state == ClockState::kLost) return;
-    if (set_by_ns != 0) {
-      behind_ns_ = std::max<Nanoseconds>(0, behind_ns_ + set_by_ns);
-      until_ns_ = last_end();
-    } else if (behind_ns_ != 0 && earliest_for_others(now) > until_ns_) {
-      behind_ns_ = 0;
-    }
-  }
-  // Another node's lease is over if it ended before this time.
-  [[nodiscard]] Nanoseconds earliest_for_others(const ClockReading& now) const {
-    return saturating_add(now.tai.earliest, -behind_ns_);
-  }
-
  private:
   bool begun_ = false;
   Nanoseconds certain_ns_ = kLongAgo;
   Nanoseconds jumped_ns_ = 0;
   Nanoseconds set_ns_ = 0;  // the sum of all steps
-  Nanoseconds behind_ns_ = 0;
-  Nanoseconds until_ns_ = kLongAgo;
 };
 
 }  // namespace driftlock

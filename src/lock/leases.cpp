@@ -65,7 +65,7 @@ Nanoseconds Leases::end_to_hand_over(std::uint32_t index) {
   terms_[index].hand_over = hand_over_;
   const bool renews = session.has_client() && session.state == SessionState::kActive;
   return saturating_add(std::max(session.lease_end_ns, renews ? hand_over_until_ns_ : kLongAgo),
-                        delay_of(session));
+                        delay_of(session) - jumped_ns_);
 }
 
 Nanoseconds Leases::capped_by_hand_over(const Session& session, Nanoseconds end_ns) const {
@@ -74,6 +74,9 @@ Nanoseconds Leases::capped_by_hand_over(const Session& session, Nanoseconds end_
 }
 
 void Leases::clock_was_set(Nanoseconds by_ns) {
+  ++clock_steps_;
+  hand_over_until_ns_ = after_setting(hand_over_until_ns_, by_ns);
+  if (options_.horizon_only_rises) return;
   end_wanted_ns_.store(after_setting(end_wanted(), by_ns), std::memory_order_relaxed);
 }
 

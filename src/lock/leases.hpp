@@ -46,19 +46,18 @@ class Leases {
   }
 
   // Call first in every turn. Returns the clock's step since the last call (negative: back), by
-  // which all stored lease ends must be shifted. last_end(): the latest end that other nodes have
-  // promised.
-  template <typename LastEnd>
-  [[nodiscard]] Nanoseconds look_at_clock(const ClockReading& now, const LastEnd& last_end) {
+  // which all stored lease ends must be shifted.
+  [[nodiscard]] Nanoseconds look_at_clock(const ClockReading& now) {
+    if (options_.horizon_only_rises && now.state != ClockState::kLost)
+      jumped_ns_ = now.jumped_ahead_ns;
     const Nanoseconds by_ns = clock_.was_set(now);
-    if (options_.horizon_only_rises) clock_.follow_others(by_ns, now, last_end);
     if (by_ns != 0) clock_was_set(by_ns);
     return by_ns;
   }
-  // Another owner's lease is over if it ended before this time.
-  [[nodiscard]] Nanoseconds earliest_for_others(const ClockReading& now) const {
-    return clock_.earliest_for_others(now);
-  }
+  // In a cluster, the engine and the other threads exchange steady times: the time of day less
+  // this. See cluster::SteadyTime. It is 0 at a single node.
+  [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
+  [[nodiscard]] unsigned clock_steps() const { return clock_steps_; }
   // See LeaseClock.
   [[nodiscard]] Nanoseconds steady(Nanoseconds tai_ns) const { return clock_.steady(tai_ns); }
 
@@ -91,15 +90,15 @@ class Leases {
     return before == Asked::kHasRenewed;
   }
 
+  // The horizon must cover the lock delay too, in case this node fails.
+  void want_horizon(const Session& session, Nanoseconds lease_end_ns) {
+    const Nanoseconds end_ns = saturating_add(lease_end_ns, delay_of(session) - jumped_ns_);
+    if (end_ns > end_wanted()) end_wanted_ns_.store(end_ns, std::memory_order_relaxed);
+  }
   // Counted from `latest`, so that a client that counts the term from sending is never later.
   void extend(Session& session, const ClockReading& now, std::uint32_t by_us) {
     const Nanoseconds wanted_ns = saturating_add(now.tai.latest, Nanoseconds{by_us} * kMicrosecond);
-    // The horizon must cover the lock delay too, in case this node fails.
-    const Nanoseconds taken_until_ns =
-        saturating_add(wanted_ns, session.lock_delay_ms * kMillisecond);
-    if (taken_until_ns > end_wanted()) {
-      end_wanted_ns_.store(taken_until_ns, std::memory_order_relaxed);
-    }
+    want_horizon(session, wanted_ns);
     Nanoseconds until_ns = horizon();
     if (wanted_ns > until_ns) until_ns = horizon_of(session);
     if (hand_over_until_ns_ != kNever) [[unlikely]]
@@ -156,7 +155,9 @@ class Leases {
 
   // writer: the node's state thread, once it is on disk; reader: the lcore.
   void set_horizon(const LeaseHorizon& horizon);
-  [[nodiscard]] Nanoseconds horizon() const { return horizon_ns_.load(std::memory_order_relaxed); }
+  [[nodiscard]] Nanoseconds horizon() const {
+    return saturating_add(horizon_ns_.load(std::memory_order_relaxed), jumped_ns_);
+  }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds end_wanted() const {
     return end_wanted_ns_.load(std::memory_order_relaxed);
@@ -202,6 +203,8 @@ class Leases {
   const Ledger& ledger_;
   Roster& roster_;
   LeaseClock clock_;
+  Nanoseconds jumped_ns_ = 0;
+  unsigned clock_steps_ = 0;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};
   // For slots with a later horizon.

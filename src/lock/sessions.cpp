@@ -156,7 +156,11 @@ void Sessions::clock_was_set(Nanoseconds by_ns) {
     Session& session = ledger_.sessions.at(i);
     const bool lasts =
         session.state == SessionState::kActive || session.state == SessionState::kDelayed;
-    if (lasts && by_ns < 0 && !out_.losses.are_heard(i)) continue;
+    // A client of the first release lets its lease grow by a step back.
+    if (lasts && by_ns < 0 && session.has_client() && !out_.losses.are_heard(i)) {
+      authority_.leases.want_horizon(session, session.lease_end_ns);
+      continue;
+    }
     session.lease_end_ns = after_setting(session.lease_end_ns, by_ns);  // late answers tell it, too
     if (session.state == SessionState::kActive) session.first_end_s += by_s;
   }

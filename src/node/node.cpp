@@ -119,6 +119,7 @@ Status Node::open_parts() {
     clock_->adjust_by(
         [this](ClockSnapshot& snapshot) { apply_margin(gossip_->margin(), snapshot); });
   }
+  if (cluster_) clock_->continue_from([this] { return life_->expected_time(); });
   clock_->start();
   if (gossip_) gossip_->start();
   horizon_->start();
@@ -416,7 +417,7 @@ void Node::record_end() const {
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
   if (cluster_) last.raise_all(cluster_->horizon_of_peers());
   leave_holds(last, now);
-  const Status recorded = life_->record_horizon(last, now.tai.earliest, true);
+  const Status recorded = horizon_->record_end(last);
   if (recorded.ok()) return;
   log_line(LogLevel::kWarning, "the end is not recorded; the next start waits for leases longer",
            {{"trouble", recorded.error().message}});

@@ -63,6 +63,7 @@ Status Node::open_cluster() {
        .unknown_epoch = life_->floor().epoch,
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .voters = former_peers_.voters(),
+       .steps = life_->steps_before(),
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
        .lcores = lcores_,

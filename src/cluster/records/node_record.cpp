@@ -50,6 +50,8 @@ std::string long_name(const NodeRecord& record) {
   for (const std::uint32_t key : record.keys) more.put(key);
   if (record.majority != 0 || record.keeps_locks) more.put(record.majority);
   if (record.keeps_locks) more.put(std::uint8_t{1});
+  if (record.keeps_locks && record.written_ns != 0)
+    more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns);
   Writer ipv6;
   for (const auto field : kIpv6Fields) {
     for (const std::uint8_t byte : record.*field) ipv6.put(byte);
@@ -71,7 +73,12 @@ bool shorten_name(NodeRecord& record) {
     for (std::uint32_t& key : record.keys) key = reader.get<std::uint32_t>();
     if (reader.left() != 0) record.majority = reader.get<std::uint16_t>();
     if (reader.left() != 0) record.keeps_locks = reader.get<std::uint8_t>() != 0;
-    return !reader.failed() && record.standing_ns >= 0;  // a later version may add to it
+    for (Nanoseconds* const field : {&record.written_ns, &record.shift_ns, &record.spread_ns}) {
+      if (reader.left() != 0) *field = reader.get<Nanoseconds>();
+    }
+    // A later version may add fields.
+    return !reader.failed() && record.standing_ns >= 0 && record.spread_ns >= 0 &&
+           record.shift_ns != kLongAgo;
   };
   return take_appendix(record.name, kIpv6Mark, read_ipv6) &&
          take_appendix(record.name, kMoreMark, read_more);

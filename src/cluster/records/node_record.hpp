@@ -51,7 +51,16 @@ struct NodeRecord {
   // release knows nothing of that. kLastOfTwo: see there.
   std::uint16_t majority = 0;
   bool keeps_locks = false;  // its release loads the kept locks of a slot before it grants there
+  // For clocks that are set; see steady_time.hpp.
+  Nanoseconds written_ns = 0;  // `earliest`; 0: its release does not say
+  Nanoseconds shift_ns = 0;    // the times here, less the writer's steady time
+  Nanoseconds spread_ns = 0;   // the times here may be late by this much
 
+  // Rises with every renewal of one incarnation, and is the same at every node.
+  [[nodiscard]] Nanoseconds renewal() const { return saturating_add(lease_end_tai_ns, -shift_ns); }
+  [[nodiscard]] Nanoseconds earliest_lease_end() const {
+    return saturating_add(lease_end_tai_ns, -spread_ns);
+  }
   [[nodiscard]] Nanoseconds stands_until() const {
     return saturating_add(lease_end_tai_ns, standing_ns);
   }

@@ -11,7 +11,8 @@ struct [[gnu::packed]] PeerRecord {
   std::uint8_t vouches = 0;
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  std::uint16_t reserved1 = 0;
+  std::uint8_t clock_was_set = 0;
+  std::uint8_t reserved = 0;
   std::uint32_t incarnation = 0;
   std::uint32_t highest_epoch = 0;
   std::uint64_t sequence = 0;
@@ -22,7 +23,8 @@ struct [[gnu::packed]] PeerRecord {
   std::int64_t vouched_at_ns = 0;
   std::int64_t vouched_horizon_ns = 0;
   std::int64_t renewed_at_ns = 0;
-  std::array<std::uint8_t, 16> reserved2{};
+  std::uint64_t mark = 0;
+  std::uint64_t repeated_mark = 0;
 };
 static_assert(sizeof(PeerRecord) == wire::kRecordBytes);
 
@@ -62,6 +64,9 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.vouched_at_ns = message.vouched.vouched_at_ns;
   record.vouched_horizon_ns = message.vouched.horizon_ns;
   record.renewed_at_ns = message.renewed_at_ns;
+  record.clock_was_set = message.clock_was_set ? 1 : 0;
+  record.mark = message.mark;
+  record.repeated_mark = message.repeated_mark;
   wire::store(wire::record(out.data(), 0), record);
   return out;
 }
@@ -109,6 +114,9 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.vouches = record.vouches != 0;
   message.vouched = {record.stated_at_ns, record.vouched_at_ns, record.vouched_horizon_ns};
   message.renewed_at_ns = record.renewed_at_ns;
+  message.clock_was_set = record.clock_was_set != 0;
+  message.mark = record.mark;
+  message.repeated_mark = record.repeated_mark;
   return message;
 }
 

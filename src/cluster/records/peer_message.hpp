@@ -48,6 +48,11 @@ struct PeerMessage {
   VouchStatement vouched{};
   // When the sender asked for its last confirmed renewal; 0: its release does not say.
   Nanoseconds renewed_at_ns = 0;
+  // See MessageTimes. A mark of 0: the sender's release has none.
+  bool clock_was_set = false;
+  std::uint64_t mark = 0;
+  std::uint64_t repeated_mark = 0;
+  Nanoseconds spread_ns = 0;  // not sent: the receiver's times above may be late by this much
 };
 
 inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);

@@ -141,7 +141,7 @@ SessionNews Roster::describe(std::uint32_t index) const {
   news.lease = {
       .client_id = session.client_id,
       .client_life = ledger_.sessions.origin(session).client_life,
-      .until_ns = saturating_add(session.lease_end_ns, delay_ns),
+      .until_ns = saturating_add(session.lease_end_ns, delay_ns - jumped_ns_),
       .term_ns = is_renewed(session) ? lines_[index].next_term_us * kMicrosecond + delay_ns : 0,
       .any_lock = lines_[index].stage != Stage::kQuiet};
   const LockTable& locks = ledger_.locks;

@@ -55,6 +55,7 @@ class Roster {
   template <typename IsSettled>
   void turn(const ClockReading& now, const IsSettled& is_settled) {
     if (!is_kept()) return;
+    if (now.state != ClockState::kLost) jumped_ns_ = now.jumped_ahead_ns;
     if (!scanning_ && now.state != ClockState::kLost && is_due(scanned_ns_, kScanNs, now)) {
       for (std::uint16_t slot = 0; unsettled_.any() && slot < kSlotCount; ++slot) {
         if (!unsettled_[slot] || !is_settled(slot)) continue;
@@ -111,6 +112,7 @@ class Roster {
   bool scanning_ = false;
   std::uint32_t cursor_ = 0;
   Nanoseconds scanned_ns_ = kLongAgo;
+  Nanoseconds jumped_ns_ = 0;  // see Leases::jumped()
   SpscRing<RosterNews> news_;
   std::atomic<std::uint64_t> told_{0};       // writer: the lcore
   std::atomic<std::uint64_t> confirmed_{0};  // writer: the cluster thread

@@ -33,7 +33,7 @@ const ReclaimWindow* SlotOwnership::window_of(std::uint16_t slot) const {
 
 bool SlotOwnership::is_awaited(const ClockReading& now, LockPrint lock) const {
   const ReclaimWindow* window = window_of(slot_of(lock));
-  return window == nullptr || window->keeps(lock, leases_.earliest_for_others(now));
+  return window == nullptr || window->keeps(lock, steady_earliest(now));
 }
 
 bool SlotOwnership::may_be_reclaimed(const ClockReading& now, LockPrint lock) const {
@@ -48,7 +48,7 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
   if (is_stale(duty) || !owns_anything(now)) return false;
   if (!has_unknown_holders(now, duty)) return true;
   const ReclaimWindow* window = window_of(slot);
-  return window != nullptr && !window->keeps_slot(slot, leases_.earliest_for_others(now));
+  return window != nullptr && !window->keeps_slot(slot, steady_earliest(now));
 }
 
 bool SlotOwnership::serves_in_cluster(const LockKey& name, const ClockReading& now,

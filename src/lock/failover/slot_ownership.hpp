@@ -51,13 +51,20 @@ class SlotOwnership {
   // Whether the slot has had another owner since its locks entered the table. They must be dropped.
   [[nodiscard]] static bool is_stale(const SlotDuty& duty) { return &duty == &kReturned; }
 
-  // In a cluster nothing is served and no lease extended from then on. writer: the cluster thread;
-  // reader: the lcore.
-  void set_serve_until(Nanoseconds until_tai_ns) {
-    serve_until_ns_.store(until_tai_ns, std::memory_order_relaxed);
+  // In a cluster nothing is served and no lease extended from that steady time on, nor after the
+  // clock has made more steps than `jumped_ns`. writer: the cluster thread; reader: the lcore.
+  void set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns) {
+    serve_until_ns_.store(until_ns, std::memory_order_relaxed);
+    serve_jumped_ns_.store(jumped_ns, std::memory_order_release);
+  }
+  // By the clock of `now`.
+  [[nodiscard]] Nanoseconds serve_until(const ClockReading& now) const {
+    const Nanoseconds jumped_ns = serve_jumped_ns_.load(std::memory_order_acquire);
+    if (jumped_ns != now.jumped_ahead_ns && options_.horizon_only_rises) return kLongAgo;
+    return saturating_add(serve_until_ns_.load(std::memory_order_relaxed), jumped_ns);
   }
   [[nodiscard]] bool owns_anything(const ClockReading& now) const {
-    return !options_.clustered || now.tai.latest < serve_until_ns_.load(std::memory_order_relaxed);
+    return !options_.clustered || now.tai.latest < serve_until(now);
   }
   // Whether any lease can be promised. False until the cluster thread has set the horizon.
   [[nodiscard]] bool can_promise(const ClockReading& now) const {
@@ -69,8 +76,9 @@ class SlotOwnership {
   // Corrects a recorded lease end for clock steps since then; kNever while the step is unknown.
   [[nodiscard]] Nanoseconds as_set(Nanoseconds end_ns) const {
     const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);
-    return ahead_ns == kNever && end_ns != kLongAgo ? kNever
-                                                    : after_setting(end_ns, ahead_ns + set_ns_);
+    return ahead_ns == kNever && end_ns != kLongAgo
+               ? kNever
+               : after_setting(end_ns, ahead_ns + set_ns_ + leases_.jumped());
   }
   // Leases of former owners, or of earlier incarnations, end here at the latest.
   [[nodiscard]] Nanoseconds leases_until(const SlotDuty& duty) const {
@@ -79,8 +87,7 @@ class SlotOwnership {
   // The latest lease end of earlier incarnations, over all slots.
   [[nodiscard]] Nanoseconds ready_after() const { return as_set(options_.ready_after_tai_ns); }
   void add_leases_before(const ClockReading& now, LeaseHorizon& needed) const;
-  // `by_ns` is negative for a step back. In a cluster the lease ends are other nodes', and do not
-  // move.
+  // `by_ns` is negative for a step back. In a cluster, Leases::jumped() counts instead.
   void clock_was_set(Nanoseconds by_ns) {
     DRIFTLOCK_MARK("clock-set-back", by_ns < 0);
     if (!options_.horizon_only_rises) set_ns_ += by_ns;
@@ -190,7 +197,10 @@ class SlotOwnership {
   static constexpr SlotDuty kReturned{DutyState::kMoving, false, 0, kLongAgo, 0};
 
   [[nodiscard]] bool has_unknown_holders(const ClockReading& now, const SlotDuty& duty) const {
-    return !duty.handed_over && leases_.earliest_for_others(now) <= leases_until(duty);
+    return !duty.handed_over && now.tai.earliest <= leases_until(duty);
+  }
+  [[nodiscard]] Nanoseconds steady_earliest(const ClockReading& now) const {
+    return after_setting(now.tai.earliest, -leases_.jumped());
   }
   // For a lock in a slot whose earlier leases may still run.
   [[nodiscard]] bool is_awaited(const ClockReading& now, LockPrint lock) const;
@@ -221,6 +231,7 @@ class SlotOwnership {
   bool has_read_clock_ = false;
   bool stopped_ = false;
   std::atomic<Nanoseconds> serve_until_ns_{kLongAgo};
+  std::atomic<Nanoseconds> serve_jumped_ns_{0};
   Unreachable unreachable_;
 };
 

@@ -48,8 +48,7 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
   const bool released = !authority_.ownership.may_be_reclaimed(now, print_of(name)) &&
                         !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
-  const bool over =
-      authority_.leases.earliest_for_others(now) > authority_.ownership.leases_until(duty);
+  const bool over = now.tai.earliest > authority_.ownership.leases_until(duty);
   return over || released ? Status::kNotHeld : Status::kOk;
 }
 

@@ -63,6 +63,7 @@ class TimerWheel {
       return;
     }
     while (current_ < target && budget > 0) {
+      if (target - current_ > kSlotMask + 1 && is_lowest_level_empty()) current_ |= kSlotMask;
       ++current_;
       --budget;
       cascade();
@@ -107,6 +108,12 @@ class TimerWheel {
 
   static std::uint64_t tick_of(Nanoseconds when_ns) {
     return when_ns < 0 ? 0 : static_cast<std::uint64_t>(when_ns) >> kTickShift;
+  }
+
+  // Then a wheel that has stood still for long can catch up by whole turns.
+  [[nodiscard]] bool is_lowest_level_empty() const {
+    return std::all_of(heads_.begin(), heads_.begin() + kSlotMask + 1,
+                       [](std::uint32_t head) { return head == kNone; });
   }
 
   [[nodiscard]] std::uint64_t position_of(std::uint32_t id) const {

@@ -151,7 +151,7 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
   judge_etcd(report, now, problems);
 }
 
-// Lease ends at etcd never fall. So after the nodes' clocks were ahead together, they stay ahead.
+// An earlier release does not date what it writes, so a time that was ahead must be waited out.
 void judge_waits(const ClusterReport& report, const ClockReading& now, Nanoseconds term_max_ns,
                  Problems& problems) {
   constexpr const char* kRemedy =

@@ -13,6 +13,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <sstream>
 #include <system_error>
 #include <utility>
@@ -21,6 +22,7 @@
 
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "src/clock/published_steps.hpp"
 #include "src/cluster/records/slot_map.hpp"
 #include "src/wire/slots.hpp"
 
@@ -200,8 +202,14 @@ Nanoseconds Life::clock_set_ahead(const ClockReading& now, Nanoseconds longest_n
   return now.tai.latest - then_ns - (passed_ns - passed_ns / kSlowest);
 }
 
+Interval Life::expected_time() const {
+  const Written& then = written_before_;
+  if (!then.this_boot) return {then.tai_ns, kNever};
+  return after_uptime({then.tai_ns, then.latest_ns}, up_ns() - then.up_ns);
+}
+
 Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai_ns, bool ended) {
-  return write(horizon, {written_tai_ns, up_ns(), true}, ended);
+  return write(horizon, {written_tai_ns, up_ns(), true, noted_.latest_ns, noted_.steps}, ended);
 }
 
 // Earlier versions read the first four words.
@@ -213,6 +221,11 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
                      std::to_string(map_version);
   if (written.tai_ns != kLongAgo) text += " written " + std::to_string(written.tai_ns);
   if (written.this_boot) text += " up " + std::to_string(written.up_ns);
+  if (written.latest_ns != kNever) text += " latest " + std::to_string(written.latest_ns);
+  if (written.steps != cluster::RecentSteps{}) {
+    text += " ahead " + std::to_string(written.steps.ahead_ns) + " behind " +
+            std::to_string(written.steps.behind_ns);
+  }
   if (!horizon.longer().empty()) text += " longer " + write_slot_ends(horizon);
   if (!place_.empty()) text += " home " + std::to_string(home_) + " place " + place_;
   if (!standby_.empty()) text += " standby " + standby_;
@@ -285,10 +298,15 @@ Status Life::read() {
   std::string place;
   std::uint64_t home = 0;
   bool ended = false;
+  Written& written = written_before_;
+  const std::map<std::string, Nanoseconds*> times{{"written", &written.tai_ns},
+                                                  {"latest", &written.latest_ns},
+                                                  {"up", &written.up_ns},
+                                                  {"ahead", &written.steps.ahead_ns},
+                                                  {"behind", &written.steps.behind_ns}};
   for (std::string word, value; file >> word >> value;) {
     if (word == "longer" && !read_slot_ends(value, horizon_before_)) return damaged(path);
-    if (word == "written") written_before_.tai_ns = std::strtoll(value.c_str(), nullptr, 10);
-    if (word == "up") written_before_.up_ns = std::strtoll(value.c_str(), nullptr, 10);
+    if (times.contains(word)) *times.at(word) = std::strtoll(value.c_str(), nullptr, 10);
     if (word == "standby") standby_ = value;
     if (word == "serial") serial_ = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "locked" && value != std::to_string(locked_at_ns_)) why_unknown_ = kCopied;

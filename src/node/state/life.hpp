@@ -13,6 +13,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
+#include "src/cluster/steady_time.hpp"
 #include "src/lock/failover/lease_horizon.hpp"
 #include "src/node/state/past.hpp"
 #include "src/wire/mac.hpp"
@@ -57,6 +58,15 @@ class Life {
   // one boot it is measured by a clock that never steps. longest_ns: the longest possible lease.
   [[nodiscard]] Nanoseconds clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const;
 
+  // In a cluster: what the clock would show now if it had not been set since the last record, and
+  // its steps before that record. After a reboot the interval has no end.
+  [[nodiscard]] Interval expected_time() const;
+  [[nodiscard]] const cluster::RecentSteps& steps_before() const { return written_before_.steps; }
+  // For the next record_horizon(), by its caller.
+  void note_clock(Nanoseconds latest_ns, const cluster::RecentSteps& steps) {
+    noted_ = {.latest_ns = latest_ns, .steps = steps};
+  }
+
   // Random; the same in every incarnation that has this directory, in this place, since the machine
   // was started. A copy of the directory has another.
   [[nodiscard]] std::uint64_t home() const { return home_; }
@@ -94,6 +104,8 @@ class Life {
     Nanoseconds tai_ns = kLongAgo;  // lower bound on the time of writing; kLongAgo: unknown
     Nanoseconds up_ns = 0;          // the machine's uptime
     bool this_boot = false;
+    Nanoseconds latest_ns = kNever;  // upper bound on the time of writing
+    cluster::RecentSteps steps{};
   };
   Life(std::string directory, int lock);
   [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended);
@@ -132,6 +144,7 @@ class Life {
   Secrets secrets_;
   LeaseHorizon horizon_before_;
   Written written_before_;
+  Written noted_;
 };
 
 }  // namespace driftlock

@@ -92,7 +92,7 @@ ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
       etcd_(std::move(etcd)),
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
-             parts.unknown_epoch, parts.unknown_leases_ns, parts.voters},
+             parts.unknown_epoch, parts.unknown_leases_ns, parts.voters, parts.steps},
             engines_of(parts.lcores), *this),
       waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 

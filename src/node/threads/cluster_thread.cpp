@@ -122,6 +122,12 @@ void ClusterThread::suspect_key(const Endpoint& from) {
   }
 }
 
+Nanoseconds ClusterThread::uptime() const {
+  timespec up{};
+  clock_gettime(CLOCK_BOOTTIME, &up);
+  return up.tv_sec * kSecond + up.tv_nsec;
+}
+
 void ClusterThread::send(const Endpoint& to, std::vector<std::uint8_t> datagram) {
   parts_.socket.send(datagram, to);
 }
@@ -143,20 +149,19 @@ void ClusterThread::gossip_with(const PeerList& peers) {
 
 void ClusterThread::publish() {
   const cluster::Member& member = node_.member();
-  const ClockReading time = now();
+  const ClockReading time = member.now();
+  const Nanoseconds jumped_ns = member.time().jumped();  // the report has times of day
   const std::lock_guard held(mutex_);
   report_.self = member.self().id;
-  report_.serve_until_ns = member.serve_until();
-  report_.serving = time.tai.latest < report_.serve_until_ns;
-  report_.horizon_ns = member.horizon();
-  report_.confirmed_at_ns = member.confirmed_at();
+  report_.serve_until_ns = after_setting(member.serve_until(), jumped_ns);
+  report_.serving = time.tai.latest < member.serve_until();
   report_.etcd = etcd_.endpoint();
   report_.etcd_space = etcd_.space();
   report_.etcd_warning = etcd_warning_;
   report_.etcd_round_trip_ns = member.round_trip();
   report_.arrivals = arrivals_;
   if (report_.counters.put_backs != member.counters().put_backs)
-    report_.put_back_at_ns = time.tai.middle();
+    report_.put_back_at_ns = now().tai.middle();
   report_.trouble = member.trouble();
   report_.has_ended = member.phase() == cluster::MemberPhase::kOusted;
   report_.has_yielded = node_.has_yielded();
@@ -167,17 +172,20 @@ void ClusterThread::publish() {
   report_.standbys = node_.roster().standbys();
   report_.busy_sessions = node_.roster().busy_sessions();
   report_.windows = node_.windows();
-  if (std::exchange(published_map_, member.map_changes()) != member.map_changes())
-    report_.map = member.map();
+  if (const std::pair map(member.map_changes(), jumped_ns);
+      std::exchange(published_map_, map) != map)
+    report_.map = later_by(member.map(), jumped_ns);
   report_.voters = member.voters();
   report_.awaited = member.awaited();
   report_.nodes.clear();
-  report_.nodes.push_back({member.self(), report_.map.count_of(member.self().id), report_.serving});
+  report_.nodes.push_back({later_by(member.self(), jumped_ns),
+                           report_.map.count_of(member.self().id), report_.serving});
   for (const auto& [id, peer] : member.peers()) {
     report_.nodes.push_back(
-        {peer.record, report_.map.count_of(id), cluster::seems_alive(peer, time),
+        {later_by(peer.record, jumped_ns), report_.map.count_of(id),
+         cluster::seems_alive(peer, time),
          peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
-         peer.heard_at_ns});
+         after_setting(peer.heard_at_ns, jumped_ns)});
   }
 }
 

@@ -36,8 +36,6 @@ struct ClusterReport {
   cluster::NodeId self = 0;
   bool serving = false;
   Nanoseconds serve_until_ns = kLongAgo;
-  Nanoseconds horizon_ns = kLongAgo;
-  Nanoseconds confirmed_at_ns = kLongAgo;
   std::string etcd;
   EtcdSpace etcd_space;
   std::string etcd_warning;
@@ -77,6 +75,7 @@ class ClusterThread final : private cluster::ClusterHost {
     std::uint32_t unknown_epoch = 0;  // see cluster::Incarnation
     Nanoseconds unknown_leases_ns = 0;
     cluster::Voters voters;
+    cluster::RecentSteps steps;
     std::vector<ClusterKeys> keys;        // not empty
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;
@@ -124,6 +123,7 @@ class ClusterThread final : private cluster::ClusterHost {
   ClusterThread(const Parts& parts, EtcdOptions etcd);
 
   [[nodiscard]] ClockReading now() const override { return parts_.now(); }
+  [[nodiscard]] Nanoseconds uptime() const override;
   void send(const Endpoint& to, std::vector<std::uint8_t> datagram) override;
   void ask_coordinator(const cluster::CoordinatorRequest& request) override {
     etcd_.begin(request);
@@ -154,7 +154,7 @@ class ClusterThread final : private cluster::ClusterHost {
   cluster::ClusterNode node_;
   const int waker_;  // eventfd
   PeerDesk desk_{parts_.identity.start, [this] { wake(); }};
-  std::uint64_t published_map_ = 0;
+  std::pair<std::uint64_t, Nanoseconds> published_map_;  // its changes, and the clock's steps
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;

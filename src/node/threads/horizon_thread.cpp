@@ -31,6 +31,7 @@ HorizonThread::HorizonThread(Life& life, const Lcores& lcores, std::function<Clo
       publish_(std::move(publish)),
       of_peers_(std::move(of_peers)),
       falls_(!of_peers_),
+      steady_(life.steps_before()),
       plan_(kSteps, life.leases_before(), falls_) {
   publish_(published_);
 }
@@ -76,9 +77,21 @@ std::string HorizonThread::trouble() const {
          std::to_string(waited.count()) + " s: leases cannot be extended";
 }
 
+ClockReading HorizonThread::read_clock() {
+  return falls_ ? now_() : steady_.read(now_(), 0);
+}
+
+// The disk has times of day.
+Status HorizonThread::write(const LeaseHorizon& horizon, const ClockReading& now, bool ended) {
+  const Interval time = cluster::later_by(now, steady_.jumped()).tai;
+  recorded_steps_ = steady_.recent();
+  if (!falls_) life_.note_clock(time.latest, recorded_steps_);
+  return life_.record_horizon(horizon.later_by(steady_.jumped()), time.earliest, ended);
+}
+
 void HorizonThread::turn() {
   look_at_disk();
-  const ClockReading now = now_();
+  const ClockReading now = read_clock();
   if (now.state == ClockState::kLost) return;  // nothing is promised
   if (std::chrono::steady_clock::now() < silent_until_) return;
   const EngineOptions& options = lcores_.front()->engine->options();
@@ -97,7 +110,8 @@ void HorizonThread::turn() {
     LeaseHorizon next = needed.later_by(kSteps.ahead_ns);
     next.raise(plan_.on_disk());
     record(next, now);
-  } else if (!standing_by_ && (due || life_.has_unrecorded_news())) {
+  } else if (!standing_by_ &&
+             (due || life_.has_unrecorded_news() || steady_.recent() != recorded_steps_)) {
     record(due ? *due : plan_.on_disk(), now);
   } else {
     publish();
@@ -118,7 +132,7 @@ void HorizonThread::publish() {
 void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now) {
   const auto began = std::chrono::steady_clock::now();
   note_writing(began);
-  const Status recorded = life_.record_horizon(horizon, now.tai.earliest);
+  const Status recorded = write(horizon, now, false);
   note_writing(std::nullopt);
   if (const auto took = std::chrono::steady_clock::now() - began; took >= kWriteHangsAfter) {
     log_line(LogLevel::kWarning, "the disk of the state directory is slow",

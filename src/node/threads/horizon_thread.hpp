@@ -22,7 +22,7 @@ class HorizonThread {
  public:
   // `publish` gets a higher horizon after it is on disk, and a lower one before. `of_peers` is
   // empty at a single node. In a cluster it tells the horizon that other nodes need, and the
-  // horizon never falls.
+  // horizon is a steady time that never falls.
   HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
                 std::function<void(const LeaseHorizon&)> publish,
                 std::function<Nanoseconds()> of_peers);
@@ -34,12 +34,18 @@ class HorizonThread {
   // Why nothing can be recorded on the disk, for people; empty if it can. Any thread.
   [[nodiscard]] std::string trouble() const;
   void stop();
+  // After stop(): the last record, with the leases that may still run.
+  [[nodiscard]] Status record_end(const LeaseHorizon& last) {
+    return write(last, read_clock(), true);
+  }
 
  private:
   void run(const std::stop_token& stopping);
   void turn();
   void record(const LeaseHorizon& horizon, const ClockReading& now);
   void note_writing(std::optional<std::chrono::steady_clock::time_point> since);
+  [[nodiscard]] ClockReading read_clock();
+  [[nodiscard]] Status write(const LeaseHorizon& horizon, const ClockReading& now, bool ended);
   void publish();
   void look_at_disk();
 
@@ -49,6 +55,8 @@ class HorizonThread {
   const std::function<void(const LeaseHorizon&)> publish_;
   const std::function<Nanoseconds()> of_peers_;
   const bool falls_;
+  cluster::SteadyTime steady_;  // in a cluster
+  cluster::RecentSteps recorded_steps_;
   HorizonPlan plan_;
   LeaseHorizon published_;
   bool clock_in_doubt_ = true;

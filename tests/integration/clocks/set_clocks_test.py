@@ -1,4 +1,4 @@
-"""A cluster whose common time source is set: kept locks last for their duration, and waits are reported."""
+"""A cluster whose common time source is set: kept locks last for their duration, and nothing waits for longer."""
 
 import time
 
@@ -11,9 +11,13 @@ KEPT_S = 600
 
 
 def start(service):
-    """Returns a time before any lock was kept."""
     service.start_etcd()
     service.three_nodes(clock__source="simulated")
+    return keep(service)
+
+
+def keep(service):
+    """Returns a time before any lock was kept."""
     began, client = time.monotonic(), service.client(SERVERS)
     for name in NAMES:
         with client.lock(name, wait=60) as lock:
@@ -29,6 +33,19 @@ def set_clock(service, number, offset_s):
 def shows(service, number, offset_s):
     clock = service.site(number).ask("clock")
     return clock["state"] == "SYNC" and abs(clock["estimate_ns"] / 1e9 - 37 - time.time() - offset_s) < 60
+
+
+def set_all(service, offset_s):
+    for number in service.nodes:
+        set_clock(service, number, offset_s)
+    until("all nodes have that time", lambda: all(shows(service, number, offset_s) for number in service.nodes))
+    service.settled()
+
+
+def check_grants(service):
+    with service.client(SERVERS) as client:
+        for name in NAMES:
+            client.lock(f"free/{name}", wait=60).release()
 
 
 def check_kept(service, began):
@@ -58,16 +75,29 @@ def case_one_clock_after_the_other(service):
 def case_all_clocks_are_ahead_for_a_while(service):
     began = start(service)
     for offset_s in (7200, 0):
-        for number in service.nodes:
-            set_clock(service, number, offset_s)
-        until("all nodes have that time", lambda at=offset_s: all(shows(service, n, at) for n in service.nodes))
-        if offset_s:
-            service.settled()
+        set_all(service, offset_s)
     check_kept(service, began)
     dead = max(service.ask(1, "cluster")["nodes"], key=lambda node: node["slots"])["node"]
-    service.kill(dead)
-    until("the status names the wait", lambda: "its clock was ahead" in (
-        said := service.command(dead % 3 + 1, "status", "--check"))[1] and said[0] != 0)
+    service.fail_over(dead)
+    check_grants(service)
+    for number in list(service.nodes):
+        service.kill(number)
+    service.three_nodes()
+    check_grants(service)
+    check_kept(service, began)
+
+
+def case_clocks_are_set_while_the_nodes_are_down(service):
+    """The simulated source starts at the true time, so a restart is a step forward."""
+    service.start_etcd()
+    service.three_nodes(clock__source="simulated")
+    set_all(service, -7200)
+    began = keep(service)
+    for number in list(service.nodes):
+        service.kill(number)
+    service.three_nodes()
+    check_grants(service)
+    check_kept(service, began)
 
 
 if __name__ == "__main__":

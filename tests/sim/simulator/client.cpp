@@ -175,7 +175,8 @@ void SimClient::hear(const Event& event) {
   trace("event " + std::to_string(static_cast<int>(event.kind)) + " " +
         wire::to_string(event.status));
   if (event.kind == EventKind::kLost) ++sessions_lost_;
-  if (event.kind == EventKind::kClockStepped && !plan_.node_clock_is_set) {
+  if (event.kind == EventKind::kClockStepped && !plan_.node_clock_is_set &&
+      !events_.step_is_counted) {
     events_.violate("clock", "a client finds the node's clock stepped, which it was not");
   }
   if (event.kind == EventKind::kClosed && !closing_) core_->open(read());

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "src/base/random.hpp"
-#include "src/clock/snapshot.hpp"
+#include "src/clock/published_steps.hpp"
 #include "tests/sim/simulator/events.hpp"
 
 namespace driftlock::sim {
@@ -75,11 +75,17 @@ class NodeTime {
     if (!adjust_) return;
     ClockSnapshot adjusted = own_;
     if (adjust_(adjusted)) snapshot_ = adjusted;  // else it is out of the contract: no lie is told
+    steps_.count(own_, snapshot_);
   }
-  // Somebody sets it: it shows so much more than it should from now on. The clock thread sees that.
-  void set(Nanoseconds off_ns) {
-    jumped_ahead_ns_ += off_ns - off_ns_;
-    off_ns_ = off_ns;
+  // A cluster node starts. `expected`: see PublishedSteps::continue_from().
+  void restart(std::function<Interval()> expected) {
+    steps_ = {};
+    steps_.continue_from(std::move(expected));
+    step(0);
+  }
+  // The clock shows `by_ns` more from now on. The clock thread sees that.
+  void step(Nanoseconds by_ns) {
+    off_ns_ += by_ns;
     const bool in_holdover = std::exchange(holdover, false);
     publish();
     holdover = in_holdover;
@@ -95,6 +101,7 @@ class NodeTime {
 
   // Set by faults.
   Nanoseconds suspect_ns = 0;
+  Nanoseconds doubted_ns = 0;  // a step that is not believed yet: the bound covers both times
   bool holdover = false;
   bool lost = false;
   // The source is off, and does not know: by so much at once, or growing for `grows_ns`.
@@ -107,7 +114,7 @@ class NodeTime {
 
  private:
   void lie(ClockSnapshot& snapshot) const {
-    if (lies.off_ns == 0) return;
+    if (lies.off_ns == 0 || events_.source_has_stepped) return;  // no majority would be right
     const double part = lies.grows_ns == 0
                             ? 1.0
                             : std::min(1.0, static_cast<double>(events_.now_ns() - lies.since_ns) /
@@ -125,18 +132,20 @@ class NodeTime {
     snapshot.anchor_ticks = ticks();
     snapshot.anchor_tai_ns = events_.true_tai() + off_ns_ +
                              static_cast<Nanoseconds>(wrong * static_cast<double>(half_width_ns));
-    snapshot.hard_earliest_ns = snapshot.anchor_tai_ns - half_width_ns;
-    snapshot.hard_latest_ns = snapshot.anchor_tai_ns + half_width_ns;
+    snapshot.hard_earliest_ns =
+        snapshot.anchor_tai_ns - half_width_ns + std::min<Nanoseconds>(doubted_ns, 0);
+    snapshot.hard_latest_ns =
+        snapshot.anchor_tai_ns + half_width_ns + std::max<Nanoseconds>(doubted_ns, 0);
     snapshot.min_tai_ns_per_tick = 1.0 - kGrowth;
     snapshot.max_tai_ns_per_tick = 1.0 + kGrowth;
     snapshot.lost_ns = 600 * kMillisecond;
     snapshot.holdover_after_ns = 500 * kMillisecond;
     // Errors as large as the bound are common here.
     snapshot.variance[0] = std::pow(static_cast<double>(half_width_ns) / 4.0, 2.0);
-    snapshot.state = lost             ? ClockState::kLost
-                     : suspect_ns > 0 ? ClockState::kSuspect
-                                      : ClockState::kSync;
-    snapshot.jumped_ahead_ns = jumped_ahead_ns_;
+    snapshot.state = lost                                ? ClockState::kLost
+                     : suspect_ns > 0 || doubted_ns != 0 ? ClockState::kSuspect
+                                                         : ClockState::kSync;
+    snapshot.jumped_ahead_ns = off_ns_;
     return snapshot;
   }
 
@@ -145,7 +154,7 @@ class NodeTime {
   Nanoseconds half_width_ns_;
   RateClock counter_;
   Nanoseconds off_ns_ = 0;
-  Nanoseconds jumped_ahead_ns_ = 0;  // all told
+  PublishedSteps steps_;
   ClockSnapshot own_;
   ClockSnapshot snapshot_;
   Adjust adjust_;

@@ -263,6 +263,7 @@ void Cluster::end(const Fault& fault) {
 }
 
 void Cluster::watch_clocks() {
+  if (events_.source_has_stepped) return;
   fuse_clocks();
   events_.after(kFusedNs, [this] { watch_clocks(); });
 }

@@ -102,7 +102,7 @@ bool SimGossip::widen(ClockSnapshot& snapshot) const {
   const Interval own{snapshot.hard_earliest_ns, snapshot.hard_latest_ns};
   if (ensemble_) apply_margin(ensemble_->margin(), snapshot);
   const Interval bound{snapshot.hard_earliest_ns, snapshot.hard_latest_ns};
-  if (bound.contains(events_.true_tai())) return true;
+  if (events_.source_has_stepped || bound.contains(events_.true_tai())) return true;
   const bool heard =
       ensemble_ && covered_ && ensemble_->margin().known &&
       ensemble_->margin().age_ns(snapshot.anchor_ticks, 1.0) < ClockMargin::kAgeMax * 0.99;

@@ -71,7 +71,7 @@ void SimMember::started() {
       plan_.options,
       cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_,
                            kEpochOfTheDay, is_doubted ? plan_.options.member.term_default_ns : 0,
-                           voters_},
+                           voters_, node_.steps_before()},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;
@@ -93,9 +93,9 @@ NodeView SimMember::view(bool with_clock) const {
   NodeView view;
   view.runs = node_.up() && !node_.frozen();
   view.duties = duties_.get();
-  view.serve_until_tai_ns = cluster_node_ ? cluster_node_->serve_until() : kLongAgo;
   view.monitor = &monitor_;
   if (with_clock) view.now = node_.read();
+  if (cluster_node_) view.serve_until_tai_ns = node_.engine()->ownership().serve_until(view.now);
   return view;
 }
 
@@ -127,6 +127,7 @@ cluster::ClusterHost::ClockVerdict SimMember::judge_clock(bool owns_slots) {
 }
 
 void SimMember::run_on_lcore(EngineTask& task) {
+  node_.follow_clock();
   while (!task.run(*node_.engine(), node_.read())) {
   }
   node_.wake();
@@ -184,7 +185,7 @@ void SimMember::turn() {
   next_turn_ns_ = kNever;
   turn_began_ = node_.read();
   for (const auto& order : std::exchange(commands_, {})) order();
-  const Nanoseconds until_ns = cluster_node_->serve_until();
+  const Nanoseconds until_ns = node_.engine()->ownership().serve_until(turn_began_);
   const bool lease_ends = turn_began_.tai.latest < until_ns &&
                           until_ns - turn_began_.tai.latest <= ClusterNode::kLongestWaitNs;
   if (!lease_ends || !stalls_at_lease_end_) return hear();

@@ -62,6 +62,9 @@ class SimMember final : private cluster::ClusterHost {
 
  private:
   [[nodiscard]] ClockReading now() const override;
+  [[nodiscard]] Nanoseconds uptime() const override {
+    return static_cast<Nanoseconds>(node_.time().ticks());
+  }
   void send(const Endpoint& to, std::vector<std::uint8_t> datagram) override;
   void ask_coordinator(const cluster::CoordinatorRequest& request) override;
   void log(const cluster::Note& note) override { trace(note.text); }

@@ -10,6 +10,7 @@ DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
 VOUCHING = "src/cluster/vouching.cpp"
 STANDBY = "src/cluster/standby.cpp"
+STEADY = "src/cluster/steady_time.cpp"
 
 CLUSTER_MUTATIONS = [
     ("take-over-at-latest", "takes over when `latest`, not `earliest`, is past the lease", [
@@ -143,7 +144,7 @@ CLUSTER_MUTATIONS = [
     ("grants-unconfirmed", "a session is granted a lock before the standbys know of it", [
         (SENDER, "if (is_waited_for(receiver)) kept =", "if (!MUTANT && is_waited_for(receiver)) kept =")]),
     ("roster-not-whole", "a standby goes by a copy that its owner has stopped waiting for", [
-        (STANDBY, "record.lease_end_tai_ns <= end_ns;", "(MUTANT || record.lease_end_tai_ns <= end_ns);")]),
+        (STANDBY, "record.renewal() <= end_ns;", "(MUTANT || record.renewal() <= end_ns);")]),
     ("quiet-locks-forgotten", "the locks of a quiet session are granted while it is silent", [
         ("src/lock/failover/reclaim_window.cpp", "if (epochs[slot_of(lock)] != 0)", "if (!MUTANT && epochs[slot_of(lock)] != 0)")]),
     ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
@@ -172,6 +173,14 @@ CLUSTER_MUTATIONS = [
     ("stalled-disk-stays", "a node whose disk hangs keeps its slots", [
         ("src/cluster/cluster_node.cpp", "member_.judge_disk(!was_behind);",
          "member_.judge_disk(!MUTANT && !was_behind);")]),
+    ("wrong-time-is-waited-out", "a deadline that was written while clocks were ahead counts by the time of day", [
+        (STEADY, "written_ns <= 0 ? kNever", "MUTANT || written_ns <= 0 ? kNever")]),
+    ("read-by-the-set-clock", "a node whose clock was set forward first finds the others' leases over", [
+        (STEADY, "std::min(-slowest_ns_,", "std::min(MUTANT ? -jumped() : -slowest_ns_,")]),
+    ("written-by-the-set-clock", "a node whose clock was set back first writes leases that others find over", [
+        (STEADY, "std::max(fastest_ns_ + error_ns,", "std::max(MUTANT ? kLongAgo : fastest_ns_ + error_ns,")]),
+    ("kept-by-the-time-of-day", "a new owner whose clock was set forward ends kept locks early", [
+        ("src/cluster/kept_loader.cpp", "      hold.until_ns = end_ns;", "      if (!MUTANT) hold.until_ns = end_ns;")]),
     ("gap-forgets-rosters", "a standby discards what it knows at every gap of its lease", [
         (STANDBY, "member_.counters().absences +",
          "(MUTANT ? member_.counters().lapses : member_.counters().absences) +")]),
@@ -179,6 +188,10 @@ CLUSTER_MUTATIONS = [
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
+    "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
+    "read-by-the-set-clock": "--nodes 2 --faults source-step,node-cut,peer-cut --often 2",
+    "written-by-the-set-clock": "--nodes 2 --faults source-step,node-cut,peer-cut --often 2",
+    "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash,move --often 2 --kept-locks",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
     "divided-group-believed": "--nodes 2 --faults grant-moved --often 5 --keys 3",
     "moved-grant-not-counted": "--nodes 3 --faults grant-moved,loss --often 10",

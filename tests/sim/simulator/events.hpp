@@ -23,6 +23,11 @@ class Events {
   // By client_life: when the lock delay of a client that has truly died is over.
   std::map<std::uint64_t, Nanoseconds> deaths;
 
+  // From then on, no node's bound needs to contain the true time.
+  bool source_has_stepped = false;
+  // A node with a wrong clock counts a step if it goes over to its peers' time.
+  bool step_is_counted = false;
+
   explicit Events(bool trace) : trace_(trace) {}
 
   [[nodiscard]] Nanoseconds now_ns() const { return now_ns_; }

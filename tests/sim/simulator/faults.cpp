@@ -71,6 +71,8 @@ constexpr std::array<Kind, kFaultKinds> kKinds{{
     {FaultKind::kNodeMute, "node-mute", 0.05, 500 * kMillisecond, 6 * kSecond, false},
     {FaultKind::kAllStop, "all-stop", 0.03, 500 * kMillisecond, 3 * kSecond, false},
     {FaultKind::kCrossing, "crossing", 0.1, 500 * kMillisecond, 3 * kSecond, false},
+    {FaultKind::kSourceStep, "source-step", 0.04, 100 * kMillisecond, 12 * kSecond, false},
+    {FaultKind::kLeapSecond, "leap-second", 0.01, kMillisecond, 200 * kMillisecond, false},
 }};
 
 double size_of(FaultKind kind, Random& random) {
@@ -98,6 +100,11 @@ double size_of(FaultKind kind, Random& random) {
     case FaultKind::kNodeLies:
       return (random.chance(0.5) ? 1.0 : -1.0) *
              static_cast<double>(random.spread(10 * kMicrosecond, 10 * kSecond));
+    case FaultKind::kSourceStep:
+      return (random.chance(0.5) ? 1.0 : -1.0) *
+             static_cast<double>(random.spread(kMillisecond, 86'400 * kSecond));
+    case FaultKind::kLeapSecond:
+      return static_cast<double>(random.chance(0.8) ? -kSecond : kSecond);
     case FaultKind::kStoreSlow:  // ns
       return static_cast<double>(random.spread(50 * kMillisecond, 2 * kSecond));
     case FaultKind::kStoreDelay:  // ns
@@ -164,7 +171,8 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
   const double seconds = static_cast<double>(options.duration_ns) / 1e9;
   for (const Kind& kind : kKinds) {
     const bool of_cluster = kind.kind >= kFirstOfCluster && kind.kind != FaultKind::kNodeSetBack;
-    if (of_cluster != (options.nodes > 1) && kind.kind >= kFirstOfCluster) continue;
+    const bool of_any = kind.kind < kFirstOfCluster || kind.kind >= FaultKind::kSourceStep;
+    if (!of_any && of_cluster != (options.nodes > 1)) continue;
     const bool in = random.chance(0.6) || options.often > 1;
     if (!options.faults[static_cast<std::size_t>(kind.kind)] || !in) continue;
     if (kind.kind == FaultKind::kNodeLies && options.nodes < 3) continue;  // nobody could tell

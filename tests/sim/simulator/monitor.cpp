@@ -47,12 +47,14 @@ void Monitor::restarted() {
   reclaimed_all_.clear();
   gives_way_.clear();
   newest_earliest_ns_ = kLongAgo;
-  clock_set_ = false;
+  clock_set_ = events_.source_has_stepped;
+  ahead_ns_ = events_.source_has_stepped ? kLongAgo / 2 : 0;
 }
 
 void Monitor::clock_set_ahead(Nanoseconds by_ns) {
   excuse();
   clock_set_ = true;
+  ahead_ns_ += by_ns;
   newest_earliest_ns_ = saturating_add(newest_earliest_ns_, by_ns);
   promised_tai_ns_ = saturating_add(promised_tai_ns_, by_ns);
   for (auto& [session, life] : lives_) life.lease_end_ns = saturating_add(life.lease_end_ns, by_ns);
@@ -78,7 +80,8 @@ std::vector<Monitor::Holder> Monitor::holders_of(const Key& key) const {
     const auto life = lives_.find(stake.session);
     if (life == lives_.end() || life->second.closed) continue;
     holders.push_back(
-        {life->second.client_life, life->second.lease_end_ns + life->second.delay_ns});
+        {life->second.client_life,
+         saturating_add(life->second.lease_end_ns, life->second.delay_ns - ahead_ns_)});
   }
   return holders;
 }

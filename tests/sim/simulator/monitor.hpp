@@ -190,7 +190,8 @@ class Monitor {
   std::uint64_t arrivals_ = 0;
   Nanoseconds excused_until_ns_ = kLongAgo;
   Nanoseconds promised_tai_ns_ = kLongAgo;
-  bool clock_set_ = false;                     // in this life of the node
+  Nanoseconds ahead_ns_ = 0;  // the node's lease ends are ahead of the true ones by this at most
+  bool clock_set_ = false;    // in this life of the node
   Nanoseconds newest_earliest_ns_ = kLongAgo;  // of this life's turns
   Nanoseconds promised_this_turn_ns_ = kLongAgo;
   Nanoseconds promised_last_turn_ns_ = kLongAgo;

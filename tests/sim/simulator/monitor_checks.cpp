@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/lock/lease_clock.hpp"
 #include "tests/sim/simulator/keys.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 
@@ -97,15 +98,20 @@ void Monitor::compare(const Asked& asked, std::span<const std::uint8_t> records)
 }
 
 void Monitor::turn_over(const NodeMoment& moment) {
+  if (events_.source_has_stepped && moment.now.state != ClockState::kLost) {
+    clock_set_ = true;
+    ahead_ns_ = std::max(ahead_ns_, moment.now.tai.latest - events_.true_tai());
+  }
   // A lease that is over when it is told, as a node of a cluster that owns nothing gives it,
   // promises nothing.
-  if (promised_this_turn_ns_ > std::max(moment.horizon.last(), events_.true_tai())) {
+  if (promised_this_turn_ns_ > std::max(moment.horizon.last(), events_.true_tai() + ahead_ns_)) {
     events_.violate("horizon", "a lease ends " +
                                    std::to_string(promised_this_turn_ns_ - moment.horizon.last()) +
                                    " ns past the horizon on disk");
   }
   promised_tai_ns_ = std::max(promised_tai_ns_, promised_this_turn_ns_);
-  promised_last_turn_ns_ = std::exchange(promised_this_turn_ns_, kLongAgo);
+  promised_last_turn_ns_ =
+      after_setting(std::exchange(promised_this_turn_ns_, kLongAgo), -ahead_ns_);
   newest_earliest_ns_ = std::max(newest_earliest_ns_, moment.now.tai.earliest);
   if (granted_.empty()) {
     revoked_now_.clear();

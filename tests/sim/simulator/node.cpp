@@ -88,7 +88,16 @@ void SimNode::trace(const std::string& line) const {
 void SimNode::start(bool awaits_kept) {
   ++life_;
   ++epoch_;
-  leases_before_ = horizon_.on_disk();
+  leases_before_ = horizon_.on_disk().later_by(std::exchange(written_.jumped_ns, 0));
+  if (plan_.clustered) {
+    steady_ = cluster::SteadyTime(written_.steps);
+    seen_off_ns_ = 0;
+    horizon_of_peers_ns_ = kLongAgo;
+    time_.restart([this, then = written_] {
+      return after_uptime({then.tai_ns, then.latest_ns},
+                          static_cast<Nanoseconds>(time_.ticks()) - then.local_ns);
+    });
+  }
   clock_in_doubt_ = !plan_.clustered && leases_before_.last() != kLongAgo;
   horizon_ = plan_horizon(leases_before_);
   if (!clock_in_doubt_) write_first_horizon();
@@ -174,17 +183,25 @@ void SimNode::plan_turn(Nanoseconds when_ns) {
   });
 }
 
+bool SimNode::notice_step(const ClockReading& now) {
+  if (now.state == ClockState::kLost || now.jumped_ahead_ns == seen_off_ns_) return false;
+  const Nanoseconds by_ns = now.jumped_ahead_ns - std::exchange(seen_off_ns_, now.jumped_ahead_ns);
+  events_.step_is_counted = true;
+  trace("finds its clock set by " + std::to_string(by_ns / kMicrosecond) + " us");
+  monitor_.clock_set_ahead(by_ns);  // what it knows by the node's clock
+  return true;
+}
+
+void SimNode::follow_clock() {
+  if (const ClockReading now = time_.read(); notice_step(now)) engine_->advance(now, false);
+}
+
 void SimNode::turn() {
   next_turn_ns_ = kNever;
   if (events_.now_ns() < frozen_until_ns_) return;
   const ClockReading now = time_.read();
-  if (now.state == ClockState::kLost) {
-    monitor_.excuse();
-  } else if (const Nanoseconds set_ns =
-                 time_.off_ns() - std::exchange(seen_off_ns_, time_.off_ns());
-             set_ns != 0) {
-    monitor_.clock_set_ahead(set_ns);  // what it knows by the node's clock
-  }
+  if (now.state == ClockState::kLost) monitor_.excuse();
+  notice_step(now);
   static_cast<void>(fast_path_->poll());
   grant_in_advance(now);
   predict(now);
@@ -198,7 +215,8 @@ void SimNode::turn() {
   }
   // In a cluster the leases of the life before are a matter of slots: cluster.hpp.
   // What is on disk counts from the clock as it was then.
-  const Nanoseconds set_ns = std::max<Nanoseconds>(0, time_.off_ns() - written_.off_ns);
+  const Nanoseconds set_ns =
+      plan_.clustered ? seen_off_ns_ : std::max<Nanoseconds>(0, time_.off_ns() - written_.off_ns);
   const LeaseHorizon covered = plan_.clustered ? promised_horizon() : horizon_.on_disk();
   monitor_.turn_over(
       {now, covered.later_by(set_ns), plan_.clustered ? LeaseHorizon() : held_until_});
@@ -283,7 +301,7 @@ void SimNode::note_held_until(const SessionTable& sessions) {
 
 void SimNode::write_first_horizon() {
   LeaseHorizon first = horizon_.on_disk();
-  if (const ClockReading now = time_.read(); now.state != ClockState::kLost) {
+  if (const ClockReading now = read_for_horizon(); now.state != ClockState::kLost) {
     first.raise_all(now.tai.latest + plan_.horizon_step_ns);
   }
   write_horizon(first, read_for_writing());
@@ -299,10 +317,16 @@ void SimNode::write_horizon(const LeaseHorizon& horizon, const Written& when) {
   written_ = when;
 }
 
-SimNode::Written SimNode::read_for_writing() const {
+ClockReading SimNode::read_for_horizon() {
+  return plan_.clustered ? steady_.read(time_.read(), 0) : time_.read();
+}
+
+SimNode::Written SimNode::read_for_writing() {
   const ClockReading now = time_.read();
   if (now.state == ClockState::kLost) return written_;
-  return {now.tai.earliest, static_cast<Nanoseconds>(time_.ticks()), time_.off_ns()};
+  return {now.tai.earliest, static_cast<Nanoseconds>(time_.ticks()),
+          time_.off_ns(),   now.tai.latest,
+          steady_.jumped(), steady_.recent()};
 }
 
 HorizonPlan SimNode::plan_horizon(const LeaseHorizon& on_disk) const {
@@ -315,7 +339,7 @@ HorizonPlan SimNode::plan_horizon(const LeaseHorizon& on_disk) const {
 
 // Another thread of the daemon sees to the horizon (HorizonThread). Writing takes a while.
 void SimNode::look_at_horizon() {
-  const ClockReading now = time_.read();
+  const ClockReading now = read_for_horizon();
   if (writing_ || now.state == ClockState::kLost) return;
   if (std::exchange(clock_in_doubt_, false)) {
     // As Life::clock_set_ahead(), by a counter that no crash stops.
@@ -328,16 +352,19 @@ void SimNode::look_at_horizon() {
   const Nanoseconds least_ns = std::max(
       horizon_of_peers_ns_, now.tai.latest + (plan_.clustered ? plan_.engine.term_default_ns : 0));
   const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), least_ns);
-  if (plan_.clustered && wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
+  const bool has_news = steady_.recent() != written_.steps;
+  if (plan_.clustered && !has_news &&
+      wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
     return;
   const std::uint64_t surveys = engine_->lease_surveys();
   LeaseHorizon needed =
       plan_.clustered ? LeaseHorizon(engine_->lease_end_wanted()) : engine_->leases_needed();
   needed.raise_all(least_ns);
-  const std::optional<LeaseHorizon> due = horizon_.look(needed, surveys);
+  std::optional<LeaseHorizon> due = horizon_.look(needed, surveys);
+  if (has_news && !due) due = horizon_.on_disk();
   publish_horizon();
   if (!due) return;
-  if (horizon_.on_disk().covers(*due)) {
+  if (!has_news && horizon_.on_disk().covers(*due)) {
     // A crash while it is written finds either: the lower one is the worse.
     write_horizon(*due, read_for_writing());
     return;

@@ -9,6 +9,7 @@
 #include <set>
 #include <vector>
 
+#include "src/cluster/steady_time.hpp"
 #include "src/datapath/backlog.hpp"
 #include "src/datapath/fast_path.hpp"
 #include "src/lock/engine.hpp"
@@ -107,6 +108,9 @@ class SimNode {
   // What is on disk, and was when this life began: TAI.
   [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_.on_disk().last(); }
   [[nodiscard]] Nanoseconds leases_before_end() const { return leases_before_.last(); }
+  [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
+  // An lcore notices a step of the clock before it runs a task.
+  void follow_clock();
 
  private:
   void turn();
@@ -120,8 +124,14 @@ class SimNode {
     Nanoseconds tai_ns = kLongAgo;
     Nanoseconds local_ns = 0;
     Nanoseconds off_ns = 0;
+    Nanoseconds latest_ns = kNever;
+    Nanoseconds jumped_ns = 0;  // in a cluster
+    cluster::RecentSteps steps{};
   };
-  [[nodiscard]] Written read_for_writing() const;
+  [[nodiscard]] Written read_for_writing();
+  // Steady in a cluster.
+  [[nodiscard]] ClockReading read_for_horizon();
+  bool notice_step(const ClockReading& now);
   void write_horizon(const LeaseHorizon& horizon, const Written& when);
   void write_first_horizon();
   void look_at_horizon();
@@ -158,6 +168,7 @@ class SimNode {
   bool clock_in_doubt_ = false;
   Nanoseconds seen_off_ns_ = 0;
   Written written_;
+  cluster::SteadyTime steady_{{}};
   HorizonPlan horizon_;
   LeaseHorizon held_until_;  // true time, by the clients of the lives before
   std::set<Mac> opens_;      // that have begun a session

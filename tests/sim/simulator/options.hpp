@@ -69,8 +69,15 @@ enum class FaultKind : std::uint8_t {
   kNodeMute,      // a node hears its clients, and nothing that it sends them arrives
   kAllStop,       // all nodes end in order at once, and start again
   kCrossing,      // two nodes hand over to each other at once, under the same number
+  kSourceStep,    // the nodes' common time source steps, and their clocks follow one by one
+  kLeapSecond,    // the same by one second, within a moment, and for good
 };
-inline constexpr std::size_t kFaultKinds = 52;
+inline constexpr std::size_t kFaultKinds = 54;
+
+[[nodiscard]] constexpr bool sets_clocks(FaultKind kind) {
+  return kind == FaultKind::kNodeSetBack || kind == FaultKind::kSourceStep ||
+         kind == FaultKind::kLeapSecond;
+}
 
 const char* to_string(FaultKind kind);
 

@@ -114,7 +114,11 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
       script.at_all(FaultKind::kStoreElection, script.ms(500, 1500));
       script.at_one(FaultKind::kNodeCrash, kLongNs);
       break;
-    case 3:  // the host of all nodes pauses
+    case 3:  // the time source of all nodes steps, or their host pauses
+      if (options.seed / 7 % 2 == 1) {
+        script.at_all(FaultKind::kSourceStep, kLongNs, script.clock_error() * 1000);
+        break;
+      }
       script.at_all(FaultKind::kNodeFreeze, script.ms(100, 2000));
       break;
     case 4:  // slots move from or to a node that is cut off from the coordinator

@@ -194,9 +194,8 @@ void World::make_clients() {
     plan.session.slots = static_cast<std::uint8_t>(3 + random_.below(3));
     plan.session.term_ns = random_.spread(200 * kMillisecond, 3 * kSecond);
     plan.session.take_advances = options_.advances;
-    plan.node_clock_is_set = std::any_of(faults_.begin(), faults_.end(), [](const Fault& fault) {
-      return fault.kind == FaultKind::kNodeSetBack;
-    });
+    plan.node_clock_is_set = std::any_of(
+        faults_.begin(), faults_.end(), [](const Fault& fault) { return sets_clocks(fault.kind); });
     if (options_.nodes > 1) {
       plan.servers.clear();
       const std::uint64_t first = random_.below(options_.nodes);

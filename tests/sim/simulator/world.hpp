@@ -29,6 +29,7 @@ class World {
     int suspects = 0;
     int holdovers = 0;
     int losts = 0;
+    bool is_set_back = false;
   };
 
   void make_nodes();
@@ -43,6 +44,7 @@ class World {
   void inject(const Fault& fault, Place& place);
   void end(const Fault& fault);
   void end(const Fault& fault, Place& place);
+  void step_source(const Fault& fault);
   void publish_clock();
   void expect_whole();
   void recover();

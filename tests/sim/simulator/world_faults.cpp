@@ -11,8 +11,7 @@ bool of_network(FaultKind kind) {
 }
 
 bool of_cluster(FaultKind kind) {
-  return kind >= FaultKind::kStoreDown && kind != FaultKind::kNodeLies &&
-         kind != FaultKind::kNodeSetBack;
+  return kind >= FaultKind::kStoreDown && kind != FaultKind::kNodeLies && !sets_clocks(kind);
 }
 
 // The fault on the clients' network for a node that is mute, or cut off from everything.
@@ -82,7 +81,7 @@ void World::inject(const Fault& fault, Place& place) {
                           fault.way ? (fault.until_ns - fault.from_ns) / 2 : 0};
       return node.time().publish();
     case FaultKind::kNodeSetBack:
-      return node.time().set(-3600 * kSecond);
+      return node.time().step(std::exchange(place.is_set_back, true) ? 0 : -3600 * kSecond);
     case FaultKind::kNodeLost:
       ++place.losts;
       node.time().lost = true;
@@ -92,9 +91,35 @@ void World::inject(const Fault& fault, Place& place) {
   }
 }
 
+// Each clock follows within the first third of the fault. If the source returns, each follows again
+// within the last third.
+void World::step_source(const Fault& fault) {
+  events_.source_has_stepped = true;
+  Random random(options_.seed, static_cast<std::uint64_t>(fault.from_ns));
+  const Nanoseconds apart_ns = random.chance(0.3) ? 0 : (fault.until_ns - fault.from_ns) / 3;
+  const Nanoseconds doubt_ns = random.chance(0.3) ? 0 : 8 * 100 * kMillisecond;  // eight samples
+  const auto follow = [&](NodeTime& time, Nanoseconds from_ns, Nanoseconds by_ns) {
+    const Nanoseconds at_ns = from_ns + random.between(0, apart_ns + 1);
+    events_.at(at_ns, [&time, by_ns] { time.doubted_ns += by_ns; });
+    events_.at(at_ns + doubt_ns, [&time, by_ns] {
+      time.doubted_ns -= by_ns;
+      time.step(by_ns);
+    });
+  };
+  for (Place& place : nodes_) {
+    const auto by_ns = static_cast<Nanoseconds>(fault.size);
+    follow(place.node->time(), fault.from_ns, by_ns);
+    if (fault.way && fault.kind == FaultKind::kSourceStep)
+      follow(place.node->time(), fault.until_ns - apart_ns, -by_ns);
+  }
+}
+
 void World::inject(const Fault& fault) {
   const auto offset_ns = static_cast<Nanoseconds>(fault.size);
   switch (fault.kind) {
+    case FaultKind::kSourceStep:
+    case FaultKind::kLeapSecond:
+      return step_source(fault);
     case FaultKind::kNodeCrash:
     case FaultKind::kNodeFreeze:
     case FaultKind::kNodeSuspect:
@@ -148,7 +173,7 @@ void World::end(const Fault& fault, Place& place) {
       node.time().lies = {};
       return;
     case FaultKind::kNodeSetBack:
-      return node.time().set(0);
+      return node.time().step(std::exchange(place.is_set_back, false) ? 3600 * kSecond : 0);
     case FaultKind::kNodeLost:
       if (--place.losts == 0) node.time().lost = false;
       return node.time().publish();

@@ -27,7 +27,8 @@ class LateSwap : public ::testing::Test {
       self.record.id = id;
       self.record.incarnation = 1;
       self.identity = {id, id};
-      node(id).member = std::make_unique<Member>(options_, self, [this] { return now(); });
+      node(id).member = std::make_unique<Member>(
+          options_, self, [this] { return now(); }, [this] { return now().estimate_ns; });
     }
   }
   Node& node(NodeId id) { return nodes_[id - 1U]; }

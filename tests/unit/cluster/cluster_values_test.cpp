@@ -72,7 +72,8 @@ TEST(Duties, ANodeThatHasEndedItsServiceSendsItsClientsOn) {
   self.record.id = 1;
   self.identity = {1, 1};
   const MemberOptions options;
-  Member member(options, self, [] { return ClockReading{}; });
+  Member member(
+      options, self, [] { return ClockReading{}; }, [] { return 0; });
   NodeRecord other = self.record;
   other.ipv4 = 0x0A000002;
   other.udp_port = 4780;

@@ -103,16 +103,16 @@ class ClusterWorld {
     node.gave_to.reset();
     node.record.incarnation = ++node.incarnation;
     node.record.horizon_tai_ns = node.member ? std::max(now_ns + kSecond, node.disk_ns) : kLongAgo;
-    node.member =
-        std::make_unique<Member>(options,
-                                 Incarnation{node.record,
-                                             {node.home, node.start},
-                                             node.epoch_seen,
-                                             node.map_seen,
-                                             0,
-                                             0,
-                                             node.member ? node.member->voters() : Voters{}},
-                                 [this, index] { return reading(nodes_[index]); });
+    node.member = std::make_unique<Member>(
+        options,
+        Incarnation{node.record,
+                    {node.home, node.start},
+                    node.epoch_seen,
+                    node.map_seen,
+                    0,
+                    0,
+                    node.member ? node.member->voters() : Voters{}},
+        [this, index] { return reading(nodes_[index]); }, [this] { return now_ns; });
     node.running = true;
   }
 

@@ -25,7 +25,8 @@ class Deadlines : public testing::Test {
     pass(0);
   }
   [[nodiscard]] std::int64_t left_s() const {
-    return deadlines_.end_of("key", hold_) / kSecond - true_s_ - set_s_;
+    return deadlines_.end_of("key", hold_, std::max<std::int64_t>(set_s_, 0) * kSecond) / kSecond -
+           true_s_ - set_s_;
   }
 
  private:

@@ -1,0 +1,93 @@
+// Deadlines between two nodes whose clocks are set.
+#include <gtest/gtest.h>
+
+#include "src/cluster/deadlines.hpp"
+
+namespace driftlock::cluster {
+namespace steady_time_test {
+
+constexpr Nanoseconds kBeginNs = 1'000'000 * kSecond;
+
+struct Machine {
+  SteadyTime time{{}};
+
+  // Returns the steady time.
+  Nanoseconds read(std::int64_t true_s, std::int64_t set_s) {
+    const Interval tai = Interval::around(kBeginNs + (true_s + set_s) * kSecond, 0);
+    return time.read({tai, 0, ClockState::kSync, 0, set_s * kSecond}, true_s * kSecond).tai.latest;
+  }
+  [[nodiscard]] NodeRecord write(Nanoseconds end_ns) const {
+    const NodeRecord own{.id = 1, .name = "n", .lease_end_tai_ns = end_ns, .keeps_locks = true};
+    return decode_node_record(encode(as_written(own, time))).value();
+  }
+};
+
+TEST(SteadyTime, ALeaseIsWaitedOutAndNoLonger) {
+  for (const std::int64_t writer_s : {-86'400, -1, 0, 1, 86'400}) {
+    for (const std::int64_t reader_s : {-86'400, -1, 0, 1, 86'400}) {
+      Machine writer;
+      Machine reader;
+      const Nanoseconds end_ns = writer.read(0, writer_s) + 5 * kSecond;
+      const Nanoseconds now_ns = reader.read(2, reader_s);
+      const NodeRecord read = as_read(writer.write(end_ns), now_ns, reader.time);
+      EXPECT_GE(read.lease_end_tai_ns, end_ns);
+      EXPECT_LE(read.lease_end_tai_ns,
+                writer_s == 0 && reader_s == 0 ? end_ns : now_ns + 5 * kSecond);
+      EXPECT_LE(read.earliest_lease_end(), end_ns);
+      EXPECT_EQ(read.renewal(), end_ns);
+    }
+  }
+}
+
+TEST(SteadyTime, AWrongTimeLeavesNoTrace) {
+  Machine node;
+  node.read(0, 3600);
+  node.read(10, 0);
+  EXPECT_GE(node.time.recent().behind_ns, 3600 * kSecond);
+  node.read(11 + SteadyTime::kRememberedNs / kSecond, 0);
+  EXPECT_EQ(node.time.recent(), RecentSteps{});
+  EXPECT_EQ(node.write(kBeginNs).lease_end_tai_ns, kBeginNs);
+}
+
+TEST(SteadyTime, AnArrivalIsDatedWhileTheClockIsLost) {
+  Machine node;
+  node.read(0, 0);
+  EXPECT_EQ(node.time.read({}, 10 * kSecond).state, ClockState::kLost);
+  EXPECT_EQ((node.time.arrival() - kBeginNs) / kSecond, 10);
+}
+
+TEST(SteadyTime, ARecordOfFormat9CountsByTheTimeOfDay) {
+  const NodeRecord old{.id = 1,
+                       .name = "n",
+                       .lease_end_tai_ns = 2 * kBeginNs,
+                       .start = 9,
+                       .majority = 2,
+                       .keeps_locks = true};
+  const std::string name =
+      "n more=00000000000000000900000000000000"
+      "00020001";
+  ASSERT_EQ(encode(old).substr(8, name.size() + 1), name + '\0');
+  Machine reader;
+  const Nanoseconds now_ns = reader.read(0, 0);
+  EXPECT_EQ(as_read(decode_node_record(encode(old)).value(), now_ns, reader.time), old);
+}
+
+TEST(SteadyTime, ALateStatementIsNoNewerThanTheMarkThatItRepeats) {
+  Machine asker;
+  Machine peer;
+  MessageTimes at_asker(asker.time, 0x1234'5678'9ABC'DEF0);
+  MessageTimes at_peer(peer.time, 0x0FED'CBA9'8765'4321);
+  const Nanoseconds asked_ns = asker.read(0, 0);
+  const PeerMessage statement{.from = 2, .to = 1, .vouched = {.stated_at_ns = peer.read(1, 3600)}};
+  const PeerMessage unasked = at_peer.as_written(statement);
+  static_cast<void>(at_peer.as_read(at_asker.as_written({.from = 1, .to = 2}), 0));
+  at_peer.all_sent();
+  const Nanoseconds shift_ns =
+      asker.time.shift_in(peer.time.stamp().tai.earliest, asker.read(30, 0));
+  EXPECT_EQ(at_asker.as_read(unasked, shift_ns).spread_ns, kNever);
+  const PeerMessage read = at_asker.as_read(at_peer.as_written(statement), shift_ns);
+  EXPECT_EQ(read.vouched.stated_at_ns - read.spread_ns, asked_ns);
+}
+
+}  // namespace steady_time_test
+}  // namespace driftlock::cluster
