@@ -43,29 +43,63 @@ GRANDMASTER = ("SET GRANDMASTER_SETTINGS_NP clockClass 6 clockAccuracy 0x21 offs
                "frequencyTraceable 1 timeSource 0x20")
 
 
-def serve(stack, wire, folder, chronyd):
-    """etcd, TAI by PTP, and UTC by NTP."""
-    make_lan(wire, ["node", "second"])
-    stack.enter_context(etcd(f"{folder}/etcd", ETCD, namespace=wire)).wait_for("ready to serve client requests", 120)
-    tai = ntp_server(chronyd, f"{folder}/tai.pid", "local stratum 1", "port 1123")
-    utc = ntp_server(chronyd, f"{folder}/utc.pid", "server 127.0.0.1 port 1123 offset -37 iburst minpoll 0 maxpoll 0")
-    ptp4l = ["ptp4l", "-2", "-S", "-m", "-i", "low0", "--free_running=1", "--tx_timestamp_timeout=2000",
-             f"--uds_address={folder}/ptp4l"]
-    _, ntp, ptp = (stack.enter_context(time_server(command, wire)) for command in (tai, utc, ptp4l))
-    ntp.wait_for("Selected source", 120)
-    ptp.wait_for("assuming the grand master role", 120)
-    until("the grandmaster says that its time is TAI", lambda: "RESPONSE" in run(
-        ["pmc", "-u", "-b", "0", "-s", f"{folder}/ptp4l", "-i", f"{folder}/pmc", GRANDMASTER], wire))
+class Rack:
+    """The guest, and on the host etcd, TAI by PTP, and UTC by NTP."""
+
+    def __init__(self, stack, name):
+        need_qemu()
+        need_namespaces()
+        lab, top, build, self._witness, igb_latch = map(os.path.abspath, sys.argv[1:])
+        keepers = image.unpack_keepers(lab)
+        linuxptp = [shutil.which(each) for each in ("ptp4l", "pmc", "phc_ctl")]  # the distribution's version
+        kernel, initramfs, drives = debian_guest.prepare(
+            lab, top, build, [self._witness, igb_latch, *keepers, *linuxptp])
+        self._stack, self._memory, self.grandmasters = stack, f"{lab}/{name}/shared", []
+        self.wire = stack.enter_context(Namespace(name))
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        self._serve(keepers[0])
+        self.add_grandmaster()
+        self._recording = stack.enter_context(Process([self._witness, "time"]))
+        self.guest = stack.enter_context(Lab(f"{lab}/{name}", kernel, initramfs)).start(
+            "node", NODE, wire=self.wire, boot=debian_guest.BOOT,
+            more=[*Guest._nic(2, "52:54:00:d1:0d:01", None, "second"), *drives])
+        self.guest.wait_until_up()
+        must(self.guest, f"{INSTALL}; mkdir {UNIT_FOR_QEMU}")
+        bring_up(self.guest)
+        assert (phc_of(self.guest, "eth0"), phc_of(self.guest, "eth1")) == ("/dev/ptp0", "/dev/ptp1")
+
+    def _serve(self, chronyd):
+        make_lan(self.wire, ["node", "second"])
+        store = self._stack.enter_context(etcd(f"{self.folder}/etcd", ETCD, namespace=self.wire))
+        store.wait_for("ready to serve client requests", 120)
+        tai = ntp_server(chronyd, f"{self.folder}/tai.pid", "local stratum 1", "port 1123")
+        utc = ntp_server(chronyd, f"{self.folder}/utc.pid",
+                         "server 127.0.0.1 port 1123 offset -37 iburst minpoll 0 maxpoll 0")
+        _, ntp = (self._stack.enter_context(time_server(command, self.wire)) for command in (tai, utc))
+        ntp.wait_for("Selected source", 120)
+
+    def add_grandmaster(self):
+        """Returns its identity."""
+        identity, socket = f"020000.fffe.00000{len(self.grandmasters) + 1}", f"{self.folder}/ptp4l"
+        self.grandmasters.append(self._stack.enter_context(time_server(
+            ["ptp4l", "-2", "-S", "-m", "-i", "low0", "--free_running=1", "--tx_timestamp_timeout=2000",
+             f"--clockIdentity={identity}", f"--uds_address={socket}"], self.wire)))
+        self.grandmasters[-1].wait_for("assuming the grand master role", 120)
+        until("the grandmaster says that its time is TAI", lambda: "RESPONSE" in run(
+            ["pmc", "-u", "-b", "0", "-s", socket, "-i", f"{self.folder}/pmc", GRANDMASTER], self.wire))
+        return identity
+
+    def start_truth(self):
+        return HostTruth(self._witness, self._memory, self._recording, self.guest, tai_ns=0)
 
 
 def phc_of(guest, interface):
     return "/dev/" + must(guest, f"ls /sys/class/net/{interface}/device/ptp").strip()
 
 
-def prepare(guest):
-    must(guest, f"{INSTALL}; ip link set eth1 up; ip address add {NODE}/24 dev eth1; mkdir {UNIT_FOR_QEMU}")
+def bring_up(guest):
+    must(guest, f"ip link set eth1 up; ip address add {NODE}/24 dev eth1")
     until("a link", lambda: "state UP" in guest.run("ip link show eth1"), 300)
-    assert (phc_of(guest, "eth0"), phc_of(guest, "eth1")) == ("/dev/ptp0", "/dev/ptp1")
     start(guest, "igb_latch /sys/class/net/eth1/device/resource0 sync", "latch.log")
 
 
@@ -86,10 +120,10 @@ def beside(guest, daemon):
         guest.run(f"kill {pid}; while kill -0 {pid}; do sleep 0.1; done")
 
 
-def install(guest, mode, node=NODE):
+def install(guest, mode, node=NODE, more=""):
     guest.write(f"{UNIT_FOR_QEMU}/qemu.conf", STEP_ONLY if mode == "hardware" else "")
     must(guest, f"""cd /tmp; rm -rf cluster
-        driftlock cluster init {node} --etcd {ETCD} --ptp {mode} --interface eth1 {SETTINGS}
+        driftlock cluster init {node} --etcd {ETCD} --ptp {mode} --interface eth1 {SETTINGS} {more}
         cluster/node1/install
         for file in driftlockd.toml ptp4l.conf; do cmp cluster/node1/$file /etc/driftlock/$file; done""")
 
@@ -127,27 +161,13 @@ def try_wrong_phc(guest):
 
 
 def main():
-    need_qemu()
-    need_namespaces()
-    folder, top, build, witness, igb_latch = map(os.path.abspath, sys.argv[1:])
     rows = os.environ.get("ROWS", ",".join(f"{mode}/{daemon}" for daemon in DAEMONS for mode in MODES)).split(",")
-    keepers = image.unpack_keepers(folder)
-    linuxptp = [shutil.which(name) for name in ("ptp4l", "pmc", "phc_ctl")]  # the distribution's version
-    kernel, initramfs, drives = debian_guest.prepare(folder, top, build, [witness, igb_latch, *keepers, *linuxptp])
     with contextlib.ExitStack() as stack:
-        wire = stack.enter_context(Namespace("init"))
-        serve(stack, wire, stack.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm")), keepers[0])
-        recording = stack.enter_context(Process([witness, "time"]))
-        guest = stack.enter_context(Lab(f"{folder}/init", kernel, initramfs)).start(
-            "node", NODE, wire=wire, boot=debian_guest.BOOT,
-            more=[*Guest._nic(2, "52:54:00:d1:0d:01", None, "second"), *drives])
-        guest.wait_until_up()
-        prepare(guest)
-        failed = []
+        rack = Rack(stack, "init")
+        guest, failed = rack.guest, []
         for row in rows:
             try:
-                try_row(guest, *row.split("/"),
-                        lambda: HostTruth(witness, f"{folder}/init/shared", recording, guest, tai_ns=0))
+                try_row(guest, *row.split("/"), rack.start_truth)
             except AssertionError as trouble:
                 print(f"{row}: FAILED: {trouble}\n{debian_guest.journal(guest)}", flush=True)
                 failed.append(row)

@@ -29,6 +29,7 @@
 #include <cstring>
 #include <ctime>
 #include <limits>
+#include <utility>
 
 #include "hw/os/tick_counter.hpp"
 #include "src/api/driftlock_clock.h"
@@ -130,7 +131,7 @@ Look look_at(const driftlock_clock* clock) {
 
 int watch(const char* segment, long period_us) {
   std::array<char, 256> error{};
-  const driftlock_clock* const clock = driftlock_clock_open(segment, error.data(), error.size());
+  driftlock_clock* clock = driftlock_clock_open(segment, error.data(), error.size());
   if (clock == nullptr) {
     std::fprintf(stderr, "witness: %s\n", error.data());
     return 2;
@@ -142,6 +143,11 @@ int watch(const char* segment, long period_us) {
                 static_cast<long long>(look.reading.earliest_ns),
                 static_cast<long long>(look.reading.latest_ns), look.reading.state);
     std::fflush(stdout);
+    // A node that starts makes a new segment.
+    if (look.reading.state == DRIFTLOCK_CLOCK_LOST) {
+      if (driftlock_clock* const next = driftlock_clock_open(segment, error.data(), error.size()))
+        driftlock_clock_close(std::exchange(clock, next));
+    }
     const timespec pause{period_us / 1'000'000, period_us % 1'000'000 * 1000};
     nanosleep(&pause, nullptr);
   }
