@@ -264,7 +264,9 @@ void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key, b
   header.error_ns = static_cast<std::uint32_t>(
       std::min<Nanoseconds>(received.tai.half_width(), wire::kUnknownError));
   header.clock_state = static_cast<std::uint8_t>(received.state);
-  header.stamp_source = static_cast<std::uint8_t>(datagram.stamp.source);
+  const unsigned steps = (header.stamp_source & wire::kStepUnit) * engine_.clock_steps();
+  header.stamp_source =
+      static_cast<std::uint8_t>(static_cast<unsigned>(datagram.stamp.source) + steps);
   header.status = 0;
   header.epoch = engine_.options().epoch;
   // Copy the key: before signing, the session may end and its record may be reused.
@@ -340,6 +342,7 @@ void FastPath<P, C, O>::push_waiting(const ClockReading& now, std::uint64_t now_
     if constexpr (Tracer<O>) observer_.trace(session, {}, push.reply);
     wire::Header header;
     header.kind = wire::Kind::kPush;
+    header.stamp_source = wire::kStepUnit;
     header.session_id = session.id;
     header.op_count = static_cast<std::uint8_t>(1 + push.more_count);
     header.length = static_cast<std::uint16_t>(wire::datagram_bytes(header.op_count));

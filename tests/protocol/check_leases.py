@@ -21,7 +21,7 @@ def left_ns(case, at_ns):
     lease = None
     for seen in case["exchanges"]:
         exchange = (wire.Header(1, 0, 0, seen["time_ns"], seen["residence_ns"], seen["error_ns"], 1, 0, 0),
-                    seen["sent_local_ns"], seen["received_local_ns"])
+                    seen["sent_local_ns"], seen["received_local_ns"], seen.get("steps", 0))
         lease = lease or Lease(clocks.RATE_ERROR, *exchange)
         lease.learn_clock(*exchange)
         lease.extend(lease.believed(seen["lease_end_ns"], False))

@@ -7,20 +7,21 @@ func (r reading) at(localNs int64, rate float64) int64 {
 	return r.nodeNs + int64(float64(localNs-r.localNs)*rate)
 }
 
-// A lease bounds the node's clock by the narrowest exchange. If an exchange contradicts the bounds, the node's clock
-// was stepped, and the bounds start again. A step never lengthens the lease. docs/protocol.md, "Leases".
+// A lease bounds the node's clock by the narrowest exchange. If the node counts another step, or an exchange
+// contradicts the bounds, the bounds start again. A step never lengthens the lease. docs/protocol.md, "Leases".
 type lease struct {
 	drift        float64
 	upper, lower reading
 	endNs        int64 // by the node's clock
 	untilNs      int64 // local
 	steppedNs    int64 // local: when the last step was seen
+	steps        uint8 // of the node's clock, at the last exchange
 	isLate       bool  // the last exchange began before that
 }
 
 func newLease(drift float64, h header, sentNs, nowNs int64) lease {
 	return lease{drift: drift, steppedNs: -never, upper: reading{h.timeNs + int64(h.errorNs) + 1, sentNs},
-		lower: reading{h.timeNs - int64(h.errorNs), nowNs - int64(h.residenceNs)}}
+		lower: reading{h.timeNs - int64(h.errorNs), nowNs - int64(h.residenceNs)}, steps: h.stampSource / stepUnit}
 }
 
 func (l *lease) latest(localNs int64) int64   { return l.upper.at(localNs, 1+l.drift) }
@@ -31,7 +32,9 @@ func (l *lease) learnClock(h header, sentNs, nowNs int64) {
 		return
 	}
 	seen := newLease(l.drift, h, sentNs, nowNs)
-	stepped := seen.earliest(nowNs) > l.latest(nowNs) || seen.latest(nowNs) < l.earliest(nowNs)
+	isCounted := seen.steps != l.steps
+	stepped := isCounted || seen.earliest(nowNs) > l.latest(nowNs) || seen.latest(nowNs) < l.earliest(nowNs)
+	l.steps = seen.steps
 	if stepped || seen.latest(nowNs) < l.latest(nowNs) {
 		l.upper = seen.upper
 	}
@@ -40,7 +43,9 @@ func (l *lease) learnClock(h header, sentNs, nowNs int64) {
 	}
 	if stepped {
 		l.steppedNs, l.isLate = nowNs, false
-		l.untilNs = least(l.untilNs, l.localTimeOf(l.endNs))
+		if !isCounted { // a node that counts a step has moved the lease's end by it
+			l.untilNs = least(l.untilNs, l.localTimeOf(l.endNs))
+		}
 		l.endNs = least(l.endNs, l.earliest(l.untilNs)) // by latest, a narrower bound would lengthen the lease
 	} else {
 		l.extend(l.endNs)
@@ -66,6 +71,6 @@ func (l *lease) localTimeOf(nodeNs int64) int64 {
 	return l.upper.localNs + int64(float64(nodeNs-l.upper.nodeNs)/(1+l.drift)) - 1
 }
 
-func (l *lease) wasSetAhead(h header, nowNs int64) bool {
-	return h.errorNs != unknownError && h.timeNs-int64(h.errorNs) > l.latest(nowNs)
+func (l *lease) wasSet(h header, nowNs int64) bool {
+	return h.errorNs != unknownError && (h.stampSource/stepUnit != l.steps || h.timeNs-int64(h.errorNs) > l.latest(nowNs))
 }

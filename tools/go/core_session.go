@@ -165,7 +165,7 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 		delete(s.sent, h.nonce)
 		s.askedNs = never
 		s.lease.learnClock(h, sent.sentNs, s.env.nowNs)
-	} else if s.lease.wasSetAhead(h, s.env.nowNs) {
+	} else if s.lease.wasSet(h, s.env.nowNs) {
 		return // the answer to the next repeat tells by how much
 	}
 	for i := 0; i < len(replies) && s.lease.untilNs > s.env.nowNs; i++ {

@@ -21,6 +21,7 @@ const (
 	waitSlotsMax         = 64
 	noSlot               = 0xFF
 	unknownError         = 0xFFFFFFFF
+	stepUnit             = 8
 	lockDelayMsMax       = 60000
 	standInNetwork       = 0xF0000000
 	reportClockMonotonic = 1

@@ -88,7 +88,8 @@ func TestLeaseEnds(t *testing.T) {
 	for _, v := range vectors.Cases {
 		var l lease
 		for i, e := range v.Exchanges {
-			h := header{timeNs: e["time_ns"], errorNs: uint32(e["error_ns"]), residenceNs: uint32(e["residence_ns"])}
+			h := header{timeNs: e["time_ns"], errorNs: uint32(e["error_ns"]), residenceNs: uint32(e["residence_ns"]),
+				stampSource: uint8(e["steps"]) * stepUnit}
 			if i == 0 {
 				l = newLease(localDrift, h, e["sent_local_ns"], e["received_local_ns"])
 			}

@@ -28,7 +28,7 @@ func frame(sessionID, nonce uint64, records []byte) []byte {
 	length := headerBytes + len(records) + macBytes
 	out := make([]byte, headerBytes, length)
 	header{magic: magic, version: version, length: uint16(length), sessionID: sessionID, nonce: nonce,
-		errorNs: unknownError, opCount: uint8(len(records) / recordBytes)}.put(out)
+		errorNs: unknownError, stampSource: stepUnit, opCount: uint8(len(records) / recordBytes)}.put(out)
 	return append(out, records...)
 }
 

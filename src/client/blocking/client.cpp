@@ -397,7 +397,7 @@ Result<PingAnswer> Client::ping() {
   answer.residence_ns = header.residence_ns;
   answer.offset_ns = core_.primary().node_clock().offset_ns();
   answer.offset_error_ns = core_.primary().node_clock().offset_error_ns();
-  answer.stamp_source = static_cast<StampSource>(header.stamp_source);
+  answer.stamp_source = static_cast<StampSource>(header.stamp_source % wire::kStepUnit);
   answer.clock_state = static_cast<ClockState>(header.clock_state);
   return answer;
 }

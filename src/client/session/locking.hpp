@@ -41,7 +41,7 @@ class Locking {
                       const LocalTime& now);
   // Publishes the lease's end. Until all holds are reclaimed, they follow the former lease.
   void extend_lease(const LocalTime& now, bool afresh = false) {
-    if (session_.is_open() && reclaiming_ == 0) lease_.extend_view(now, afresh);
+    if (session_.is_open() && (reclaiming_ == 0 || afresh)) lease_.extend_view(now, afresh);
   }
 
   // Removes the locks whose slot has, or meanwhile had, another owner

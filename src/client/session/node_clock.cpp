@@ -38,7 +38,8 @@ bool NodeClock::add(const Exchange& exchange) {
       exchange.node_ns - exchange.node_error_ns + scaled(exchange.residence_ns, 1.0 - drift_bound_);
   const Nanoseconds upper_now =
       upper + scaled(now - exchange.sent_local_ns, 1.0 + drift_bound_) + 1;
-  const bool agrees = !measured_ || Interval{lower, upper_now}.overlaps(known);
+  const bool agrees =
+      !measured_ || (!exchange.follows_step && Interval{lower, upper_now}.overlaps(known));
   if (!measured_ || !agrees || upper_now < known.latest) {
     upper_local_ns_ = exchange.sent_local_ns;
     upper_ns_ = upper;

@@ -25,6 +25,7 @@ struct Exchange {
   Nanoseconds node_ns = 0;
   Nanoseconds node_error_ns = 0;
   Nanoseconds residence_ns = 0;
+  bool follows_step = false;  // as the node says. A slow exchange would hide a small step
 };
 
 class NodeClock {

@@ -199,6 +199,7 @@ void write_header(std::span<std::uint8_t> out, std::uint64_t signer, std::uint64
     if (error < wire::kUnknownError) header.error_ns = static_cast<std::uint32_t>(error);
   }
   header.clock_state = static_cast<std::uint8_t>(now.state);
+  header.stamp_source = wire::kStepUnit;
   header.op_count = static_cast<std::uint8_t>(op_count);
   header.epoch = epoch;
   wire::store(out.data(), header);

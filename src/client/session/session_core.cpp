@@ -302,6 +302,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
     lose(now);
   }
   session_.phase = Phase::kOpening;
+  if (session_.epoch != header.epoch) session_.lease.forget_clock();
   session_.epoch = header.epoch;
   learn_clock(header, moment, now);
   session_.channel = *channel;

@@ -29,15 +29,18 @@ void SessionLease::know_map(std::uint32_t version) {
 void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   Nanoseconds until = node_clock_.local_when_latest_reaches(end_ns_);
   const bool synchronized = now.state == ClockState::kSync || now.state == ClockState::kHoldover;
-  if (synchronized && node_clock_.measured() && node_clock_.at(now.local_ns).overlaps(now.tai)) {
+  // After a step at the node, the two clocks may differ by less than the exchanges show.
+  if (synchronized && steps_ == 0 && node_clock_.measured() &&
+      node_clock_.at(now.local_ns).overlaps(now.tai)) {
     const Nanoseconds left = saturating_add(end_ns_, -now.tai.latest);
     const auto local_left =
         static_cast<Nanoseconds>(static_cast<double>(left) / (1.0 + drift_bound_));
     if (left > 0) until = std::max(until, saturating_add(now.local_ns, local_left));
   }
   if (afresh) {
-    // A backward step of the node's clock must not prolong the lease.
-    until = std::min(until, view_->safe_until_ns());
+    // A backward step of the node's clock must not prolong the lease. A node that counts a step has
+    // moved the lease's end by it.
+    until = std::min(is_step_counted_ ? kNever : until, view_->safe_until_ns());
     // By `latest`, the next and narrower exchange would prolong it.
     if (until > now.local_ns) end_ns_ = std::min(end_ns_, node_clock_.at(until).earliest);
     held_back_ns_ = std::min(held_back_ns_, end_ns_);

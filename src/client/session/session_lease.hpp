@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 
 #include "src/client/lease_view.hpp"
 #include "src/client/local_time.hpp"
@@ -35,11 +36,15 @@ class SessionLease {
   void renew_view() { view_ = std::make_shared<LeaseView>(); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
 
-  // False if the exchange contradicts what the node's clock said before.
+  // For a node that has restarted, and so has forgotten its steps.
+  void forget_clock() { node_clock_ = NodeClock(drift_bound_); }
+  // False if the node's clock has stepped since the last exchange.
   [[nodiscard]] bool learn_clock(const wire::Header& header, const Moment& sent,
                                  const LocalTime& now) {
-    const bool agrees = node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns,
-                                         header.time_ns, header.error_ns, header.residence_ns});
+    is_step_counted_ = std::exchange(steps_, steps_of(header)) != steps_of(header);
+    const bool agrees =
+        node_clock_.add({sent.local_ns, now.local_ns, sent.tai_ns, now.tai_ns, header.time_ns,
+                         header.error_ns, header.residence_ns, is_step_counted_});
     if (!agrees) stepped_ns_ = now.local_ns;
     return agrees;
   }
@@ -49,11 +54,12 @@ class SessionLease {
   [[nodiscard]] bool may_predate_step(Nanoseconds asked_ns) const {
     return stepped_ns_ != kLongAgo && asked_ns <= stepped_ns_;
   }
-  // Whether a push shows that the node's clock stepped forward since the last exchange. If so, its
+  // Whether a push shows that the node's clock stepped since the last exchange. If so, its
   // lease end cannot be judged before the next exchange.
   [[nodiscard]] bool is_ahead(const wire::Header& header, const LocalTime& now) const {
     return header.error_ns != wire::kUnknownError && node_clock_.measured() &&
-           header.time_ns - Nanoseconds{header.error_ns} > node_clock_.at(now.local_ns).latest;
+           (steps_of(header) != steps_ ||
+            header.time_ns - Nanoseconds{header.error_ns} > node_clock_.at(now.local_ns).latest);
   }
   // Takes an answer's lease end. If the answer is under an unknown map, some locks may have moved,
   // so the end counts only once the map is known.
@@ -78,12 +84,18 @@ class SessionLease {
   void doubt() { view_->extend(view_->safe_until_ns(), kLongAgo); }
 
  private:
+  [[nodiscard]] static int steps_of(const wire::Header& header) {
+    return header.stamp_source / wire::kStepUnit;
+  }
+
   double drift_bound_;
   NodeClock node_clock_;
   std::shared_ptr<LeaseView> view_ = std::make_shared<LeaseView>();
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
   Nanoseconds stepped_ns_ = kLongAgo;  // local: when this session last saw a step
+  int steps_ = 0;                      // of the node's clock, at the last exchange
+  bool is_step_counted_ = false;       // that exchange had a new count
   std::uint32_t map_seen_ = 0;
   std::uint32_t map_known_ = 0;
   Nanoseconds held_back_ns_ = kLongAgo;  // a lease end, until its map is known

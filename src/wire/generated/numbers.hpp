@@ -39,6 +39,8 @@ inline constexpr std::size_t kWaitSlotsMax = 64;
 inline constexpr std::uint8_t kNoSlot = 0xFF;
 // The error of a clock without a hard bound.
 inline constexpr std::uint32_t kUnknownError = 0xFFFFFFFF;
+// What a step of the node's clock adds to `stamp_source` in its headers.
+inline constexpr std::uint8_t kStepUnit = 8;
 // The longest lock delay.
 inline constexpr std::uint32_t kLockDelayMsMax = 60000;
 // An owner without IPv4 is named by this address plus its node id.

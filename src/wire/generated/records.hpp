@@ -50,7 +50,9 @@ struct [[gnu::packed, gnu::may_alias]] Header {
   std::uint32_t error_ns = kUnknownError;
   // of the sender: 0 LOST, 1 SYNC, 2 HOLDOVER, 3 SUSPECT
   std::uint8_t clock_state = 0;
-  // where a node took `time_ns`: 0 nowhere, 1 simulated, 2 counter at the poll, 3 kernel, 4 NIC
+  // where a node took `time_ns`: 0 nowhere, 1 simulated, 2 counter at the poll, 3 kernel, 4 NIC.
+  // That is the remainder by `step_unit`. The quotient counts the steps of the node's clock, in a
+  // push and in the reply to a request that has `step_unit` here
   std::uint8_t stamp_source = 0;
   // the number of records that follow
   std::uint8_t op_count = 0;

@@ -22,6 +22,7 @@ TEST(LeaseVectors, EveryLeaseIsOverWhenTheyTell) {
       header.time_ns = exchange["time_ns"];
       header.error_ns = exchange["error_ns"];
       header.residence_ns = exchange["residence_ns"];
+      header.stamp_source = static_cast<std::uint8_t>(exchange.value("steps", 0) * wire::kStepUnit);
       LocalTime now;  // of a client that knows no other time
       now.local_ns = exchange["received_local_ns"];
       const bool is_outdated = lease.may_predate_step(exchange["sent_local_ns"]);

@@ -12,6 +12,7 @@ from .protocol import (KEY_BYTES_MAX, MAC_BYTES, NO_SLOT, RECORD_BYTES, SEPARATE
                        Kind, Mode, Op, Reply, Status)
 
 HEADER = struct.Struct("<4s" + protocol.HEADER_LAYOUT.format[2:])  # with the magic as bytes
+_STAMP_SOURCE_AT = 41
 RECORDS_MAX = protocol.OPS_SENT_MAX
 GROUP_MAX = protocol.GROUP_KEYS_MAX
 BODY_BYTES = RECORD_BYTES - 1
@@ -176,12 +177,18 @@ def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0, namespac
                                 namespace_id=namespace).pack()
 
 
-def datagram(key, records, *, session_id, nonce, time_ns, epoch=0):
+def datagram(key, records, *, session_id, nonce, time_ns, epoch=0, stamp_source=0):
     """A whole request datagram around one request, signed with `key`, or encrypted by a Seal."""
     length = HEADER.size + len(records) + MAC_BYTES
     signed = protocol.Header(length=length, session_id=session_id, nonce=nonce, time_ns=time_ns,
-                             op_count=len(records) // RECORD_BYTES, epoch=epoch).pack() + records
+                             op_count=len(records) // RECORD_BYTES, epoch=epoch,
+                             stamp_source=stamp_source).pack() + records
     return key.close(signed) if hasattr(key, "close") else signed + mac(key, signed)
+
+
+def clock_steps(data: bytes) -> int:
+    """How often the clock of an answer's node has stepped, if the request had the stamp_source STEP_UNIT."""
+    return data[_STAMP_SOURCE_AT] // protocol.STEP_UNIT
 
 
 def parse(data, key):

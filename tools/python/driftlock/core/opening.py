@@ -42,6 +42,7 @@ class Opening:
         if self._share:
             record = wire.with_public_key(record, self._share.public_key, protocol.OFFERS_AES_GCM)
         context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
+                                                         stamp_source=protocol.STEP_UNIT,
                                                          nonce=nonce, time_ns=context.tai_ns)))
         self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + _RETRY_NS
 
@@ -60,7 +61,7 @@ class Opening:
         if refusal := self._refusal(header, reply):
             return refusal
         key = wire.session_key(self._key.key, self._nonce, reply.node_nonce, reply.session_id)
-        lease = Lease(self._context.settings.drift, header, sent_ns, self._context.now_ns)
+        lease = Lease(self._context.settings.drift, header, sent_ns, self._context.now_ns, wire.clock_steps(data))
         lease.extend(reply.lease_end_ns)
         aes_gcm = bool(reply.features & protocol.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,

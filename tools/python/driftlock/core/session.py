@@ -117,7 +117,7 @@ class Session:
             del self._sent[next(iter(self._sent))]
         context.datagrams.append((address, wire.datagram(
             self._key, b"".join(call.records for call in calls), session_id=self.id, nonce=nonce,
-            time_ns=context.tai_ns, epoch=self.epoch)))
+            time_ns=context.tai_ns, epoch=self.epoch, stamp_source=protocol.STEP_UNIT)))
 
     def receive(self, data: bytes) -> Iterator[Answer]:
         """Yields notices, final answers and QUEUED. If the node has ended the session, the lease ends."""
@@ -129,8 +129,8 @@ class Session:
         asked: list[Call] = []
         if header.kind == Kind.REPLY:
             (sent_ns, asked), self.asked_ns = self._sent.pop(header.nonce), NEVER
-            self.lease.learn_clock(header, sent_ns, now_ns)
-        elif self.lease.was_set_ahead(header, now_ns):
+            self.lease.learn_clock(header, sent_ns, now_ns, wire.clock_steps(data))
+        elif self.lease.was_set(header, now_ns, wire.clock_steps(data)):
             return  # the answer to the next repeat tells by how much
         for index, (record, more) in enumerate(wire.replies(records)):
             reply = wire.parse_reply(record)
