@@ -193,6 +193,7 @@ void ClusterNode::follow_stop() {
     member_.drain(true);
   }
   if (!owns_slots_) member_.leave();
+  if (now_.state != ClockState::kLost && member_.is_coordinator_late(now_)) member_.retire();
   has_stopped_ = !member_.is_member() || host_.uptime() >= stops_by_ns_;
 }
 

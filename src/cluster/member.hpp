@@ -144,6 +144,10 @@ class Member {
   void yielded();
   void end_yield() { set_unfit(kIsUnreached, false); }
   void leave();  // after a drain: deletes this node's record
+  // For a node that must end without the coordinator. It takes nothing over from now on and tells
+  // its peers so, which then need its promises no longer.
+  void retire() { retires_ = true; }
+  [[nodiscard]] bool retires() const { return retires_; }
   // Takes that node's vote away, and deletes its record if it is silent and owns nothing.
   void remove(NodeId node);
   // Forwards clients' reports that a node is unreachable to that node, which checks them.
@@ -309,6 +313,7 @@ class Member {
 
   std::bitset<kUnfitCount> unfit_;
   bool may_take_over_ = true;
+  bool retires_ = false;
   bool wants_kept_ = false;
   Yielding yielding_ = Yielding::kNo;
   std::vector<std::uint64_t> reporters_;

@@ -61,7 +61,7 @@ DoubtVerdict Member::judge_owner(NodeId node, const ClockReading& now) const {
 
 // By its record as it was read, and by what this node has promised it.
 Nanoseconds Member::stops_at(NodeId node, const ClockReading& now) const {
-  const bool may = phase_ == MemberPhase::kMember && may_serve() && may_take_over_;
+  const bool may = phase_ == MemberPhase::kMember && may_serve() && may_take_over_ && !retires_;
   if (!may || !lease_.has_standing(now) || !judge_owner(node, now).have_lapsed) return kNever;
   const auto found = peers_.find(node);
   const bool known = found != peers_.end();
@@ -120,6 +120,9 @@ void Member::begin_take_over(NodeId gone, const ClockReading& now) {
                 std::max(peer.record.horizon_tai_ns, peer.promised_horizon_ns)};
   given.raise({0, judge_owner(gone, now).horizon_ns});
   if (!peer.heard) given.raise(resumption_.unheard());
+  // It may have served again since, in a state that the coordinator has lost.
+  if (peer.has_retired() && given.epoch < kEpochEnd / 2)
+    given.raise({map_.highest_epoch() + kEpochsLeftOut / 4, lease_.horizon_wanted()});
   past_.highest_epoch = given.epoch;
   const SlotMap map = failed_over(map_, gone, survivors, given);
   PendingRequest& open = begin_map_change(Purpose::kTakeOver, map, now);

@@ -20,11 +20,12 @@ bool Member::is_stuck(const ClockReading& now) const {
 }
 
 // An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
-// lapse makes this node allow for those (absence.hpp).
+// lapse makes this node allow for those (absence.hpp), or a take-over from a peer that has retired.
 bool Member::may_be_vouched_for() const {
   if (!is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release()) return false;
   std::uint32_t slots = map_.count_of(self_.id);
-  for (const auto& [id, peer] : peers_) slots += peer.lapsed ? 0 : map_.count_of(id);
+  for (const auto& [id, peer] : peers_)
+    slots += peer.lapsed && !peer.has_retired() ? 0 : map_.count_of(id);
   return slots == kSlotCount;
 }
 
@@ -132,6 +133,10 @@ void Member::received(const PeerMessage& message) {
   // The first release may promise while its own swap is open.
   const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
   lease_.promised(peer, message.sequence, knows_its_map, now);
+  if (message.retires && knows_its_map) {
+    peer.retired_start = peer.record.start;
+    peer.lapsed = true;
+  }
   if (message.vouches && knows_its_map && now.state != ClockState::kLost && may_be_vouched_for())
     lease_.vouched(peer, message.sequence,
                    saturating_add(message.vouched.horizon_ns, -message.spread_ns));
@@ -159,6 +164,7 @@ void Member::promise(const PeerMessage& message, const ClockReading& now) {
   answer.vouches = message.vouches && is_member() && !lease_.lapsed() &&
                    vouching_.vouch(message.horizon_tai_ns, now);
   answer.vouched = vouching_.statement(now);
+  answer.retires = retires_;
   answer.renewed_at_ns = confirmed_at();
   messages_.push_back(answer);
 }

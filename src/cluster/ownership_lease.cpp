@@ -125,6 +125,7 @@ void OwnershipLease::confirm(const Renewal& renewal, const ClockReading& now) {
   // A peer that goes on without the coordinator is still asked: this node may lose it again.
   for (auto& [id, peer] : peers_) {
     peer.lapsed = renewal.asked_at_ns > std::max(peer.record.stands_until(), peer.promised_end_ns);
+    peer.lapsed = peer.lapsed || peer.has_retired();
   }
 }
 

@@ -26,6 +26,12 @@ struct PeerState {
   Nanoseconds heard_at_ns = kLongAgo;    // the clock's `latest` when the peer was last heard
   Nanoseconds renewed_at_ns = kLongAgo;  // as its last question said
   bool seen_to_renew = false;
+  std::uint64_t retired_start = 0;
+
+  // Whether the incarnation on record has promised for good.
+  [[nodiscard]] bool has_retired() const {
+    return retired_start != 0 && retired_start == record.start;
+  }
 };
 using Peers = std::map<NodeId, PeerState>;
 

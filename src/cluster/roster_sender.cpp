@@ -93,6 +93,8 @@ void RosterSender::take_news() {
 }
 
 bool RosterSender::is_waited_for(const Receiver& receiver) const {
+  const auto peer = member_.peers().find(receiver.node);
+  if (peer != member_.peers().end() && peer->second.retired_start == receiver.start) return false;
   return receiver.told_end_ns != kLongAgo && receiver.told_end_ns >= member_.written_end();
 }
 

@@ -79,7 +79,7 @@ void Standby::follow_map(const ClockReading& now) {
 const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) const {
   const auto peer = member_.peers().find(node);
   const auto copy = copies_.find(node);
-  if (peer == member_.peers().end() || copy == copies_.end()) return nullptr;
+  if (peer == member_.peers().end() || copy == copies_.end() || member_.retires()) return nullptr;
   const NodeRecord& record = peer->second.record;
   const Nanoseconds end_ns = copy->second.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&

@@ -65,6 +65,8 @@ RUNS = [
     *(Run("agent", guard, False) for guard in ("NO_PIDFD", "NO_DRAINING", "NO_DELAY", "NO_LIFE")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
+    Run("retiring"),
+    *(Run("retiring", guard, False) for guard in ("NO_RETIRING", "NO_OPEN_SWAP", "NO_START", "NO_GAP")),
     Run("steps"),
     *(Run("steps", guard, False) for guard in (
         "NO_STEADY_TIME", "NO_BEHIND", "NO_AHEAD", "NO_DURATION", "NO_STEPS_ON_DISK")),

@@ -5,7 +5,7 @@
  * how far its clock now is from the slowest and from the fastest time that it has shown.
  */
 #define TERM 3
-#define OFF_MAX 6
+#define OFF_MAX 4
 #define WRITER 0
 #define READER 1
 

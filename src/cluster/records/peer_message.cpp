@@ -5,13 +5,15 @@
 namespace driftlock::cluster {
 namespace {
 
+enum PeerFlag : std::uint8_t { kClockWasSet = 1, kRetires = 2, kBringsKept = 4 };
+
 // docs/protocol.md, "Between nodes".
 struct [[gnu::packed]] PeerRecord {
   std::uint8_t op = 0;
   std::uint8_t vouches = 0;
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  std::uint8_t clock_was_set = 0;
+  std::uint8_t flags = 0;
   std::uint8_t reserved = 0;
   std::uint32_t incarnation = 0;
   std::uint32_t highest_epoch = 0;
@@ -64,7 +66,8 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.vouched_at_ns = message.vouched.vouched_at_ns;
   record.vouched_horizon_ns = message.vouched.horizon_ns;
   record.renewed_at_ns = message.renewed_at_ns;
-  record.clock_was_set = message.clock_was_set ? 1 : 0;
+  record.flags = (message.clock_was_set ? kClockWasSet : 0) | (message.retires ? kRetires : 0) |
+                 (message.brings_kept ? kBringsKept : 0);
   record.mark = message.mark;
   record.repeated_mark = message.repeated_mark;
   wire::store(wire::record(out.data(), 0), record);
@@ -114,7 +117,9 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.vouches = record.vouches != 0;
   message.vouched = {record.stated_at_ns, record.vouched_at_ns, record.vouched_horizon_ns};
   message.renewed_at_ns = record.renewed_at_ns;
-  message.clock_was_set = record.clock_was_set != 0;
+  message.clock_was_set = (record.flags & kClockWasSet) != 0;
+  message.retires = (record.flags & kRetires) != 0;
+  message.brings_kept = (record.flags & kBringsKept) != 0;
   message.mark = record.mark;
   message.repeated_mark = record.repeated_mark;
   return message;

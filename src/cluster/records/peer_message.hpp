@@ -48,6 +48,8 @@ struct PeerMessage {
   VouchStatement vouched{};
   // When the sender asked for its last confirmed renewal; 0: its release does not say.
   Nanoseconds renewed_at_ns = 0;
+  bool retires = false;      // kPromise: this incarnation will never take slots over
+  bool brings_kept = false;  // the sender has kept locks that the coordinator lacks
   // See MessageTimes. A mark of 0: the sender's release has none.
   bool clock_was_set = false;
   std::uint64_t mark = 0;

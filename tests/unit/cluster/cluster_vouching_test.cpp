@@ -89,6 +89,21 @@ TEST(WithoutCoordinator, AMoveThatWasUnderWayStopsOnlyItsSlots) {
   EXPECT_EQ(world.served_by_all(), kSlotCount - world.options.move_slots_max);
 }
 
+TEST(WithoutCoordinator, AnOrderlyStopEndsOnlyThatNodesSlots) {
+  ClusterWorld world(3);
+  world.run(3 * kSecond);
+  const std::uint32_t others = kSlotCount - world.member(0).map().count_of(3);
+  world.store_up = false;
+  world.member(2).retire();
+  ASSERT_TRUE(keeps_serving_all(world, 300 * kMillisecond));
+  world.node(2).running = false;
+  ASSERT_FALSE(world.run(8 * kSecond, [&] { return world.served_by_all() != others; }));
+  world.store_up = true;
+  ASSERT_FALSE(world.run(8 * kSecond, [&] { return world.served_by_all() < others; }));
+  EXPECT_EQ(world.served_by_all(), kSlotCount);
+  EXPECT_GT(world.member(0).map().highest_epoch(), 256U);
+}
+
 TEST(WithoutCoordinator, AMinorityLapses) {
   ClusterWorld world(5);
   world.run(4 * kSecond);
