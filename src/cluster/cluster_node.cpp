@@ -45,6 +45,7 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
       channel_.admit(datagram, later_by(now, time.jumped() - time.recent().ahead_ns));
   if (!time.has_begun()) return arrival;  // its deadlines cannot be dated
   if (const auto message = message_for(member_, datagram, arrival)) {
+    kept_loader_.heard(*message);
     member_.received(message_times_.as_read(*message, shift_in(datagram, time)));
     if (const auto news = member_.news_for(*message))
       host_.send(from, channel_.protect(dated(*news)));
@@ -209,7 +210,8 @@ void ClusterNode::tell_duties() {
   const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
                   member_.peers().size(), member_.phase() == MemberPhase::kOusted};
   if (std::exchange(told_, told) != told)
-    engines_.set_duties(member_, member_.map().has_kept || kept_writer_.has_brought());
+    engines_.set_duties(member_, member_.map().has_kept || kept_writer_.has_brought() ||
+                                     kept_loader_.awaits_peers());
   host_.remember(member_.highest_epoch(), member_.newest_version(), member_.horizon_of_peers());
 }
 
@@ -279,7 +281,7 @@ void ClusterNode::stand_by() {
 }
 
 void ClusterNode::store_kept() {
-  if (const auto batch = kept_writer_.step(now_)) host_.ask_coordinator(*batch);
+  if (const auto batch = kept_writer_.step(host_.store_room(), now_)) host_.ask_coordinator(*batch);
   for (const CoordinatorRequest& read : kept_loader_.step(member_.now()))
     host_.ask_coordinator(read);
   for (const Note& note : kept_loader_.take_notes()) host_.log(note);

@@ -37,6 +37,7 @@ class ClusterHost {
   [[nodiscard]] virtual Nanoseconds uptime() const = 0;  // never steps
   virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
   virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
+  [[nodiscard]] virtual StoreRoom store_room() const { return StoreRoom::kPlenty; }
   virtual void log(const Note& note) = 0;
   // The lease horizon that is on the disk, and what to write there. The horizon of the peers raises
   // this node's. Both are steady times.
@@ -123,7 +124,8 @@ class ClusterNode {
   void send_dated(const Message& message) {
     send(message.to, write(later_by(message, member_.time().shift_out()), member_.time().stamp()));
   }
-  [[nodiscard]] std::vector<std::uint8_t> dated(const PeerMessage& message) const {
+  [[nodiscard]] std::vector<std::uint8_t> dated(PeerMessage message) const {
+    message.brings_kept = kept_writer_.is_bringing();
     return write(message_times_.as_written(message), member_.time().stamp());
   }
   void follow_coordinator();

@@ -20,11 +20,30 @@ bool KeptLoader::owns(std::uint16_t slot, std::uint32_t epoch) const {
   return entry.owner.node == member_.self().id && entry.epoch == epoch;
 }
 
+void KeptLoader::heard(const PeerMessage& message) {
+  const Nanoseconds now_ns = member_.time().arrival();
+  if (message.brings_kept) {
+    bringers_.try_emplace(message.from, Bringer{now_ns}).first->second.heard_ns = now_ns;
+  } else {
+    bringers_.erase(message.from);
+  }
+}
+
+// A peer joins a restored coordinator after `grace`. One that is silent, or writes nothing, has
+// failed.
+bool KeptLoader::must_wait(const ClockReading& now) const {
+  const Nanoseconds grace_ns = member_.options().absence_ns();
+  return std::ranges::any_of(bringers_, [&](const auto& each) {
+    return now.tai.earliest <
+           std::min(each.second.heard_ns + grace_ns, each.second.since_ns + 3 * grace_ns);
+  });
+}
+
 std::vector<CoordinatorRequest> KeptLoader::step(const ClockReading& now) {
   std::erase_if(found_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
   if (!brought_.empty()) take_brought();
   deadlines_.turn(later_by(now, now.jumped_ahead_ns));
-  is_paused_ = !member_.is_member() || now.state == ClockState::kLost ||
+  is_paused_ = !member_.is_member() || now.state == ClockState::kLost || must_wait(now) ||
                !is_due(failed_at_ns_, kReadRetryNs, now);
   if (is_paused_) return {};
   const bool lacked_room = std::exchange(lacks_room_, false);
@@ -62,7 +81,10 @@ std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
 void KeptLoader::take_events(const CoordinatorAnswer& answer) {
   for (const KeyValue& pair : answer.read) {
     if (!pair.key.starts_with(keys_.kept())) continue;
-    if (is_brought(pair.value)) brought_.push_back(pair.value);
+    if (is_brought(pair.value)) {
+      brought_.push_back(pair.value);
+      for (auto& [id, peer] : bringers_) peer.since_ns = member_.time().arrival();
+    }
     if (const Result<StoredHold> hold = decode_stored_hold(pair.value); hold.ok())
       deadlines_.written(pair.key, hold.value());
   }
@@ -113,7 +135,7 @@ void KeptLoader::take_records(const Read& read) {
     found_[slot] = {epoch, {}};
   }
   // What this node has brought is newer than what is stored.
-  for (const auto& [token, change] : writer_.unwritten()) {
+  for (const auto& [key, change] : writer_.unwritten()) {
     if (change.is_brought && !change.record.empty() && opened.contains(change.slot))
       found_[change.slot].records.push_back(change.record);
   }
@@ -122,7 +144,7 @@ void KeptLoader::take_records(const Read& read) {
     if (!hold.ok()) {
       notes_.push_back({pair.key + " is ignored: " + hold.error().message, true});
     } else if (const std::uint16_t slot = slot_of(hold->name()); opened.contains(slot)) {
-      const auto own = writer_.unwritten().find(hold->token);
+      const auto own = writer_.unwritten().find({hold->namespace_id, hold->token});
       const bool is_deleted =
           own != writer_.unwritten().end() && own->second.is_brought && own->second.record.empty();
       if (!is_deleted) found_[slot].records.push_back(pair.value);
@@ -138,7 +160,7 @@ void KeptLoader::take_brought() {
     const std::uint16_t slot = slot_of(hold->name());
     const std::uint32_t epoch = member_.map().slots[slot].epoch;
     if (!member_.is_member() || !owns(slot, epoch)) return true;
-    if (engines_.awaiting_kept()[slot] && !found_.contains(slot)) return false;
+    if (engines_.awaiting_kept()[slot] && !found_.contains(slot)) return reads_.empty();
     found_[slot].epoch = epoch;
     found_[slot].records.push_back(record);
     return true;

@@ -34,6 +34,11 @@ class KeptLoader {
   // Also takes the events of the watch.
   void answered(const CoordinatorAnswer& answer, const ClockReading& now);
 
+  // A peer has said whether it has records that the coordinator lacks. No slot is read before they
+  // are written.
+  void heard(const PeerMessage& message);
+  [[nodiscard]] bool awaits_peers() const { return !bringers_.empty(); }
+
   [[nodiscard]] bool has_work() const { return !found_.empty() && !is_paused_; }
   [[nodiscard]] bool lacks_room() const { return lacks_room_; }
   [[nodiscard]] std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
@@ -43,6 +48,10 @@ class KeptLoader {
   struct Read {
     Epochs asked;
     std::vector<KeyValue> pairs;  // of the pages so far
+  };
+  struct Bringer {
+    Nanoseconds since_ns = kLongAgo;  // its first word, or the last brought record
+    Nanoseconds heard_ns = kLongAgo;
   };
   struct Found {
     std::uint32_t epoch = 0;
@@ -55,6 +64,7 @@ class KeptLoader {
   [[nodiscard]] CoordinatorRequest page_after(const CoordinatorAnswer& answer) const;
   void take_records(const Read& read);
   void take_brought();
+  [[nodiscard]] bool must_wait(const ClockReading& now) const;
   void load(std::size_t lcore, const ClockReading& now);
 
   const Member& member_;
@@ -67,6 +77,7 @@ class KeptLoader {
   std::map<std::uint64_t, Read> reads_;   // under way, by the id of the latest page
   std::map<std::uint16_t, Found> found_;  // by slot: read, and not loaded yet
   std::vector<std::string> brought_;      // by other nodes, as the watch has told
+  std::map<NodeId, Bringer> bringers_;
   std::vector<Note> notes_;
   std::uint64_t last_id_ = kIdBit;
   Nanoseconds failed_at_ns_ = kLongAgo;

@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t kBatchMax = 100;  // etcd's default limit is 128 operations
 constexpr Nanoseconds kBatchRetryNs = 10 * kMillisecond;
 constexpr Nanoseconds kBatchLateNs = kSecond;
+constexpr double kScarceWritesPerSecond = 10;  // of one namespace at this node
 
 }  // namespace
 
@@ -19,18 +20,15 @@ KeptWriter::KeptWriter(Member& member, const Engines& engines, std::span<const s
     : member_(member),
       engines_(engines),
       keys_{member.options().prefix},
-      changes_seen_(engines.all().size()) {
+      changes_seen_(engines.all().size()),
+      has_brought_(!brought.empty()) {
   for (const std::string& record : brought) {
     const StoredHold hold = decode_stored_hold(record).value();
-    unwritten_[hold.token] = {.slot = slot_of(hold.name()),
-                              .record = record,
-                              .receipt = {hold.token, 0, hold.until_ns},
-                              .is_brought = true};
+    unwritten_[{hold.namespace_id, hold.token}] = {.slot = slot_of(hold.name()),
+                                                   .record = record,
+                                                   .receipt = {hold.token, 0, hold.until_ns},
+                                                   .is_brought = true};
   }
-}
-
-bool KeptWriter::has_brought() const {
-  return std::ranges::any_of(unwritten_, [](const auto& each) { return each.second.is_brought; });
 }
 
 // The slot's next owner, or this node under the new epoch, knows only what is stored.
@@ -42,7 +40,7 @@ bool KeptWriter::is_void(const Unwritten& change) const {
 void KeptWriter::follow_member() {
   if (std::exchange(put_backs_, member_.counters().put_backs) != member_.counters().put_backs) {
     DRIFTLOCK_MARK("kept-over-a-restore", member_.map().has_kept);
-    for (auto& [token, change] : unwritten_) change.is_brought = true;
+    for (auto& [key, change] : unwritten_) change.is_brought = has_brought_ = true;
     StoreAllTask store_all;
     engines_.run_on_all(store_all);
   }
@@ -67,7 +65,7 @@ void KeptWriter::follow_clock() {
 
 void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockReading& now) {
   const std::uint64_t token = change.hold.token;
-  const auto [place, is_new] = unwritten_.try_emplace(token);
+  const auto [place, is_new] = unwritten_.try_emplace({change.hold.namespace_id, token});
   Unwritten& next = place->second;
   if (is_new) {
     next.since_ns = now.tai.latest;
@@ -84,6 +82,7 @@ void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockRe
   next.lcore = lcore;
   next.receipt = {token, change.version, change.hold.until_ns};
   next.is_brought = next.is_brought || member_.phase() == MemberPhase::kPutBack;
+  has_brought_ = has_brought_ || next.is_brought;
   // So that holds that come and go while the coordinator is away take no memory.
   if (is_void(next) || (change.is_last && !next.may_be_stored)) unwritten_.erase(place);
 }
@@ -111,20 +110,62 @@ wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
   return is_late ? wire::Obstacle::kEtcd : wire::Obstacle::kNone;
 }
 
-std::optional<CoordinatorRequest> KeptWriter::step(const ClockReading& now) {
+std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockReading& now) {
   follow_member();
   follow_clock();
   for (std::size_t i = 0; i < changes_seen_.size(); ++i) take_changes(i, now);
   if (const wire::Obstacle found = find_obstacle(now); std::exchange(obstacle_, found) != found) {
     for (const EngineAccess& lcore : engines_.all()) lcore.engine->kept().set_obstacle(found);
   }
+  has_brought_ = has_brought_ && std::ranges::any_of(unwritten_, [](const auto& each) {
+                   return each.second.is_brought;
+                 });
+  gets_on_ = obstacle_ != wire::Obstacle::kOlderNode && room == StoreRoom::kPlenty;
   member_.want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode);
   const bool may_write = member_.is_member() && member_.map().has_kept && !batch_ &&
                          is_due(failed_at_ns_, kBatchRetryNs, now);
-  return may_write && !unwritten_.empty() ? std::optional(begin_batch()) : std::nullopt;
+  if (!may_write || unwritten_.empty()) return std::nullopt;
+  const std::vector<Key> chosen = choose_batch(room, now);
+  return chosen.empty() ? std::nullopt : std::optional(begin_batch(chosen));
 }
 
-CoordinatorRequest KeptWriter::begin_batch() {
+// In turn, from behind the last one that was served.
+std::vector<std::uint16_t> KeptWriter::waiting_namespaces() const {
+  std::vector<std::uint16_t> spaces;
+  for (std::uint16_t space = last_namespace_; spaces.size() < kBatchMax;) {
+    const auto next = unwritten_.upper_bound({space, UINT64_MAX});
+    space = (next == unwritten_.end() ? unwritten_.begin() : next)->first.first;
+    if (!spaces.empty() && space == spaces.front()) break;
+    spaces.push_back(space);
+  }
+  return spaces;
+}
+
+// A deletion makes room, and is always written.
+std::vector<KeptWriter::Key> KeptWriter::choose_batch(StoreRoom room, const ClockReading& now) {
+  const std::vector<std::uint16_t> spaces = waiting_namespaces();
+  std::vector<Key> chosen;
+  for (const std::uint16_t space : spaces) {
+    Tenant& tenant = tenants_[last_namespace_ = space];
+    auto next = unwritten_.upper_bound({space, tenant.last_token});
+    const auto end = unwritten_.upper_bound({space, UINT64_MAX});
+    auto first = end;
+    for (std::size_t left = kBatchMax / spaces.size(); left > 0; --left, ++next) {
+      if (next == end) next = unwritten_.lower_bound({space, 0});
+      if (next == first) break;
+      if (first == end) first = next;
+      const bool may = next->second.record.empty() || room == StoreRoom::kPlenty ||
+                       (room == StoreRoom::kScarce &&
+                        tenant.scarce_writes.take(now.tai.middle(), kScarceWritesPerSecond,
+                                                  kScarceWritesPerSecond));
+      if (may) chosen.push_back(next->first);
+      if (may || room == StoreRoom::kNone) tenant.last_token = next->first.second;
+    }
+  }
+  return chosen;
+}
+
+CoordinatorRequest KeptWriter::begin_batch(const std::vector<Key>& chosen) {
   const std::string mark = keys_.kept_mark(member_.self().id);
   CoordinatorRequest request;
   request.id = ++last_id_;
@@ -132,10 +173,9 @@ CoordinatorRequest KeptWriter::begin_batch() {
   request.puts = {{mark, "DLB1", 0}};
   request.otherwise = {mark};
   batch_ = {request.id, {}};
-  auto next = unwritten_.upper_bound(last_token_);
-  for (std::size_t left = std::min(unwritten_.size(), kBatchMax); left > 0; --left, ++next) {
-    if (next == unwritten_.end()) next = unwritten_.begin();
-    auto& [token, change] = *next;
+  for (const Key& key : chosen) {
+    const std::uint64_t token = key.second;
+    Unwritten& change = unwritten_.at(key);
     DRIFTLOCK_ASSERT_IN_TESTS(!is_void(change));
     if (change.record.empty()) {
       request.deletes.push_back(keys_.kept(change.slot, token));
@@ -144,8 +184,7 @@ CoordinatorRequest KeptWriter::begin_batch() {
       if (change.is_brought) mark_as_brought(request.puts.back().value);
     }
     change.may_be_stored = true;
-    batch_->receipts.push_back(change.receipt);
-    last_token_ = token;
+    batch_->receipts.emplace_back(key, change.receipt);
   }
   return request;
 }
@@ -166,8 +205,8 @@ void KeptWriter::answered(const CoordinatorAnswer& answer, const ClockReading& n
 
 void KeptWriter::confirm(const Batch& batch) {
   std::vector<std::vector<KeptReceipt>> receipts(changes_seen_.size());
-  for (const KeptReceipt& receipt : batch.receipts) {
-    const auto found = unwritten_.find(receipt.token);
+  for (const auto& [key, receipt] : batch.receipts) {
+    const auto found = unwritten_.find(key);
     if (found == unwritten_.end()) continue;
     receipts[found->second.lcore].push_back(receipt);
     if (found->second.receipt.version == receipt.version) unwritten_.erase(found);

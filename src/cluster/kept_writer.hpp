@@ -3,13 +3,12 @@
 //
 // Invariants:
 //  - a batch is bound to the map. So a node that reads after it has become a slot's owner finds
-//  every
-//    record that an earlier owner has confirmed, and none is added later;
+//    every record that an earlier owner has confirmed, and none is added later;
 //  - a batch is bound to the node's batch before, by a key that each one rewrites. So an unanswered
 //    batch cannot be applied after a later one;
 //  - no record is written until the map says that the cluster has kept locks. Releases that know
-//  none
-//    cannot read such a map, and so cannot serve.
+//    none cannot read such a map, and so cannot serve;
+//  - the namespaces with changes share each batch equally.
 //
 // A record is *brought* if the coordinator lacks it: after a restore, or from the node's time
 // alone. It is written whoever owns its slot.
@@ -21,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/token_bucket.hpp"
 #include "src/cluster/engines.hpp"
 #include "src/cluster/kept_tasks.hpp"
 
@@ -31,6 +31,7 @@ class KeptWriter {
   // The ids of its requests have this bit.
   static constexpr std::uint64_t kIdBit = std::uint64_t{1} << 63;
 
+  using Key = std::pair<std::uint16_t, std::uint64_t>;  // namespace and token
   struct Unwritten {
     std::uint16_t slot = 0;
     std::string record;  // empty: the key is deleted
@@ -46,17 +47,23 @@ class KeptWriter {
   KeptWriter(Member& member, const Engines& engines, std::span<const std::string> brought);
 
   // Call it after the engines have their duties under the member's map.
-  [[nodiscard]] std::optional<CoordinatorRequest> step(const ClockReading& now);
+  [[nodiscard]] std::optional<CoordinatorRequest> step(StoreRoom room, const ClockReading& now);
   void answered(const CoordinatorAnswer& answer, const ClockReading& now);
 
-  [[nodiscard]] const std::map<std::uint64_t, Unwritten>& unwritten() const { return unwritten_; }
-  [[nodiscard]] bool has_brought() const;
+  [[nodiscard]] const std::map<Key, Unwritten>& unwritten() const { return unwritten_; }
+  [[nodiscard]] bool has_brought() const { return has_brought_; }
+  // Whether other nodes should wait for those records.
+  [[nodiscard]] bool is_bringing() const { return has_brought_ && gets_on_; }
   [[nodiscard]] wire::Obstacle obstacle() const { return obstacle_; }
 
  private:
   struct Batch {
     std::uint64_t id = 0;
-    std::vector<KeptReceipt> receipts;
+    std::vector<std::pair<Key, KeptReceipt>> receipts;
+  };
+  struct Tenant {
+    std::uint64_t last_token = 0;  // its next batch goes on from there
+    TokenBucket scarce_writes;
   };
 
   void follow_member();
@@ -65,18 +72,23 @@ class KeptWriter {
   void note(const KeptChange& change, std::size_t lcore, const ClockReading& now);
   [[nodiscard]] bool is_void(const Unwritten& change) const;
   [[nodiscard]] wire::Obstacle find_obstacle(const ClockReading& now) const;
-  [[nodiscard]] CoordinatorRequest begin_batch();
+  [[nodiscard]] std::vector<std::uint16_t> waiting_namespaces() const;
+  [[nodiscard]] std::vector<Key> choose_batch(StoreRoom room, const ClockReading& now);
+  [[nodiscard]] CoordinatorRequest begin_batch(const std::vector<Key>& chosen);
   void confirm(const Batch& batch);
 
   Member& member_;
   const Engines& engines_;
   const StoreKeys keys_;
-  std::map<std::uint64_t, Unwritten> unwritten_;  // by token
-  std::vector<std::uint64_t> changes_seen_;       // by lcore
+  std::map<Key, Unwritten> unwritten_;
+  std::map<std::uint16_t, Tenant> tenants_;
+  std::vector<std::uint64_t> changes_seen_;  // by lcore
   TakeChangesTask taking_;
   std::optional<Batch> batch_;  // under way
   std::uint64_t last_id_ = kIdBit;
-  std::uint64_t last_token_ = 0;  // of the last batch. The next goes on from there
+  std::uint16_t last_namespace_ = 0;  // of the last batch
+  bool has_brought_ = false;
+  bool gets_on_ = true;
   std::int64_t mark_revision_ = 0;
   Nanoseconds failed_at_ns_ = kLongAgo;
   std::uint64_t map_changes_ = 0;

@@ -271,6 +271,9 @@ void EtcdCoordinator::keep_watching() {
         if (auto up_to =
                 written_.add(pair.mod_revision, pair.key.size() + pair.value.size(), space_))
           outgrown_ = up_to;
+        const bool was_outdated = space_.is_outdated();
+        space_.written_bytes += std::ssize(pair.key) + std::ssize(pair.value);
+        if (space_.is_outdated() && !was_outdated) measure_at_ = {};
       }
       if (!answer.read.empty() || !answer.deleted.empty()) answers_.push_back(std::move(answer));
     }
@@ -289,6 +292,7 @@ void EtcdCoordinator::keep_space() {
                  .on_end = [this](const HttpResponse& response) {
                    if (trouble_of(response, false).empty())
                      space_ = EtcdSpace::from_metrics(response.body);
+                   space_.written_bytes = 0;
                    measured_ = true;
                  }});
   }
@@ -318,6 +322,9 @@ std::string EtcdCoordinator::warning() const {
     return "etcd has used " + std::to_string(space_.percent()) +
            "% of its quota, at which it refuses all writes: " + kEtcdFullAdvice;
   }
+  if (space_.room() != cluster::StoreRoom::kPlenty)
+    return std::string("etcd has little room, so kept locks and values are stored slowly: ") +
+           kEtcdFullAdvice;
   if (why_not_compacted_.empty()) return "";
   const bool needs_root = says(why_not_compacted_, {"permission denied"});
   return "etcd's history cannot be compacted, so etcd will fill up (" + why_not_compacted_ +

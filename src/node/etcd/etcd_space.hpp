@@ -12,6 +12,8 @@
 #include <optional>
 #include <string>
 
+#include "src/cluster/coordinator.hpp"
+
 namespace driftlock {
 
 inline constexpr const char* kEtcdFullAdvice =
@@ -20,6 +22,8 @@ inline constexpr const char* kEtcdFullAdvice =
 struct EtcdSpace {
   std::int64_t size_bytes = 0;  // of its file, which is what the quota counts; 0: not known
   std::int64_t quota_bytes = std::int64_t{2} << 30;
+  std::int64_t used_bytes = 0;     // of that file: a compaction frees pages, and leaves its size
+  std::int64_t written_bytes = 0;  // by the cluster, since those figures were read
 
   // From its /metrics: its status call needs the root role since 3.6, and has no quota before.
   [[nodiscard]] static EtcdSpace from_metrics(const std::string& text) {
@@ -32,11 +36,20 @@ struct EtcdSpace {
     EtcdSpace space;
     read("etcd_mvcc_db_total_size_in_bytes", space.size_bytes);
     read("etcd_server_quota_backend_bytes", space.quota_bytes);
+    read("etcd_mvcc_db_total_size_in_use_in_bytes", space.used_bytes);
     return space;
   }
 
   [[nodiscard]] std::int64_t percent() const { return 100 * size_bytes / quota_bytes; }
   [[nodiscard]] bool nearly_full() const { return percent() >= 80; }
+  // Pages are only half full at worst. If etcd does not tell its size, nothing is held back.
+  [[nodiscard]] cluster::StoreRoom room() const {
+    const std::int64_t part =
+        used_bytes == 0 ? 0 : 100 * (used_bytes + 2 * written_bytes) / quota_bytes;
+    if (part >= 85) return cluster::StoreRoom::kNone;
+    return part >= 70 ? cluster::StoreRoom::kScarce : cluster::StoreRoom::kPlenty;
+  }
+  [[nodiscard]] bool is_outdated() const { return written_bytes > quota_bytes / 32; }
   // A node's record takes some 200 bytes, so these fill a twentieth of the quota.
   [[nodiscard]] std::int64_t revisions_kept() const {
     return std::max<std::int64_t>(quota_bytes / 4096, 16);

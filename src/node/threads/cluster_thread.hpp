@@ -128,6 +128,7 @@ class ClusterThread final : private cluster::ClusterHost {
   void ask_coordinator(const cluster::CoordinatorRequest& request) override {
     etcd_.begin(request);
   }
+  [[nodiscard]] cluster::StoreRoom store_room() const override { return etcd_.space().room(); }
   void log(const cluster::Note& note) override { unlogged_.push_back(note); }
   [[nodiscard]] Nanoseconds disk_horizon() const override {
     return disk_horizon_ns_.load(std::memory_order_relaxed);
