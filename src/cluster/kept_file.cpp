@@ -10,38 +10,98 @@
 namespace driftlock::cluster {
 namespace {
 
-// The file has the magic, the time of writing, the records, and a hash of all that.
-constexpr std::uint32_t kKeptFileMagic = 0x31464C44;  // "DLF1"
+// The head has the magic, and the length and hash of the batches. A batch has its length, the time
+// of writing, and records. A record of eight bytes is the token of a deleted one.
+constexpr std::uint32_t kKeptFileMagic = 0x32464C44;  // "DLF2"
+// The magic, one batch without its length, and a hash of both.
+constexpr std::uint32_t kFirstKeptFileMagic = 0x31464C44;  // "DLF1"
+constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
+constexpr std::uint64_t kOutdatedBytesMin = 1 << 16;  // that are worth writing the whole file
 constexpr Nanoseconds kSlowestUptime = 1000;          // the uptime may run slow by 1 part in 1,000
 // A restart prolongs each lock by that part of the file's age, so the file is kept young.
 constexpr Nanoseconds kRewrittenAfterNs = 600 * kSecond;
 
-}  // namespace
+using RecordsByToken = std::map<std::uint64_t, std::string>;
 
-std::string encode(const KeptContent& content) {
+// Adds the batch to `batch_bytes` and `hash`.
+KeptWrite append_batch(const KeptContent& batch, std::uint64_t& batch_bytes, TextHash& hash) {
   Writer writer;
-  writer.put(kKeptFileMagic).put(content.written_tai_ns);
-  writer.put(content.written.boot).put(content.written.up_ns);
-  for (const std::string& record : content.records) writer.text(record);
-  const std::string body = writer.take();
-  return body + Writer().put(TextHash().add(body).value()).take();
+  writer.put(batch.written_tai_ns).put(batch.written.boot).put(batch.written.up_ns);
+  for (const std::string& record : batch.records) writer.text(record);
+  KeptWrite write{.head = "", .offset = batch_bytes, .batch = writer.take()};
+  hash.add(write.batch);
+  write.batch.insert(0, Writer().put<std::uint64_t>(write.batch.size()).take());
+  batch_bytes += write.batch.size();
+  write.head = Writer().put(kKeptFileMagic).put(batch_bytes).put(hash.value()).take();
+  write.offset += write.head.size();
+  return write;
 }
 
-Result<KeptContent> decode_kept_content(std::string_view bytes) {
-  const std::string_view body =
-      bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(std::uint64_t)));
-  Reader reader(body);
-  if (reader.get<std::uint32_t>() != kKeptFileMagic) return Error{"it does not begin with DLF1"};
-  if (Reader(bytes.substr(body.size())).get<std::uint64_t>() != TextHash().add(body).value())
-    return Error{"its checksum is wrong"};
-  KeptContent content;
+// Bytes behind the stated length are from a write that was not finished.
+Result<std::vector<std::string_view>> checked_batches(std::string_view bytes) {
+  const Error wrong{"its checksum is wrong"};
+  Reader head(bytes);
+  const auto magic = head.get<std::uint32_t>();
+  if (magic == kFirstKeptFileMagic && head.left() >= kWordBytes) {
+    const std::string_view body = bytes.substr(0, bytes.size() - kWordBytes);
+    if (Reader(bytes.substr(body.size())).get<std::uint64_t>() != TextHash().add(body).value())
+      return wrong;
+    return std::vector{body.substr(sizeof(magic))};
+  }
+  if (magic != kKeptFileMagic) return Error{"it does not begin with DLF1 or DLF2"};
+  const auto length = head.get<std::uint64_t>();
+  const auto checksum = head.get<std::uint64_t>();
+  if (head.failed() || length > head.left()) return Error{"its end is missing"};
+  std::vector<std::string_view> batches;
+  TextHash hash;
+  for (std::string_view rest = bytes.substr(bytes.size() - head.left(), length); !rest.empty();) {
+    Reader reader(rest);
+    const auto size = reader.get<std::uint64_t>();
+    if (reader.failed() || size > reader.left()) return wrong;
+    hash.add(batches.emplace_back(rest.substr(kWordBytes, size)));
+    rest.remove_prefix(kWordBytes + size);
+  }
+  if (hash.value() != checksum) return wrong;
+  return batches;
+}
+
+Status apply_batch(std::string_view batch, KeptContent& content, RecordsByToken& records) {
+  Reader reader(batch);
   content.written_tai_ns = reader.get<Nanoseconds>();
   content.written.boot = reader.get<std::uint64_t>();
   content.written.up_ns = reader.get<Nanoseconds>();
   while (reader.left() != 0) {
-    const Result<StoredHold> hold = decode_stored_hold(content.records.emplace_back(reader.text()));
+    std::string record = reader.text();
+    if (record.size() == kWordBytes) {
+      records.erase(Reader(record).get<std::uint64_t>());
+      continue;
+    }
+    const Result<StoredHold> hold = decode_stored_hold(record);
     if (!hold.ok()) return hold.error();
+    records[hold->token] = std::move(record);
   }
+  return done();
+}
+
+}  // namespace
+
+std::string encode(const KeptContent& content) {
+  std::uint64_t batch_bytes = 0;
+  TextHash hash;
+  const KeptWrite write = append_batch(content, batch_bytes, hash);
+  return write.head + write.batch;
+}
+
+Result<KeptContent> decode_kept_content(std::string_view bytes) {
+  const Result<std::vector<std::string_view>> batches = checked_batches(bytes);
+  if (!batches.ok()) return batches.error();
+  KeptContent content;
+  RecordsByToken records;
+  for (const std::string_view batch : batches.value()) {
+    if (const Status applied = apply_batch(batch, content, records); !applied.ok())
+      return applied.error();
+  }
+  for (auto& [token, record] : records) content.records.push_back(std::move(record));
   return content;
 }
 
@@ -64,7 +124,8 @@ Nanoseconds KeptFile::clock_set_ahead() const {
 }
 
 void KeptFile::load() {
-  if (now_().state == ClockState::kLost) return;
+  const ClockReading now = now_();
+  if (now.state == ClockState::kLost) return;
   const Nanoseconds ahead_ns = clock_set_ahead();
   std::vector<std::vector<StoredHold>> holds(lcores_.size());
   for (const std::string& record : before_.records) {
@@ -76,6 +137,7 @@ void KeptFile::load() {
   bool has_all = true;
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     LoadTask task(holds[i], LoadTask::Slots().set(), lcores_[i].duties->get());
+    task.date(now, false);
     lcores_[i].run(task);
     has_all = has_all && task.loaded().all();
     lacks_room_ = lacks_room_ || task.lacks_room();
@@ -105,18 +167,19 @@ ClockReading KeptFile::take_changes(std::size_t lcore) {
     for (const KeptChange& change : taking_.changes()) {
       const std::uint64_t token = change.hold.token;
       unwritten_[lcore][token] = {token, change.version, change.hold.until_ns};
-      if (change.is_deleted) {
-        records_.erase(token);
-      } else {
-        records_[token] = encode(change.hold);
-      }
+      changed_.insert(token);
+      std::string& record = records_[token];
+      record_bytes_ -= record.size();
+      record = change.is_deleted ? "" : encode(change.hold);
+      record_bytes_ += record.size();
+      if (change.is_deleted) records_.erase(token);
       if (change.is_last) unwritten_[lcore].erase(token);
     }
   } while (!taking_.has_all());
   return taking_.now();
 }
 
-std::optional<std::string> KeptFile::turn() {
+std::optional<KeptWrite> KeptFile::turn() {
   if (!is_loaded()) load();
   if (!is_loaded() || !has_news(uptime_())) return std::nullopt;
   is_outdated_ = true;
@@ -128,12 +191,22 @@ std::optional<std::string> KeptFile::turn() {
   }
   content.written = uptime_();
   written_up_ns_ = content.written.up_ns;
-  for (const auto& [token, record] : records_) content.records.push_back(record);
-  return encode(content);
+  if (batch_bytes_ == 0 || batch_bytes_ > 2 * record_bytes_ + kOutdatedBytesMin) {
+    batch_bytes_ = 0;
+    hash_ = {};
+    changed_.clear();
+    for (const auto& [token, record] : records_) content.records.push_back(record);
+  }
+  for (const std::uint64_t token : std::exchange(changed_, {})) {
+    const auto found = records_.find(token);
+    content.records.push_back(found == records_.end() ? Writer().put(token).take() : found->second);
+  }
+  return append_batch(content, batch_bytes_, hash_);
 }
 
 void KeptFile::written(bool is_on_disk) {
   is_outdated_ = !is_on_disk;
+  if (!is_on_disk) batch_bytes_ = 0;
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     lcores_[i].engine->kept().set_obstacle(is_on_disk ? wire::Obstacle::kNone
                                                       : wire::Obstacle::kDisk);

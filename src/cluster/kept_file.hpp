@@ -1,6 +1,6 @@
-// KeptFile: the kept locks of a single node as the content of one file, without I/O. Its owner
-// writes the whole file whenever it has changed, so changes that arrive during one write share the
-// next.
+// KeptFile: the kept locks of a single node as the content of one file, without I/O. Changes
+// are appended in batches, so those that arrive during one write share the next. The whole file is
+// written only if more than half of it is outdated.
 //
 // The file states when it was written, by the node's clock and by the machine's uptime. So a node
 // that starts in the same boot knows how far its clock was stepped meanwhile, and keeps each lock
@@ -10,10 +10,12 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "src/base/result.hpp"
+#include "src/base/text_hash.hpp"
 #include "src/cluster/engines.hpp"
 #include "src/cluster/kept_tasks.hpp"
 
@@ -33,15 +35,26 @@ struct KeptContent {
 [[nodiscard]] std::string encode(const KeptContent& content);
 [[nodiscard]] Result<KeptContent> decode_kept_content(std::string_view bytes);
 
+// `batch` goes to `offset`, and once it is on the disk, `head` to the file's beginning. So a crash
+// leaves the file as it was or as it should be. If `offset` is the head's size, both replace the
+// file.
+struct KeptWrite {
+  std::string head;
+  std::uint64_t offset = 0;
+  std::string batch;
+
+  [[nodiscard]] bool is_whole() const { return offset == head.size(); }
+};
+
 class KeptFile {
  public:
   // If `before` has records, the engines must await them: EngineOptions::awaits_kept.
   KeptFile(std::vector<EngineAccess> lcores, KeptContent before, std::function<Uptime()> uptime,
            std::function<ClockReading()> now);
 
-  // Loads the earlier records if that is still due. Returns the content to write, if there is one.
+  // Loads the earlier records if that is still due. Returns what to write, if anything.
   // written() must follow before the next call.
-  [[nodiscard]] std::optional<std::string> turn();
+  [[nodiscard]] std::optional<KeptWrite> turn();
   void written(bool is_on_disk);
 
   [[nodiscard]] bool is_loaded() const { return before_.records.empty(); }
@@ -60,6 +73,10 @@ class KeptFile {
   std::map<std::uint64_t, std::string> records_;  // by token
   // By lcore and token: the changes that are not on the disk yet.
   std::vector<std::map<std::uint64_t, KeptReceipt>> unwritten_;
+  std::set<std::uint64_t> changed_;          // tokens, since the last batch
+  std::uint64_t record_bytes_ = 0;           // of records_
+  std::uint64_t batch_bytes_ = 0;            // in the file; 0: the whole file must be written
+  TextHash hash_;                            // of those batches
   std::vector<std::uint64_t> changes_seen_;  // by lcore
   TakeChangesTask taking_;
   Nanoseconds written_up_ns_ = 0;

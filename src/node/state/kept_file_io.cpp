@@ -1,11 +1,9 @@
 #include "src/node/state/kept_file_io.hpp"
 
+#include <fcntl.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <fstream>
-#include <iterator>
-
+#include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/node/state/state_file.hpp"
 
@@ -18,13 +16,10 @@ constexpr const char* kKeptFileName = "kept";
 
 Result<cluster::KeptContent> read_kept_file(const std::string& directory) {
   const std::string path = directory + "/" + kKeptFileName;
-  std::ifstream file(path, std::ios::binary);
-  if (!file.is_open()) {
-    if (errno == ENOENT) return cluster::KeptContent{};
-    return errno_error("node.state_directory: cannot read " + path);
-  }
-  const std::string bytes(std::istreambuf_iterator<char>(file), {});
-  Result<cluster::KeptContent> content = cluster::decode_kept_content(bytes);
+  const Result<std::optional<std::string>> bytes = read_file_if_any(path);
+  if (!bytes.ok()) return Error{"node.state_directory: " + bytes.error().message};
+  if (!bytes.value()) return cluster::KeptContent{};
+  Result<cluster::KeptContent> content = cluster::decode_kept_content(*bytes.value());
   if (content.ok()) return content;
   return Error{"node.state_directory: " + path + " is damaged: " + content.error().message +
                ". Restore the file, or remove it to release all kept locks"};
@@ -32,6 +27,20 @@ Result<cluster::KeptContent> read_kept_file(const std::string& directory) {
 
 Status write_kept_file(const std::string& directory, std::string_view content) {
   return replace_file(directory, kKeptFileName, content, 0600);
+}
+
+// The head lies within one sector, which a disk writes whole or not at all.
+Status write_kept_file(const std::string& directory, const cluster::KeptWrite& write) {
+  if (write.is_whole()) return write_kept_file(directory, write.head + write.batch);
+  const std::string path = directory + "/" + kKeptFileName;
+  const Descriptor file(open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
+  const auto put = [&file](const std::string& bytes, std::uint64_t at) {
+    return pwrite(file.get(), bytes.data(), bytes.size(), static_cast<off_t>(at)) ==
+               std::ssize(bytes) &&
+           fdatasync(file.get()) == 0;
+  };
+  const bool is_written = file.is_open() && put(write.batch, write.offset) && put(write.head, 0);
+  return is_written ? done() : errno_error("cannot write " + path);
 }
 
 void remove_kept_file(const std::string& directory) {

@@ -12,6 +12,7 @@ namespace driftlock {
 [[nodiscard]] Result<cluster::KeptContent> read_kept_file(const std::string& directory);
 // Returns once the content is on the disk.
 [[nodiscard]] Status write_kept_file(const std::string& directory, std::string_view content);
+[[nodiscard]] Status write_kept_file(const std::string& directory, const cluster::KeptWrite& write);
 void remove_kept_file(const std::string& directory);
 
 }  // namespace driftlock

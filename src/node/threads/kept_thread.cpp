@@ -53,7 +53,7 @@ void KeptThread::run(const std::stop_token& stopping) {
 
 bool KeptThread::turn() {
   const bool lacked_room = file_.lacks_room();
-  const std::optional<std::string> content = file_.turn();
+  const std::optional<cluster::KeptWrite> content = file_.turn();
   if (file_.lacks_room() && !lacked_room) log_line(LogLevel::kError, cluster::kNoRoomForKeptText);
   if (!content) return false;
   const Status written = write_kept_file(directory_, *content);

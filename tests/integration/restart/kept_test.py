@@ -144,6 +144,7 @@ def case_a_disk_that_fails(service):
     client = service.client()
     handle = keep(client, "before")
     (in_the_way := service.folder / "n1/kept.new").mkdir()
+    (service.folder / "n1/kept").unlink()
     code, said = service.command(1, "--timeout", "1s", "run", "job", "--hold-min", "1h", "--", "echo", "it ran")
     assert code == 125 and "state directory" in said and "it ran" not in said, said
     assert service.command(1, "--timeout", "1s", "unlock", "--handle", handle)[0] == 3

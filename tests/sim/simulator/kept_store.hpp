@@ -20,6 +20,7 @@ class SimKeptStore {
 
   void started() {
     const auto run = [this](EngineTask& task) {
+      node_.follow_clock();
       while (!task.run(*node_.engine(), node_.read())) {
       }
       node_.wake();
@@ -35,8 +36,7 @@ class SimKeptStore {
   void crashed() {
     thread_.begin_life();
     file_.reset();
-    if (writing_ && random_.chance(0.5)) disk_ = *writing_;
-    writing_.reset();
+    if (writing_) write(random_.chance(0.5));
   }
 
  private:
@@ -52,10 +52,18 @@ class SimKeptStore {
     });
   }
 
+  // An append that is not finished leaves half of its batch behind.
+  void write(bool is_finished) {
+    const cluster::KeptWrite what = *std::exchange(writing_, std::nullopt);
+    if (what.is_whole() && !is_finished) return;
+    disk_.resize(what.offset);
+    disk_ += what.batch.substr(0, what.batch.size() / (is_finished ? 1 : 2));
+    if (is_finished) disk_.replace(0, what.head.size(), what.head);
+  }
+
   void finish() {
     const bool is_on_disk = random_.chance(0.95);
-    if (is_on_disk) disk_ = *writing_;
-    writing_.reset();
+    write(is_on_disk);
     file_->written(is_on_disk);
     plan_turn();
   }
@@ -65,7 +73,7 @@ class SimKeptStore {
   NodeThread thread_;
   std::unique_ptr<Duties> no_duties_;
   std::optional<cluster::KeptFile> file_;
-  std::optional<std::string> writing_;
+  std::optional<cluster::KeptWrite> writing_;
   std::string disk_;
 };
 

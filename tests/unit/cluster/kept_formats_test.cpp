@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "src/cluster/kept_file.hpp"
+#include "src/cluster/records/bytes.hpp"
 #include "src/cluster/records/kept_record.hpp"
 
 namespace driftlock::cluster {
@@ -37,9 +38,19 @@ TEST(KeptFormats, ARecordThatIsCutIsRefused) {
     EXPECT_FALSE(decode_stored_hold(kRecord.substr(0, length)).ok()) << length;
 }
 
+TEST(KeptFormats, AFileOfTheFirstVersionOpens) {
+  const std::string body =
+      "DLF1\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0"s + Writer().text(kRecord).take();
+  const std::string file = body + Writer().put(TextHash().add(body).value()).take();
+  EXPECT_EQ(decode_kept_content(file).value().records, std::vector{kRecord});
+  EXPECT_EQ(decode_kept_content(file).value().written.up_ns, 3);
+  for (std::size_t at = 0; at < file.size(); ++at)
+    EXPECT_FALSE(decode_kept_content(file.substr(0, at)).ok()) << at;
+}
+
 TEST(KeptFormats, AFileThatIsChangedOrCutIsRefused) {
-  const std::string file = encode(KeptContent{1, {2, 3}, {kRecord, kRecord}});
-  EXPECT_EQ(decode_kept_content(file).value().records, std::vector(2, kRecord));
+  const std::string file = encode(KeptContent{1, {2, 3}, {kRecord}});
+  EXPECT_EQ(decode_kept_content(file + "half a batch").value().records, std::vector{kRecord});
   for (std::size_t at = 0; at < file.size(); ++at) {
     std::string changed = file;
     changed[at] ^= 1;
