@@ -387,6 +387,8 @@ std::optional<Engine::QueuePlace> Engine::queue_place(std::uint32_t session, con
 void Engine::set_duties(const Duties* duties) {
   authority_.roster.follow(authority_.ownership.duties(), *duties);
   authority_.ownership.set_duties(duties);
+  ledger_.own_slots = kSlotCount - static_cast<std::uint32_t>(std::ranges::count(
+                                       duties->slots, DutyState::kForeign, &SlotDuty::state));
   // The new duties may allow grants to waiters, so their queues are served again.
   if (ledger_.waiters() != 0) ledger_.vacancies.put_off();
   transfers_.follow_duties();

@@ -15,10 +15,7 @@ constexpr Nanoseconds kReclaimCheckNs = 200 * kMillisecond;
 
 // One node may inherit the slots of all others, and must have room for their records.
 std::uint32_t KeptLocks::share_of_table() const {
-  const Duties* const duties = authority_.ownership.duties();
-  if (!ledger_.options.horizon_only_rises || duties == nullptr) return ledger_.options.kept_max;
-  const auto foreign = std::ranges::count(duties->slots, DutyState::kForeign, &SlotDuty::state);
-  const std::uint64_t own = kSlotCount - static_cast<std::uint64_t>(foreign);
+  const std::uint64_t own = ledger_.options.horizon_only_rises ? ledger_.own_slots : kSlotCount;
   return static_cast<std::uint32_t>((ledger_.options.kept_max * own + kSlotCount - 1) / kSlotCount);
 }
 

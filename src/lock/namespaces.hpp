@@ -4,6 +4,7 @@
 #pragma once
 
 #include <bit>
+#include <cmath>
 #include <cstdint>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "src/base/time.hpp"
 #include "src/base/token_bucket.hpp"
 #include "src/lock/prediction_mode.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 
@@ -28,7 +30,19 @@ struct NamespaceOptions {
   float suspect_strangeness = 0.0F;
   bool spares_silent = false;     // `revoke=never`: under `fence` too, no order takes a lock
   std::uint32_t hold_max_ms = 0;  // told to clients, which enforce it; 0: no limit
+  // For all lcores of all nodes together; 0: no limit.
+  std::uint32_t total_locks_max = 0;
+  std::uint32_t total_kept_max = 0;
 };
+
+// Whether an lcore with `slots` slots may have more than `count` of a total. Names fall into slots
+// by chance, so its share is three standard deviations above the mean.
+[[nodiscard]] inline bool is_below_share(std::uint32_t count, std::uint32_t total,
+                                         std::uint32_t slots) {
+  if (total == 0) return true;
+  const double part = static_cast<double>(slots) / kSlotCount;
+  return count < total && count < total * part + 3 * std::sqrt(total * part * (1 - part));
+}
 
 class NamespaceTable {
  public:
@@ -51,9 +65,10 @@ class NamespaceTable {
   [[nodiscard]] double advance_hit_min(std::uint16_t id) const {
     return entry(id).options.advance_hit_min;
   }
-  [[nodiscard]] bool may_create(std::uint16_t id) const {
+  [[nodiscard]] bool may_create(std::uint16_t id, std::uint32_t slots) const {
     const Entry& found = entry(id);
-    return found.options.locks_max == 0 || found.locks < found.options.locks_max;
+    return (found.options.locks_max == 0 || found.locks < found.options.locks_max) &&
+           is_below_share(found.locks, found.options.total_locks_max, slots);
   }
   // `lock`: the lock's index in its table.
   void created(std::uint16_t id, std::uint32_t lock) {

@@ -10,8 +10,9 @@ bool Engine::may_grant_on_release(std::uint32_t session, const LockKey& name,
                                   const ClockReading& now) const {
   const NamespaceOptions& space = ledger_.namespaces.options(name.namespace_id);
   const ClientQuotas& quotas = ledger_.keyring.quotas(ledger_.sessions.at(session).client_id);
-  const bool limited = space.locks_max != 0 || space.acquires_per_second_max != 0 ||
-                       quotas.locks_max != 0 || quotas.acquires_per_second_max != 0 ||
+  const bool limited = space.locks_max != 0 || space.total_locks_max != 0 ||
+                       space.acquires_per_second_max != 0 || quotas.locks_max != 0 ||
+                       quotas.acquires_per_second_max != 0 ||
                        ledger_.locks.locks_in_use() >= ledger_.locks.locks_max() / 2;
   return !limited && space.prediction == PredictionMode::kAct &&
          !(space.fence && ledger_.options.clustered) &&

@@ -106,6 +106,10 @@ Status KeptRequests::open_record(Subject& subject, const ClockReading& now) {
   }
   if (subject.hold == nullptr) {
     if (ledger_.kept.find(holder.token) != nullptr) return Status::kStaleToken;
+    const std::uint16_t space = subject.name.namespace_id;
+    if (!is_below_share(ledger_.kept.count_in(space),
+                        ledger_.namespaces.options(space).total_kept_max, ledger_.own_slots))
+      return Status::kQuota;
     subject.hold = kept_.add(subject.claim);
     if (subject.hold == nullptr) return Status::kFull;
   }

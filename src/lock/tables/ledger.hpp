@@ -61,6 +61,7 @@ class Ledger {
   SessionTable sessions;
   LockTable locks;
   NamespaceTable namespaces;
+  std::uint32_t own_slots = kSlotCount;  // of this lcore
   ClientUse clients;
   Descriptions descriptions;
   GroupTable groups;
@@ -222,7 +223,7 @@ class Ledger {
  private:
   [[nodiscard]] std::uint32_t create(std::uint64_t key_hash, const LockKey& name,
                                      std::uint16_t size, wire::Status& why_not, LockRight right) {
-    if (right == LockRight::kAsked && !namespaces.may_create(name.namespace_id)) {
+    if (right == LockRight::kAsked && !namespaces.may_create(name.namespace_id, own_slots)) {
       why_not = wire::Status::kQuota;
       return kNil;
     }

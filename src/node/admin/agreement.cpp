@@ -60,6 +60,8 @@ std::string digest_of_rules(const std::string& rules) {
          << each.id << ' ' << each.fence << ' ' << each.locks_max << ' ' << each.sessions_max << ' '
          << each.acquires_per_second_max << ' ' << each.hold_max_ms << ' ' << each.spares_silent
          << ' ' << static_cast<int>(each.prediction);
+    if (each.total_locks_max != 0 || each.total_kept_max != 0)  // earlier releases have neither
+      text << ' ' << each.total_locks_max << ' ' << each.total_kept_max;
   }
   for (const auto& [id, rule] : split_namespace_rules(rules)) {
     if (rule.contains("name")) text << '\n' << id << '=' << rule.at("name");

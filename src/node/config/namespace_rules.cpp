@@ -12,7 +12,7 @@ namespace {
 constexpr const char* kAllowed =
     "name=WORD, policy=wait|fence, revoke=never|silent, predict=off|shadow|act, "
     "suspect_one_in=1..1000000000, locks_max=0.., sessions_max=0.., acquires_per_second_max=0.., "
-    "hold_max_ms=0..";
+    "total_locks_max=0.., total_kept_max=0.., hold_max_ms=0..";
 
 std::string_view trimmed(std::string_view text) {
   const auto begin = text.find_first_not_of(" \t\r\n");
@@ -58,6 +58,8 @@ bool set_rule(NamespaceOptions& options, std::string_view key, std::string_view 
   }
   if (key == "predict") return parse_mode(value, options.prediction);
   if (key == "locks_max") return whole(value, kMost, options.locks_max);
+  if (key == "total_locks_max") return whole(value, kMost, options.total_locks_max);
+  if (key == "total_kept_max") return whole(value, kMost, options.total_kept_max);
   if (key == "hold_max_ms") return whole(value, kMost, options.hold_max_ms);
   if (key == "sessions_max") return whole(value, kMost, options.sessions_max);
   if (key == "acquires_per_second_max") return whole(value, kMost, options.acquires_per_second_max);

@@ -129,7 +129,7 @@ std::vector<OptionRow> namespace_rows() {
            namespaces.rules, "",
            "rules ID: key=value, ...; ID: ... with the keys name, policy (wait, fence), "
            "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
-           "sessions_max, acquires_per_second_max and hold_max_ms",
+           "sessions_max, acquires_per_second_max, total_locks_max, total_kept_max and hold_max_ms",
            is_rules),
        "As `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. `policy=fence`: whatever "
        "the locks guard refuses old fencing tokens, so a lock may be taken from its holder at "
@@ -139,7 +139,10 @@ std::vector<OptionRow> namespace_rows() {
        "`hold_max_ms`: the longest hold without an extension; clients enforce it. "
        "`locks_max`, "
        "`sessions_max`: locks of the namespace, and sessions that have asked for some, at once; "
-       "`acquires_per_second_max`: a second's worth may come at once. What is beyond is answered "
+       "`acquires_per_second_max`: a second's worth may come at once. These count at each lcore. "
+       "`total_locks_max`, `total_kept_max`: its locks, and those that are kept or have a value, "
+       "in the "
+       "whole cluster. What is beyond is answered "
        "`quota`; 0: no limit of its own."},
   };
 }
