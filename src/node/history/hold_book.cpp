@@ -60,9 +60,10 @@ void HoldBook::note(HoldRecord& hold) {
   const bool may_run = shelf == kShort && !is_copied && length_of(hold) < kRunHoldNs;
   if (!may_run || !extends_run(hold, lock_hash)) put(hold, lock_hash, shelf);
   if (shelf == kLasting) return;
-  shelves_[shelf].back().is_copied = is_copied;
+  Holds& row = row_of(hold, shelf);
+  row.back().is_copied = is_copied;
   if (may_run) {
-    runs_.set(lock_hash, std::prev(shelves_[kShort].end()));
+    runs_.set(lock_hash, std::prev(row.end()));
   } else {
     runs_.erase(lock_hash);
   }
@@ -71,12 +72,13 @@ void HoldBook::note(HoldRecord& hold) {
 bool HoldBook::extends_run(const HoldRecord& hold, std::uint64_t lock_hash) {
   const Place* found = runs_.find(lock_hash);
   if (found == nullptr) return false;
+  Holds& row = row_of((*found)->hold, kShort);
   // Programs tend to take their locks in the same order as last time.
-  if (const auto next = std::next(*found); next != shelves_[kShort].end()) prefetch_node(*next);
+  if (const auto next = std::next(*found); next != row.end()) prefetch_node(*next);
   HoldRecord& run = (*found)->hold;
   if (run.owner->session_id != hold.owner->session_id || run.mode != hold.mode ||
-      hold.token < run.last_token || run.count == UINT32_MAX ||
-      instant_of(hold.began) - instant_of(run.ended) >= kRunPauseNs) {
+      run.namespace_id != hold.namespace_id || hold.token < run.last_token ||
+      run.count == UINT32_MAX || instant_of(hold.began) - instant_of(run.ended) >= kRunPauseNs) {
     return false;
   }
   ++run.count;
@@ -84,22 +86,48 @@ bool HoldBook::extends_run(const HoldRecord& hold, std::uint64_t lock_hash) {
   run.ended = hold.ended;
   run.waited_us = std::max(run.waited_us, hold.waited_us);
   (*found)->change = ++changes_;
-  shelves_[kShort].splice(shelves_[kShort].end(), shelves_[kShort], *found);
+  row.splice(row.end(), row, *found);
   return true;
+}
+
+std::vector<const HoldBook::Holds*> HoldBook::rows() const {
+  std::vector<const Holds*> all;
+  for (const Rows& shelf : shelves_) {
+    for (const auto& [id, row] : shelf.by_namespace) all.push_back(&row);
+  }
+  return all;
+}
+
+// With many namespaces, one search serves for many drops.
+HoldBook::Holds& HoldBook::longest_row(Shelf shelf) {
+  Rows& rows = shelves_[shelf];
+  if (rows.drops++ % (rows.by_namespace.size() / 8 + 1) == 0 || rows.longest->empty()) {
+    rows.longest = &std::ranges::max_element(rows.by_namespace, {}, [](const auto& each) {
+                      return each.second.size();
+                    })->second;
+  }
+  return *rows.longest;
 }
 
 void HoldBook::put(HoldRecord hold, std::uint64_t lock_hash, Shelf shelf) {
   const std::uint64_t hash = lock_hash + hold.token;
   if (const Place* known = by_hold_.find(hash)) erase(*known);
-  Holds& holds = shelves_[shelf];
-  if (holds.size() >= holds_max_) {
-    if (shelf == kLasting)
-      return note_gap(HistoryGap::Cause::kOverload, {hold.arrived_ns, hold.arrived_ns});
-    const Interval& end = holds.front().hold.ended;
-    note_gap(shelf == kShort ? HistoryGap::Cause::kShortGone : HistoryGap::Cause::kAllGone,
-             {kLongAgo, end.latest == kNever ? known_until_ns_ : end.latest});
-    erase(holds.begin());
+  Holds& holds = row_of(hold, shelf);
+  if (shelves_[shelf].size >= holds_max_) {
+    Holds& longest = longest_row(shelf);
+    if (shelf == kLasting) {
+      const bool gives_way = longest.size() > holds.size() + 1;
+      const Nanoseconds arrived_ns = (gives_way ? longest.front().hold : hold).arrived_ns;
+      note_gap(HistoryGap::Cause::kOverload, {arrived_ns, arrived_ns});
+      if (!gives_way) return;
+    } else {
+      const Interval& end = longest.front().hold.ended;
+      note_gap(shelf == kShort ? HistoryGap::Cause::kShortGone : HistoryGap::Cause::kAllGone,
+               {kLongAgo, end.latest == kNever ? known_until_ns_ : end.latest});
+    }
+    erase(longest.begin());
   }
+  ++shelves_[shelf].size;
   by_hold_.set(hash, holds.insert(holds.end(), {std::move(hold), lock_hash, shelf, ++changes_}));
 }
 
@@ -109,7 +137,8 @@ void HoldBook::erase(Place place) {
     const Place* run = runs_.find(place->lock_hash);
     if (run != nullptr && *run == place) runs_.erase(place->lock_hash);
   }
-  shelves_[place->shelf].erase(place);
+  --shelves_[place->shelf].size;
+  row_of(place->hold, place->shelf).erase(place);
 }
 
 // Gaps that are close together become one, and so do the oldest if there are too many.
@@ -136,12 +165,14 @@ void HoldBook::inherit(const HoldRecord& earlier) {
   HoldRecord hold = *own;
   hold.inherit(earlier);
   put(std::move(hold), hash_of(earlier), kLasting);
-  shelves_[kLasting].back().is_copied = true;
+  row_of(earlier, kLasting).back().is_copied = true;
 }
 
 std::vector<HoldRecord> HoldBook::lasting() const {
   std::vector<HoldRecord> holds;
-  for (const Shelved& each : shelves_[kLasting]) holds.push_back(each.hold);
+  for (const auto& [id, row] : shelves_[kLasting].by_namespace) {
+    for (const Shelved& each : row) holds.push_back(each.hold);
+  }
   return holds;
 }
 
@@ -150,8 +181,8 @@ std::vector<HoldRecord> HoldBook::lasting() const {
 HoldExcerpt HoldBook::select(const HoldQuery& query) const {
   std::vector<const HoldRecord*> found;
   const HoldRecord* last_before = nullptr;
-  for (const auto& shelf : shelves_) {
-    for (const Shelved& each : shelf) {
+  for (const Holds* row : rows()) {
+    for (const Shelved& each : *row) {
       const HoldRecord& hold = each.hold;
       if (hold.began.earliest > query.time.latest || !query.matches(hold)) continue;
       const bool has_travelled = !hold.has_grant || hold.step == HoldStep::kMoved ||
@@ -181,12 +212,12 @@ HoldExcerpt HoldBook::select(const HoldQuery& query) const {
 }
 
 HoldExcerpt HoldBook::changes_after(std::uint64_t change, std::size_t count_max) {
-  std::vector<Shelved*> changed;
-  for (auto& shelf : shelves_) {
+  std::vector<const Shelved*> changed;
+  for (const Holds* row : rows()) {
     const auto sorted = std::ssize(changed);
-    auto first = shelf.end();
-    while (first != shelf.begin() && std::prev(first)->change > change) --first;
-    for (; first != shelf.end(); ++first) changed.push_back(&*first);
+    auto first = row->end();
+    while (first != row->begin() && std::prev(first)->change > change) --first;
+    for (; first != row->end(); ++first) changed.push_back(&*first);
     std::ranges::inplace_merge(changed, changed.begin() + sorted, {}, &Shelved::change);
   }
   HoldExcerpt excerpt{
@@ -194,7 +225,7 @@ HoldExcerpt HoldBook::changes_after(std::uint64_t change, std::size_t count_max)
   Interval skipped{kNever, kLongAgo};
   std::size_t needed = 0;
   std::size_t optional = 0;
-  for (Shelved* each : changed) {
+  for (const Shelved* each : changed) {
     const bool is_needed = each->shelf != kShort || each->is_copied;
     excerpt.is_truncated = is_needed && ++needed > count_max;
     if (excerpt.is_truncated) break;

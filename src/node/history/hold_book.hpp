@@ -3,10 +3,12 @@
 //
 // It has three shelves of `holds_max` records: holds that last, ended ones that were long or were
 // not released, and short ones. So a busy lock does not push out what an incident is about.
+// If a shelf is full, the namespace with the most records there loses its oldest.
 // Invariant: an ended hold that is missing lies in one of the gaps.
 #pragma once
 
 #include <array>
+#include <map>
 
 #include "src/base/block_cache.hpp"
 #include "src/base/id_index.hpp"
@@ -62,20 +64,30 @@ class HoldBook {
     std::uint64_t lock_hash = 0;
     Shelf shelf = kLasting;
     std::uint64_t change = 0;
-    bool is_copied = false;
+    mutable bool is_copied = false;
   };
   using Holds = CachedList<Shelved>;
   using Place = Holds::iterator;
+  struct Rows {
+    std::map<std::uint16_t, Holds> by_namespace;  // each in the order of its changes
+    std::size_t size = 0;
+    Holds* longest = nullptr;  // at the last search
+    std::size_t drops = 0;
+  };
 
   [[nodiscard]] static Shelf shelf_for(const HoldRecord& hold);
   [[nodiscard]] bool extends_run(const HoldRecord& hold, std::uint64_t lock_hash);
   void put(HoldRecord hold, std::uint64_t lock_hash, Shelf shelf);
   void erase(Place place);
+  [[nodiscard]] Holds& row_of(const HoldRecord& hold, Shelf shelf) {
+    return shelves_[shelf].by_namespace.try_emplace(hold.namespace_id, memory_).first->second;
+  }
+  [[nodiscard]] std::vector<const Holds*> rows() const;
+  [[nodiscard]] Holds& longest_row(Shelf shelf);
 
   const std::size_t holds_max_;
   BlockCache memory_;
-  // Each in the order of its changes.
-  std::array<Holds, 3> shelves_{Holds(memory_), Holds(memory_), Holds(memory_)};
+  std::array<Rows, 3> shelves_;
   IdIndex<Place> by_hold_;  // by the sum of lock_hash and token
   IdIndex<Place> runs_;     // by lock_hash
   std::vector<HistoryGap> gaps_;

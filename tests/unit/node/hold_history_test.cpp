@@ -70,6 +70,20 @@ TEST(HoldBook, ShortHoldsPushOutOnlyShortOnesAndEveryMissingOneIsInAGap) {
   }
 }
 
+TEST(HoldBook, ABusyNamespacePushesOutOnlyItsOwnHolds) {
+  for (const HoldStep what : {HoldStep::kGranted, HoldStep::kReleased, HoldStep::kExpired}) {
+    HoldBook book(50);
+    for (int i = 1; i <= 500; ++i) {
+      HoldRecord record = step(std::to_string(i), i, what, 1000L * i);
+      record.namespace_id = i % 50 == 1 ? 2 : 1;
+      book.note(record);
+    }
+    const std::vector<HoldRecord> holds = book.select({}).holds;
+    EXPECT_EQ(holds.size(), 50U);
+    EXPECT_EQ(std::ranges::count(holds, 2, &HoldRecord::namespace_id), 10);
+  }
+}
+
 TEST(HoldStory, AHoldAtADeadNodeEndsWhereItWasReclaimedOrBeforeTheNextOne) {
   HoldBook dead(10);
   HoldBook heir(10);
