@@ -19,6 +19,7 @@ class AdminAnswer {
   [[nodiscard]] bool ok() const { return answer_.ok(); }
   [[nodiscard]] const nlohmann::json& value() const { return answer_.value(); }
   [[nodiscard]] const Error& error() const { return answer_.error(); }
+  [[nodiscard]] const std::string& reason() const { return reason_; }  // empty if ok()
   [[nodiscard]] bool is_refusal() const { return exit_code_ == kExitRefused; }
   // Reports the error; returns the exit code.
   [[nodiscard]] int fail(const Report& report) const;

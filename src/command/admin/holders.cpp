@@ -1,5 +1,7 @@
 // `driftlock holders` and `driftlock watch`: who has which lock, and who waits for it. The first
 // asks at the node's admin socket, or with --mine by the protocol; the second works for any client.
+#include "src/command/admin/holders.hpp"
+
 #include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
@@ -17,10 +19,7 @@
 namespace driftlock::cli {
 namespace {
 
-struct HoldersSettings : SearchSettings {
-  std::string prefix;
-  std::uint32_t skip = 0;
-  bool waiting = false;
+struct HoldersSettings : HoldersFilter {
   bool by_protocol = false;
   bool has_limit = false;  // --mine has none by default
 };
@@ -129,44 +128,12 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
   return kExitOk;
 }
 
-json holders_question(const HoldersSettings& settings) {
+json holders_question(const HoldersFilter& settings) {
   json question = question_for("holders", settings);
   if (settings.waiting) question["waiting"] = true;
   if (!settings.prefix.empty()) question["prefix"] = settings.prefix;
   if (settings.skip != 0) question["skip"] = settings.skip;
   return question;
-}
-
-// A node answers one question at a time, and its peers must answer within seconds. So a long list
-// is asked for in pages. A lock that comes or goes meanwhile can shift another one out of them.
-AdminAnswer ask_holders(const HoldersSettings& settings) {
-  constexpr std::uint32_t kPageLocks = 1000;
-  json question = holders_question(settings);
-  const std::size_t wanted = std::size_t{settings.skip} + settings.limit;
-  if (wanted <= kPageLocks || !settings.key.empty())
-    return ask_about_lock(settings, question, "locks");
-  question.update({{"limit", kPageLocks}, {"skip", 0}, {"skips", json::object()}});
-  json whole{{"locks", json::array()}};
-  std::set<std::string> seen;
-  for (bool goes_on = true; goes_on;) {
-    AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok()) return answer;
-    json page = answer.value();
-    // A node of an earlier release knows no pages.
-    if (!page.contains("skips")) return ask_admin(settings, holders_question(settings));
-    for (json& lock : page["locks"]) {
-      const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
-      if (is_new && seen.size() > settings.skip && seen.size() <= wanted)
-        whole["locks"].push_back(std::move(lock));
-    }
-    goes_on =
-        page["truncated"] == true && seen.size() < wanted && page["skips"] != question["skips"];
-    question["skips"] = page["skips"];
-    if (seen.size() > wanted) page["truncated"] = true;
-    for (const char* field : {"locks", "skips"}) page.erase(field);
-    whole.update(page);
-  }
-  return {std::move(whole), kExitOk, ""};
 }
 
 std::string nothing_found(const HoldersSettings& settings) {
@@ -219,6 +186,38 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
 }
 
 }  // namespace
+
+// A node answers one question at a time, and its peers must answer within seconds. So a long list
+// is asked for in pages. A lock that comes or goes meanwhile can shift another one out of them.
+AdminAnswer ask_holders(const HoldersFilter& settings) {
+  constexpr std::uint32_t kPageLocks = 1000;
+  json question = holders_question(settings);
+  const std::size_t wanted = std::size_t{settings.skip} + settings.limit;
+  if (wanted <= kPageLocks || !settings.key.empty())
+    return ask_about_lock(settings, question, "locks");
+  question.update({{"limit", kPageLocks}, {"skip", 0}, {"skips", json::object()}});
+  json whole{{"locks", json::array()}};
+  std::set<std::string> seen;
+  for (bool goes_on = true; goes_on;) {
+    AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok()) return answer;
+    json page = answer.value();
+    // A node of an earlier release knows no pages.
+    if (!page.contains("skips")) return ask_admin(settings, holders_question(settings));
+    for (json& lock : page["locks"]) {
+      const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
+      if (is_new && seen.size() > settings.skip && seen.size() <= wanted)
+        whole["locks"].push_back(std::move(lock));
+    }
+    goes_on =
+        page["truncated"] == true && seen.size() < wanted && page["skips"] != question["skips"];
+    question["skips"] = page["skips"];
+    if (seen.size() > wanted) page["truncated"] = true;
+    for (const char* field : {"locks", "skips"}) page.erase(field);
+    whole.update(page);
+  }
+  return {std::move(whole), kExitOk, ""};
+}
 
 std::string describe_claimant(const Claimant& claimant) {
   const std::string key = "client " + std::to_string(claimant.client_id);

@@ -1,0 +1,17 @@
+// Asks the nodes for the held locks that fit a filter.
+#pragma once
+
+#include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
+
+namespace driftlock::cli {
+
+struct HoldersFilter : SearchSettings {
+  std::string prefix;
+  std::uint32_t skip = 0;
+  bool waiting = false;
+};
+
+[[nodiscard]] AdminAnswer ask_holders(const HoldersFilter& settings);
+
+}  // namespace driftlock::cli
