@@ -33,26 +33,37 @@ class PublishedSteps {
     const ClockReading now = read_clock(published, published.anchor_ticks);
     if (now.state != ClockState::kLost) {
       const Nanoseconds own_ns = own.jumped_ahead_ns - std::exchange(own_ns_, own.jumped_ahead_ns);
-      const bool is_ahead = published.hard_earliest_ns > own.hard_latest_ns;
-      const bool moves_ahead = !std::exchange(is_ahead_of_source_, is_ahead) && is_ahead;
       if (const auto expected = std::exchange(expected_, nullptr))
-        sum_ns_ = step_ns(expected(), now.tai, 0, false) - own_ns;
-      sum_ns_ += last_ ? step_ns(read_clock(*last_, published.anchor_ticks).tai, now.tai, own_ns,
-                                 moves_ahead)
-                       : own_ns;
+        sum_ns_ = step_ns(expected(), now.tai, 0) - own_ns;
+      sum_ns_ +=
+          last_ ? step_ns(read_clock(*last_, published.anchor_ticks).tai, now.tai, own_ns) : own_ns;
+      count_gradual_move(published, now.tai);
       last_ = published;
     }
     published.jumped_ahead_ns = sum_ns_;
   }
   // The tick counter was disrupted, so earlier snapshots say nothing about the present.
-  void forget() { last_.reset(); }
+  void forget() { last_ = lowest_ = std::nullopt; }
 
  private:
+  // A bound can move ahead without a gap: it widens at one end, and later narrows at the other. But
+  // no duration may seem longer than it was, from an earlier `latest` to the present `earliest`.
+  void count_gradual_move(const ClockSnapshot& published, const Interval& found) {
+    if (lowest_) {
+      const Interval then = read_clock(*lowest_, published.anchor_ticks).tai;
+      const auto moved = [this](Nanoseconds time_ns) {
+        return saturating_add(time_ns, sum_ns_ - lowest_->jumped_ahead_ns);
+      };
+      if (found.earliest > moved(then.latest)) sum_ns_ += found.earliest - moved(then.earliest);
+      if (found.latest > moved(then.latest)) return;
+    }
+    lowest_ = published;
+    lowest_->jumped_ahead_ns = sum_ns_;
+  }
+
   [[nodiscard]] static Nanoseconds step_ns(const Interval& expected, const Interval& found,
-                                           Nanoseconds own_ns, bool moves_ahead) {
+                                           Nanoseconds own_ns) {
     if (!found.overlaps(expected)) return found.latest - expected.earliest;
-    if (moves_ahead && found.earliest > expected.earliest)
-      return found.earliest - expected.earliest;
     // A small step hides in a bound that has covered both times.
     const Nanoseconds half_widths_ns = saturating_add(expected.half_width(), found.half_width());
     return std::abs(own_ns) / 2 <= half_widths_ns ? own_ns : 0;
@@ -62,7 +73,7 @@ class PublishedSteps {
   std::optional<ClockSnapshot> last_;  // the latest one that had a bound
   Nanoseconds own_ns_ = 0;             // the source's count at that time
   Nanoseconds sum_ns_ = 0;
-  bool is_ahead_of_source_ = false;
+  std::optional<ClockSnapshot> lowest_;  // the one with the lowest `latest`, less its steps
 };
 
 }  // namespace driftlock

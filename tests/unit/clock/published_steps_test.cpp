@@ -50,5 +50,13 @@ TEST_F(Steps, ASmallOneCountsAlthoughTheBoundHasCoveredIt) {
   EXPECT_NEAR(count_s(kStepNs, near(2 * kStepNs)), 0.4, 0.001) << "the peers have stepped";
 }
 
+TEST_F(Steps, AMoveByWayOfAWideBoundCounts) {
+  constexpr Nanoseconds kStepNs = 200 * kMillisecond;
+  EXPECT_EQ(count_s(0, near(0)), 0.0);
+  EXPECT_EQ(count_s(kStepNs, near(0)), 0.0) << "the node goes by its peers";
+  EXPECT_EQ(count_s(kStepNs, {-kMillisecond, kStepNs + kMillisecond}), 0.0);
+  EXPECT_NEAR(count_s(kStepNs, near(kStepNs)), 0.2, 0.001);
+}
+
 }  // namespace published_steps_test
 }  // namespace driftlock

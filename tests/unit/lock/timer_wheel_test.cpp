@@ -47,6 +47,13 @@ TEST(TimerWheel, WhereTimeIsSetBackTimersGoByTheNewTime) {
   EXPECT_EQ(at.wheel.pending(), 0U);
 }
 
+TEST(TimerWheel, ItCatchesUpByWholeTurnsAndSkipsNoTimer) {
+  Wheel at;
+  for (const std::uint32_t id : {1, 2, 3, 4}) at.wheel.schedule(id, kStart + 1000 * kSecond * id);
+  at.turn(kStart + 3600 * kSecond);
+  EXPECT_EQ(at.fired, (std::vector<std::uint32_t>{1, 2, 3}));
+}
+
 TEST(TimerWheel, AMomentBackChangesNothing) {
   Wheel at;
   at.wheel.schedule(1, kStart + kSecond);
