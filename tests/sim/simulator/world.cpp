@@ -29,6 +29,8 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
     // The same holds if a survivor is cut off for longer than the others, and is replaced in turn.
     if (fault.kind == FaultKind::kPeerCut || fault.kind == FaultKind::kStoreElection)
       wait_ns += kDefaultTermNs;
+    // The nodes lose their clocks one after the other, so slots may be taken over twice in a row.
+    if (fault.kind == FaultKind::kSourceStep) wait_ns += kDefaultTermNs;
     // A node that has never read of its new slots has listed no holders of them for its standbys.
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
     if (is_cut && faults.size() > 1) wait_ns += kDefaultTermNs;
