@@ -4,7 +4,7 @@
 #include "tools/eval/commands.hpp"
 
 int main(int argc, char** argv) {
-  CLI::App app{"Measures driftlock's predictors; formats and figures are in docs/prediction.md"};
+  CLI::App app{"Measures driftlock's predictors; see docs/prediction-measurements.md"};
   app.require_subcommand(1);
   driftlock::eval::add_anomaly(app);
   driftlock::eval::add_liveness(app);

@@ -55,7 +55,7 @@ constexpr std::array kSections = {
     OptionSection{"gossip",
                   "Nodes tell each other about their clocks, and find out who is off. See "
                   "docs/timekeeping.md."},
-    OptionSection{"cluster", "Sharing the locks with other nodes. See docs/operations.md."},
+    OptionSection{"cluster", "Sharing the locks with other nodes. See docs/cluster.md."},
     OptionSection{"auth", "Who may take locks."},
     OptionSection{"probe", "The eBPF probe, which watches requests and replies on an interface."},
     OptionSection{"predict",
