@@ -93,6 +93,14 @@ foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': [
     suite: plan[0], kwargs: alone, timeout: 900)
 endforeach
 
+test('chaos_together', python,
+  args: [files('chaos/together_test.py'), driftlockd, driftlock_exe, slow_disk, '--seconds', '180'],
+  env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
+  suite: 'chaos', kwargs: alone, timeout: 900)
+
+test('kept_tenants', python, args: [files('restart/kept_tenants_test.py'), driftlockd, driftlock_exe],
+  suite: 'integration', priority: 1, timeout: 600)
+
 foreach name, plan : {'scheduled_job': ['integration', '6'], 'scheduled_job_long': ['chaos', '30']}
   test(name, python, args: [files('chaos/scheduled_job_test.py'), driftlockd, driftlock_exe],
     env: {'TURNS': plan[1]}, suite: plan[0], priority: 1, timeout: 600)

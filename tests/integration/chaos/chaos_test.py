@@ -19,7 +19,7 @@ import time
 from typing import NamedTuple
 
 from cluster_world import need_etcd
-from incidents import INCIDENTS, MISLEADING, ChaosCluster, Program
+from incidents import BY_NAME, INCIDENTS, MISLEADING, ChaosCluster, Program
 from netns import Process, run
 
 TTL_S = 5
@@ -91,7 +91,7 @@ def inject(cluster, arguments):
         names = names or chance.sample(arguments.incidents, len(arguments.incidents))
         name, node, began = names.pop(), chance.randint(1, 3), time.monotonic()
         print(f"{name} at node {node}", flush=True)
-        (INCIDENTS | MISLEADING)[name](cluster, node, chance)
+        BY_NAME[name](cluster, node, chance)
         healed = time.monotonic()
         wait_settled(cluster)
         # A node that has come back takes nothing over for cluster.grace_ms, so the next failure waits for that.
@@ -172,19 +172,24 @@ def compare(arguments):
     assert not harmed, f"{harmed}\n{story}"
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+def parse_arguments(description, **defaults):
+    parser = argparse.ArgumentParser(description=description)
     for name in ("driftlockd", "driftlock", "slow_disk"):
         parser.add_argument(name, type=os.path.abspath)
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--compare", action="store_true")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31))
     parser.add_argument("--incidents", type=lambda text: text.split(","))
-    parser.set_defaults(sessions=20, locks=20, term_ms=1000 * TTL_S, ownership_ms=200, lcores=1)
+    parser.set_defaults(sessions=20, locks=20, term_ms=1000 * TTL_S, ownership_ms=200, **defaults)
     arguments = parser.parse_args()
     arguments.incidents = arguments.incidents or list(MISLEADING if arguments.compare else INCIDENTS)
     need_etcd()
     print(f"seed {arguments.seed}", flush=True)
+    return arguments
+
+
+def main():
+    arguments = parse_arguments(__doc__, lcores=1)
     (compare if arguments.compare else survive)(arguments)
 
 

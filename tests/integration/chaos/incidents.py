@@ -16,8 +16,9 @@ PROGRAM = pathlib.Path(__file__).with_name("program.py")
 
 
 class Program(Talker):
-    def __init__(self, cluster, *words, before=()):
-        super().__init__([*before, sys.executable, PROGRAM, cluster.servers(), f"{cluster.folder}/keys.toml", *words],
+    def __init__(self, cluster, *words, before=(), script=PROGRAM.name):
+        super().__init__([*before, sys.executable, PROGRAM.with_name(script), cluster.servers(),
+                          f"{cluster.folder}/keys.toml", *words],
                          cluster.hub, {"PYTHONPATH": str(PROGRAM.resolve().parents[3] / "tools/python")})
 
     def holds(self):
@@ -154,6 +155,11 @@ def crossing_moves(cluster, node, chance):
         time.sleep(0.3)
 
 
+def rotate_key(cluster, node, _):
+    run([cluster.arguments.driftlock, "--admin", f"{cluster.folder}/n{node}.sock", "cluster", "rotate-key"],
+        timeout_s=100)
+
+
 def store_down(cluster, *_):
     for member in cluster.etcd.values():
         member.send_signal(signal.SIGSTOP)
@@ -202,3 +208,4 @@ INCIDENTS = {each.__name__: each for each in (
 # Incidents that may mislead a safeguard. The wrong clock needs clock.source = "simulated".
 MISLEADING = {each.__name__: each for each in (
     store_down, firewall_and_pause, wrong_clock_and_restart, distance_and_kill, pause, loss)}
+BY_NAME = INCIDENTS | MISLEADING | {"rotate_key": rotate_key}

@@ -179,17 +179,6 @@ def case_the_limit_is_named(service):
         service.ask(1, "unlock", "--handle", handle)
 
 
-def case_a_full_table_has_room_for_other_namespaces(service):
-    service.start(limits__kept_max=32)
-    for namespace, count in ((1, 32), (2, 4), (3, 2)):
-        client = service.client(namespace=namespace)
-        for number in range(count):
-            keep(client, str(number))
-        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach")[1]
-    service.restart()
-    until("all are loaded", lambda: service.ask(1, "status")["locks"] == 38)
-
-
 def case_many_values_leave_etcd_room_and_are_read_in_pages(service):
     service.start_etcd(f"--quota-backend-bytes={8 << 20}")
     service.start()
@@ -311,6 +300,43 @@ def case_etcd_is_away_and_then_emptied(service):
     until(lambda: f"all are stored again: {stored_keys(service)}", lambda: len(stored_keys(service)) == len(names))
     service.settled()
     assert {try_lock(service, name) for name in names} == {124}
+
+
+def case_none_has_ended_while_etcd_is_replaced(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
+    client = service.client(SERVERS)
+    handles = [keep(client, f"job{i}") for i in range(30)]
+    service.etcd.send_signal(signal.SIGKILL)
+    service.etcd.wait()
+    service.start_etcd(data="another")
+
+    def is_extended(handle):
+        try:
+            client.extend_kept(handle, 2 * HOUR)
+        except driftlock.DriftlockError as error:
+            assert not isinstance(error, driftlock.LockLost), error
+            return False
+        return True
+    with concurrent.futures.ThreadPoolExecutor(len(handles)) as pool:
+        until("all are extended", lambda: set(pool.map(is_extended, handles)) == {True})
+    assert len(stored_keys(service)) == len(handles)
+
+
+def case_a_stop_without_etcd_harms_no_other_node(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500)
+    client = service.client(SERVERS, term=3)
+    locks = [client.lock(name_at(service, node), wait=60) for node in (1, 2)]
+    keep(client, stopped := name_at(service, 3))
+    service.etcd.send_signal(signal.SIGSTOP)
+    service.stop(3)
+    time.sleep(5)
+    assert all(lock.still_held() for lock in locks)
+    client.lock(driftlock.name_beside("new", locks[0].key), wait=30).release()
+    service.etcd.send_signal(signal.SIGCONT)
+    client.lock(driftlock.name_beside("new", stopped), wait=60).release()
+    assert all(lock.still_held() for lock in locks) and try_lock(service, stopped) == 124
 
 
 def case_from_one_node_to_three(service):
