@@ -88,7 +88,7 @@ class LateSwap : public ::testing::Test {
     now_ns_ += kMillisecond;
     step(1);
     CoordinatorRequest swap = node(1).requests.back();
-    EXPECT_EQ(swap.puts.size(), 1U);
+    EXPECT_EQ(swap.puts.size(), 2U) << "the map, and when it was written";
     node(1).requests.pop_back();
     answer_all(1);
     return swap;

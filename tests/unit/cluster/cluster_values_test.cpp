@@ -72,8 +72,11 @@ TEST(Duties, ANodeThatHasEndedItsServiceSendsItsClientsOn) {
   self.record.id = 1;
   self.identity = {1, 1};
   const MemberOptions options;
+  ClockReading now;
+  now.tai = Interval::around(1000 * kSecond, kMillisecond);
+  now.state = ClockState::kSync;
   Member member(
-      options, self, [] { return ClockReading{}; }, [] { return 0; });
+      options, self, [now] { return now; }, [] { return 0; });
   NodeRecord other = self.record;
   other.ipv4 = 0x0A000002;
   other.udp_port = 4780;

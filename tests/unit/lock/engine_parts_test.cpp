@@ -28,7 +28,7 @@ LockKey named(std::string_view key) {
 // All of them, as Engine puts them together.
 struct Parts {
   explicit Parts(bool clustered = false) : options(small_options(clustered)) {
-    static_cast<void>(authority.leases.look_at_clock(at(0), [] { return kLongAgo; }));
+    static_cast<void>(authority.leases.look_at_clock(at(0)));
     claims.waits.turn(at(0), 1, [](std::uint32_t) {});
     claims.early.turn(at(0), 1);
   }
@@ -123,7 +123,7 @@ TEST(SlotOwnership, WhatHadAnotherOwnerMeanwhileIsEmptiedBeforeItIsServed) {
   RequestSlot slot;
   EXPECT_FALSE(parts.authority.ownership.serves(named("a"), at(0), slot));
   EXPECT_EQ(slot.status, wire::Status::kWrongOwner);
-  parts.authority.ownership.set_serve_until(kStart + kSecond);
+  parts.authority.ownership.set_serve_until(kStart + kSecond, 0);
   parts.authority.ownership.set_duties(&first);
   EXPECT_TRUE(parts.authority.ownership.serves(named("a"), at(0), slot));
   EXPECT_FALSE(parts.authority.ownership.serves(named("a"), at(2 * kSecond), slot));
