@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/client/session/request_records.hpp"
 
 namespace driftlock::client {
 namespace {
@@ -374,7 +375,7 @@ void Operations::hold_back_acquires(Link& link, const LockName& name, const Loca
   }
 }
 
-// Sends pending acquires to their new owner if the former owner is silent, or if its grants must no
+// Sends pending requests to their new owner if the former owner is silent, or if its grants must no
 // longer be believed.
 void Operations::leave_former_owners(const LocalTime& now) {
   for (Routed& routed : routed_) {
@@ -384,7 +385,8 @@ void Operations::leave_former_owners(const LocalTime& now) {
     const auto has_left = [&](const LockName& name) {
       return router_.map().owner_of(name) != link->endpoint;
     };
-    const bool names_one = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kQuery;
+    const bool names_one = operation.op == wire::Op::kAcquire || operation.op == wire::Op::kQuery ||
+                           (is_text_request(operation.op) && operation.op != wire::Op::kList);
     const bool is_misplaced = (names_one && has_left(operation.name)) ||
                               (operation.op == wire::Op::kAcquireGroup &&
                                std::ranges::any_of(operation.group, has_left, &GroupMember::name));

@@ -281,6 +281,20 @@ def case_moves(service):
     until("etcd has no record", lambda: not stored_keys(service))
 
 
+def case_a_call_follows_a_failover(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500)
+    client = service.client(SERVERS, term=60, patience=30)
+    lock = client.lock(name_at(service, 3), wait=60)
+    until("its session outlasts the calls", lambda: lock.remaining() > 40)
+    service.kill(3)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for call in [pool.submit(lock.keep, HOUR), pool.submit(lock.set_value, "here")]:
+            call.result()
+    lock.release()
+    assert client.query(lock.key).value == "here"
+
+
 def case_etcd_is_away_and_then_emptied(service):
     service.start_etcd()
     service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
