@@ -135,7 +135,7 @@ func (l *Lock) storeTerms(ctx context.Context, wanted wish) (err error) {
 }
 
 // storeLeastHold does not cancel its request, because only the answer has the secret that ends the hold.
-// A deadline of ctx covers a slow store and a full table. Without a deadline, they are reported.
+// A deadline of ctx covers a slow store, a silent node and a full table. Without a deadline, they are reported.
 func (l *Lock) storeLeastHold(ctx context.Context, duration time.Duration) error {
 	outcome := make(chan error)
 	go func() {
@@ -166,7 +166,12 @@ func (l *Lock) storeLeastHold(ctx context.Context, duration time.Duration) error
 }
 
 func mayBeKeptLater(err error) bool {
-	return errors.Is(err, ErrNotStored) || errors.Is(err, ErrFull) || errors.Is(err, ErrQuota)
+	for _, passing := range []error{ErrNotStored, ErrFull, ErrQuota, ErrNoAnswer, Status(statusWrongOwner), Status(statusMoving)} {
+		if errors.Is(err, passing) {
+			return true
+		}
+	}
+	return false
 }
 
 func (l *Lock) keepLeast(duration time.Duration) error {

@@ -28,10 +28,13 @@ Nanoseconds storing_ends_at(const client::Operation& acquire, Nanoseconds now_ns
   return acquire.wait_ns == kNever ? now_ns : saturating_add(now_ns, acquire.wait_ns);
 }
 
-bool is_worth_repeating(const Result<client::Completion>& kept) {
-  return kept.ok() &&
-         (may_be_stored_later(kept->reply) || kept->reply.status == wire::Status::kFull ||
-          kept->reply.status == wire::Status::kQuota);
+bool is_worth_repeating(const client::Completion& granted, const Result<client::Completion>& kept) {
+  using enum wire::Status;
+  if (granted.lock->lost()) return false;
+  if (!kept.ok()) return true;  // no answer
+  const wire::Status status = kept->reply.status;
+  return may_be_stored_later(kept->reply) || status == kFull || status == kQuota ||
+         status == kWrongOwner || status == kMoving;
 }
 
 }  // namespace
@@ -60,7 +63,8 @@ Result<client::Completion> Client::acquire_and_keep(Held& held, client::Operatio
   if (!is_done(granted)) return granted;
   const client::Operation keep = keep_of(operation, for_ns, granted->reply.token, patience_ns());
   Result<Completion> kept = call(held, keep, {});
-  while (is_worth_repeating(kept) && local_ns() < until_ns && !stop.stop_requested())
+  while (!stopping_ && !work_.is_closing() && is_worth_repeating(granted.value(), kept) &&
+         local_ns() < until_ns && !stop.stop_requested())
     kept = call(held, keep, {});
   return if_kept(held, operation.name, std::move(granted).value(), std::move(kept));
 }
@@ -86,7 +90,8 @@ void Client::start_keep(const client::Operation& keep, Nanoseconds wait_until_ns
                         const Completion& granted, const Callback& done) {
   start(keep, [=, this](client::OperationId, Result<Completion> kept) {
     Held held(mutex_);
-    if (is_worth_repeating(kept) && local_ns() < wait_until_ns && keeping_.contains(granted.id)) {
+    if (!stopping_ && !work_.is_closing() && is_worth_repeating(granted, kept) &&
+        local_ns() < wait_until_ns && keeping_.contains(granted.id)) {
       held.unlock();
       return start_keep(keep, wait_until_ns, granted, done);
     }

@@ -6,11 +6,12 @@ import threading
 import time
 from collections.abc import Iterator
 
-from .errors import DriftlockError, Refused
+from .errors import DriftlockError, NodeSilent, Refused
 from .locks import Lock
 from .wire import Status
 
 PAUSE_S = 0.25
+_PASSING = Status.NOT_STORED, Status.FULL, Status.QUOTA, Status.WRONG_OWNER, Status.MOVING
 
 
 def deadline_of(wait: float | None) -> float:
@@ -20,11 +21,11 @@ def deadline_of(wait: float | None) -> float:
 
 @contextlib.contextmanager
 def attempt(deadline: float) -> Iterator[None]:
-    """Suppresses a refusal that may pass before the deadline."""
+    """Suppresses a failure that may pass before the deadline."""
     try:
         yield
-    except Refused as error:
-        if error.status not in (Status.NOT_STORED, Status.FULL, Status.QUOTA) or time.monotonic() >= deadline:
+    except (NodeSilent, Refused) as error:
+        if (isinstance(error, Refused) and error.status not in _PASSING) or time.monotonic() >= deadline:
             raise
 
 
