@@ -1,6 +1,7 @@
 #include "src/node/lcore/lock_look.hpp"
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "src/lock/ops/claimants.hpp"
@@ -170,14 +171,18 @@ std::vector<WaitEdge> LockLook::edges_by(const Name& name_of_claimant) const {
   std::vector<WaitEdge> edges;
   for (std::size_t lock = 0; lock < entries_.size(); ++lock) {
     const Entry& entry = entries_[lock];
+    // A client counts at its first place. Its threads before and behind another one are no cycle.
+    std::set<std::uint64_t> queued;
+    std::uint64_t last = 0;
     for (std::size_t i = 0; i < entry.waiter_count; ++i) {
       const Waiter& waiter = waiters_[entry.waiter_first + i];
       WaitEdge edge{.waiter = name_of_claimant(waiter),
                     .blocker = 0,
                     .lock = static_cast<std::uint32_t>(lock),
                     .waited_ms = waiter.waited_us / 1000};
+      if (!queued.insert(edge.waiter).second) continue;
+      edge.blocker = std::exchange(last, edge.waiter);
       if (i > 0) {
-        edge.blocker = name_of_claimant(waiters_[entry.waiter_first + i - 1]);
         edges.push_back(edge);
         continue;
       }

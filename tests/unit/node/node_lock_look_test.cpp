@@ -97,6 +97,22 @@ TEST_F(LockLookTest, WaitersComeInOrderAndADeadlockIsFound) {
   EXPECT_EQ(deadlocks[0].size(), 3U);
 }
 
+TEST_F(LockLookTest, ThreadsOfTwoClientsInOneQueueAreNoDeadlock) {
+  Client holder = open();
+  Client a = open();
+  Client b = open();
+  EXPECT_EQ(acquire(holder, "x").status, Status::kOk);
+  EXPECT_EQ(acquire(a, "x", kSecond, Mode::kExclusive, 1).status, Status::kQueued);
+  EXPECT_EQ(acquire(b, "x", kSecond, Mode::kExclusive, 1).status, Status::kQueued);
+  Request again = acquire_request(a, "x", kSecond, Mode::kExclusive, 2);
+  wire::as<wire::AcquireRequest>(again).flags |= wire::kOwnHold;
+  EXPECT_EQ(send(a, again).status, Status::kQueued);
+  LockLook seen(8, true);
+  look(seen);
+  ASSERT_EQ(seen.waiters().size(), 3U);
+  EXPECT_TRUE(find_deadlocks(seen.wait_edges()).empty());
+}
+
 // Neither lcore sees a circle: each client holds a lock at one and waits at the other, in a session
 // of its own there.
 TEST_F(LockLookTest, ADeadlockAcrossLcoresIsFound) {
