@@ -31,7 +31,7 @@ test('cut_off_database', python, suite: 'chaos', timeout: 300,
 test('patient_command', python, kwargs: long_test, timeout: 300,
   args: [files('../integration/command/patient_test.py'), driftlockd, driftlock_exe])
 # Node.js and the JVM: one run at every change, and the rest in suite runtimes.
-runtime_cases = ['pause_of_twice_the_lease', 'step_down', 'leak']
+runtime_cases = ['on_another_system', 'pause_of_twice_the_lease', 'step_down', 'leak']
 foreach client, cases : {'node': ['from_git'], 'java': []}
   runtime = {'env': client_environment + {'CLIENT': client}, 'depends': portable + libdriftlock, 'timeout': 900}
   runtimes_test = [files('runtimes_test.py'), driftlockd, driftlock_exe]

@@ -12,7 +12,7 @@ import runtimes
 from agent_test import LONG_TERM, count, findings
 from faults_test import CLIENT, WORK, ask, point_at
 from harness import until
-from netns import Talker, skip
+from netns import Talker, run, skip
 from service import Service, run_cases
 from toolchains import TOP, call
 
@@ -59,6 +59,17 @@ def case_first_program(service: Service) -> None:
         jar = shutil.copy(runtimes.packed(WORK, "jar"), service.folder)
         assert HOLDS.search(call("java", runtimes.QUICK_START, "-cp", jar, "First.java", cwd=service.folder,
                                  LD_LIBRARY_PATH=""))
+
+
+def case_on_another_system(service: Service) -> None:
+    """The package loads, and its first call says what is supported."""
+    if IS_NODE:
+        said = run(["node", "-e", 'Object.defineProperty(process, "platform", {value: "darwin"});'
+                    f'require("{runtimes.NODE}").locks.request("job", () => {{}}).catch(console.log)'])
+    else:
+        said = run(["java", runtimes.QUICK_START, "-Dos.name=Mac OS X", "-cp", runtimes.packed(WORK, "jar"),
+                    service.write("First.java", first_program())], check=False)
+    assert "runs only on Linux" in said, said
 
 
 def case_own_tests(service: Service) -> None:

@@ -4,6 +4,8 @@ const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 
+if (process.platform !== "linux") process.exit(0); // the package's first call says what is supported
+
 const top = path.join(__dirname, "../..");
 const { version } = JSON.parse(fs.readFileSync(path.join(top, "package.json"), "utf8"));
 

@@ -1,5 +1,6 @@
 // Loads the addon, and matches its answers to calls. The process stays alive only while a call is open.
 "use strict";
+const fs = require("node:fs");
 const path = require("node:path");
 const { LockError } = require("./errors.js");
 
@@ -14,16 +15,37 @@ let threads = 0;
 /** @type {Set<() => void>} */
 const waitingForThread = new Set();
 
-/** @returns {import("./addon.js").Addon} */
+/** @param {string} file */
+function adviceFor(file) {
+  if (process.platform !== "linux") return "it runs only on Linux, so run this program in a container";
+  if (fs.readFileSync("/proc/self/maps", "utf8").includes("ld-musl-")) {
+    return "a release's addon needs glibc, not musl as on Alpine; use an image such as node:slim";
+  }
+  if (fs.existsSync(path.join(file, "../.."))) return "install the package from git";
+  return "with a bundler, keep the package out of the bundle (esbuild: --external:driftlock), and ship node_modules/driftlock";
+}
+
+/**
+ * If the addon does not load, each of its functions throws. So a program can import the package on any system.
+ * @returns {import("./addon.js").Addon}
+ */
 function load() {
   const folder = process.env.DRIFTLOCK_NATIVE || path.join(__dirname, "../native", `${process.platform}-${process.arch}`);
+  const file = path.resolve(folder, "driftlock_addon.node");
   // Not require(), whose cache a test runner may clear: each copy of this module needs an instance of its own.
   const loaded = { exports: /** @type {import("./addon.js").Addon} */ ({}) };
   try {
-    process.dlopen(loaded, path.resolve(folder, "driftlock_addon.node"));
+    process.dlopen(loaded, file);
   } catch (cause) {
-    throw new Error(`driftlock has no addon that loads on this system (${cause}); install the package from git`, { cause });
+    const fail = () => {
+      throw new Error(`driftlock has no addon that loads on this system: ${adviceFor(file)} (${cause})`, { cause });
+    };
+    return new Proxy(loaded.exports, { get: () => fail });
   }
+  loaded.exports.start((call, outcome, result) => {
+    const error = outcome === "ok" ? null : new LockError(outcome, String(result) || outcome);
+    if (!listeners.get(call)?.(error, result)) forget(call);
+  });
   return loaded.exports;
 }
 
@@ -34,11 +56,6 @@ function forget(call) {
   listeners.delete(call);
   if (listeners.size === 0) addon.keepAlive(0);
 }
-
-addon.start((call, outcome, result) => {
-  const error = outcome === "ok" ? null : new LockError(outcome, String(result) || outcome);
-  if (!listeners.get(call)?.(error, result)) forget(call);
-});
 
 /**
  * @template T

@@ -14,6 +14,11 @@ final class NativeLoader {
   private NativeLoader() {}
 
   static void load() {
+    String system = System.getProperty("os.name");
+    if (!system.equals("Linux")) {
+      throw new UnsatisfiedLinkError(
+          "driftlock runs only on Linux, not on " + system + ": run this program in a container");
+    }
     String folder = System.getProperty("driftlock.native");
     if (folder != null) {
       System.load(Path.of(folder, BINDING).toAbsolutePath().toString());
@@ -22,12 +27,26 @@ final class NativeLoader {
     try {
       loadFromJar();
     } catch (IOException | UnsatisfiedLinkError cause) {
-      Error error = new UnsatisfiedLinkError("driftlock cannot load its native library: " + cause
-          + ". java.io.tmpdir must be writable and not noexec; or name a folder with " + FILES
-          + " in the property driftlock.native");
+      Error error = new UnsatisfiedLinkError("driftlock cannot load its native library: " + cause + ". " + advice());
       error.initCause(cause);
       throw error;
     }
+  }
+
+  private static boolean runsOnMusl() {
+    try {
+      return Files.readString(Path.of("/proc/self/maps")).contains("ld-musl-");
+    } catch (IOException unknown) {
+      return false;
+    }
+  }
+
+  private static String advice() {
+    if (runsOnMusl()) {
+      return "The library needs glibc, not musl as on Alpine";
+    }
+    return "java.io.tmpdir must be writable and not noexec; or name a folder with " + FILES
+        + " in the property driftlock.native";
   }
 
   private static void loadFromJar() throws IOException {
