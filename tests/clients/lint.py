@@ -1,4 +1,5 @@
 """gofmt, go vet, rustfmt and clippy over the clients and their tests. usage: lint.py WORK"""
+import itertools
 import pathlib
 import sys
 
@@ -8,6 +9,8 @@ work = pathlib.Path(sys.argv[1])
 unformatted = call("gofmt", "-l", TOP / "tools/go", TOP / "tools/bench", TOP / "docs/examples", TOP / "tests/clients")
 assert not unformatted, f"run gofmt -w on\n{unformatted}"
 go(work, "vet", "-tags", "node", "./...")
+for system, processor in itertools.product(("darwin", "windows"), ("amd64", "arm64")):
+    go(work, "vet", "./...", GOOS=system, GOARCH=processor)
 go(work, "vet", TOP / "docs/examples/turn/turn.go")
 go(work, "vet", TOP / "tools/bench/go_pairs/main.go")
 go(work, "vet", TOP / "tests/clients/worker/worker.go")

@@ -24,6 +24,8 @@ workers = portable + [
   executable('worker_cpp', 'worker/worker.cpp', override_options: ['optimization=0'], dependencies: libdriftlock_dep)]
 test('scenarios', python, args: [files('scenarios_test.py'), driftlockd, driftlock_exe], depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
+test('other_systems', python, args: [files('scenarios_test.py'), driftlockd, driftlock_exe], depends: libdriftlock,
+  env: client_environment + {'CLIENTS': 'python-darwin,python-win32,go-wine'}, suite: 'systems', timeout: 900)
 test('election_storm', python, args: [files('election_storm_test.py'), driftlockd, driftlock_exe], depends: workers,
   env: client_environment, suite: 'chaos', kwargs: alone, timeout: 1200)
 test('cut_off_database', python, suite: 'chaos', timeout: 300,
@@ -61,4 +63,4 @@ test('reports', python, args: [files('reports_test.py'), driftlockd, driftlock_e
 test('agent_with_many', python, args: agent_test + ['restless'], depends: actors,
   env: client_environment + {'PROCESSES': '10000'}, suite: 'scale', kwargs: alone, timeout: 1800)
 test('go_and_rust', python, args: [files('lint.py'), meson.current_build_dir()], env: client_environment,
-  depends: libdriftlock, suite: 'lint', timeout: 300)
+  depends: libdriftlock, suite: 'lint', timeout: 900)

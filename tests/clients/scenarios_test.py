@@ -12,7 +12,7 @@ import time
 
 from harness import until
 from service import run_cases
-from workers import CLIENTS, Journal, Worker, program
+from workers import CLIENTS, OTHER_SYSTEMS, Journal, Worker, program
 
 LONG = 600_000  # milliseconds: longer than the test waits for anything
 
@@ -159,7 +159,7 @@ def revoked_leader_competes_again(cell):
 
 def agent_replaces_a_killed_leader(cell):
     cell.use_own_process("env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
-    cell.open(term=LONG)
+    cell.open(term=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
     cell.lead(step=0, grace=LONG)
     cell.journal.add(cell.who, "killed")
     cell.worker.kill()

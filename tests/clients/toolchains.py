@@ -13,12 +13,12 @@ def call(*command: object, cwd: pathlib.Path | None = None, **variables: object)
     return ended.stdout
 
 
-def go(work: pathlib.Path, *words: object) -> str:
+def go(work: pathlib.Path, *words: object, **variables: object) -> str:
     package = work / "go/src/driftlock"
     package.parent.mkdir(parents=True, exist_ok=True)
     call("ln", "-sfn", TOP / "tools/go", package)
     return call("go", *words, cwd=package, PWD=package, GO111MODULE="off", GOPATH=f"{work}/go:/usr/share/gocode",
-                GOCACHE=work / "go/cache", PATH="/usr/bin")
+                GOCACHE=work / "go/cache", PATH="/usr/bin", **variables)
 
 
 def cargo(work: pathlib.Path, *words: object, crate: pathlib.Path = TOP / "tools/rust") -> str:

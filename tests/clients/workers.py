@@ -19,9 +19,10 @@ import sys
 import runtimes
 from actors import compiled
 from harness import until
-from toolchains import TOP, call
+from toolchains import TOP, call, go
 
 CLIENTS = "c", "cpp", "python", "pure-python", "asyncio", "go", "rust", "java", "node", "command"
+OTHER_SYSTEMS = "python-darwin", "python-win32", "go-wine"  # these have no agent
 SOURCES = TOP / "tests/clients/worker"
 WORK = pathlib.Path(os.environ["WORK"])
 
@@ -30,6 +31,15 @@ WORK = pathlib.Path(os.environ["WORK"])
 def program(client):
     if client in ("go", "rust"):
         return [compiled(WORK, client, "worker")]
+    if client == "go-wine":
+        go(WORK, "build", "-o", WORK / "worker.exe", SOURCES / "worker.go", GOOS="windows")
+        wine = ["env", f"WINEPREFIX={WORK}/wine", "WINEDEBUG=-all", "/usr/lib/wine/wine64"]
+        call(*wine, "wineboot")
+        # Wine writes to a file at an offset of its own, so the answers go through a pipe.
+        return ["bash", "-c", 'exec "$@" > >(cat)', "-", *wine, WORK / "worker.exe"]
+    if client in OTHER_SYSTEMS:
+        return ["env", f"PYTHONPATH={TOP}/tools/python", "DRIFTLOCK_LIBRARY=none", sys.executable,
+                SOURCES / "as_system.py", client.removeprefix("python-")]
     if client == "java":
         classes = WORK / f"worker_java_{pathlib.Path(sys.argv[0]).stem}"
         call("javac", f"-J{runtimes.QUICK_START}", "-d", classes, SOURCES / "Worker.java",

@@ -138,6 +138,13 @@ func dialAgent() (socket int, ok bool) {
 	return socket, true
 }
 
+func sendToAgent(message []byte) {
+	if socket, ok := dialAgent(); ok {
+		unix.Sendmsg(socket, message, nil, nil, unix.MSG_NOSIGNAL)
+		unix.Close(socket)
+	}
+}
+
 func (a *agentLink) deliver() error {
 	process, err := unix.PidfdOpen(os.Getpid(), 0)
 	if err != nil {

@@ -7,23 +7,12 @@ import (
 	"runtime"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
 	localDrift = 1e-3     // what a kernel may slew, and twice a crystal's error
 	timerMaxNs = 250 * ms // a timer stands still while the machine sleeps
 )
-
-// localNs reads a clock that runs while the machine sleeps, which that of package time does not.
-func localNs() int64 {
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err != nil {
-		panic(err)
-	}
-	return now.Nano()
-}
 
 // turn runs work on the core, and then does what the core wants.
 func (c *Client) turn(work func()) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/BurntSushi/toml"
-	"golang.org/x/sys/unix"
 )
 
 type clientKey struct {
@@ -122,25 +121,4 @@ func (e keyEntry) key() (clientKey, error) {
 		secret = digest(32, secret, []byte("driftlock v1 service "+e.Service))
 	}
 	return clientKey{uint64(e.ID), secret, e.Encrypt}, nil
-}
-
-// checkSecretFile refuses a file that others may use, unless a platform has mounted it so.
-func checkSecretFile(path string) error {
-	const unmappedUser = 65534
-	var file unix.Stat_t
-	if err := unix.Stat(path, &file); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	var allowed uint32
-	if file.Uid == 0 {
-		allowed = 0o040
-	}
-	readOnly := unix.Access(path, unix.W_OK) == unix.EROFS
-	if (file.Uid == 0 || file.Uid == unmappedUser) && (os.Geteuid() != 0 || readOnly) {
-		allowed = 0o044
-	}
-	if file.Mode&0o077&^allowed != 0 {
-		return fmt.Errorf("%s holds a secret key and other users may read it: chmod 600 %[1]s", path)
-	}
-	return nil
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -57,9 +55,5 @@ func sendReport(kind byte, name string, used, limit float64, within time.Duratio
 	report := programReport{magic: reportMagic, kind: kind, amountUsed: float32(used), amountLimit: float32(limit),
 		withinMs: uint32(within.Milliseconds())}
 	copy(report.name[:], name)
-	message := appendLayout(nil, programReportBytes, report)
-	if socket, ok := dialAgent(); ok {
-		unix.Sendmsg(socket, message, nil, nil, unix.MSG_NOSIGNAL)
-		unix.Close(socket)
-	}
+	sendToAgent(appendLayout(nil, programReportBytes, report))
 }

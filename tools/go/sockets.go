@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"os"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -50,12 +48,8 @@ func (s *socket) readAnswer() (length int, err error) {
 	if err != nil || !mayPoll || began.Before(s.pollsAgain) {
 		return s.Read(s.buffer[:])
 	}
-	raw.Control(func(descriptor uintptr) {
-		for err = unix.EAGAIN; err == unix.EAGAIN && time.Since(began) < pollTime; {
-			length, err = unix.Read(int(descriptor), s.buffer[:])
-		}
-	})
-	if err == nil && length > 0 {
+	raw.Control(func(descriptor uintptr) { length = pollSocket(descriptor, s.buffer[:], began.Add(pollTime)) })
+	if length > 0 {
 		s.pollMisses = 0
 		return length, nil
 	}

@@ -2,23 +2,23 @@
 
 import array
 import contextlib
-import fcntl
 import hashlib
 import os
 import socket
 
-from . import protocol
+from . import protocol, system
 from .addresses import Endpoint, is_ipv6
 from .core.context import MS
 from .core.core import Core
 
 _CHECK_NS = 500 * MS
 _PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
-_SIOCOUTQ = 0x5411
 
 
 def agent_path() -> str:
     """The agent's socket, or "none"."""
+    if not system.IS_LINUX:
+        return "none"
     return os.environ.get("DRIFTLOCK_AGENT") or (_PATH if os.path.exists(_PATH) else _FORMER_PATH)
 
 
@@ -111,7 +111,7 @@ class AgentLink:
 
     def _is_stuck(self, agent: socket.socket, now_ns: int) -> bool:
         """Each unread will has descriptors in flight, which count against a limit of the whole user."""
-        if not any(fcntl.ioctl(agent, _SIOCOUTQ, bytes(4))):
+        if not system.has_unread_bytes(agent):
             self._all_read_ns = now_ns
         return now_ns - self._all_read_ns > 1000 * MS
 

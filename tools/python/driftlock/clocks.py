@@ -3,14 +3,15 @@ the best it has of TAI."""
 
 import time
 
+from . import system
+
 RATE_ERROR = 1e-3  # of CLOCK_BOOTTIME, at most: what a kernel may slew, and twice a crystal's error
 _TAI_LESS_UTC_NS = 37_000_000_000  # since 2017, where the kernel has not been told
 
 
-def local_ns():
-    return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+local_ns = system.lease_clock()
 
 
 def tai_ns():
-    tai, utc = time.clock_gettime_ns(time.CLOCK_TAI), time.clock_gettime_ns(time.CLOCK_REALTIME)
+    tai, utc = system.kernel_tai_ns(), time.time_ns()
     return tai if tai - utc > 1_000_000_000 else utc + _TAI_LESS_UTC_NS

@@ -6,6 +6,7 @@ import stat
 import tomllib
 from typing import Any, NamedTuple
 
+from . import system
 from .errors import DriftlockError, WrongArgument
 
 _UNKNOWN_USER = 65534  # whom a container does not know
@@ -18,6 +19,8 @@ def check_secret_file(path: str | os.PathLike[str]) -> None:
     """As the command does: others may not read it, unless a platform has mounted it so, which who reads it cannot
     change."""
     found = os.stat(path)
+    if not system.HAS_FILE_MODES:
+        return
     allowed = stat.S_IRGRP if found.st_uid == 0 else 0
     if found.st_uid in (0, _UNKNOWN_USER) and (os.geteuid() != 0 or os.statvfs(path).f_flag & os.ST_RDONLY):
         allowed = stat.S_IRGRP | stat.S_IROTH
