@@ -33,47 +33,67 @@ class PublishedSteps {
     const ClockReading now = read_clock(published, published.anchor_ticks);
     if (now.state != ClockState::kLost) {
       const Nanoseconds own_ns = own.jumped_ahead_ns - std::exchange(own_ns_, own.jumped_ahead_ns);
-      if (const auto expected = std::exchange(expected_, nullptr))
-        sum_ns_ = step_ns(expected(), now.tai, 0) - own_ns;
-      sum_ns_ +=
-          last_ ? step_ns(read_clock(*last_, published.anchor_ticks).tai, now.tai, own_ns) : own_ns;
-      count_gradual_move(published, now.tai);
-      last_ = published;
+      if (const auto expected = std::exchange(expected_, nullptr)) {
+        count_gap(expected(), now.tai);
+      } else if (!seen_) {
+        sum_ns_ += own_ns;
+      } else {
+        count_since(*seen_, published.anchor_ticks, now.tai, own_ns);
+      }
+      published.jumped_ahead_ns = sum_ns_;
+      remember(published, now.tai);
     }
     published.jumped_ahead_ns = sum_ns_;
   }
   // The tick counter was disrupted, so earlier snapshots say nothing about the present.
-  void forget() { last_ = lowest_ = std::nullopt; }
+  void forget() { seen_.reset(); }
 
  private:
-  // A bound can move ahead without a gap: it widens at one end, and later narrows at the other. But
-  // no duration may seem longer than it was, from an earlier `latest` to the present `earliest`.
-  void count_gradual_move(const ClockSnapshot& published, const Interval& found) {
-    if (lowest_) {
-      const Interval then = read_clock(*lowest_, published.anchor_ticks).tai;
-      const auto moved = [this](Nanoseconds time_ns) {
-        return saturating_add(time_ns, sum_ns_ - lowest_->jumped_ahead_ns);
-      };
-      if (found.earliest > moved(then.latest)) sum_ns_ += found.earliest - moved(then.earliest);
-      if (found.latest > moved(then.latest)) return;
-    }
-    lowest_ = published;
-    lowest_->jumped_ahead_ns = sum_ns_;
+  // Snapshots with a bound, since the last gap. A bound can move without a gap to the last one: it
+  // widens at one end, and later narrows at the other. So the tightest ends are kept too.
+  struct Seen {
+    ClockSnapshot last;
+    ClockSnapshot best_earliest;
+    ClockSnapshot best_latest;
+  };
+
+  // What `then` says of the time at `ticks`, with the steps that were counted since.
+  [[nodiscard]] Interval carried(const ClockSnapshot& then, std::uint64_t ticks) const {
+    const Interval time = read_clock(then, ticks).tai;
+    const Nanoseconds by_ns = sum_ns_ - then.jumped_ahead_ns;
+    return {saturating_add(time.earliest, by_ns), saturating_add(time.latest, by_ns)};
   }
 
-  [[nodiscard]] static Nanoseconds step_ns(const Interval& expected, const Interval& found,
-                                           Nanoseconds own_ns) {
-    if (!found.overlaps(expected)) return found.latest - expected.earliest;
+  void count_since(const Seen& seen, std::uint64_t ticks, const Interval& found,
+                   Nanoseconds own_ns) {
     // A small step hides in a bound that has covered both times.
-    const Nanoseconds half_widths_ns = saturating_add(expected.half_width(), found.half_width());
-    return std::abs(own_ns) / 2 <= half_widths_ns ? own_ns : 0;
+    const Interval last = carried(seen.last, ticks);
+    const Nanoseconds half_widths_ns = saturating_add(last.half_width(), found.half_width());
+    if (found.overlaps(last) && std::abs(own_ns) / 2 <= half_widths_ns) sum_ns_ += own_ns;
+    count_gap(
+        {carried(seen.best_earliest, ticks).earliest, carried(seen.best_latest, ticks).latest},
+        found);
+  }
+
+  void count_gap(const Interval& expected, const Interval& found) {
+    if (found.overlaps(expected)) return;
+    sum_ns_ += found.latest - expected.earliest;
+    seen_.reset();
+  }
+
+  void remember(const ClockSnapshot& published, const Interval& found) {
+    if (!seen_) seen_ = {published, published, published};
+    seen_->last = published;
+    if (found.earliest >= carried(seen_->best_earliest, published.anchor_ticks).earliest)
+      seen_->best_earliest = published;
+    if (found.latest <= carried(seen_->best_latest, published.anchor_ticks).latest)
+      seen_->best_latest = published;
   }
 
   std::function<Interval()> expected_;
-  std::optional<ClockSnapshot> last_;  // the latest one that had a bound
-  Nanoseconds own_ns_ = 0;             // the source's count at that time
+  std::optional<Seen> seen_;
+  Nanoseconds own_ns_ = 0;  // the source's count at the last snapshot with a bound
   Nanoseconds sum_ns_ = 0;
-  std::optional<ClockSnapshot> lowest_;  // the one with the lowest `latest`, less its steps
 };
 
 }  // namespace driftlock

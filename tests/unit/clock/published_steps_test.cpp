@@ -48,7 +48,7 @@ TEST_F(Steps, ASmallOneCountsAlthoughTheBoundHasCoveredIt) {
   EXPECT_EQ(count_s(0, {-kMillisecond, kStepNs}), 0.0);
   EXPECT_NEAR(count_s(kStepNs, near(kStepNs)), 0.2, 0.001);
   EXPECT_NEAR(count_s(kStepNs, {kStepNs - kMillisecond, 2 * kStepNs}), 0.2, 0.001);
-  EXPECT_NEAR(count_s(kStepNs, near(2 * kStepNs)), 0.4, 0.001) << "the peers have stepped";
+  EXPECT_NEAR(count_s(kStepNs, near(2 * kStepNs)), 0.402, 0.001) << "the peers have stepped";
 }
 
 TEST_F(Steps, AMoveByWayOfAWideBoundCounts) {
@@ -56,7 +56,9 @@ TEST_F(Steps, AMoveByWayOfAWideBoundCounts) {
   EXPECT_EQ(count_s(0, near(0)), 0.0);
   EXPECT_EQ(count_s(kStepNs, near(0)), 0.0) << "the node goes by its peers";
   EXPECT_EQ(count_s(kStepNs, {-kMillisecond, kStepNs + kMillisecond}), 0.0);
-  EXPECT_NEAR(count_s(kStepNs, near(kStepNs)), 0.2, 0.001);
+  EXPECT_NEAR(count_s(kStepNs, near(kStepNs)), 0.202, 0.001);
+  EXPECT_NEAR(count_s(kStepNs, {-kMillisecond, kStepNs + kMillisecond}), 0.202, 0.001);
+  EXPECT_NEAR(count_s(kStepNs, near(0)), 0.004, 0.001);
 }
 
 }  // namespace published_steps_test
