@@ -175,12 +175,14 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   RunRecord expected = record_of(warning);
   expected.age_s += forecast.latest_s;
   const Precedents precedents = experience.runs.precedents(expected);
-  forecast.probability = with_precedents(forecast.probability, precedents);
+  const float own_probability = forecast.probability;
+  forecast.probability = with_precedents(own_probability, precedents);
   const bool is_new = followed.warned_s == 0.0 || age_s() - followed.warned_s < kUnlikelySeconds;
   warning.is_suspect = forecast.probability >= kSuspectProbability ||
                        (followed.is_near && is_new && precedents.survived == 0);
   if (!warning.is_suspect) return std::nullopt;
-  warning.is_failing = forecast.probability >= kFailingProbability &&
+  // Earlier failures only warn: this run may be of a mended release.
+  warning.is_failing = std::min(own_probability, forecast.probability) >= kFailingProbability &&
                        (forecast.latest_s <= kFailingSeconds || is_at_brink);
   back_off(warning, experience.runs.precedents(for_any_resource(expected, last_.program, lock_)));
   warning.is_suspect = !warning.backs_off || warning.amount.share() >= kExhaustedShare;

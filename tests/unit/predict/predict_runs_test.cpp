@@ -144,6 +144,14 @@ TEST_F(Runs, TwoFailuresInARowOutweighAHealthyPast) {
   EXPECT_GT(third.alerted, 0);
 }
 
+TEST_F(Runs, EarlierFailuresStopNoMendedRelease) {
+  for (const int seconds : {10, 20, 200}) {
+    take_another_lock();
+    for (int run = 0; run < 3; ++run) EXPECT_GT(lead(300, fills(1.5, seconds), false).failed, 0);
+    EXPECT_EQ(lead(300, fills(0.9, seconds)).stepped_down, 0) << seconds;
+  }
+}
+
 TEST_F(Runs, AHeapThatIsCollectedAndANoisyPlateauAreHealthy) {
   Random random(3);
   const Story heap = lead(3000, uses([](int at) { return 0.3 + at % 20 * 0.03; }));
