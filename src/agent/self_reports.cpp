@@ -30,12 +30,20 @@ ProgramReport::Answer SelfReports::take(const ProgramReport& report, Nanoseconds
   return ProgramReport::Answer::kTaken;
 }
 
-// If the program states no deadline, its own pace shows what is normal.
+// The inner run may end at any time. So it starts no watch, and shortens no deadline.
+void SelfReports::take_inner_progress(const ProgramReport& report, Nanoseconds now_ns) {
+  if (progress_reports_ == 0) return;
+  progress_ns_ = now_ns;
+  if (const Nanoseconds allowed_ns = allowed_silence_ns(); allowed_ns != 0)
+    within_ns_ = std::max(allowed_ns, report.within_ms * kMillisecond);
+}
+
+// If the program states no deadline, only a silence far beyond its own pace counts.
 Nanoseconds SelfReports::allowed_silence_ns() const {
   constexpr std::uint64_t kReportsMin = 3;
-  constexpr Nanoseconds kSilenceMinNs = 10 * kSecond;
+  constexpr Nanoseconds kSilenceMinNs = 60 * kSecond;
   if (within_ns_ != 0) return within_ns_;
-  return progress_reports_ < kReportsMin ? 0 : std::max(4 * longest_gap_ns_, kSilenceMinNs);
+  return progress_reports_ < kReportsMin ? 0 : std::max(10 * longest_gap_ns_, kSilenceMinNs);
 }
 
 void SelfReports::add_to(Usage& usage, Nanoseconds now_ns) const {

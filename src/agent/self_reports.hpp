@@ -9,6 +9,8 @@ namespace driftlock {
 class SelfReports {
  public:
   [[nodiscard]] ProgramReport::Answer take(const ProgramReport& report, Nanoseconds now_ns);
+  // A report of progress from a watched run that this program has started.
+  void take_inner_progress(const ProgramReport& report, Nanoseconds now_ns);
   // Fills in the program's own resources and its progress.
   void add_to(Usage& usage, Nanoseconds now_ns) const;
 

@@ -90,6 +90,13 @@ HostReader::Reading HostReader::read_kernel(pid_t process) {
 ProgramReport::Answer HostReader::take_report(pid_t watched, const ProgramReport& report) {
   Watched& program = watched_[watched];
   program.used_round = round_;
+  constexpr int kGenerationsMax = 64;
+  pid_t outer = report.kind == ProgramReport::Kind::kProgress ? watched : 0;
+  for (int i = 0; i < kGenerationsMax && outer != 0; ++i) {
+    outer = status_of(outer).value_or(ProcessStatus{}).parent;
+    if (const auto found = watched_.find(outer); found != watched_.end())
+      found->second.reports.take_inner_progress(report, monotonic_ns());
+  }
   return program.reports.take(report, monotonic_ns());
 }
 

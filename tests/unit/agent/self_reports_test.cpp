@@ -24,11 +24,23 @@ TEST(SelfReports, TheAllowedSilenceIsLearnedFromThreeReportsUnlessTheProgramStat
     EXPECT_EQ(reports.take(ProgramReport::of_progress(0).value(), second * kSecond),
               Answer::kTaken);
   }
-  EXPECT_EQ(progress_at(reports, 110 * kSecond).progress_allowed_ms, 28'000);
+  EXPECT_EQ(progress_at(reports, 110 * kSecond).progress_allowed_ms, 70'000);
   EXPECT_EQ(progress_at(reports, 110 * kSecond).progress_silent_ms, 2000);
   EXPECT_EQ(reports.take(ProgramReport::of_progress(2 * kSecond).value(), 111 * kSecond),
             Answer::kTaken);
   EXPECT_EQ(progress_at(reports, 112 * kSecond).progress_allowed_ms, 2000);
+}
+
+TEST(SelfReports, AnInnerRunEndsASilenceAndShortensNoDeadline) {
+  SelfReports reports;
+  reports.take_inner_progress(ProgramReport::of_progress(kSecond).value(), 0);
+  EXPECT_EQ(progress_at(reports, 9 * kSecond).progress_allowed_ms, 0);
+  EXPECT_EQ(reports.take(ProgramReport::of_progress(5 * kSecond).value(), 0), Answer::kTaken);
+  reports.take_inner_progress(ProgramReport::of_progress(kSecond).value(), 8 * kSecond);
+  EXPECT_EQ(progress_at(reports, 9 * kSecond).progress_silent_ms, 1000);
+  EXPECT_EQ(progress_at(reports, 9 * kSecond).progress_allowed_ms, 5000);
+  reports.take_inner_progress(ProgramReport::of_progress(30 * kSecond).value(), 9 * kSecond);
+  EXPECT_EQ(progress_at(reports, 9 * kSecond).progress_allowed_ms, 30'000);
 }
 
 TEST(SelfReports, FourResourcesReachTheNodeAndAFifthIsRefused) {
