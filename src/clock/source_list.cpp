@@ -1,5 +1,6 @@
 #include "src/clock/source_list.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "src/clock/witness.hpp"
@@ -50,6 +51,36 @@ void SourceList::judge_free_master(Entry& entry) const {
   }
 }
 
+bool SourceList::keeps_common_time(const Entry& entry) const {
+  constexpr Nanoseconds kCarriedNs = 10 * kSecond;
+  return common_ && entry.trouble.empty() && is_within(kCarriedNs, common_->ticks_after, entry) &&
+         compare_with_witness(*entry.sample, *common_, options_.ns_per_tick).apart_ns == 0;
+}
+
+// The oscillator sides with the other source. If the jump is a correction, that source will follow.
+void SourceList::judge_jump(Entry& entry) {
+  if (!entry.sample || !common_) return;
+  const WitnessVerdict jump = compare_with_witness(*entry.sample, *common_, options_.ns_per_tick);
+  if (jump.apart_ns == 0 || std::abs(jump.difference_ns) < options_.far_ns ||
+      std::ranges::none_of(entries_, std::bind_front(&SourceList::keeps_common_time, this))) {
+    return;
+  }
+  contradiction_ = entry.source->name() + " has jumped by " +
+                   std::to_string(jump.difference_ns / kMillisecond) +
+                   " ms, and counts again once the other source agrees";
+  entry.refute(contradiction_);
+}
+
+void SourceList::follow_common_time() {
+  const auto is_narrow = [this](const Entry& entry) {
+    return entry.trouble.empty() && entry.sample->max_error_ns < options_.far_ns;
+  };
+  const Entry& serving = entries_[serving_];
+  if (std::ranges::all_of(entries_, is_narrow) ||
+      (is_narrow(serving) && keeps_common_time(serving)))
+    common_ = serving.sample;
+}
+
 void SourceList::compare(Entry& first, Entry& other) {
   if (!first.sample || !other.sample) return;
   const WitnessVerdict verdict =
@@ -90,12 +121,14 @@ Result<ClockSample> SourceList::sample() {
   for (Entry& entry : entries_) read(entry);
   for (Entry& entry : entries_) judge_free_master(entry);
   contradiction_.clear();
+  for (Entry& entry : entries_) judge_jump(entry);
   for (std::size_t i = 1; i < entries_.size(); ++i) compare(entries_.front(), entries_[i]);
   const std::size_t before = std::exchange(serving_, choose());
   if (serving_ != before) served_ticks_.reset();
   const Entry& serving = entries_[serving_];
   if (!serving.trouble.empty()) return Error{serving.trouble};
   served_ticks_ = serving.sample->ticks_after;
+  follow_common_time();
   return *serving.sample;
 }
 

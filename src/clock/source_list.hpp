@@ -3,6 +3,7 @@
 //
 // Invariants:
 //  - if two stated intervals exclude each other, either may be wrong, so the sample covers both;
+//  - but a source that jumps far from their common time does not count while the other keeps it;
 //  - a master that runs free never overrules a traceable source, or the holdover after one.
 #pragma once
 
@@ -25,6 +26,7 @@ struct SourceListOptions {
   // Whether the node had a traceable grandmaster before its start, and how to note that it has one.
   bool had_traceable_master = false;
   std::function<void()> note_traceable_master = [] {};
+  Nanoseconds far_ns = 125 * kMillisecond;  // a bound that covers more is of little use
 };
 
 class SourceList final : public ClockSource {
@@ -49,7 +51,10 @@ class SourceList final : public ClockSource {
 
   void read(Entry& entry);
   void judge_free_master(Entry& entry) const;
+  [[nodiscard]] bool keeps_common_time(const Entry& entry) const;
+  void judge_jump(Entry& entry);
   void compare(Entry& first, Entry& other);
+  void follow_common_time();
   [[nodiscard]] std::size_t choose() const;
   [[nodiscard]] bool is_within(Nanoseconds span_ns, std::optional<std::uint64_t> since_ticks,
                                const Entry& entry) const;
@@ -59,6 +64,8 @@ class SourceList final : public ClockSource {
   std::size_t serving_ = 0;
   std::optional<std::uint64_t> served_ticks_;     // of the latest sample that served
   std::optional<std::uint64_t> traceable_ticks_;  // of the latest sample with a stated error
+  // The time on which all sources have agreed, as the serving source has carried it on since.
+  std::optional<ClockSample> common_;
   std::string contradiction_;
 };
 

@@ -153,7 +153,8 @@ Opened open_list(const Options::Clock& options, const std::string& state_directo
   const bool has_phc = options.source == "phc";
   auto list = std::make_unique<SourceList>(
       SourceListOptions{nominal_ns_per_tick(), std::llround(std::min(holdover_ns, 1e18)), has_phc,
-                        std::ifstream(mark).is_open(), [mark] { std::ofstream(mark).flush(); }});
+                        std::ifstream(mark).is_open(), [mark] { std::ofstream(mark).flush(); },
+                        options.lost_half_width_ns / 2});
   if (has_phc) {
     auto phc = std::make_unique<NamedPhc>(options);
     if (const Status opened = phc->follow(); !opened.ok()) return opened.error();

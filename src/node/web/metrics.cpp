@@ -138,7 +138,8 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               sum_of(lcores, &EngineGauges::holds_repaired));
   out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
               sum_of(lcores, &EngineGauges::take_overs));
-  out.counter("driftlock_revocations_total", "Locks taken from holders that prediction found silent.",
+  out.counter("driftlock_revocations_total",
+              "Locks taken from holders that prediction found silent.",
               sum_of(lcores, &EngineGauges::revocations));
   out.counter("driftlock_waiters_passed_over_total",
               "Waiters of failing clients that others were granted before.",
@@ -161,7 +162,8 @@ void write_lcores(MetricWriter& out, const Lcores& lcores) {
   };
   out.counter("driftlock_lcore_datagrams_total", "Datagrams that an lcore took from its port.");
   each([](const Lcore& lcore) { return lcore.counters.datagrams_received.read(); });
-  out.counter("driftlock_lcore_hops_total", "Datagrams that reached their lcore through another lcore's queue.");
+  out.counter("driftlock_lcore_hops_total",
+              "Datagrams that reached their lcore through another lcore's queue.");
   each([](const Lcore& lcore) { return lcore.shard->figures().hops; });
   out.gauge("driftlock_lcore_sessions", "Sessions open with an lcore.");
   each([](const Lcore& lcore) { return lcore.engine->gauges().sessions_active.read(); });
@@ -269,10 +271,9 @@ void write_clock(MetricWriter& out, const ClockThread& clock) {
             seconds(evidence.assumed_ns));
   out.gauge("driftlock_clock_keeper_info", "1; the label names who keeps the clock.");
   out.value(1, {{"keeper", evidence.keeper.empty() ? "unknown" : evidence.keeper}});
-  out.gauge(
-      "driftlock_clock_contradicted",
-      "1 while another clock of the machine excludes the source's time; the bound holds both.",
-      evidence.contradiction.empty() ? 0 : 1);
+  out.gauge("driftlock_clock_contradicted",
+            "1 while another clock of the machine excludes the source's time.",
+            evidence.contradiction.empty() ? 0 : 1);
 }
 
 void write_port(MetricWriter& out, const NodeView& view) {

@@ -115,6 +115,20 @@ TEST_P(Sources, TwoStatementsThatExcludeEachOtherAreBothCovered) {
   }
 }
 
+TEST_P(Sources, OneThatJumpsFarCountsOnlyOnceTheOtherFollows) {
+  for (const auto& [wrong, right] : {std::pair(&ptp_, &ntp_), std::pair(&ntp_, &ptp_)}) {
+    EXPECT_EQ(serving(), "ptp");
+    wrong->off_ns = 37 * kSecond;
+    for (int sample = 0; sample < 100; ++sample) EXPECT_EQ(serving(), right->name);
+    EXPECT_EQ(error_ns_, right->error_ns);
+    EXPECT_TRUE(list_.evidence().contradiction.starts_with(wrong->name + " has jumped by 37000"));
+    wrong->off_ns = 0;
+  }
+  ptp_.off_ns = ntp_.off_ns = 900 * kSecond;
+  EXPECT_EQ(list_.sample()->tai_ns, now_ns_ + 900 * kSecond);
+  EXPECT_EQ(list_.evidence().contradiction, "");
+}
+
 TEST_P(Sources, AMeasurementOfTheKernelsClockRefutesItsAssumedError) {
   ntp_ = {"ntp", 100 * kMillisecond, 500 * kMillisecond, ErrorBasis::kAssumed};
   EXPECT_EQ(serving(), "ptp");
