@@ -189,9 +189,7 @@ CLUSTER_MUTATIONS = [
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
-    "read-by-the-set-clock": "--nodes 2 --faults source-step,node-cut,peer-cut --often 2",
-    "written-by-the-set-clock": "--nodes 2 --faults source-step,node-cut,peer-cut --often 2",
-    "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash,move --often 2 --kept-locks",
+    "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
     "divided-group-believed": "--nodes 2 --faults grant-moved --often 5 --keys 3",
     "moved-grant-not-counted": "--nodes 3 --faults grant-moved,loss --often 10",
@@ -207,6 +205,8 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "read-by-the-set-clock": "SteadyTime.*",
+    "written-by-the-set-clock": "SteadyTime.*",
     "gap-without-majority": "TwoRestores.*",
     "two-machines-one-id": "Joining.WaitsForAPredecessorOnAnotherMachineOnly",
     "last-of-two-replaced": "Either/LastOfTwo.*",

@@ -156,6 +156,18 @@ void choose_node(Fault& fault, std::uint32_t nodes, Random& random) {
   }
 }
 
+// Moves a crash to most steps of the time source. The node then leaves records in the former time.
+void crash_during_steps(std::vector<Fault>& plan, Random& random) {
+  auto crash = plan.begin();
+  for (const Fault& step : plan) {
+    if (step.kind != FaultKind::kSourceStep || random.chance(0.3)) continue;
+    crash = std::ranges::find(crash, plan.end(), FaultKind::kNodeCrash, &Fault::kind);
+    if (crash == plan.end()) return;
+    crash->from_ns = step.from_ns;
+    crash++->until_ns = std::min(step.until_ns, step.from_ns + 2 * kSecond);
+  }
+}
+
 }  // namespace
 
 const char* to_string(FaultKind kind) {
@@ -202,6 +214,7 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
       plan.push_back(fault);
     }
   }
+  if (options.often > 1) crash_during_steps(plan, random);
   std::sort(plan.begin(), plan.end(),
             [](const Fault& a, const Fault& b) { return a.from_ns < b.from_ns; });
   return plan;
