@@ -130,6 +130,13 @@ class Engine {
     return rights_.follow_keyring(cursor, records, now);
   }
 
+  // `former` is exchanged for the engine's list, so that the caller frees that.
+  void set_ticket_keys(const SecretKey& signing, std::vector<FormerTicketKey>& former) {
+    ledger_.options.ticket_key = signing;
+    ledger_.options.former_ticket_keys.swap(former);
+    sessions_.follow_ticket_key();
+  }
+
   // Applies new namespace rules in slices, from `cursor` 0 on. The first call exchanges the
   // engine's table with `other`. Returns the next cursor, or nothing when done.
   [[nodiscard]] std::optional<std::uint32_t> follow_rules(NamespaceTable& other,

@@ -54,12 +54,16 @@ wire::Bytes16 pass_of_age(const SecretKey& key, const OpenGate::Open& open, int 
   return pass;
 }
 
+SecretKey pass_key_of(const SecretKey& cluster_secret) {
+  return derive_key(cluster_secret, "driftlock v1 pass");
+}
+
 }  // namespace
 
 OpenGate::OpenGate(const SecretKey& secret, const SecretKey& cluster_secret,
                    const SessionTable& sessions, std::pmr::memory_resource* memory)
     : secret_(secret),
-      pass_key_(derive_key(cluster_secret, "driftlock v1 pass")),
+      pass_key_(pass_key_of(cluster_secret)),
       sessions_(sessions),
       begun_(kRemembered, memory) {}
 
@@ -67,6 +71,10 @@ wire::Bytes16 OpenGate::proof_of_address(const Open& open, int age) const {
   constexpr int kCookieShift = 34;  // a cookie is good for 17 to 34 seconds
   return sign_address(secret_, open, open.request.client_nonce,
                       (open.context.now.tai.middle() >> kCookieShift) - age);
+}
+
+void OpenGate::set_cluster_secret(const SecretKey& secret) {
+  pass_key_ = pass_key_of(secret);
 }
 
 wire::PassProof OpenGate::pass_for(const Open& open) const {

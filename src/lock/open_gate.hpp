@@ -32,6 +32,7 @@ class OpenGate {
   OpenGate(const SecretKey& secret, const SecretKey& cluster_secret, const SessionTable& sessions,
            std::pmr::memory_resource* memory);
 
+  void set_cluster_secret(const SecretKey& secret);
   [[nodiscard]] wire::Bytes16 cookie_for(const Open& open) const;
   [[nodiscard]] wire::PassProof pass_for(const Open& open) const;
   // The session that this open has begun, or kNil if it may begin one. Nothing: it needs a fresh
@@ -50,7 +51,7 @@ class OpenGate {
   [[nodiscard]] std::optional<std::uint64_t> begun_since_cookie(const Open& open) const;
 
   const SecretKey& secret_;
-  const SecretKey pass_key_;
+  SecretKey pass_key_;
   const SessionTable& sessions_;
   std::pmr::vector<Begun> begun_;  // a ring
   std::uint64_t count_ = 0;

@@ -53,6 +53,7 @@ class Sessions {
 
   // The age of the client key that opened the session.
   [[nodiscard]] KeyAge key_age(const Session& session) const;
+  void follow_ticket_key() { gate_.set_cluster_secret(ledger_.options.ticket_key); }
 
  private:
   [[nodiscard]] std::uint32_t begin(std::uint64_t client_id, const SecretKey& client_key,

@@ -47,7 +47,7 @@ EngineOptions Node::engine_options() const {
   engine.takes_segments = options_.port.kind == "socket";
   engine.past_unconfirmed = life_->past_unconfirmed();
   engine.first_token = life_->floor().first_token;
-  choose_ticket_keys(*life_, cluster_keys_, engine);
+  choose_ticket_keys(*life_, cluster_keyring_.for_tickets(), engine);
   return engine;
 }
 

@@ -70,7 +70,8 @@ class Node {
   [[nodiscard]] static PastOptions past_options(const Options& options);
   [[nodiscard]] Status open_parts();
   [[nodiscard]] Status install_tenants(const Tenants& before, const Tenants& next);
-  void install_cluster_keys(const std::vector<ClusterKeys>& keys);
+  void install_cluster_keys(const std::vector<ClusterKeys>& keys,
+                            const std::vector<ClusterKeys>& for_tickets);
   [[nodiscard]] Status open_clock();
   [[nodiscard]] Status make_lcores();
   void share_slots();

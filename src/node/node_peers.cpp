@@ -14,9 +14,29 @@ std::vector<SecretKey> gossip_keys_of(const std::vector<ClusterKeys>& all) {
   return keys;
 }
 
+class TicketKeysChange final : public EngineTask {
+ public:
+  explicit TicketKeysChange(EngineOptions chosen) : chosen_(std::move(chosen)) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    engine.set_ticket_keys(chosen_.ticket_key, chosen_.former_ticket_keys);
+    return true;
+  }
+
+ private:
+  EngineOptions chosen_;
+};
+
 }  // namespace
 
-void Node::install_cluster_keys(const std::vector<ClusterKeys>& keys) {
+// The lcores go first, because the node's record in etcd tells the others that the step is taken.
+void Node::install_cluster_keys(const std::vector<ClusterKeys>& keys,
+                                const std::vector<ClusterKeys>& for_tickets) {
+  EngineOptions chosen;
+  choose_ticket_keys(*life_, for_tickets, chosen);
+  for (const auto& lcore : lcores_) {
+    TicketKeysChange change(chosen);
+    lcore->shard->ask(change);
+  }
   cluster_->set_keys(keys_between_nodes(keys));
   gossip_->set_keys(gossip_keys_of(keys));
 }

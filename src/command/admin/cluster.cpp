@@ -125,29 +125,44 @@ int wait_until_settled(const ClusterSettings& settings, const Report& report) {
   }
 }
 
+int report_rotation(const json& answer, const Report& report) {
+  std::vector<std::string> nodes;
+  for (const json& node : member(answer, "nodes")) nodes.push_back(node.dump());
+  const std::int64_t left = number(answer, "slots_with_old_tickets");
+  report.result(answer,
+                "nodes " + joined(nodes, ", ") +
+                    " use a new key, and no longer accept the old one\n" +
+                    (left == 0 ? "they refuse its tickets once the current leases have ended"
+                               : "its tickets are good until " + counted(left, "slot") +
+                                     " have moved, or their nodes have restarted") +
+                    "\nearlier backups have the old key: run `driftlock backup FILE`");
+  return kExitOk;
+}
+
 // Each step needs a renewal of every node's record in etcd. An unfinished rotation harms nothing.
 int rotate_cluster_key(const ClusterSettings& settings, const Report& report) {
   const std::string resume = "; the nodes go on serving, and the same command resumes the rotation";
   const std::chrono::nanoseconds wait(settings.wait_ns == kNever ? 60 * kSecond : settings.wait_ns);
   Signals signals;
   json order{{"command", "cluster"}, {"action", "rotate_key"}};
+  json rotated;  // the last answer that says so; slots may still move
   for (const auto began = std::chrono::steady_clock::now();
        std::chrono::steady_clock::now() - began < wait;) {
     const AdminAnswer answer = ask_admin(settings, order);
+    if (!answer.ok() && !rotated.is_null()) break;
     if (!answer.ok() && !order.contains("serial")) return answer.fail(report);
     if (!answer.ok())
       return report.fail(kExitRefused, "unfinished", answer.error().message + resume);
     if (member(answer.value(), "done") == true) {
-      std::vector<std::string> nodes;
-      for (const json& node : member(answer.value(), "nodes")) nodes.push_back(node.dump());
-      report.result(answer.value(), "nodes " + joined(nodes, ", ") +
-                                        " use a new key, and no longer accept the old one");
-      return kExitOk;
+      rotated = answer.value();
+      if (number(rotated, "slots_with_old_tickets") == 0 || member(rotated, "slots_move") != true)
+        break;
     }
     order["serial"] = member(answer.value(), "serial");
     const auto signal = signals.wait(200 * kMillisecond);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
+  if (!rotated.is_null()) return report_rotation(rotated, report);
   return report.fail(kExitRefused, "timeout", "the rotation has not ended in time" + resume);
 }
 

@@ -56,7 +56,7 @@ class Ledger {
         changes(options.changes_max,
                 derive_key(options.node_secret, "driftlock v1 changes").words[0], memory) {}
 
-  const EngineOptions options;
+  EngineOptions options;  // only the keys of tickets change
   const Keyring& keyring;
   SessionTable sessions;
   LockTable locks;

@@ -4,6 +4,7 @@
 
 #include "hw/client/udp_transport.hpp"
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/ticket_renewal.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 
 namespace driftlock {
@@ -36,6 +37,9 @@ Result<NodeAnswers> order_all(const NodeView& view, json order) {
   NodeAnswers answers = gather(view, order, follow_rotation(view, order));
   for (const NodeAnswer& each : answers) {
     if (!each.ok()) return Error{each.failure()};
+    if (!each.answer.contains("old_epoch"))
+      return Error{"node " + std::to_string(each.node) +
+                   " would refuse the new tickets: upgrade it first"};
   }
   return answers;
 }
@@ -63,6 +67,14 @@ Status begin_rotation(const NodeView& view, const NodeAnswers& nodes) {
   return view.cluster_keyring.accept(((highest >> 16U) + 1) << 16U | view.node_id(), random_seed());
 }
 
+// All nodes must get the same epoch, also if the last step is resumed.
+std::uint32_t old_epoch_for(const NodeView& view, const NodeAnswers& nodes) {
+  for (const NodeAnswer& node : nodes) {
+    if (const auto given = node.answer.value("old_epoch", 0U); given != 0) return given;
+  }
+  return view.cluster->report().map.highest_epoch();
+}
+
 // Returns the stage that all nodes have reached.
 Result<int> take_step(const NodeView& view, const NodeAnswers& nodes) {
   const ClusterKeyring::Progress own = view.cluster_keyring.progress();
@@ -77,7 +89,9 @@ Result<int> take_step(const NodeView& view, const NodeAnswers& nodes) {
     on_record = std::min(on_record, follows ? node.answer.value("on_record", 0) : 0);
   }
   if (reached == 0 || on_record < reached) return reached;
-  const auto ordered = order_all(view, {{"serial", own.serial}, {"stage", reached + 1}});
+  const auto ordered = order_all(
+      view,
+      {{"serial", own.serial}, {"stage", reached + 1}, {"epoch", old_epoch_for(view, nodes)}});
   if (!ordered.ok()) return ordered.error();
   return reached;
 }
@@ -100,6 +114,8 @@ Result<json> rotate_or_fail(const NodeView& view, const json& order) {
               {"stage", reached.value()},
               {"done", reached.value() == static_cast<int>(RotationStage::kHasNoOther)}};
   for (const NodeAnswer& node : nodes.value()) answer["nodes"].push_back(node.node);
+  answer["slots_with_old_tickets"] = slots_with_old_tickets(view, report).count();
+  answer["slots_move"] = may_move_for_tickets(view, report);
   return answer;
 }
 
@@ -112,7 +128,8 @@ Status take_ordered_step(const NodeView& view, const json& order) {
   if (!order.contains("stage")) return done();
   const bool forgets = order["stage"] == static_cast<int>(RotationStage::kHasNoOther);
   return view.cluster_keyring.advance(serial,
-                                      forgets ? RotationStage::kHasNoOther : RotationStage::kSigns);
+                                      forgets ? RotationStage::kHasNoOther : RotationStage::kSigns,
+                                      order.value("epoch", 0U));
 }
 
 }  // namespace
@@ -132,6 +149,7 @@ json follow_rotation(const NodeView& view, const json& order) {
     view.audit.note("cluster_key_rotated", {{"serial", std::to_string(own.serial)}});
   return {{"serial", own.serial},
           {"stage", static_cast<int>(own.stage)},
+          {"old_epoch", own.old_epoch},
           {"on_record", stage_on_record(view, own.newest)},
           {"public_key", view.cluster_keyring.public_key()}};
 }

@@ -16,6 +16,7 @@ node_admin_lib = static_library('driftlock_node_admin',
   'remote_operators.cpp',
   'settings_spread.cpp',
   'tenant_answers.cpp',
+  'ticket_renewal.cpp',
   'whole_cluster.cpp',
   dependencies: [cluster_dep, predict_dep, json_dep, prometheus_dep, hw_tls_dep],
   override_options: wiring)

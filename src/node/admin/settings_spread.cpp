@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/ticket_renewal.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/settings/etcd_settings.hpp"
@@ -118,6 +119,7 @@ void SettingsSpread::start(const NodeView& node) {
 
 void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) {
   EtcdCopy etcd(view);
+  TicketRenewal tickets;
   // After a start, the turns follow each other quickly until the peers are known.
   for (auto pause = 125ms; !stopping.stop_requested();) {
     etcd.turn();
@@ -135,6 +137,7 @@ void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) 
     lock.unlock();
     if (found) compare_with_peers(view);  // silent peers must not delay the join
     view.settings.store_again();
+    tickets.turn(view);
     lock.lock();
     woken_.wait_for(lock, stopping, found ? pause : 25ms, [this] { return is_woken_; });
     is_woken_ = false;

@@ -14,6 +14,8 @@ std::string RotatedKeys::encode() const {
   nlohmann::json file{
       {"format", 1}, {"replaces", replaces}, {"serial", serial}, {"newest", format_key(newest)}};
   for (const SecretKey& key : keys) file["keys"].push_back(format_key(key));
+  for (const SecretKey& key : tickets) file["tickets"].push_back(format_key(key));
+  file["old_epoch"] = old_epoch;
   return file.dump() + "\n";
 }
 
@@ -30,12 +32,19 @@ Result<RotatedKeys> RotatedKeys::decode(std::string_view text) {
                      file["serial"].get<std::uint64_t>(),
                      newest.value(),
                      {}};
-    for (const nlohmann::json& digits : file.at("keys")) {
-      const Result<SecretKey> key = parse_key(digits.get<std::string>());
-      if (!key.ok()) return damaged;
-      read.keys.push_back(key.value());
+    for (const auto& [name, list] :
+         {std::pair("keys", &read.keys), std::pair("tickets", &read.tickets)}) {
+      if (!file.contains(name)) continue;
+      for (const nlohmann::json& digits : file[name]) {
+        const Result<SecretKey> key = parse_key(digits.get<std::string>());
+        if (!key.ok()) return damaged;
+        list->push_back(key.value());
+      }
     }
-    if (std::ranges::count(read.keys, read.newest) != 1) return damaged;
+    if (std::ranges::count(read.keys, read.newest) != 1 ||
+        (file.contains("old_epoch") && !file["old_epoch"].is_number_unsigned()))
+      return damaged;
+    read.old_epoch = file.value("old_epoch", 0U);
     return read;
   } catch (const nlohmann::json::exception&) {
     return damaged;
@@ -53,6 +62,7 @@ Status ClusterKeyring::load() {
   const std::lock_guard held(mutex_);
   file_keys_ = std::move(keys).value();
   rotated_ = {fingerprint(file_keys_.front()), 0, file_keys_.front(), {file_keys_.front()}};
+  rotated_.tickets = rotated_.keys;
   const std::string path = options_.node.state_directory + "/" + RotatedKeys::kFileName;
   const Result<std::optional<std::string>> text = read_file_if_any(path);
   if (!text.ok()) return text.error();
@@ -61,16 +71,18 @@ Status ClusterKeyring::load() {
   if (!rotated.ok())
     return Error{path + ": " + rotated.error().message + "; copy it from another node"};
   // The rotation ends with the key that it has replaced.
-  if (std::ranges::count(file_keys_, rotated->replaces, fingerprint) != 0)
-    rotated_ = rotated.value();
+  const auto replaced = std::ranges::find(file_keys_, rotated->replaces, fingerprint);
+  if (replaced == file_keys_.end()) return done();
+  rotated_ = rotated.value();
+  if (rotated_.tickets.empty()) rotated_.tickets = {*replaced};
   return done();
 }
 
-std::vector<ClusterKeys> ClusterKeyring::derive_all() const {
+std::vector<ClusterKeys> ClusterKeyring::derive_all(const std::vector<SecretKey>& rotated) const {
   std::vector<ClusterKeys> all;
   for (const SecretKey& of_file : file_keys_) {
     const bool is_replaced = fingerprint(of_file) == rotated_.replaces;
-    for (const SecretKey& key : is_replaced ? rotated_.keys : std::vector{of_file})
+    for (const SecretKey& key : is_replaced ? rotated : std::vector{of_file})
       all.push_back(derive_cluster_keys(key, of_file));
   }
   return all;
@@ -78,7 +90,12 @@ std::vector<ClusterKeys> ClusterKeyring::derive_all() const {
 
 std::vector<ClusterKeys> ClusterKeyring::in_use() const {
   const std::lock_guard held(mutex_);
-  return derive_all();
+  return derive_all(rotated_.keys);
+}
+
+std::vector<ClusterKeys> ClusterKeyring::for_tickets() const {
+  const std::lock_guard held(mutex_);
+  return derive_all(rotated_.tickets);
 }
 
 ClusterKeyring::Progress ClusterKeyring::progress() const {
@@ -86,7 +103,7 @@ ClusterKeyring::Progress ClusterKeyring::progress() const {
   const Stage stage = rotated_.keys.size() == 1                  ? Stage::kHasNoOther
                       : rotated_.keys.front() == rotated_.newest ? Stage::kSigns
                                                                  : Stage::kAccepts;
-  return {rotated_.serial, stage, rotated_.newest};
+  return {rotated_.serial, stage, rotated_.newest, rotated_.old_epoch};
 }
 
 std::string ClusterKeyring::key_file_text() const {
@@ -111,16 +128,34 @@ Status ClusterKeyring::accept(std::uint64_t serial, const SecretKey& key) {
   next.serial = serial;
   next.newest = key;
   if (std::ranges::count(next.keys, key) == 0) next.keys.push_back(key);
+  next.tickets.push_back(key);
+  next.old_epoch = 0;
   return adopt(std::move(next));
 }
 
-Status ClusterKeyring::advance(std::uint64_t serial, Stage stage) {
+Status ClusterKeyring::advance(std::uint64_t serial, Stage stage, std::uint32_t epoch) {
   const std::lock_guard held(mutex_);
   if (serial != rotated_.serial) return Error{"it follows another rotation"};
   RotatedKeys next = rotated_;
   std::iter_swap(next.keys.begin(), std::ranges::find(next.keys, next.newest));
-  if (stage == Stage::kHasNoOther) next.keys.resize(1);
+  if (const auto newest = std::ranges::find(next.tickets, next.newest);
+      newest != next.tickets.end())
+    std::iter_swap(next.tickets.begin(), newest);
+  if (stage == Stage::kHasNoOther) {
+    next.keys.resize(1);
+    next.old_epoch = epoch;
+  }
   return next.keys == rotated_.keys ? done() : adopt(std::move(next));
+}
+
+Status ClusterKeyring::forget_old_tickets(std::uint64_t serial) {
+  const std::lock_guard held(mutex_);
+  if (serial != rotated_.serial || rotated_.keys.size() != 1)
+    return Error{"a rotation is under way"};
+  RotatedKeys next = rotated_;
+  next.tickets.resize(1);
+  next.old_epoch = 0;
+  return adopt(std::move(next));
 }
 
 Status ClusterKeyring::adopt(RotatedKeys next) {
@@ -128,7 +163,7 @@ Status ClusterKeyring::adopt(RotatedKeys next) {
       replace_secret_file(options_.node.state_directory, RotatedKeys::kFileName, next.encode());
   if (!stored.ok()) return stored;
   rotated_ = std::move(next);
-  install_(derive_all());
+  install_(derive_all(rotated_.keys), derive_all(rotated_.tickets));
   return stored;
 }
 

@@ -4,7 +4,8 @@
 //
 // Invariant: every node accepts the key with which any node signs. A node signs with a new key only
 // after all have accepted it, and forgets the other keys only after all sign with it. Of two
-// rotations at the same time, a node follows only the one with the higher serial.
+// rotations at the same time, a node follows only the one with the higher serial. Holders keep
+// their tickets for longer, so the former keys of tickets are forgotten in a step of their own.
 #pragma once
 
 #include <array>
@@ -25,6 +26,10 @@ struct RotatedKeys {
   std::uint64_t serial = 0;     // of the latest rotation; 0: there was none
   SecretKey newest;             // that rotation's key; one of `keys`
   std::vector<SecretKey> keys;  // the first signs
+  // The same for tickets. Empty in a file of an earlier release, which uses the replaced key.
+  std::vector<SecretKey> tickets{};
+  std::uint32_t old_epoch =
+      0;  // slots up to this epoch may have tickets of a former key; 0: unknown
 
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static Result<RotatedKeys> decode(std::string_view text);
@@ -37,8 +42,11 @@ class ClusterKeyring {
     std::uint64_t serial = 0;
     Stage stage = Stage::kHasNoOther;
     SecretKey newest;
+    std::uint32_t old_epoch = 0;  // 0 unless only forget_old_tickets() is left to do
   };
-  using Install = std::function<void(const std::vector<ClusterKeys>&)>;
+  // Takes in_use() and for_tickets().
+  using Install =
+      std::function<void(const std::vector<ClusterKeys>&, const std::vector<ClusterKeys>&)>;
 
   ClusterKeyring(const Options& options, Install install);
   // Call it first.
@@ -46,6 +54,7 @@ class ClusterKeyring {
 
   // The first signs.
   [[nodiscard]] std::vector<ClusterKeys> in_use() const;
+  [[nodiscard]] std::vector<ClusterKeys> for_tickets() const;
   [[nodiscard]] Progress progress() const;
   // For a new node: the content of cluster.key_file and, if there was a rotation, of the other
   // file.
@@ -54,7 +63,9 @@ class ClusterKeyring {
 
   // The steps of a rotation. Each is on the disk before it takes effect, and may be repeated.
   [[nodiscard]] Status accept(std::uint64_t serial, const SecretKey& key);
-  [[nodiscard]] Status advance(std::uint64_t serial, Stage stage);
+  // `epoch`: for kHasNoOther, the highest of any slot since all nodes sign with the new key.
+  [[nodiscard]] Status advance(std::uint64_t serial, Stage stage, std::uint32_t epoch = 0);
+  [[nodiscard]] Status forget_old_tickets(std::uint64_t serial);
 
   // A new key travels in a sealed box of libsodium, for a key pair of this incarnation. So an
   // eavesdropper who has the old key does not learn the new one.
@@ -65,7 +76,7 @@ class ClusterKeyring {
 
  private:
   // The caller holds mutex_.
-  [[nodiscard]] std::vector<ClusterKeys> derive_all() const;
+  [[nodiscard]] std::vector<ClusterKeys> derive_all(const std::vector<SecretKey>& rotated) const;
   [[nodiscard]] Status adopt(RotatedKeys next);
 
   const Options& options_;

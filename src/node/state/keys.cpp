@@ -55,7 +55,7 @@ void keep_cluster_tickets(const std::string& directory, const std::vector<Cluste
 ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file) {
   return {.between_nodes = derive_session_key(key, {}, {}, 1),
           .gossip = derive_session_key(key, {}, {}, 4),
-          .ticket_key = derive_session_key(of_file, {}, {}, 2),
+          .ticket_key = derive_session_key(key, {}, {}, 2),
           .hash_seed = derive_session_key(of_file, {}, {}, 3).words[0]};
 }
 

@@ -19,8 +19,8 @@ struct ClusterKeys {
   SecretKey ticket_key;
   std::uint64_t hash_seed = 0;
 };
-// Tickets stay under the key of cluster.key_file, `of_file`, since holders keep theirs while `key`
-// is rotated.
+// The hash of a running lock table cannot change, so its seed comes from the key of
+// cluster.key_file, `of_file`.
 [[nodiscard]] ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file);
 [[nodiscard]] std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all);
 // The first key signs; the others are also accepted (load_shared_keys()).

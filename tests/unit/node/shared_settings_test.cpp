@@ -110,7 +110,7 @@ class KeyRotation : public ::testing::Test {
     std::optional<ClusterKeyring> keys;
 
     void start() {
-      keys.emplace(options, [](const std::vector<ClusterKeys>&) {});
+      keys.emplace(options, [](const auto&, const auto&) {});
       ASSERT_TRUE(keys->load().ok());
     }
   };
@@ -135,8 +135,11 @@ class KeyRotation : public ::testing::Test {
   [[nodiscard]] bool all_accept_all() const {
     return std::ranges::all_of(nodes_, [this](const TestNode& sender) {
       const SecretKey key = sender.keys->in_use().front().between_nodes;
-      return std::ranges::all_of(nodes_, [&key](const TestNode& receiver) {
-        return std::ranges::count(keys_between_nodes(receiver.keys->in_use()), key) != 0;
+      const SecretKey ticket = sender.keys->for_tickets().front().ticket_key;
+      return std::ranges::all_of(nodes_, [&](const TestNode& receiver) {
+        return std::ranges::count(keys_between_nodes(receiver.keys->in_use()), key) != 0 &&
+               std::ranges::count(receiver.keys->for_tickets(), ticket, &ClusterKeys::ticket_key) !=
+                   0;
       });
     });
   }
@@ -173,17 +176,36 @@ TEST_F(KeyRotation, TwoAtOnceNeverPartTheNodes) {
   }
 }
 
-TEST_F(KeyRotation, KeepsTheTicketsKeyUntilTheKeyFileChanges) {
+TEST_F(KeyRotation, TicketsOfADirectoryOfFormat9StayUnderTheKeyFile) {
+  TestNode& node = add_node();
+  const ClusterKeys first = node.keys->in_use().front();
+  const std::string key = '"' + format_key(key_number(1)) + '"';
+  const std::string file = R"({"format":1,"serial":65537,"newest":)" + key + R"(,"keys":[)" + key +
+                           R"(],"replaces":)" + std::to_string(fingerprint(key_number(0))) + "}";
+  ASSERT_TRUE(replace_secret_file(node.options.node.state_directory, "cluster-keys", file).ok());
+  node.start();
+  EXPECT_NE(node.keys->in_use().front().between_nodes, first.between_nodes);
+  ASSERT_EQ(node.keys->for_tickets().size(), 1U);
+  EXPECT_EQ(node.keys->for_tickets().front().ticket_key, first.ticket_key);
+}
+
+TEST_F(KeyRotation, ReplacesEveryKeyUntilTheKeyFileChanges) {
   TestNode& node = add_node();
   const ClusterKeys first = node.keys->in_use().front();
   const Result<std::string> box = ClusterKeyring::seal_for(node.keys->public_key(), key_number(1));
   EXPECT_FALSE(add_node().keys->unseal(box.value()).ok());
   ASSERT_TRUE(node.keys->accept(1, node.keys->unseal(box.value()).value()).ok());
-  ASSERT_TRUE(node.keys->advance(1, ClusterKeyring::Stage::kHasNoOther).ok());
+  ASSERT_TRUE(node.keys->advance(1, ClusterKeyring::Stage::kHasNoOther, 9).ok());
   const ClusterKeys rotated = node.keys->in_use().front();
   EXPECT_NE(rotated.between_nodes, first.between_nodes);
   EXPECT_NE(rotated.gossip, first.gossip);
-  EXPECT_EQ(rotated.ticket_key, first.ticket_key);
+  node.start();
+  EXPECT_EQ(node.keys->progress().old_epoch, 9U);
+  EXPECT_EQ(node.keys->for_tickets().at(1).ticket_key, first.ticket_key);
+  ASSERT_TRUE(node.keys->forget_old_tickets(1).ok());
+  node.start();
+  ASSERT_EQ(node.keys->for_tickets().size(), 1U);
+  EXPECT_NE(node.keys->for_tickets().front().ticket_key, first.ticket_key);
 
   write_key_file(format_key(key_number(7)) + "\n" + format_key(key_number(0)));
   node.start();
