@@ -36,6 +36,7 @@ nav:
       - Network cards: nics.md
       - Security in short: SECURITY.md
       - Teams and operators: operators.md
+      - Backup and restore: backup.md
       - Security: security.md
   - Reference:
       - Glossary: glossary.md

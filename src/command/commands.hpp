@@ -25,6 +25,7 @@
   ROW(reload_keys)              \
   ROW(key)                      \
   ROW(namespace)                \
+  ROW(backup)                   \
   ROW(predict)                  \
   ROW(cluster)                  \
   ROW(clock)                    \

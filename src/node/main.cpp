@@ -15,6 +15,7 @@
 #include "src/node/log/log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/service_manager.hpp"
+#include "src/node/settings/restore.hpp"
 #include "src/node/start_check.hpp"
 
 namespace driftlock {
@@ -26,6 +27,8 @@ struct CommandLine {
   std::string config;
   std::vector<std::string> assignments;
   std::string check;
+  std::optional<std::string> restore;
+  std::uint16_t as_node = 0;
   bool print = false;
   bool markdown = false;
 };
@@ -58,6 +61,15 @@ int check_config(const CommandLine& line) {
     wrong.push_back(line.check + ": " + message);
   if (!wrong.empty()) return complain(wrong);
   std::printf("%s: good\n", line.check.c_str());
+  return 0;
+}
+
+int restore(const CommandLine& line) {
+  const Result<std::string> restored =
+      restore_node({*line.restore, line.config.empty() ? kDefaultConfig : line.config,
+                    line.assignments, line.as_node, unix_now_ns()});
+  if (!restored.ok()) return complain({"not restored: " + restored.error().message});
+  std::fputs(restored->c_str(), stdout);
   return 0;
 }
 
@@ -179,6 +191,7 @@ int run(const CommandLine& line) {
     return 0;
   }
   if (!line.check.empty()) return check_config(line);
+  if (line.restore) return restore(line);
   std::string file = line.config;
   if (file.empty() && access(kDefaultConfig, R_OK) == 0) file = kDefaultConfig;
   Options options = default_options();
@@ -205,6 +218,14 @@ int main(int argc, char** argv) {
   app.add_option("--check-config", line.check, "say what is wrong with this file, and end");
   app.add_flag("--print-config", line.print, "print the options in effect, and end");
   app.add_flag("--options-markdown", line.markdown, "print the documentation of all options");
+  app.add_option_function<std::string>(
+         "--restore", [&line](const std::string& file) { line.restore = file; },
+         "write this node's files from a file of `driftlock backup`, and end")
+      ->excludes("--check-config", "--print-config", "--options-markdown");
+  app.add_option("--as-node", line.as_node,
+                 "also write the configuration of the node with this id; a single node is 1")
+      ->check(CLI::Range(1, 65535))
+      ->needs("--restore");
   app.set_version_flag("--version", std::string("driftlockd ") + driftlock::version());
   app.footer("Options (section.key = default, and what is allowed):\n\n" +
              driftlock::options_help());

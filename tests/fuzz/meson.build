@@ -3,6 +3,7 @@
 # tools/fuzz runs that.
 replay_lib = static_library('replay', 'replay.cpp', dependencies: base_dep)
 foreach name, spec : {
+    'backup': [node_settings_dep, 3000],
     'client': [client_dep, 5000],
     'cluster': [cluster_dep, 20000],
     'config': [node_options_dep, 5000],

@@ -137,7 +137,7 @@ test('cluster_moves_lcores', python,
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
 
-foreach name : ['remote_operation', 'rights', 'tenants']
+foreach name : ['backup', 'remote_operation', 'rights', 'tenants']
   test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 600)
 endforeach

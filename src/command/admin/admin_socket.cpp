@@ -22,6 +22,7 @@ bool gives_order(const json& question) {
   const std::string command = question.value("command", "");
   const std::string action = question.value("action", "list");
   return changes_one_node(question) || command == "force_release" || command == "node_files" ||
+         command == "backup" ||
          (action != "list" && action != "show" && action != "where" && action != "busiest");
 }
 

@@ -1,5 +1,6 @@
 command_admin_lib = static_library('driftlock_command_admin',
   'ask.cpp',
+  'backup.cpp',
   'clock_evidence.cpp',
   'cluster.cpp',
   'force_release.cpp',

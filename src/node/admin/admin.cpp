@@ -238,7 +238,7 @@ bool Admin::read_from(Peer& peer) {
 
 // TLS takes one record at a time.
 bool Admin::write_to(Peer& peer) {
-  std::string_view rest = peer.unsent;
+  std::string_view rest = std::string_view(peer.unsent).substr(peer.sent);
   ssize_t count = 0;
   while (!rest.empty() && count >= 0) {
     count = peer.tls ? peer.tls->send(rest)
@@ -246,7 +246,8 @@ bool Admin::write_to(Peer& peer) {
     if (count > 0) rest.remove_prefix(static_cast<std::size_t>(count));
   }
   const bool stays = count >= 0 || errno == EAGAIN || errno == EINTR;
-  peer.unsent.erase(0, peer.unsent.size() - rest.size());
+  peer.sent = rest.empty() ? 0 : peer.unsent.size() - rest.size();
+  if (rest.empty()) peer.unsent.clear();
   return stays;
 }
 

@@ -44,6 +44,7 @@ class Admin {
     std::string unsent;  // the rest of an answer
     std::chrono::steady_clock::time_point active;
     std::unique_ptr<TlsLink> tls;  // null at a UNIX socket
+    std::size_t sent = 0;          // bytes of `unsent`; a long answer is not moved after each piece
 
     [[nodiscard]] bool is_stranger() const { return tls && !tls->is_established(); }
   };

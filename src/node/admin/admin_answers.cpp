@@ -6,6 +6,7 @@
 #include "src/base/json_names.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/admin/admin_orders.hpp"
+#include "src/node/admin/backup_answer.hpp"
 #include "src/node/admin/client_answers.hpp"
 #include "src/node/admin/client_problems.hpp"
 #include "src/node/admin/clock_answers.hpp"
@@ -317,6 +318,7 @@ constexpr AdminCommand kAdminCommands[] = {
     {"namespaces", only_lists,
      [](const Asked& a) { return namespaces_answer(a.view, a.question); }},
     {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},
+    {"backup", never, [](const Asked& a) { return backup_answer(a.view); }},
     {"force_release", never,
      [](const Asked& a) { return force_release_answer(a.view, a.question, a.asker); }},
     {"log_level", never, [](const Asked& a) { return log_level_answer(a.question); }},
@@ -379,6 +381,7 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   if (command == "status") return status_answer(view, question, "");
   if (command == "digests") return view.agreement.digests();
   if (command == "settings") return view.spread.answer_peer(view, question);
+  if (command == "backup") return backup_part(view);
   if (command == "rotation") return follow_rotation(view, question);
   if (command == "holders") return holders_part(view, question);
   if (command == "history") return history_part(view, question);

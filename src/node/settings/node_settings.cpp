@@ -9,8 +9,6 @@
 namespace driftlock {
 namespace {
 
-constexpr const char* kSettingsFile = "settings";
-
 bool revokes(const SharedSettings::Changes& changes) {
   return std::ranges::any_of(changes,
                              [](const auto& each) { return each.first.ends_with("/revoked"); });
@@ -22,7 +20,7 @@ bool revokes(const SharedSettings::Changes& changes) {
 Status NodeSettings::load() {
   Result<std::vector<ClientKey>> keys = load_clients(options_);
   if (!keys.ok()) return keys.error();
-  const std::string path = options_.node.state_directory + "/" + kSettingsFile;
+  const std::string path = options_.node.state_directory + "/" + kFileName;
   const Result<std::optional<std::string>> text = read_file_if_any(path);
   if (!text.ok()) return text.error();
   Result<SharedSettings> shared =
@@ -98,7 +96,7 @@ Status NodeSettings::adopt(std::vector<ClientKey> file_keys, SharedSettings shar
 
 void NodeSettings::store() {
   const Status stored =
-      replace_secret_file(options_.node.state_directory, kSettingsFile, shared()->encode());
+      replace_secret_file(options_.node.state_directory, kFileName, shared()->encode());
   const std::lock_guard held(mutex_);
   disk_trouble_ = stored.ok() ? "" : stored.error().message;
 }

@@ -14,6 +14,8 @@ namespace driftlock {
 
 class NodeSettings {
  public:
+  static constexpr const char* kFileName = "settings";
+
   // Gives `next` to the lcores. After an Error they keep `before`.
   using Install = std::function<Status(const Tenants& before, const Tenants& next)>;
   // Decides on changes, given the tenants as they are.

@@ -190,6 +190,12 @@ void Life::doubt_past(std::uint64_t epoch) {
             0);
 }
 
+Status Life::go_on_above(std::uint32_t epoch) {
+  doubted_ = true;
+  see_epoch(epoch, 0);
+  return write(horizon_before_, written_before_, false);
+}
+
 Nanoseconds Life::clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const {
   const Written& written = written_before_;
   // As before format 2: it was written at most so long before the last lease's end.

@@ -53,6 +53,8 @@ class Life {
   // A client knows this later epoch, so the next start must not trust the directory. See
   // see_epoch().
   void doubt_past(std::uint64_t epoch);
+  // For a restore: the next incarnation begins above `epoch`, and does not trust the directory.
+  [[nodiscard]] Status go_on_above(std::uint32_t epoch);
 
   // How far the clock was stepped forward (negative: back) since the horizon was written. Within
   // one boot it is measured by a clock that never steps. longest_ns: the longest possible lease.

@@ -1,0 +1,32 @@
+// Backup: all that a service needs after the loss of every node and of etcd. A plain value.
+// docs/backup.md has the file's layout.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "src/base/time.hpp"
+#include "src/node/settings/shared_settings.hpp"
+
+namespace driftlock {
+
+struct Backup {
+  Nanoseconds made_unix_ns = 0;
+  std::uint32_t epoch = 0;   // no token has had a higher one
+  std::string keys_file;     // the content of auth.keys_file
+  std::string cluster_key;   // the content of cluster.key_file; empty for a single node
+  std::string rotated_keys;  // see RotatedKeys; empty if there was no rotation
+  SharedSettings settings;
+  std::map<std::uint16_t, std::string> configurations;  // in TOML, by node; a single node is 1
+  std::vector<std::string> kept;                        // see kept_record.hpp
+
+  friend bool operator==(const Backup&, const Backup&) = default;
+
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static Result<Backup> decode(std::string_view bytes);
+  // The epoch above which a service goes on if it is restored at that time.
+  [[nodiscard]] std::uint32_t epoch_for_restore(Nanoseconds unix_ns) const;
+};
+
+}  // namespace driftlock
