@@ -13,6 +13,7 @@ foreach name, spec : {
     'keys': [hw_client_dep, 5000],
     'node': [datapath_dep, 2000],
     'operators': [[node_settings_dep, hw_tls_dep], 3000],
+    'peers': [cluster_dep, 100],
     'time_daemons': [hw_dep, 50000],
     'wire': [datapath_dep, 100000],
   }

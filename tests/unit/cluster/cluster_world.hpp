@@ -10,44 +10,11 @@
 #include <vector>
 
 #include "src/cluster/member.hpp"
+#include "tests/support/memory_store.hpp"
 
 namespace driftlock::test {
 
 using namespace driftlock::cluster;
-
-// Linearizable by being one place. Requests are applied late, answers come late or never.
-class MemoryStore {
- public:
-  CoordinatorAnswer apply(const CoordinatorRequest& request) {
-    CoordinatorAnswer answer;
-    answer.id = request.id;
-    answer.reached = answer.succeeded = true;
-    for (const auto& expected : request.expected) {
-      const auto found = keys_.find(expected.key);
-      const std::int64_t there = found == keys_.end() ? 0 : found->second.mod_revision;
-      if (there != expected.mod_revision) answer.succeeded = false;
-    }
-    if (answer.succeeded && (!request.puts.empty() || !request.deletes.empty())) ++revision_;
-    if (answer.succeeded) {
-      for (const KeyValue& put : request.puts) keys_[put.key] = {put.key, put.value, revision_};
-      for (const std::string& key : request.deletes) keys_.erase(key);
-    }
-    answer.revision = revision_;
-    answer.read_names = answer.succeeded ? request.then : request.otherwise;
-    for (const std::string& name : answer.read_names) {
-      for (const auto& [key, pair] : keys_) {
-        if (key == name || (name.back() == '/' && key.rfind(name, 0) == 0)) {
-          answer.read.push_back(pair);
-        }
-      }
-    }
-    return answer;
-  }
-
- private:
-  std::map<std::string, KeyValue> keys_;
-  std::int64_t revision_ = 1;
-};
 
 class ClusterWorld {
  public:
