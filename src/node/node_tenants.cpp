@@ -10,7 +10,7 @@ Status Node::install_tenants(const Tenants& before, const Tenants& next) {
   const std::vector<ClientKey> keys = next.accepted_keys();
   for (const auto& lcore : lcores_) {  // all have the same clients, so that it fits all or none
     std::optional<Keyring> keyring = lcore->keyring.succeeded_by(keys);
-    if (!keyring) return Error{"too many new clients since the start; restart the node"};
+    if (!keyring) return Error{"a node takes 4,096 new key ids between two starts; restart it"};
     KeyringChange new_keys(lcore->keyring, *keyring);
     lcore->shard->ask(new_keys);
     if (next.rules == before.rules) continue;

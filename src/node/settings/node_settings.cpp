@@ -14,6 +14,15 @@ bool revokes(const SharedSettings::Changes& changes) {
                              [](const auto& each) { return each.first.ends_with("/revoked"); });
 }
 
+SharedSettings without_new_keys(const SharedSettings& settings, const Tenants& known) {
+  SharedSettings rest = settings;
+  for (const auto& [name, entry] : settings.entries()) {
+    const std::uint64_t id = name.starts_with("key/") ? std::strtoull(&name[4], nullptr, 10) : 0;
+    if (id != 0 && !known.keys.contains(id)) rest.erase(name);
+  }
+  return rest;
+}
+
 }  // namespace
 
 // A damaged file stops the start, since revoked keys would work again without it.
@@ -73,8 +82,9 @@ Status NodeSettings::merge(const SharedSettings& other) {
   SharedSettings next = *shared();
   next.merge(other);
   if (next == *shared()) return done();
-  Status adopted = adopt(*file_keys(), std::move(next));
-  if (adopted.ok()) store();
+  Status adopted = adopt(*file_keys(), next);
+  if (!adopted.ok()) next = without_new_keys(next, *tenants());
+  if (adopted.ok() || (next != *shared() && adopt(*file_keys(), std::move(next)).ok())) store();
   return adopted;
 }
 

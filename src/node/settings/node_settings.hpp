@@ -29,6 +29,7 @@ class NodeSettings {
   [[nodiscard]] Status reload_key_file();
   // Returns the changes. They hold even if the disk refuses them: see disk_trouble().
   [[nodiscard]] Result<SharedSettings::Changes> change(const Decide& decide, std::uint64_t now_us);
+  // If the lcores have no room for the new keys, all else takes effect, and the result is an Error.
   [[nodiscard]] Status merge(const SharedSettings& other);
   // Tries again after disk_trouble(), and stores what load() has added.
   void store_again();

@@ -32,6 +32,7 @@ class SharedSettings {
   void change(const Changes& changes, std::uint64_t now_us);
   // Of two entries with one name, the one with the higher version stays.
   void merge(const SharedSettings& other);
+  void erase(const std::string& name) { entries_.erase(name); }
 
   [[nodiscard]] const std::map<std::string, Entry>& entries() const { return entries_; }
   // 0 if there is no such entry.
