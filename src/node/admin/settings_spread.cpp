@@ -32,6 +32,7 @@ class EtcdCopy {
 
   // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
   void turn() {
+    has_served_ = has_served_ || view_.cluster->report().serving;
     for (int requests = 0; requests < 2; ++requests) {
       if (!answer_.valid()) ask();
       if (answer_.wait_for(200ms) != std::future_status::ready) return;
@@ -42,6 +43,7 @@ class EtcdCopy {
     }
   }
   [[nodiscard]] std::shared_ptr<const SharedSettings> content() const { return content_; }
+  [[nodiscard]] bool has_served() const { return has_served_; }
   // See SettingsSpread::trouble(). Nothing until etcd has answered.
   [[nodiscard]] std::optional<std::string> trouble() const {
     if (!unmerged_ || !copy_.hides_changes_from(*view_.settings.shared())) return unmerged_;
@@ -54,10 +56,12 @@ class EtcdCopy {
   }
 
  private:
-  // A node with a wrong key does not serve, and so writes nothing that the others cannot read.
+  // A node with a wrong key must write nothing that the others cannot read. Any other node writes
+  // at once, so that a node that is joining learns of the revocations that etcd has lost.
   [[nodiscard]] bool is_behind() const {
+    const bool has_right_key = content_ && (has_served_ || !content_->entries().empty());
     return unmerged_ == "" && copy_.is_behind(*view_.settings.shared()) &&
-           view_.cluster->report().serving;
+           (has_right_key || view_.cluster->report().serving);
   }
 
   void ask() {
@@ -81,6 +85,7 @@ class EtcdCopy {
   std::future<cluster::CoordinatorAnswer> answer_;
   std::optional<std::string> unmerged_;  // why the node has not taken over what it has read
   std::shared_ptr<const SharedSettings> content_;
+  bool has_served_ = false;
 };
 
 void fetch_settings(const NodeView& view, cluster::NodeId node) {
@@ -141,7 +146,7 @@ void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) 
     lock.lock();
     woken_.wait_for(lock, stopping, found ? pause : 25ms, [this] { return is_woken_; });
     is_woken_ = false;
-    if (found) pause = std::min(2 * pause, 2000ms);
+    if (found && etcd.has_served()) pause = std::min(2 * pause, 2000ms);
   }
 }
 
