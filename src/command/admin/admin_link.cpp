@@ -33,6 +33,11 @@ std::string socket_for_user(const std::string& admin) {
 
 }  // namespace
 
+bool lacks_admin(const Settings& settings) {
+  return settings.admin_origin == Origin::kDefault &&
+         access(socket_for_user(settings.admin).c_str(), W_OK) != 0;
+}
+
 Status AdminLink::open(const Settings& settings) {
   if (settings.admin.starts_with(kRemoteAdmin)) return open_remote(settings);
   return open_socket(socket_for_user(settings.admin), settings.timeout_ns);

@@ -14,6 +14,9 @@ namespace driftlock::cli {
 // Settings::admin begins with this if it lists nodes instead of naming a socket.
 inline constexpr std::string_view kRemoteAdmin = "tls://";
 
+// Whether no setting names an admin socket, and the user can open none of the package's.
+[[nodiscard]] bool lacks_admin(const Settings& settings);
+
 class AdminLink {
  public:
   // Of several nodes it takes the first that accepts the key.

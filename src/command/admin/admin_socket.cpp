@@ -36,6 +36,15 @@ Status check_scope(const Settings& settings, const json& order) {
                                   : "`driftlock namespace set` has a rule for one namespace")};
 }
 
+// A team's host has a server and a key, but no admin socket.
+Settings with_way_for(const json& question, Settings settings) {
+  const std::string command = question.value("command", "");
+  if ((command == "history" || command == "namespaces") && !gives_order(question) &&
+      lacks_admin(settings) && settings.server_origin != Origin::kDefault)
+    settings.admin = std::string(kRemoteAdmin) + settings.server;
+  return settings;
+}
+
 std::string question_line(json question) {
   add_names_as_bytes(question);
   return question.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
@@ -58,7 +67,7 @@ AdminAnswer ask_admin(const Settings& settings, const json& question) {
   if (question_line(question).size() > kLineBytesMax)
     return {Error{"the arguments are too long: a node takes 8 KiB at most"}, kExitUsage, "usage"};
   AdminLink link;
-  if (const Status opened = link.open(settings); !opened.ok())
+  if (const Status opened = link.open(with_way_for(question, settings)); !opened.ok())
     return {opened.error(), link.exit_code(),
             link.exit_code() == kExitUsage ? "usage" : "no_answer"};
   if (const Status same = gives_order(question) ? check_same_service(settings, link) : done();
@@ -70,7 +79,7 @@ AdminAnswer ask_admin(const Settings& settings, const json& question) {
   take_names_from_bytes(*answer);
   if (answer->is_discarded())
     return {Error{"the node's answer is not JSON"}, kExitUnreachable, "no_answer"};
-  if (!answer->is_object() || !answer->contains("error")) return {answer, kExitOk, ""};
+  if (!answer->is_object() || !answer->contains("error")) return {std::move(answer), kExitOk, ""};
   const json& why = answer->at("error");
   return {Error{why.is_string() ? why.get<std::string>() : why.dump()}, kExitRefused,
           answer->value("reason", "refused")};

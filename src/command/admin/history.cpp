@@ -154,6 +154,29 @@ class HistoryText {
   const Nanoseconds tai_offset_ns_;
 };
 
+std::string describe_history(const json& found) {
+  const HistoryText words(found);
+  std::multimap<Nanoseconds, std::string> in_order;
+  for (const json& gap : member(found, "gaps"))
+    in_order.emplace(gap.value("earliest_ns", number(gap, "latest_ns")), words.of_gap(gap));
+  const bool is_loading = found.contains("loading");
+  if (!is_loading && member(found, "holds").empty()) {
+    in_order.emplace(kNever, in_order.empty()
+                                 ? "there was no such hold at that time"
+                                 : "no such hold is recorded; what happened in a gap is unknown");
+  }
+  for (const json& hold : member(found, "holds"))
+    in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
+  std::vector<std::string> lines{member(found, "truncated") == true
+                                     ? "... there are earlier holds: --limit and --at show them"
+                                     : ""};
+  for (const auto& [at_ns, line] : in_order) lines.push_back(line);
+  if (found.contains("incomplete"))
+    lines.push_back(shown(found, "incomplete") +
+                    (is_loading ? "" : "; copies of its records were used"));
+  return joined(lines, "\n");
+}
+
 }  // namespace
 
 int history_command(const HistorySettings& settings, const Report& report) {
@@ -176,25 +199,7 @@ int history_command(const HistorySettings& settings, const Report& report) {
   }
   const AdminAnswer answer = ask_about_lock(settings, question, "holds");
   if (!answer.ok()) return answer.fail(report);
-  const json& found = answer.value();
-  const HistoryText words(found);
-  std::multimap<Nanoseconds, std::string> in_order;
-  for (const json& gap : member(found, "gaps"))
-    in_order.emplace(gap.value("earliest_ns", number(gap, "latest_ns")), words.of_gap(gap));
-  if (!in_order.empty() && member(found, "holds").empty())
-    in_order.emplace(kNever, "no such hold is recorded; what happened in a gap is unknown");
-  for (const json& hold : member(found, "holds"))
-    in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
-  std::vector<std::string> lines{member(found, "truncated") == true
-                                     ? "... there are earlier holds: --limit and --at show them"
-                                     : ""};
-  for (const auto& [at_ns, line] : in_order) lines.push_back(line);
-  if (found.contains("incomplete"))
-    lines.push_back(shown(found, "incomplete") + "; copies of its records were used");
-  report.result(found, joined(lines, "\n") + (in_order.empty()
-                                                  ? std::string(lines.back().empty() ? "" : "\n") +
-                                                        "there was no such hold at that time"
-                                                  : ""));
+  report.result(answer.value(), report.json() ? "" : describe_history(answer.value()));
   return kExitOk;
 }
 

@@ -62,7 +62,7 @@ Result<std::uint16_t> namespace_named(const Settings& settings, const std::strin
   const AdminAnswer answer = ask_admin(settings, {{"command", "namespaces"}});
   if (!answer.ok()) {
     return Error{"give the number of the namespace " + name +
-                 ", since only operators can ask for names: " + answer.error().message};
+                 ", since the nodes do not tell its name: " + answer.error().message};
   }
   std::vector<std::uint16_t> found;
   for (const nlohmann::json& each : member(answer.value(), "namespaces")) {
@@ -92,12 +92,15 @@ std::vector<SearchSettings> readings_of(const SearchSettings& settings) {
 AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
                            const char* list) {
   nlohmann::json whole;
-  for (const SearchSettings& reading : readings_of(settings)) {
+  const std::vector<SearchSettings> readings = readings_of(settings);
+  for (const SearchSettings& reading : readings) {
     if (!whole.is_null()) question["key"] = reading.key;
     if (!whole.is_null() && reading.has_namespace) question["namespace"] = reading.namespace_id;
     if (!reading.has_namespace) question.erase("namespace");
     AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok()) return answer;
+    // A name such as 12:30 may look like a lock in another team's namespace.
+    if (answer.is_refusal() && !member(whole, list).empty()) continue;
+    if (!answer.ok() || readings.size() == 1) return answer;
     nlohmann::json part = answer.value();
     if (!whole.is_null() && !member(whole, list).empty()) {
       for (const nlohmann::json& entry : member(part, list)) whole[list].push_back(entry);

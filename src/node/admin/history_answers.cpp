@@ -18,6 +18,13 @@ HoldQuery query_of(const NodeView& view, const json& question) {
   query.time = {question.value("from_ns", kLongAgo), question.value("to_ns", kNever)};
   query.limit = static_cast<std::size_t>(
       std::clamp<std::int64_t>(question.value("limit", std::int64_t{100}), 1, 10'000));
+  if (!question.contains("namespaces")) return query;
+  std::vector<AccessRules::Range> ranges;
+  for (const json& range : question["namespaces"]) {
+    if (ranges.size() < AccessRules::kRangesMax)
+      ranges.push_back({range.at(0), range.at(1), Access::kWatch});
+  }
+  query.visible = AccessRules(std::move(ranges));
   return query;
 }
 
@@ -32,14 +39,14 @@ json interval_answer(const Interval& time) {
 json hold_answer(const NodeView& view, const HoldStory::Whole& whole) {
   const HoldRecord& hold = whole.hold;
   json answer = owner_answer(view, *hold.owner);
-  answer.update({{"namespace", hold.namespace_id},
-                 {"key", hold.key},
-                 {"mode", wire::to_string(hold.mode)},
-                 {"token", hold.token},
-                 {"last_token", hold.last_token},
-                 {"count", hold.count},
-                 {"state", to_string(hold.step)},
-                 {"began", interval_answer(hold.began)}});
+  answer["namespace"] = hold.namespace_id;
+  answer["key"] = hold.key;
+  answer["mode"] = wire::to_string(hold.mode);
+  answer["token"] = hold.token;
+  answer["last_token"] = hold.last_token;
+  answer["count"] = hold.count;
+  answer["state"] = to_string(hold.step);
+  answer["began"] = interval_answer(hold.began);
   if (is_end(hold.step)) answer["ended"] = interval_answer(hold.ended);
   if (!reason_of(hold.step).empty()) answer["reason"] = reason_of(hold.step);
   if (hold.has_grant) answer["waited_us"] = hold.waited_us;
@@ -72,6 +79,7 @@ json gap_answer(const HistoryGap& gap) {
 
 json history_part(const NodeView& view, const json& question) {
   const HoldQuery query = query_of(view, question);
+  const bool is_loading = !view.history.has_read_files();
   // The table also has the holds whose beginning there was no room to record.
   LockLook look(query.limit, false,
                 {.key = query.key, .search = query.search, .namespace_id = query.namespace_id});
@@ -83,7 +91,7 @@ json history_part(const NodeView& view, const json& question) {
       if (holder.kind == wire::ClaimantKind::kHolds) held.push_back(record_of(look, entry, holder));
     }
   }
-  return {{"excerpts", view.history.select(query, held)}};
+  return {{"excerpts", view.history.select(query, held)}, {"loading", is_loading}};
 }
 
 json history_answer(const NodeView& view, const json& question) {
@@ -99,13 +107,23 @@ json history_answer(const NodeView& view, const json& question) {
   json answer{{"holds", json::array()}, {"gaps", json::array()}, {"tai_offset_ns", tai_offset_ns}};
   for (const NodeAnswer& each : gather(view, asked, history_part(view, asked))) {
     if (!each.ok()) note_incomplete(answer, each.failure());
+    if (each.answer.value("loading", false)) {
+      answer["loading"] = true;
+      note_incomplete(
+          answer,
+          "node " + each.name +
+              " is still reading its history's files, so earlier holds are missing: ask again");
+    }
     std::ranges::move(decode_excerpts(each.answer.value("excerpts", "")),
                       std::back_inserter(excerpts));
   }
   const HoldStory story = join_excerpts(excerpts, query_of(view, asked));
   for (const HoldStory::Whole& whole : story.holds)
     answer["holds"].push_back(hold_answer(view, whole));
-  for (const HistoryGap& gap : story.gaps) answer["gaps"].push_back(gap_answer(gap));
+  for (const HistoryGap& gap : story.gaps) {
+    if (gap.cause != HistoryGap::Cause::kStart || !answer.contains("loading"))
+      answer["gaps"].push_back(gap_answer(gap));
+  }
   answer["truncated"] = story.is_truncated;
   return answer;
 }

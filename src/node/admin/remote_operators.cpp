@@ -5,6 +5,7 @@
 
 #include "hw/tls/tls_link.hpp"
 #include "src/node/admin/admin.hpp"
+#include "src/node/admin/tenant_answers.hpp"
 
 namespace driftlock {
 namespace {
@@ -37,6 +38,24 @@ std::string asker_of(const NodeView& view, const std::string& identity, const st
   return "key " + view.names.of(id) + " (id " + std::to_string(id) + ") from " + host;
 }
 
+std::string names_for_team(const Tenants& tenants, const AccessRules& access) {
+  nlohmann::json spaces = nlohmann::json::array();
+  for (const auto& [id, rule] : tenants.rules) {
+    if (access.allow(id, Access::kWatch)) spaces.push_back({{"namespace", id}, {"rules", rule}});
+  }
+  add_namespace_names(tenants, spaces);
+  return nlohmann::json{{"namespaces", spaces}}.dump() + "\n";
+}
+
+// Leaves out what is deeply nested, since copying and writing JSON are recursive.
+nlohmann::json flat_question(const std::string& line) {
+  const auto is_flat = [](int depth, nlohmann::json::parse_event_t, const nlohmann::json&) {
+    return depth < 4;
+  };
+  const nlohmann::json question = nlohmann::json::parse(line, is_flat, false);
+  return question.is_object() ? question : nlohmann::json::object();
+}
+
 }  // namespace
 
 std::optional<SecretKey> RemoteOperators::find_key(const std::string& identity) const {
@@ -50,17 +69,22 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   const std::string asker = asker_of(view_, identity, host);
   if (!key) return refuse(asker, line, "this key is no longer accepted");
   const std::string name = "the key " + view_.names.of(key->client.id);
-  if (key->client.operate == OperatorRight::kNone)
-    return refuse(asker, line, name + " may not operate the service: it lacks the right `operate`");
+  const bool is_team = key->client.operate == OperatorRight::kNone;
   if (view_.cluster != nullptr && !view_.spread.has_caught_up()) {
     if (const std::string why = view_.spread.trouble(); !why.empty())
       return refuse(asker, line, why);
-    if (is_order(line)) {
+    if (is_order(line) || is_team) {
       return refuse(
           asker, line,
           "this node has not reached etcd since its start, so it does not know which keys "
           "are revoked: use another node, or this node's admin socket");
     }
+  }
+  if (is_team) {
+    Result<std::string> answer = answer_team(line, key->client);
+    if (!answer.ok()) return refuse(asker, line, name + answer.error().message);
+    note_question(asker);
+    return std::move(answer).value();
   }
   if (!is_order(line)) {
     note_question(asker);
@@ -70,6 +94,29 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   const bool acts = key->client.operate == OperatorRight::kAct;
   return answer_admin(line, view_, metrics_url_, asker,
                       acts ? AdminRole::kRemoteOperator : AdminRole::kWatcher);
+}
+
+// Operators wait for the same thread, so a key gets a fifth of its time, and four seconds at once.
+Result<std::string> RemoteOperators::answer_team(const std::string& line, const ClientKey& key) {
+  nlohmann::json question = flat_question(line);
+  if (question["command"] == "namespaces" && !is_order(line))
+    return names_for_team(*view_.settings.tenants(), key.access);
+  if (question["command"] != "history")
+    return Error{" may not operate the service: it lacks the right `operate`"};
+  const nlohmann::json space = question.value("namespace", nlohmann::json());
+  if (space.is_number_unsigned() && !key.access.allow(space, Access::kWatch))
+    return Error{" may not watch the namespace " + space.dump()};
+  if (key.access.restricted()) question["namespaces"] = nlohmann::json::array();
+  for (const AccessRules::Range& range : key.access.ranges()) {
+    if (range.access >= Access::kWatch) question["namespaces"].push_back({range.first, range.last});
+  }
+  const auto began = std::chrono::steady_clock::now();
+  auto& paid_at = paid_at_[key.id];
+  if (paid_at > began + std::chrono::seconds(20))
+    return Error{" has asked too much: wait some seconds"};
+  std::string answer = answer_admin(question.dump(), view_, metrics_url_, "", AdminRole::kWatcher);
+  paid_at = std::max(paid_at, began) + 5 * (std::chrono::steady_clock::now() - began);
+  return answer;
 }
 
 void RemoteOperators::note_failed_handshake(const std::string& identity,

@@ -28,6 +28,8 @@ class RemoteOperators {
   void note_failed_handshake(const std::string& identity, const std::string& host) const;
 
  private:
+  // For a key without the right `operate`. An Error says why the question is refused.
+  [[nodiscard]] Result<std::string> answer_team(const std::string& line, const ClientKey& key);
   [[nodiscard]] std::string refuse(const std::string& asker, const std::string& line,
                                    const std::string& why) const;
   void note_question(const std::string& asker);
@@ -35,6 +37,8 @@ class RemoteOperators {
   const NodeView& view_;
   const std::string& metrics_url_;
   std::map<std::string, std::chrono::steady_clock::time_point> noted_;  // askers of the last minute
+  // By key: when the time that a team's questions took is paid off.
+  std::map<std::uint64_t, std::chrono::steady_clock::time_point> paid_at_;
 };
 
 }  // namespace driftlock

@@ -19,7 +19,7 @@ Nanoseconds length_of(const HoldRecord& hold) {
 }  // namespace
 
 bool HoldQuery::matches(const HoldRecord& hold) const {
-  return (key.empty() || key == hold.key) &&
+  return (key.empty() || key == hold.key) && visible.allow(hold.namespace_id, Access::kWatch) &&
          namespace_id.value_or(hold.namespace_id) == hold.namespace_id &&
          search.matches(hold.key, hold.owner->client_id, hold.owner->description,
                         hold.owner->address);
@@ -185,9 +185,7 @@ HoldExcerpt HoldBook::select(const HoldQuery& query) const {
     for (const Shelved& each : *row) {
       const HoldRecord& hold = each.hold;
       if (hold.began.earliest > query.time.latest || !query.matches(hold)) continue;
-      const bool has_travelled = !hold.has_grant || hold.step == HoldStep::kMoved ||
-                                 hold.arrived_ns != instant_of(hold.began);
-      if (has_travelled || hold.ended.latest >= query.time.earliest) {
+      if (hold.has_travelled() || hold.ended.latest >= query.time.earliest) {
         found.push_back(&hold);
       } else if (!query.key.empty() &&
                  (last_before == nullptr || hold.token > last_before->token)) {

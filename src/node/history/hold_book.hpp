@@ -14,6 +14,7 @@
 #include "src/base/id_index.hpp"
 #include "src/node/history/hold_record.hpp"
 #include "src/node/lcore/claim_search.hpp"
+#include "src/wire/access.hpp"
 
 namespace driftlock {
 
@@ -23,6 +24,7 @@ struct HoldQuery {
   ClaimSearch search;
   Interval time{kLongAgo, kNever};
   std::size_t limit = 100;  // the newest
+  AccessRules visible{};    // the namespaces that the asker may watch
 
   // Ignores `time`.
   [[nodiscard]] bool matches(const HoldRecord& hold) const;

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "src/cluster/records/bytes.hpp"
+#include "src/node/history/hold_story.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/threads/repeat.hpp"
 
@@ -169,8 +170,11 @@ Nanoseconds HoldHistory::began_elsewhere(std::uint16_t namespace_id, std::string
   return has_moved ? instant_of(known->began) : kNever;
 }
 
+bool HoldHistory::has_read_files() const {
+  return files_read_.wait_for(kFilesAwaited) == std::future_status::ready;
+}
+
 std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRecord>& held) {
-  files_read_.wait_for(kFilesAwaited);
   const std::lock_guard guard(mutex_);
   read_trails();
   if (lossy_since_ns_ != kNever) end_vanished_holds();
@@ -195,6 +199,7 @@ std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRe
   };
   for (const PeerBook& copy : copies_) add(copy, copy.gone_ns);
   for (const PeerBook& each : earlier_) add(each, std::min(each.gone_ns, complete_since_ns_));
+  trim_excerpts(excerpts, query);
   return encode(excerpts);
 }
 

@@ -43,6 +43,8 @@ class HoldHistory {
   // When a hold began at another node; kNever if it began here, or is not recorded.
   [[nodiscard]] Nanoseconds began_elsewhere(std::uint16_t namespace_id, std::string_view key,
                                             std::uint64_t token) const;
+  // Waits briefly. Until this is true, select() lacks the holds of earlier incarnations.
+  [[nodiscard]] bool has_read_files() const;
   // The encoded excerpts of this node's records and of its copies. `held`: from the lock table.
   [[nodiscard]] std::string select(const HoldQuery& query, const std::vector<HoldRecord>& held);
   // Answers another node's PeerTopic::kHistory.

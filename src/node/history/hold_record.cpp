@@ -69,6 +69,10 @@ struct ExcerptReader {
 
 }  // namespace
 
+bool HoldRecord::has_travelled() const {
+  return !has_grant || step == HoldStep::kMoved || arrived_ns != instant_of(began);
+}
+
 void HoldRecord::inherit(const HoldRecord& other) {
   if (owner->description.empty() && other.owner->address.udp_port != 0) owner = other.owner;
   if (has_grant || (!other.has_grant && other.began.latest >= began.latest)) return;

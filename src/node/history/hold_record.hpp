@@ -37,6 +37,8 @@ struct HoldRecord {
 
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);
+  // Whether the hold came from another node or incarnation, or went to one.
+  [[nodiscard]] bool has_travelled() const;
 };
 
 struct HistoryGap {

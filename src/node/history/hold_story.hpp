@@ -15,6 +15,9 @@ struct HoldStory {
   bool is_truncated = false;
 };
 
+// Drops holds that cannot be among the newest of the query, so that the answer of a node does not
+// grow with the number of its excerpts.
+void trim_excerpts(std::vector<HoldExcerpt>& excerpts, const HoldQuery& query);
 // Uses the original of each incarnation's records, or else the newest copy.
 [[nodiscard]] HoldStory join_excerpts(const std::vector<HoldExcerpt>& excerpts,
                                       const HoldQuery& query);

@@ -168,7 +168,7 @@ def case_a_key_without_the_right_is_refused(service):
             assert ended.returncode == code and cause in ended.stderr, ended
     assert before == (cluster.ask("key", "list", key="monitor"), cluster.ask("namespace", key="monitor"))
     assert cluster.slots() == {1: 1024} and not (service.folder / "added").exists()
-    for question in ["status"], ["holders"], ["history"], ["clients"], ["cluster"], ["clock"], ["predict"]:
+    for question in ["status"], ["holders"], ["clients"], ["cluster"], ["clock"], ["predict"]:
         assert [cluster.call(*question, key=key).returncode for key in ("monitor", "program")] == [0, 1], question
     assert cluster.call("run", "job", "--", "true", key="monitor").returncode == 125
     service.nodes[1].wait_for("event=operator_refused .*key program .*from 10.79.0.100")
