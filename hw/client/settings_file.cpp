@@ -70,6 +70,10 @@ Result<SettingsFile> read_settings_file(const SettingsPath& file) {
   if (!table.ok()) return table.error();
   const Status read = read_table(table.value(), settings);
   if (!read.ok()) return Error{file.path + ": " + read.error().message};
+  if (!settings.key_file.empty() && !std::filesystem::exists(settings.key_file, ignored)) {
+    const auto beside = std::filesystem::path(file.path).parent_path() / settings.key_file;
+    if (std::filesystem::exists(beside, ignored)) settings.key_file = beside;
+  }
   return settings;
 }
 

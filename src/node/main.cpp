@@ -60,6 +60,8 @@ int check_config(const CommandLine& line) {
   for (const std::string& message : check_start(options))
     wrong.push_back(line.check + ": " + message);
   if (!wrong.empty()) return complain(wrong);
+  for (const std::string& warning : repeated_rules(options.namespaces.rules))
+    std::fprintf(stderr, "driftlockd: warning: %s\n", warning.c_str());
   std::printf("%s: good\n", line.check.c_str());
   return 0;
 }
@@ -158,6 +160,8 @@ void await_first_grants(int signals, const Node& node) {
 
 int serve(const Options& options, Node::Edited edited) {
   start_log(options.log);
+  for (const std::string& warning : repeated_rules(options.namespaces.rules))
+    log_line(LogLevel::kWarning, warning);
   const int signals = open_signals();
   const ServiceManager manager;
   Result<std::unique_ptr<Node>> node = Node::start(options, std::move(edited));

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/BurntSushi/toml"
 )
@@ -27,7 +28,17 @@ func readSettings(path string) (file settingsFile, err error) {
 	if err != nil {
 		return settingsFile{}, fmt.Errorf("%s: %w", path, err)
 	}
+	if file.KeyFile != "" && !filepath.IsAbs(file.KeyFile) && !fileExists(file.KeyFile) {
+		if beside := filepath.Join(filepath.Dir(path), file.KeyFile); fileExists(beside) {
+			file.KeyFile = beside
+		}
+	}
 	return file, nil
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // hostSettings returns what the file contributes to the configuration.

@@ -100,7 +100,7 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
   Result<std::vector<OwnLock>> locks = connection.client->held();
-  if (!locks.ok()) return report.fail(kExitUnreachable, "no_answer", locks.error().message);
+  if (!locks.ok()) return fail_question(report, locks.error());
   complete_names(*connection.client, settings.namespace_id, locks.value());
   const bool holds_any = !locks->empty();
   const bool is_cut = filter_own(settings, locks.value());
@@ -271,7 +271,7 @@ int watch_command(const WatchSettings& settings, const Report& report) {
   };
   if (settings.once) {
     const Result<LockClaims> claims = connection.client->who(settings.key);
-    if (!claims.ok()) return report.fail(kExitUnreachable, "no_answer", claims.error().message);
+    if (!claims.ok()) return fail_question(report, claims.error());
     show(claims);
     return kExitOk;
   }

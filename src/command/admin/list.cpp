@@ -27,7 +27,7 @@ int list_command(const ListSettings& settings, const Report& report) {
   if (!connection.client)
     return report.fail(connection.exit_code, "no_session", connection.message);
   const Result<std::vector<LockInUse>> locks = connection.client->list(settings.prefix);
-  if (!locks.ok()) return report.fail(kExitUnreachable, "no_answer", locks.error().message);
+  if (!locks.ok()) return fail_question(report, locks.error());
   nlohmann::json found = nlohmann::json::array();
   std::string lines;
   for (const LockInUse& lock : locks.value()) {

@@ -52,4 +52,7 @@ struct Taken {
 // Describes a holder or waiter in words.
 [[nodiscard]] std::string describe_claimant(const Claimant& claimant);
 
+// Reports why a Client's question has failed, and returns the exit code.
+[[nodiscard]] int fail_question(const Report& report, const Error& error);
+
 }  // namespace driftlock::cli

@@ -33,7 +33,7 @@ std::uint64_t enclosing_token(const std::string& key) {
 
 int print_value(Client& client, const std::string& key, const Report& report) {
   const Result<LockClaims> claims = client.who(key);
-  if (!claims.ok()) return report.fail(kExitUnreachable, "no_answer", claims.error().message);
+  if (!claims.ok()) return fail_question(report, claims.error());
   if (claims->value.empty()) {
     return report.fail(kExitRefused, "no_value",
                        printable(key) + (claims->holders == 0 ? " is free" : " has no value"));

@@ -128,6 +128,22 @@ Result<std::vector<NamespaceOptions>> parse_namespace_rules(const std::string& t
   return spaces;
 }
 
+std::vector<std::string> repeated_rules(const std::string& text) {
+  std::vector<std::string> warnings;
+  for (const std::string_view line : parts_of(text, ';')) {
+    const std::size_t colon = line.find(':');
+    std::set<std::string_view> keys;
+    for (const std::string_view part : parts_of(line.substr(colon + 1), ',')) {
+      const std::string_view key = trimmed(part.substr(0, part.find('=')));
+      if (keys.insert(key).second) continue;
+      warnings.push_back("namespaces.rules: " + std::string(key) +
+                         " is given twice for namespace " +
+                         std::string(trimmed(line.substr(0, colon))) + "; the last value counts");
+    }
+  }
+  return warnings;
+}
+
 RuleTable split_namespace_rules(const std::string& text) {
   RuleTable rules;
   const Status read = visit_rules(text, [&rules](std::uint16_t id, const NamespaceRule& rule) {

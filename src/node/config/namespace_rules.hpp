@@ -19,5 +19,7 @@ using RuleTable = std::map<std::uint16_t, NamespaceRule>;
 // `text` must be valid.
 [[nodiscard]] RuleTable split_namespace_rules(const std::string& text);
 [[nodiscard]] Result<NamespaceOptions> options_of_rule(std::uint16_t id, const NamespaceRule& rule);
+// A warning for each key that one rule has twice. Earlier releases accept that, so it is no error.
+[[nodiscard]] std::vector<std::string> repeated_rules(const std::string& text);
 
 }  // namespace driftlock

@@ -1,12 +1,15 @@
 """An order reaches the service that was named, and a key has only the rights that it was given."""
 
+import gc
+import json
 import os
 import shutil
 import subprocess
 import sys
+from unittest import mock
 
 from harness import key_entry, until
-from service import NEXT_KEY, run_cases
+from service import NEXT_KEY, Service, driftlock, run_cases
 
 THIRD_KEY = "7c" * 32
 
@@ -43,6 +46,74 @@ def case_a_namespace_is_not_taken_for_a_limit(service):
         assert code == 2 and "--namespace does not limit" in said, said
     assert command("keygen", DRIFTLOCK_NAMESPACE="7")[0] == 0
     assert "too long" in service.command(1, "key", "revoke", "x" * 9000)[1]
+
+
+def case_a_team_asks_only_about_its_namespaces(service: Service) -> None:
+    team = key_entry(2, NEXT_KEY, write="7", watch="9")
+    service.write("keys", key_entry() + team)
+    service.write("team", team)
+    config = service.write("team.toml", 'server = "127.0.0.1"\nkey_file = "team"\n')
+    node = service.start(admin__address="127.0.0.1:4780", namespaces__rules="7: name=a, name=billing; 8: name=other")
+    node.wait_for("name is given twice for namespace 7")
+    for space in 7, 9, 8:
+        service.ask(1, "-n", space, "run", "job", "--wait", "30s", "--", "true")
+    for words, seen in (([], [7, 9]), (["--limit", "1"], [9]), (["billing:job"], [7]), (["-n", "billing"], [7]),
+                        (["--search", "job"], [7, 9]), (["other:job"], [])):
+        code, said = command("--config", config, "--json", "history", *words)
+        assert code == 0 and [hold["namespace"] for hold in json.loads(said)["holds"]] == seen, (words, said)
+    for question in ["history"], ["list"], ["value", "job"], ["watch", "job", "--once"]:
+        code, said = command("--config", config, "--json", "-n", "8", *question)
+        assert code == 1 and json.loads(said)["error"] == "denied", said
+    assert command("--config", config, "namespace") == (0, "7  name=billing\n")
+    with mock.patch.dict(os.environ, DRIFTLOCK_CONFIG=config):
+        assert driftlock.settings.host_settings(None).key_file == str(service.folder / "team")
+
+
+def case_a_history_that_loads_is_not_empty(service: Service) -> None:
+    (service.folder / "n1/history").mkdir(parents=True)
+    os.mkfifo(slow := service.folder / "n1/history/long.1.jsonl")
+    service.start()
+    for words in ["job"], ["job", "--at", "1h ago"]:
+        said = service.command(1, "history", *words)[1]
+        assert "still reading" in said and "no such hold" not in said and "begins here" not in said, said
+    slow.write_text("")
+    until("the files are read", lambda: "no such hold" in service.command(1, "history", "job")[1])
+
+
+def case_a_node_without_room_for_keys_takes_a_revocation(service: Service) -> None:
+    service.start_etcd()
+    service.start(1)
+    service.write("keys", "".join(key_entry(number, f"{number:064x}") for number in range(2, 4098)) + key_entry())
+    service.ask(1, "reload-keys")
+    service.start(2)
+    service.settled()
+    assert "4,096 new key ids" in service.command(1, "key", "add", "late")[1]
+    late = service.ask(2, "key", "add", "late")
+    assert late["in_effect_at"] == [2], late
+    service.ask(2, "key", "revoke", 1)
+    until("node 1 has the revocation", lambda: key_with_id(service, 1)["revoked"])
+    until("node 1 tells what it needs", lambda: "4,096 new key ids" in service.command(1, "status")[1])
+    service.restart(1)
+    until("node 1 has the key", lambda: "late" in service.command(1, "key")[1])
+
+
+def case_an_old_ticket_is_refused_after_a_rotation(service: Service) -> None:
+    service.start_etcd()
+    service.three_nodes()
+    with mock.patch.dict(os.environ, DRIFTLOCK_LIBRARY="none"):
+        client = service.client("127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780")
+    locks = [client.lock(f"lock {number}", wait=60) for number in range(30)]
+    tickets = {hold: hold.ticket for hold in gc.get_objects() if isinstance(hold, driftlock.core.hold.Hold)}
+    assert service.ask(1, "cluster", "rotate-key")["slots_with_old_tickets"] == 0
+    for node in service.nodes.values():
+        node.wait_for("old_tickets_refused")
+    assert len(tickets) == len(locks) and all(hold.ticket != old for hold, old in tickets.items())
+    stale = next(hold for hold in tickets if hold.token == locks[0].token)
+    stale.ticket = tickets[stale]
+    service.fail_over(service.ask(1, "cluster", "where", "lock 0")["node"])
+    until("the old ticket is refused", lambda: not locks[0].still_held())
+    until("the others are reclaimed", lambda: len(client.list_locks("lock ")) == len(locks) - 1)
+    assert all(each.still_held() for each in locks[1:])
 
 
 def case_rights_stay_with_their_key(service):

@@ -65,4 +65,8 @@ def _read(path: str) -> dict[str, Any]:
             raise DriftlockError(f"{path}: unknown setting {name}")
         if type(value) is not _TYPES[name]:
             raise DriftlockError(f"{path}: {name} must be {'a string' if _TYPES[name] is str else 'a whole number'}")
+    if settings.get("key_file") and not os.path.exists(settings["key_file"]):
+        beside = os.path.join(os.path.dirname(path), settings["key_file"])
+        if os.path.exists(beside):
+            settings["key_file"] = beside
     return settings
