@@ -111,6 +111,8 @@ def check_rolling_restart(stack: contextlib.ExitStack, api: ApiServer, router: N
     client = stack.enter_context(Pod(api, router, folder, "client", api.get("pod", "example-client")["spec"]))
     job = client.start(hosts=f"{address} driftlock.driftlock.svc")
     assert job.wait() == 0 and "holds nightly" in job.output, job.output
+    assert "0:nightly" in run([sys.argv[2], "--admin", f"tls://{address}", "--key-file", folder / "client.key",
+                               "history", "nightly"], client.namespace)
 
 
 def main() -> None:

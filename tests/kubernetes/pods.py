@@ -88,10 +88,10 @@ class Pod(Host):
 
 def translate(router: Namespace, service: dict, pods: list[Pod]) -> None:
     """Sends new flows to one of these pods. Unlike kube-proxy, it leaves old flows with the pods that have gone."""
-    (port,) = service["spec"]["ports"]
     targets = ", ".join(f"{index}: {pod.address}" for index, pod in enumerate(pods))
+    rules = "".join(
+        f"add rule ip service in ip daddr {service['spec']['clusterIP']} {port['protocol'].lower()} "
+        f"dport {port['port']} dnat to numgen random mod {len(pods)} map {{ {targets} }} : {port['targetPort']};"
+        for port in service["spec"]["ports"])
     run(["nft", "add table ip service; flush table ip service;"
-         "add chain ip service in { type nat hook prerouting priority dstnat; };"
-         f"add rule ip service in ip daddr {service['spec']['clusterIP']} {port['protocol'].lower()} "
-         f"dport {port['port']} dnat to numgen random mod {len(pods)} map {{ {targets} }} : {port['targetPort']}"],
-        router)
+         "add chain ip service in { type nat hook prerouting priority dstnat; };" + rules], router)

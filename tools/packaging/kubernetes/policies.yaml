@@ -4,6 +4,7 @@ metadata:
   name: driftlock
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow  # a pod that is not ready must not block its host's drain
   selector:
     matchLabels: {app: driftlock}
 ---
@@ -25,6 +26,11 @@ spec:
         - namespaceSelector: {}  # the agent reports a death from its own address too
           podSelector:
             matchLabels: {app: driftlock-agent}
+    - ports: [{port: 4780, protocol: TCP}]  # admin.address: operators, and teams for their history
+      from:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: {driftlock/client: "true"}
     - ports: [{port: 4782, protocol: UDP}]
       from:
         - podSelector:

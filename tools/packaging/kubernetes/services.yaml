@@ -7,6 +7,7 @@ spec:
   selector: {app: driftlock}
   ports:
     - {name: locks, port: 4780, protocol: UDP}
+    - {name: admin, port: 4780, protocol: TCP}
 ---
 # Names each pod, for Prometheus and for people.
 apiVersion: v1

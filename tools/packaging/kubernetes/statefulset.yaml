@@ -44,6 +44,7 @@ spec:
               valueFrom: {configMapKeyRef: {name: driftlock-etcd, key: ETCD_ENDPOINTS}}
           ports:
             - {name: locks, containerPort: 4780, protocol: UDP}
+            - {name: admin, containerPort: 4780, protocol: TCP}
             - {name: peers, containerPort: 4782, protocol: UDP}
             - {name: http, containerPort: 9478}
           startupProbe:
