@@ -10,6 +10,7 @@
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/arguments.hpp"
 #include "src/command/commands.hpp"
+#include "src/command/common_options.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -96,7 +97,23 @@ void note_origins(const CLI::App& app, Settings& settings) {
     settings.server_origin = is_typed("--server") ? Origin::kOption : Origin::kEnvironment;
   if (is_typed("--admin")) settings.admin_origin = Origin::kOption;
   settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
-  settings.has_namespace_option = is_typed("--namespace");
+}
+
+TypedLine typed_line(const CLI::App& app) {
+  const CLI::App& command = *app.get_subcommands().front();
+  TypedLine line{command.get_name(), "", {}};
+  if (!command.get_subcommands().empty())
+    line.action = command.get_subcommands().front()->get_name();
+  for (const CLI::App* level : {&app, &command}) {
+    for (const CLI::Option* option : level->parse_order()) {
+      if (option->nonpositional()) {
+        line.options.push_back(option->get_name());
+      } else if (line.action.empty() && !option->results().empty()) {
+        line.action = option->results().front();
+      }
+    }
+  }
+  return line;
 }
 
 // `name` is empty unless --namespace has given one.
@@ -155,7 +172,8 @@ int main_with(int argc, char** argv) {
   settings.command = std::move(arguments.command);
   note_origins(app, settings);
   settings.timeout_behind = arguments.timeout_behind;
-  return after_output(run_in_namespace(line, settings, namespace_name));
+  const int code = check_common_options(typed_line(app), settings, Report(settings.json));
+  return after_output(code != kExitOk ? code : run_in_namespace(line, settings, namespace_name));
 }
 
 }  // namespace

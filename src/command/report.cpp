@@ -46,6 +46,7 @@ int after_output(int code) {
 void Report::result(const nlohmann::json& object, const std::string& text) const {
   std::printf("%s\n", json_ ? line_of(object).c_str() : for_terminal(text).c_str());
   std::fflush(stdout);  // whoever waits at the other end of a pipe waits for this line
+  if (object.contains("done_at")) note("done at " + object.value("done_at", ""));
 }
 
 void Report::note(const std::string& text) const {

@@ -15,7 +15,8 @@ class Report {
   explicit Report(bool json) : json_(json) {}
   [[nodiscard]] bool json() const { return json_; }
 
-  // A result: `object` with --json, `text` without.
+  // A result: `object` with --json, `text` without. A note names the service that has taken an
+  // order.
   void result(const nlohmann::json& object, const std::string& text) const;
   // A progress note on standard error; omitted with --json.
   void note(const std::string& text) const;

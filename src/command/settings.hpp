@@ -41,7 +41,6 @@ struct Settings {
   std::string admin = "/run/driftlock/admin.sock";
   Origin server_origin = Origin::kDefault;
   Origin admin_origin = Origin::kDefault;
-  bool has_namespace_option = false;
   bool timeout_behind = false;  // --timeout follows the subcommand
   bool json = false;
 

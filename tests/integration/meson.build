@@ -137,7 +137,12 @@ test('cluster_moves_lcores', python,
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
 
-foreach name : ['backup', 'remote_operation', 'rights', 'tenants']
+foreach name, plan : {'key_model': ['integration', {'SEED': '1', 'ROUNDS': '4'}], 'key_model_long': ['chaos', {}]}
+  test(name, python, args: [files('security/key_model_test.py'), driftlockd, driftlock_exe],
+    env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
+endforeach
+
+foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'tenants']
   test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 600)
 endforeach

@@ -26,16 +26,6 @@ bool gives_order(const json& question) {
          (action != "list" && action != "show" && action != "where" && action != "busiest");
 }
 
-// An order that reaches further than `-n` says is refused. A default namespace is for locks only.
-Status check_scope(const Settings& settings, const json& order) {
-  const std::string command = order.value("command", "");
-  const bool is_for_all = (command == "keys" || command == "predict") && gives_order(order);
-  if (!is_for_all || !settings.has_namespace_option) return done();
-  return Error{std::string("nothing was changed: --namespace does not limit this command; ") +
-               (command == "keys" ? "a key's namespaces are set by --write, --read and --watch"
-                                  : "`driftlock namespace set` has a rule for one namespace")};
-}
-
 // A team's host has a server and a key, but no admin socket.
 Settings with_way_for(const json& question, Settings settings) {
   const std::string command = question.value("command", "");
@@ -61,8 +51,6 @@ AdminAnswer ask_admin(const Settings& settings, const json& question) {
                         "tls://HOST"},
             kExitUsage, "ambiguous"};
   }
-  if (const Status scope = check_scope(settings, question); !scope.ok())
-    return {scope.error(), kExitUsage, "usage"};
   constexpr std::size_t kLineBytesMax = 8192;  // a node closes the connection beyond that
   if (question_line(question).size() > kLineBytesMax)
     return {Error{"the arguments are too long: a node takes 8 KiB at most"}, kExitUsage, "usage"};

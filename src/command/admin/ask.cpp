@@ -177,6 +177,7 @@ int status_command(const StatusSettings& settings, const Report& report) {
       status,
       "node      " + text(status, "node") + "  version " + text(status, "version") + "  epoch " +
           text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond) +
+          (status.contains("cluster_name") ? "  cluster " + shown(status, "cluster_name") : "") +
           (is_good ? "\nhealth    good" : describe_problems(status) + describe_deadlocks(waits)) +
           "\nsessions  " + text(status, "sessions") + " of " + text(status, "sessions_max") +
           "\nlocks     " + text(status, "locks") + " of " + text(status, "locks_max") +

@@ -108,7 +108,9 @@ int release_holds(const Settings& settings, json result, const Report& report) {
       return answer.fail(report);
     }
     released.push_back(hold);
-    if (answer.value().contains("warning")) result["warning"] = answer.value()["warning"];
+    for (const char* field : {"warning", "done_at"}) {
+      if (answer.value().contains(field)) result[field] = answer.value()[field];
+    }
   }
   std::string lines = describe_holds(released) + "released: " + std::to_string(released.size()) +
                       " of " + std::to_string(result["holds"].size());
@@ -150,8 +152,7 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
   if (!settings.prefix.empty() || !settings.of_client.empty())
     return release_many(settings, report);
   if (settings.key.empty()) {
-    return report.fail(kExitUsage, "usage",
-                       "give a lock's name, --prefix or --client");
+    return report.fail(kExitUsage, "usage", "give a lock's name, --prefix or --client");
   }
   if (const Status checked = check_lock_name(settings.key); !checked.ok())
     return report.fail(kExitUsage, "usage", checked.error().message);

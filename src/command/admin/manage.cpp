@@ -54,7 +54,6 @@ std::string describe_client(const json& client) {
 int clients_command(const SearchSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, question_for("clients", settings));
   if (!answer.ok()) return answer.fail(report);
-  if (settings.has_namespace) report.note("this list is not limited to a namespace");
   std::string lines;
   for (const json& client : member(answer.value(), "clients")) {
     lines += (lines.empty() ? "" : "\n") + describe_client(client);

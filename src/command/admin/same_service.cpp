@@ -55,6 +55,13 @@ bool is_host_of_admin(const Settings& settings, const SocketAddress& server) {
 
 Status check_same_service(const Settings& settings, AdminLink& link) {
   if (!needs_comparing(settings)) return done();
+  const Result<std::string> other = other_service(settings, link);
+  if (!other.ok()) return other.error();
+  if (other->empty()) return done();
+  return Error{other.value() + ". Name the service with --admin, and without --server"};
+}
+
+Result<std::string> other_service(const Settings& settings, AdminLink& link) {
   const Result<std::vector<std::string>> nodes = ask_for_nodes(link);
   if (!nodes.ok()) return nodes.error();
   const std::vector<SocketAddress> servers = resolved(settings.server);
@@ -63,12 +70,11 @@ Status check_same_service(const Settings& settings, AdminLink& link) {
       if (node.endpoint().udp_port != server.endpoint().udp_port) continue;
       if (node.is_any() ? is_host_of_admin(settings, server)
                         : node.endpoint().same_host(server.endpoint()))
-        return done();
+        return std::string();
     }
   }
-  return Error{"the server is " + settings.server + ", but orders go to " + settings.admin +
-               ", whose service is at " + joined(nodes.value(), ", ") +
-               ". Name the service with --admin, and without --server"};
+  return "the server is " + settings.server + ", but " + settings.admin +
+         " belongs to the service at " + joined(nodes.value(), ", ");
 }
 
 }  // namespace driftlock::cli

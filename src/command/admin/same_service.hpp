@@ -9,5 +9,7 @@ namespace driftlock::cli {
 // An Error if the user means the service at `settings.server`, and `link` leads to none of its
 // nodes.
 [[nodiscard]] Status check_same_service(const Settings& settings, AdminLink& link);
+// Says how the link's service differs from the server's; empty if they are the same.
+[[nodiscard]] Result<std::string> other_service(const Settings& settings, AdminLink& link);
 
 }  // namespace driftlock::cli

@@ -76,7 +76,6 @@ int list_entries(const Settings& settings, const Report& report, const char* com
                  std::string (*describe)(const json&)) {
   const AdminAnswer answer = ask_admin(settings, {{"command", command}});
   if (!answer.ok()) return answer.fail(report);
-  if (settings.has_namespace) report.note("this list is not limited to a namespace");
   std::vector<std::string> lines;
   for (const json& each : member(answer.value(), command)) lines.push_back(describe(each));
   report.result(answer.value(),

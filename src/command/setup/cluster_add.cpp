@@ -163,6 +163,7 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
   report.result({{"directory", wish.directory},
                  {"nodes", plan->names},
                  {"node", id.value()},
+                 {"done_at", text(files.value(), "done_at")},
                  {"not_copied", inherited.left_out}},
                 wish.directory + " has the files of node " + std::to_string(id.value()) +
                     ", with the cluster's secrets. Next:\n  " + joined(plan->steps, "\n  ") +

@@ -84,12 +84,6 @@ std::string key_entry(std::uint64_t id, const std::string& name, const std::stri
 int keygen_command(const KeygenSettings& settings, const Report& report) {
   if (printable(settings.name) != settings.name)
     return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
-  if (settings.has_namespace_option) {
-    return report.fail(
-        kExitUsage, "usage",
-        "--namespace does not limit a key: add `write = \"NUMBER\"` to its entry, or "
-        "use `driftlock key add NAME --write NUMBER`");
-  }
   const std::string key = format_key(random_seed());
   const bool adds = !settings.add_to.empty();
   const bool creates = adds && access(settings.add_to.c_str(), F_OK) != 0;

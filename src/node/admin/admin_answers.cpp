@@ -112,6 +112,7 @@ json status_answer(const NodeView& view, const json& question, const std::string
               {"lcores", lcore_answers(lcores)},
               {"totals", totals_answer(view)},
               {"metrics", metrics_url}};
+  if (view.cluster != nullptr) answer["cluster_name"] = options.cluster.name;
   if (has_names) answer["quotas"] = quota_answers(view);
   if (trouble != nullptr) answer["not_ready_because"] = trouble->text;
   const PredictorReport predictor = view.predictor.report();
@@ -374,6 +375,13 @@ void audit_order(const NodeView& view, const json& question, const json& answer,
     view.audit.note("order", {{"order", json_line(question)}, {"by", asker}});
 }
 
+// Most clusters have the default name, so the node's address is needed too.
+std::string name_of_service(const NodeView& view) {
+  return (view.cluster != nullptr ? "cluster " + view.options.cluster.name + ", node "
+                                  : "the single node ") +
+         view.name + " (" + view.lcores.front()->shard->address() + ")";
+}
+
 // Nothing else can be asked or ordered from another node, and nothing is passed on again.
 json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   question.erase("scope");
@@ -405,6 +413,7 @@ std::string answer_admin(const std::string& line, const NodeView& view,
   take_names_from_bytes(question);
   json answer = answer_question(question, view, metrics_url, asker, role);
   audit_order(view, question, answer, asker);
+  if (!answer.contains("error") && !only_asks(question)) answer["done_at"] = name_of_service(view);
   add_ids_as_text(answer);
   add_namespace_names(*view.settings.tenants(), answer);
   return json_line(std::move(answer)) + "\n";
