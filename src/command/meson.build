@@ -1,14 +1,13 @@
 # The `driftlock` command. tools/driftlock links it.
 
-# Shared with driftlock-clock.
+# Shared with driftlock-clock. Not `wiring`: it parses and prints long answers.
 command_common_lib = static_library('driftlock_command_common',
   'admin/admin_link.cpp',
   'admin/admin_socket.cpp',
   'admin/same_service.cpp',
   'report.cpp',
   'words.cpp',
-  dependencies: [base_dep, json_dep, hw_client_dep, hw_tls_dep],
-  override_options: wiring)
+  dependencies: [base_dep, json_dep, hw_client_dep, hw_tls_dep])
 
 subdir('text')
 subdir('clock')
@@ -20,6 +19,7 @@ subdir('admin')
 
 # Not `wiring`: unoptimized, the parser of options slows every command down.
 command_lib = static_library('driftlock_command',
+  'admin/history.cpp',  # it formats up to 10,000 rows
   'arguments.cpp',
   'clock_tools.cpp',
   'command_syntax.cpp',

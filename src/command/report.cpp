@@ -1,5 +1,6 @@
 #include "src/command/report.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -25,6 +26,8 @@ std::string line_of(nlohmann::json object) {
 
 // Names come from clients and files. None may control the terminal, even if a caller forgets that.
 std::string for_terminal(std::string_view text) {
+  if (std::ranges::all_of(text, [](char c) { return c == '\n' || (c >= ' ' && c <= '~'); }))
+    return std::string(text);
   std::string shown;
   for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
     shown += printable(text.substr(0, end)) + '\n';

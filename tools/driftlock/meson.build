@@ -1,5 +1,6 @@
 # The sources are in src/command. Scripts find the program under this folder of the build.
-driftlock_exe = executable('driftlock', link_whole: command_lib, install: true)
+# Of an inline function's copies the linker keeps the first, so optimized objects go first.
+driftlock_exe = executable('driftlock', link_whole: [command_lib, command_common_lib], install: true)
 driftlock_clock_exe = executable('driftlock-clock', link_whole: clock_commands_lib, install: true)
 
 # The man page gets its list of commands and options from the program. A cross build has no such list.

@@ -64,7 +64,7 @@ AdminAnswer ask_admin(const Settings& settings, const json& question) {
   const Result<std::string> line = link.exchange(question_line(question));
   if (!line.ok()) return {line.error(), kExitUnreachable, "no_answer"};
   Result<json> answer = json::parse(line.value(), nullptr, false);
-  take_names_from_bytes(*answer);
+  if (line->find("_bytes\"") != std::string::npos) take_names_from_bytes(*answer);
   if (answer->is_discarded())
     return {Error{"the node's answer is not JSON"}, kExitUnreachable, "no_answer"};
   if (!answer->is_object() || !answer->contains("error")) return {std::move(answer), kExitOk, ""};

@@ -160,12 +160,14 @@ std::string describe_history(const json& found) {
   for (const json& gap : member(found, "gaps"))
     in_order.emplace(gap.value("earliest_ns", number(gap, "latest_ns")), words.of_gap(gap));
   const bool is_loading = found.contains("loading");
-  if (!is_loading && member(found, "holds").empty()) {
+  const json none;
+  const json& holds = found.contains("holds") ? found["holds"] : none;  // too long for a copy
+  if (!is_loading && holds.empty()) {
     in_order.emplace(kNever, in_order.empty()
                                  ? "there was no such hold at that time"
                                  : "no such hold is recorded; what happened in a gap is unknown");
   }
-  for (const json& hold : member(found, "holds"))
+  for (const json& hold : holds)
     in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
   std::vector<std::string> lines{member(found, "truncated") == true
                                      ? "... there are earlier holds: --limit and --at show them"

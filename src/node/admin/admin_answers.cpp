@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/base/json_ids.hpp"
 #include "src/base/json_names.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/admin/admin_orders.hpp"
+#include "src/node/admin/answer_line.hpp"
 #include "src/node/admin/backup_answer.hpp"
 #include "src/node/admin/client_answers.hpp"
 #include "src/node/admin/client_problems.hpp"
@@ -362,11 +362,6 @@ json answer_question(const json& question, const NodeView& view, const std::stri
   }
 }
 
-std::string json_line(json value) {
-  add_names_as_bytes(value);
-  return value.dump(-1, ' ', false, json::error_handler_t::replace);
-}
-
 void audit_order(const NodeView& view, const json& question, const json& answer,
                  const std::string& asker) {
   const bool goes_on =
@@ -414,9 +409,7 @@ std::string answer_admin(const std::string& line, const NodeView& view,
   json answer = answer_question(question, view, metrics_url, asker, role);
   audit_order(view, question, answer, asker);
   if (!answer.contains("error") && !only_asks(question)) answer["done_at"] = name_of_service(view);
-  add_ids_as_text(answer);
-  add_namespace_names(*view.settings.tenants(), answer);
-  return json_line(std::move(answer)) + "\n";
+  return answer_line(*view.settings.tenants(), std::move(answer));
 }
 
 bool is_order(const std::string& line) {

@@ -1,3 +1,7 @@
+# Not `wiring`: these handle each row of a long answer.
+node_rows_lib = static_library('driftlock_node_rows', 'answer_line.cpp', 'history_answers.cpp',
+  dependencies: [cluster_dep, predict_dep, json_dep, prometheus_dep])
+
 node_admin_lib = static_library('driftlock_node_admin',
   'admin.cpp',
   'admin_answers.cpp',
@@ -10,7 +14,6 @@ node_admin_lib = static_library('driftlock_node_admin',
   'cluster_answers.cpp',
   'cluster_problems.cpp',
   'health.cpp',
-  'history_answers.cpp',
   'holder_answers.cpp',
   'key_rotation.cpp',
   'refused_clients.cpp',
@@ -19,5 +22,6 @@ node_admin_lib = static_library('driftlock_node_admin',
   'tenant_answers.cpp',
   'ticket_renewal.cpp',
   'whole_cluster.cpp',
+  link_with: node_rows_lib,
   dependencies: [cluster_dep, predict_dep, json_dep, prometheus_dep, hw_tls_dep],
   override_options: wiring)

@@ -5,7 +5,7 @@
 
 #include "hw/tls/tls_link.hpp"
 #include "src/node/admin/admin.hpp"
-#include "src/node/admin/tenant_answers.hpp"
+#include "src/node/admin/answer_line.hpp"
 
 namespace driftlock {
 namespace {
@@ -43,8 +43,7 @@ std::string names_for_team(const Tenants& tenants, const AccessRules& access) {
   for (const auto& [id, rule] : tenants.rules) {
     if (access.allow(id, Access::kWatch)) spaces.push_back({{"namespace", id}, {"rules", rule}});
   }
-  add_namespace_names(tenants, spaces);
-  return nlohmann::json{{"namespaces", spaces}}.dump() + "\n";
+  return answer_line(tenants, {{"namespaces", spaces}});
 }
 
 // Leaves out what is deeply nested, since copying and writing JSON are recursive.

@@ -230,13 +230,4 @@ json namespaces_answer(const NodeView& view, const json& question) {
   return answer;
 }
 
-void add_namespace_names(const Tenants& tenants, json& answer) {
-  if (!answer.is_structured() || tenants.rules.empty()) return;
-  for (json& member : answer) add_namespace_names(tenants, member);
-  const auto id = answer.find("namespace");
-  if (id == answer.end() || !id->is_number_integer()) return;
-  if (const std::string name = tenants.name_of_namespace(id->get<std::uint16_t>()); !name.empty())
-    answer["namespace_name"] = name;
-}
-
 }  // namespace driftlock

@@ -11,7 +11,5 @@ namespace driftlock {
                                          const std::string& asker, bool is_remote);
 [[nodiscard]] nlohmann::json namespaces_answer(const NodeView& view,
                                                const nlohmann::json& question);
-// Adds "namespace_name" to each object in `answer` whose "namespace" has a name.
-void add_namespace_names(const Tenants& tenants, nlohmann::json& answer);
 
 }  // namespace driftlock

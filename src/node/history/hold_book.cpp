@@ -25,6 +25,15 @@ bool HoldQuery::matches(const HoldRecord& hold) const {
                         hold.owner->address);
 }
 
+bool HoldQuery::stands_alone(const HoldRecord& hold) const {
+  return hold.step == HoldStep::kReleased && !hold.has_travelled() &&
+         hold.ended.latest >= time.earliest;
+}
+
+bool HoldQuery::is_too_old(const HoldRecord& hold) const {
+  return instant_of(hold.began) < enough_since_ns && stands_alone(hold);
+}
+
 HoldBook::Shelf HoldBook::shelf_for(const HoldRecord& hold) {
   if (!is_end(hold.step)) return kLasting;
   const bool is_short = hold.count > 1 || length_of(hold) < HoldTrail::kLongHoldNs;
@@ -184,7 +193,8 @@ HoldExcerpt HoldBook::select(const HoldQuery& query) const {
   for (const Holds* row : rows()) {
     for (const Shelved& each : *row) {
       const HoldRecord& hold = each.hold;
-      if (hold.began.earliest > query.time.latest || !query.matches(hold)) continue;
+      if (hold.began.earliest > query.time.latest || query.is_too_old(hold) || !query.matches(hold))
+        continue;
       if (hold.has_travelled() || hold.ended.latest >= query.time.earliest) {
         found.push_back(&hold);
       } else if (!query.key.empty() &&

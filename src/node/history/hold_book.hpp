@@ -25,7 +25,12 @@ struct HoldQuery {
   Interval time{kLongAgo, kNever};
   std::size_t limit = 100;  // the newest
   AccessRules visible{};    // the namespaces that the asker may watch
+  Nanoseconds enough_since_ns =
+      kLongAgo;  // `limit` holds are known that began at this time or later
 
+  // Whether the hold lasted into `time`, and no other record changes it or needs it.
+  [[nodiscard]] bool stands_alone(const HoldRecord& hold) const;
+  [[nodiscard]] bool is_too_old(const HoldRecord& hold) const;
   // Ignores `time`.
   [[nodiscard]] bool matches(const HoldRecord& hold) const;
 };

@@ -189,17 +189,19 @@ std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRe
     const bool is_old = hold.arrived_ns - instant_of(hold.began) >= HoldBook::kRunHoldNs;
     if (is_old && own_.find(hold) == nullptr && query.matches(hold)) own.holds.push_back(hold);
   }
+  HoldQuery rest = query;
   const auto add = [&](const PeerBook& copy, Nanoseconds gone_ns) {
-    HoldExcerpt& excerpt = excerpts.emplace_back(copy.book.select(query));
+    HoldExcerpt& excerpt = excerpts.emplace_back(copy.book.select(rest));
     excerpt.node = copy.node;
     excerpt.start = copy.start;
     excerpt.is_copy = true;
     if (!copy.is_whole)
       excerpt.gaps.push_back({HistoryGap::Cause::kSilent, {excerpt.known_until_ns, gone_ns}});
+    if (!excerpt.holds.empty()) trim_excerpts(excerpts, rest);
   };
   for (const PeerBook& copy : copies_) add(copy, copy.gone_ns);
-  for (const PeerBook& each : earlier_) add(each, std::min(each.gone_ns, complete_since_ns_));
-  trim_excerpts(excerpts, query);
+  for (auto each = earlier_.rbegin(); each != earlier_.rend(); ++each)
+    add(*each, std::min(each->gone_ns, complete_since_ns_));
   return encode(excerpts);
 }
 

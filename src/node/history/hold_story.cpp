@@ -61,24 +61,18 @@ std::vector<const HoldExcerpt*> best_excerpts(const std::vector<HoldExcerpt>& ex
 
 }  // namespace
 
-void trim_excerpts(std::vector<HoldExcerpt>& excerpts, const HoldQuery& query) {
-  // No other record changes such a hold, or needs it.
-  const auto stands_alone = [&query](const HoldRecord& hold) {
-    return hold.step == HoldStep::kReleased && !hold.has_travelled() &&
-           hold.ended.latest >= query.time.earliest;
-  };
+void trim_excerpts(std::vector<HoldExcerpt>& excerpts, HoldQuery& query) {
   std::vector<Nanoseconds> began_ns;
   for (const HoldExcerpt& excerpt : excerpts) {
     for (const HoldRecord& hold : excerpt.holds) {
-      if (stands_alone(hold)) began_ns.push_back(instant_of(hold.began));
+      if (query.stands_alone(hold)) began_ns.push_back(instant_of(hold.began));
     }
   }
   if (began_ns.size() <= query.limit) return;
   const auto oldest = began_ns.end() - static_cast<std::ptrdiff_t>(query.limit);
   std::ranges::nth_element(began_ns, oldest);
-  const auto is_too_old = [&](const HoldRecord& hold) {
-    return stands_alone(hold) && instant_of(hold.began) < *oldest;
-  };
+  query.enough_since_ns = *oldest;
+  const auto is_too_old = [&query](const HoldRecord& hold) { return query.is_too_old(hold); };
   for (HoldExcerpt& excerpt : excerpts) {
     if (std::erase_if(excerpt.holds, is_too_old) != 0) excerpt.is_truncated = true;
   }

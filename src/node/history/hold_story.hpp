@@ -16,8 +16,8 @@ struct HoldStory {
 };
 
 // Drops holds that cannot be among the newest of the query, so that the answer of a node does not
-// grow with the number of its excerpts.
-void trim_excerpts(std::vector<HoldExcerpt>& excerpts, const HoldQuery& query);
+// grow with the number of its excerpts. Raises the query's `enough_since_ns`.
+void trim_excerpts(std::vector<HoldExcerpt>& excerpts, HoldQuery& query);
 // Uses the original of each incarnation's records, or else the newest copy.
 [[nodiscard]] HoldStory join_excerpts(const std::vector<HoldExcerpt>& excerpts,
                                       const HoldQuery& query);

@@ -46,6 +46,33 @@ TEST(HoldBook, ARunEndsWithAnotherSessionALongHoldOrAPause) {
   EXPECT_EQ(counts, (std::vector<std::uint32_t>{3, 1, 1, 1, 2, 1}));
 }
 
+TEST(HoldStory, TrimmedExcerptsTellTheSameStory) {
+  std::array<HoldBook, 3> books{HoldBook(500), HoldBook(500), HoldBook(500)};
+  for (std::size_t i = 1; i <= 90; ++i) {
+    const auto from_ms = static_cast<Nanoseconds>(1000 * i);
+    hold(books[i * i % 7 % 3], std::to_string(i), from_ms, from_ms + 20'000);
+  }
+  for (HoldQuery query : {HoldQuery(), at(50'000)}) {
+    for (query.limit = 1; query.limit < 100; ++query.limit) {
+      std::vector<HoldExcerpt> whole;
+      std::vector<HoldExcerpt> trimmed;
+      HoldQuery rest = query;
+      for (std::size_t i = 0; i < books.size(); ++i) {
+        whole.emplace_back(books[i].select(query)).start = i;
+        trimmed.emplace_back(books[i].select(rest)).start = i;
+        trim_excerpts(trimmed, rest);
+      }
+      const HoldStory wanted = join_excerpts(whole, query);
+      const HoldStory told = join_excerpts(trimmed, query);
+      const auto token = [](const HoldStory::Whole& each) { return each.hold.token; };
+      ASSERT_TRUE(std::ranges::equal(told.holds, wanted.holds, {}, token, token)) << query.limit;
+      ASSERT_EQ(told.is_truncated, wanted.is_truncated);
+      ASSERT_LE(trimmed[0].holds.size() + trimmed[1].holds.size() + trimmed[2].holds.size(),
+                query.limit);
+    }
+  }
+}
+
 TEST(HoldBook, ShortHoldsPushOutOnlyShortOnesAndEveryMissingOneIsInAGap) {
   HoldBook book(50);
   HoldBook copy(50);
