@@ -64,6 +64,10 @@ std::optional<SecretKey> RemoteOperators::find_key(const std::string& identity) 
 
 std::string RemoteOperators::answer(const std::string& line, const std::string& identity,
                                     const std::string& host) {
+  // A node that has just started learns from etcd which keys are revoked.
+  while (view_.cluster != nullptr && !view_.spread.has_caught_up() &&
+         std::chrono::steady_clock::now() < opened_at_ + std::chrono::seconds(2))
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
   const std::optional<NamedKey> key = key_named_by(*view_.settings.tenants(), identity);
   const std::string asker = asker_of(view_, identity, host);
   if (!key) return refuse(asker, line, "this key is no longer accepted");

@@ -36,6 +36,7 @@ class RemoteOperators {
 
   const NodeView& view_;
   const std::string& metrics_url_;
+  const std::chrono::steady_clock::time_point opened_at_ = std::chrono::steady_clock::now();
   std::map<std::string, std::chrono::steady_clock::time_point> noted_;  // askers of the last minute
   // By key: when the time that a team's questions took is paid off.
   std::map<std::uint64_t, std::chrono::steady_clock::time_point> paid_at_;
