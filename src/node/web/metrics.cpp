@@ -138,8 +138,7 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               sum_of(lcores, &EngineGauges::holds_repaired));
   out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
               sum_of(lcores, &EngineGauges::take_overs));
-  out.counter("driftlock_revocations_total",
-              "Locks taken from holders that prediction found silent.",
+  out.counter("driftlock_revocations_total", "Take-overs from holders found to be silent.",
               sum_of(lcores, &EngineGauges::revocations));
   out.counter("driftlock_waiters_passed_over_total",
               "Waiters of failing clients that others were granted before.",
