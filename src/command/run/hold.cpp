@@ -284,7 +284,8 @@ Taken take_once(Client& client, const HoldSettings& settings, Signals& signals,
   return with_terms(client, std::move(lock), settings);
 }
 
-// Lasts for as long as the front is stopped. Returns a signal that ends the program, if one comes.
+}  // namespace
+
 std::optional<Signals::Arrived> pause_between_attempts(const HoldSettings& settings,
                                                        Signals& signals) {
   constexpr Nanoseconds kPauseNs = 250 * kMillisecond;
@@ -295,8 +296,6 @@ std::optional<Signals::Arrived> pause_between_attempts(const HoldSettings& setti
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report,
            Nanoseconds began_ns) {

@@ -38,6 +38,9 @@ struct Taken {
   bool is_held_by_another = false;  // or may still be, after a restart or a failover
   bool may_pass = false;            // a later attempt may succeed
 };
+// Lasts for as long as the front is stopped. Returns a signal that ends the program, if one comes.
+[[nodiscard]] std::optional<Signals::Arrived> pause_between_attempts(const HoldSettings& settings,
+                                                                     Signals& signals);
 // A limited wait, which has begun at the local time `began_ns`, covers every failure that may pass.
 [[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
                          const Report& report, Nanoseconds began_ns);

@@ -327,7 +327,8 @@ int run_command(const HoldSettings& settings, const Report& report) {
     if (!settings.lead || !round.again) return round.code;
     report.note(round.code == kExitRunLost ? "no longer leads; stands for it again"
                                            : "trying again");
-    const auto signal = signals.wait(round.code == kExitRunLost ? 0 : 250 * kMillisecond);
+    const auto signal =
+        round.code == kExitRunLost ? signals.wait(0) : pause_between_attempts(settings, signals);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
 }
