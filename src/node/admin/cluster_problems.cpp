@@ -58,15 +58,27 @@ void judge_peer(const ClusterReport::NodeLine& node, const ClusterReport& report
   }
 }
 
+Problems problems_without_etcd(const ClusterReport& report) {
+  Problems problems{
+      {"etcd", Weight::kStopsLocks,
+       report.trouble.starts_with("http") ? "etcd at " + report.trouble : report.trouble,
+       std::string(kCheckEtcd) +
+           "; the nodes serve on while they reach each other, so stop none of them"}};
+  for (const ClusterReport::NodeLine& node : report.nodes) {
+    const std::size_t slots = report.map.count_of(node.record.id);
+    if (node.alive || slots == 0) continue;
+    problems.push_back({"node_silent", Weight::kStopsLocks,
+                        "node " + std::to_string(node.record.id) + " is silent, and its " +
+                            std::to_string(slots) + " slots grant nothing until etcd is back",
+                        kCheckEtcd, node.record.id});
+  }
+  return problems;
+}
+
 // What keeps the cluster from being settled.
 Problems present_problems(const ClusterReport& report, const ClockReading& now) {
   if (!report.serving) return why_not_serving(report, now);
-  if (!report.trouble.empty()) {
-    return {{"etcd", Weight::kStopsLocks,
-             report.trouble.starts_with("http") ? "etcd at " + report.trouble : report.trouble,
-             std::string(kCheckEtcd) +
-                 "; the nodes serve on while they reach each other, so stop none of them"}};
-  }
+  if (!report.trouble.empty()) return problems_without_etcd(report);
   Problems problems;
   if (!report.awaited.empty()) {
     problems.push_back(

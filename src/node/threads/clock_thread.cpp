@@ -171,9 +171,12 @@ void ClockThread::publish(ClockSnapshot snapshot, Nanoseconds tai_offset_ns) {
     adjust_(snapshot);
     steps_.count(own, snapshot);
   }
+  const Nanoseconds step_ns = snapshot.jumped_ahead_ns - published_.load().jumped_ahead_ns;
   published_.store(snapshot);
   if (segment_) segment_->publish(snapshot);
   if (clockbound_) clockbound_->publish(snapshot, tai_offset_ns);
+  if (step_ns != 0)
+    log_line(LogLevel::kWarning, "the clock has stepped", {{"by_ns", std::to_string(step_ns)}});
 }
 
 void ClockThread::turn() {

@@ -348,6 +348,7 @@ def case_a_stop_without_etcd_harms_no_other_node(service):
     time.sleep(5)
     assert all(lock.still_held() for lock in locks)
     client.lock(driftlock.name_beside("new", locks[0].key), wait=30).release()
+    until("status names its slots", lambda: "grant nothing until etcd is back" in service.command(1, "status")[1])
     service.etcd.send_signal(signal.SIGCONT)
     client.lock(driftlock.name_beside("new", stopped), wait=60).release()
     assert all(lock.still_held() for lock in locks) and try_lock(service, stopped) == 124
