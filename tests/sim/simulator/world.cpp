@@ -29,8 +29,10 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
     // The same holds if a survivor is cut off for longer than the others, and is replaced in turn.
     if (fault.kind == FaultKind::kPeerCut || fault.kind == FaultKind::kStoreElection)
       wait_ns += kDefaultTermNs;
-    // The nodes lose their clocks one after the other, so slots may be taken over twice in a row.
-    if (fault.kind == FaultKind::kSourceStep) wait_ns += kDefaultTermNs;
+    // The nodes lose their clocks one after the other, within a third of the fault. Slots may be
+    // taken over from each of them, and the term counts from the last take-over.
+    if (fault.kind == FaultKind::kSourceStep)
+      wait_ns += (fault.until_ns - fault.from_ns) / 3 + kDefaultTermNs;
     // A node that has never read of its new slots has listed no holders of them for its standbys.
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
     if (is_cut && faults.size() > 1) wait_ns += kDefaultTermNs;
