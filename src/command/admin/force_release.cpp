@@ -95,6 +95,15 @@ std::string describe_holds(const json& holds) {
   return lines;
 }
 
+std::string nothing_fits(const HoldersFilter& filter) {
+  std::string words = "no lock is held";
+  if (!filter.of_client.empty()) words += " by a client \"" + printable(filter.of_client) + '"';
+  if (!filter.prefix.empty()) words += " with the prefix \"" + printable(filter.prefix) + '"';
+  if (!filter.has_namespace && filter.prefix.find(':') != std::string::npos)
+    words += "; a prefix has no namespace, so give that with -n";
+  return words;
+}
+
 // Each order names a token, so a lock that has got another holder meanwhile is left alone.
 int release_holds(const Settings& settings, json result, const Report& report) {
   json released = json::array();
@@ -138,7 +147,7 @@ int release_many(ForceReleaseSettings settings, const Report& report) {
   if (member(answer.value(), "truncated") == true) result["incomplete"] = "the list was cut";
   if (answer.value().contains("incomplete")) result["incomplete"] = answer.value()["incomplete"];
   if (holds.empty())
-    return report.fail(kExitRefused, "not_held", with_unknown(result, "", "no such lock is held"));
+    return report.fail(kExitRefused, "not_held", with_unknown(result, "", nothing_fits(settings)));
   if (settings.is_confirmed) return release_holds(settings, std::move(result), report);
   const std::string advice = "nothing was released; with --yes the command takes the above, " +
                              std::to_string(holds.size()) + " in all";
