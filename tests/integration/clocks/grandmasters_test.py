@@ -44,12 +44,13 @@ def case_grandmasters_change(service):
     start_ptp4l(service, "switch", ahead_ns=80_000_000)
     locked.stop()
     until("the switch is refused", lambda: "runs free" in ptp_source(service).get("trouble", ""))
+    until("the node grants", service.grants)
     service.kill(1)
     service.start(clock__ptp4l_socket=f"{service.folder}/node", clock__ptp4l_free_running=True)
     until("a restarted node refuses it too", lambda: "lost its traceable" in ptp_source(service).get("trouble", ""))
-    until("the node grants", service.grants)
     start_ptp4l(service, "back", *LOCKED)
     until("the node returns to PTP", is_narrow)
+    until("the node grants again", service.grants)
 
 
 if __name__ == "__main__":
