@@ -61,16 +61,15 @@ def keep_a_free_lock(client, name):
 
 def fill(client):
     locks = []
-    for number in itertools.count():
-        with contextlib.suppress(driftlock.DriftlockError), contextlib.ExitStack() as unless_kept:
-            if locks:
+    for number in itertools.takewhile(lambda _: not ended.is_set(), itertools.count()):
+        try:
+            locks.append(client.lock(f"{threading.get_ident()}/{number}", hold_min=3600))
+        except driftlock.DriftlockError as error:
+            sys.stdout.write(f"refused: {error}\n")
+            sys.stdout.flush()
+            with contextlib.suppress(driftlock.DriftlockError, IndexError):
                 random.choice(locks).set_value(f"{number:1024}")
-            lock = unless_kept.enter_context(client.lock(f"{threading.get_ident()}/{number}", wait=1))
-            lock.keep(3600)
-            locks.append(lock)
-            unless_kept.pop_all()
-        if ended.wait(0.02):
-            return
+            ended.wait(0.02)
 
 
 def repeat(client, step, name):

@@ -16,7 +16,8 @@ from chaos_test import check_exclusion, parse_arguments, run_cluster
 from incidents import INCIDENTS, Program
 from netns import Process
 
-KEPT_MAX, PERMITS = 512, 2
+PERMITS = 2
+LIMITS = {"limits.kept_max": 2048, "limits.locks_max": 8192, "limits.claims_max": 8192}
 
 
 class Rule(NamedTuple):
@@ -81,6 +82,7 @@ class Features(contextlib.ExitStack):
         assert self.add_key(1, "greedy", "--write", "7")
         self.tenants = [self.enter_context(Program(self.cluster, *words, script="tenant.py"))
                         for words in (["d"], ["e"], ["greedy", self.folder / "greedy"])]
+        self.tenants[-1].wait_for("refused: .*full", 300)
         for thread in self.threads:
             thread.start()
         return self
@@ -96,8 +98,6 @@ class Features(contextlib.ExitStack):
             super().__exit__(kind, *more)
 
     def finish(self):
-        greedy = self.command("greedy", "-n", "7", "lock", "more", "--detach", "--try")
-        assert greedy.wait() != 0 and "limits.kept_max" in greedy.output, f"the table is not full: {greedy.output}"
         self.holds = [hold for each in self.tenants for hold in each.holds()]
         for name, should_work in self.should_work.items():
             tried = self.command(name, "--timeout", "1s", "run", name, "--wait", "1s", "--", "true")
@@ -129,7 +129,7 @@ def unexplained_waits(episodes, holds):
 
 def main():
     arguments = parse_arguments(__doc__, lcores=2, incidents=[*INCIDENTS, "rotate_key"])
-    episodes, holds, features, story = run_cluster(arguments, {"limits.kept_max": KEPT_MAX}, Features)
+    episodes, holds, features, story = run_cluster(arguments, LIMITS, Features)
     holds += features.holds
     unexplained = unexplained_waits(episodes, holds)
     kinds = collections.Counter(hold["kind"] for hold in holds)
@@ -142,7 +142,7 @@ def main():
     lost = [hold for hold in holds if hold["is_lost"]]
     assert not lost and not unexplained, f"{lost[:3]} {unexplained}\n{story}"
     # Calls without a wait may fail while etcd is away, but never because of the other tenant.
-    assert all("keep_with_value" in line and "kept_max" not in line for line in failed)
+    assert all("keep_with_value" in line and "full" not in line for line in failed)
 
 
 if __name__ == "__main__":
