@@ -16,7 +16,7 @@
 
 namespace driftlock {
 
-// What a clock that has shown `then` shows after `passed_ns` of the machine's uptime.
+// Advances the reading `then` by `passed_ns` of uptime, and widens it for drift.
 [[nodiscard]] inline Interval after_uptime(const Interval& then, Nanoseconds passed_ns) {
   const Nanoseconds drift_ns = passed_ns / 1000;
   return {saturating_add(then.earliest, passed_ns - drift_ns),

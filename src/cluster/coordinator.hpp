@@ -67,7 +67,7 @@ class Coordinator {
   [[nodiscard]] virtual bool next(CoordinatorAnswer& answer) = 0;
 };
 
-// What the coordinator has left for kept locks and values. The rest is for failovers.
+// The coordinator's free space for kept locks and values. The rest is for failovers.
 enum class StoreRoom : std::uint8_t { kPlenty, kScarce, kNone };
 
 }  // namespace driftlock::cluster

@@ -50,12 +50,12 @@ class SteadyTime {
   }
   [[nodiscard]] Nanoseconds spread() const { return fastest_ns_ - slowest_ns_; }
 
-  // What to add to a deadline for another node, and the time of writing that goes with it.
+  // The offset for a deadline that this node sends, and the time of writing that goes with it.
   [[nodiscard]] Nanoseconds shift_out() const { return fastest_ns_; }
   [[nodiscard]] ClockReading stamp() const { return later_by(last_, fastest_ns_); }
   // The last reading was not later than this.
   [[nodiscard]] Nanoseconds arrival() const { return arrival_ns_; }
-  // What to add to another node's deadline. `written_ns`: its stamp's `earliest`; 0: not stated.
+  // The offset for a received deadline. `written_ns`: its stamp's `earliest`; 0: not stated.
   [[nodiscard]] Nanoseconds shift_in(Nanoseconds written_ns, Nanoseconds arrival_ns) const;
 
  private:

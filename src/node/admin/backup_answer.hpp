@@ -10,7 +10,7 @@ namespace driftlock {
 
 // {"command": "backup"}: the file in base64. It contains secrets.
 [[nodiscard]] nlohmann::json backup_answer(const NodeView& view);
-// What only this node can contribute.
+// This node's configuration, and whether it has kept locks that etcd lacks.
 [[nodiscard]] nlohmann::json backup_part(const NodeView& view);
 
 }  // namespace driftlock
