@@ -23,7 +23,7 @@ class Program(Talker):
 
     def holds(self):
         self._process.stdin.close()
-        assert self.wait() == 0, self.output[-2000:]
+        assert (status := self.wait()) == 0, f"exit status {status}: {self.output[-2000:]}"
         return [json.loads(line) for line in self.output.splitlines() if line.startswith("{")]
 
 

@@ -116,14 +116,14 @@ def unexplained_waits(episodes, holds):
     """Prints the longest wait of each kind in each incident, if it is above a second."""
     found = []
     for (name, began, ended), (kind, rules) in itertools.product(episodes, RULES.items()):
-        wait_s = max((hold["granted"] - hold["asked"] for hold in holds
-                      if hold["kind"] == kind and began <= hold["granted"] < ended), default=0)
+        wait_s, key, asked = max(((hold["granted"] - hold["asked"], hold["key"], hold["asked"]) for hold in holds
+                                  if hold["kind"] == kind and began <= hold["granted"] < ended), default=(0, "", 0))
         if wait_s <= 1:
             continue
         rule = rules.get(name, Rule(1, "no rule"))
         print(f"{name:<22}{kind:<14}{wait_s:4.1f} s of {rule.limit_s:4.1f}: {rule.text}")
         if wait_s > rule.limit_s:
-            found.append(name)
+            found.append(f"{name}: {key}, asked {asked - began:.2f} s after the incident began")
     return found
 
 
