@@ -3,7 +3,7 @@
 // thread, or the simulator.
 #pragma once
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "src/gossip/peer_list.hpp"
 #include "src/lock/failover/lease_horizon.hpp"
 #include "src/lock/failover/ownership.hpp"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "src/cluster/engine_tasks.hpp"
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "src/datapath/fast_path.hpp"
 
 namespace driftlock::cluster {

@@ -17,7 +17,7 @@
 #include <tuple>
 #include <vector>
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "src/cluster/records/table_message.hpp"
 
 namespace driftlock::cluster {

@@ -13,7 +13,7 @@
 #include <span>
 #include <vector>
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 

@@ -13,7 +13,7 @@
 #include <map>
 #include <vector>
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "src/cluster/records/roster_message.hpp"
 #include "src/lock/failover/roster.hpp"
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "src/cluster/records/roster_message.hpp"
 #include "src/lock/failover/reclaim_window.hpp"
 

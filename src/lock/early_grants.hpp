@@ -17,7 +17,7 @@
 
 #include "src/lock/engine_io.hpp"
 #include "src/lock/holds.hpp"
-#include "src/lock/release_runs.hpp"
+#include "src/lock/tables/release_runs.hpp"
 #include "src/lock/tables/timer_wheel.hpp"
 
 namespace driftlock {

@@ -1,6 +1,7 @@
 subdir('tables')
 subdir('ops')
 subdir('failover')
+subdir('kept')
 
 lock_lib = static_library('driftlock_lock',
   'deadlock.cpp',
@@ -8,7 +9,6 @@ lock_lib = static_library('driftlock_lock',
   'engine.cpp',
   'groups.cpp',
   'holds.cpp',
-  'kept_locks.cpp',
   'leases.cpp',
   'open_gate.cpp',
   'queues.cpp',
@@ -17,6 +17,7 @@ lock_lib = static_library('driftlock_lock',
   'sessions.cpp',
   'suspects.cpp',
   'waits.cpp',
+  lock_kept_sources,
   objects: wire_lib.extract_all_objects(recursive: false),  # for programs that link this archive by its path
   link_whole: [lock_tables_lib, lock_ops_lib, lock_failover_lib],
   dependencies: wire_dep)

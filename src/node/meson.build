@@ -1,3 +1,6 @@
+# A feature's sources are compiled with the library that reads the same headers, which saves time.
+subdir('kept')
+subdir('findings')
 subdir('config')
 subdir('etcd')
 subdir('log')
@@ -27,7 +30,7 @@ node_dep = declare_dependency(link_with: node_lib, dependencies: [node_options_d
 # Of an inline function's copies the linker keeps the first, so optimized objects go before the wiring.
 optimized = []
 foreach each : [node_lcore_lib, datapath_lib, lock_lib, lock_ops_lib, lock_tables_lib, lock_failover_lib, predict_lib,
-                cluster_lib, gossip_lib, node_threads_lib, node_history_lib, node_rows_lib, etcd_lib]
+                cluster_lib, gossip_lib, node_threads_lib, node_history_lib, etcd_lib]
   optimized += each.extract_all_objects(recursive: false)
 endforeach
 driftlockd = executable('driftlockd',

@@ -10,6 +10,9 @@
 #include "hw/os/table_memory.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/config/options.hpp"
+#include "src/node/findings/run_exchange.hpp"
+#include "src/node/findings/wait_watch.hpp"
+#include "src/node/kept/kept_thread.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/state/former_peers.hpp"
 #include "src/node/state/left_holds.hpp"
@@ -18,10 +21,7 @@
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/horizon_thread.hpp"
-#include "src/node/threads/kept_thread.hpp"
 #include "src/node/threads/predictor_thread.hpp"
-#include "src/node/threads/run_exchange.hpp"
-#include "src/node/threads/wait_watch.hpp"
 #include "src/node/web/web_server.hpp"
 
 namespace driftlock {

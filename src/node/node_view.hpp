@@ -6,15 +6,15 @@
 #include <functional>
 #include <string>
 
-#include "src/node/admin/agreement.hpp"
-#include "src/node/admin/refused_clients.hpp"
-#include "src/node/admin/settings_spread.hpp"
 #include "src/node/config/options.hpp"
+#include "src/node/findings/refused_clients.hpp"
 #include "src/node/history/hold_history.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/log/audit_log.hpp"
+#include "src/node/settings/agreement.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/settings/node_settings.hpp"
+#include "src/node/settings/settings_spread.hpp"
 #include "src/node/state/client_names.hpp"
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/threads/cluster_thread.hpp"

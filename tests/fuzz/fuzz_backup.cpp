@@ -2,7 +2,7 @@
 #include <cstdint>
 
 #include "src/base/text_hash.hpp"
-#include "src/cluster/kept_file.hpp"
+#include "src/cluster/kept/kept_file.hpp"
 #include "src/cluster/records/bytes.hpp"
 #include "src/node/settings/backup.hpp"
 

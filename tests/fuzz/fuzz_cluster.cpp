@@ -7,8 +7,8 @@
 
 #include "src/base/assert.hpp"
 #include "src/cluster/inquiries.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 #include "src/cluster/records/identity.hpp"
-#include "src/cluster/records/kept_record.hpp"
 #include "src/cluster/records/node_record.hpp"
 #include "src/cluster/records/peer_message.hpp"
 #include "src/cluster/records/roster_message.hpp"

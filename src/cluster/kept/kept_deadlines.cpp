@@ -1,4 +1,4 @@
-#include "src/cluster/kept_deadlines.hpp"
+#include "src/cluster/kept/kept_deadlines.hpp"
 
 #include <algorithm>
 

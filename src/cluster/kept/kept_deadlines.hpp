@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/lock/tables/stored_hold.hpp"
+#include "src/lock/kept/stored_hold.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,11 +1,11 @@
-#include "src/cluster/kept_file.hpp"
+#include "src/cluster/kept/kept_file.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "src/base/text_hash.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 #include "src/cluster/records/bytes.hpp"
-#include "src/cluster/records/kept_record.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -17,7 +17,7 @@
 #include "src/base/result.hpp"
 #include "src/base/text_hash.hpp"
 #include "src/cluster/engines.hpp"
-#include "src/cluster/kept_tasks.hpp"
+#include "src/cluster/kept/kept_tasks.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,9 +1,9 @@
-#include "src/cluster/kept_loader.hpp"
+#include "src/cluster/kept/kept_loader.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "src/cluster/records/kept_record.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/cluster/kept_deadlines.hpp"
-#include "src/cluster/kept_writer.hpp"
+#include "src/cluster/kept/kept_deadlines.hpp"
+#include "src/cluster/kept/kept_writer.hpp"
 #include "src/cluster/notes.hpp"
 
 namespace driftlock::cluster {

@@ -1,4 +1,4 @@
-#include "src/cluster/records/kept_record.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 
 #include "src/cluster/records/bytes.hpp"
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "src/base/result.hpp"
-#include "src/lock/tables/stored_hold.hpp"
+#include "src/lock/kept/stored_hold.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,10 +1,10 @@
-#include "src/cluster/kept_writer.hpp"
+#include "src/cluster/kept/kept_writer.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "src/base/mark.hpp"
-#include "src/cluster/records/kept_record.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -22,7 +22,7 @@
 
 #include "src/base/token_bucket.hpp"
 #include "src/cluster/engines.hpp"
-#include "src/cluster/kept_tasks.hpp"
+#include "src/cluster/kept/kept_tasks.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/absence.hpp"
+#include "src/cluster/member/absence.hpp"
 
 #include <algorithm>
 #include <vector>

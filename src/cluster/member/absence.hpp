@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "src/cluster/member_options.hpp"
-#include "src/cluster/peers.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/peers.hpp"
 
 namespace driftlock::cluster {
 

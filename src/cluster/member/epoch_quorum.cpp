@@ -1,4 +1,4 @@
-#include "src/cluster/epoch_quorum.hpp"
+#include "src/cluster/member/epoch_quorum.hpp"
 
 #include <algorithm>
 

@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "src/cluster/member_options.hpp"
-#include "src/cluster/peers.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/peers.hpp"
 
 namespace driftlock::cluster {
 

@@ -1,4 +1,4 @@
-#include "src/cluster/joining.hpp"
+#include "src/cluster/member/joining.hpp"
 
 #include <algorithm>
 

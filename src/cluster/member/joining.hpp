@@ -7,9 +7,9 @@
 #include <map>
 #include <optional>
 
-#include "src/cluster/absence.hpp"
-#include "src/cluster/known_past.hpp"
-#include "src/cluster/member_options.hpp"
+#include "src/cluster/member/absence.hpp"
+#include "src/cluster/member/known_past.hpp"
+#include "src/cluster/member/member_options.hpp"
 #include "src/cluster/records/announcement.hpp"
 #include "src/cluster/records/slot_map.hpp"
 

@@ -1,5 +1,5 @@
 // Member: its requests to the coordinator, and their answers.
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 
 #include <algorithm>
 #include "src/base/mark.hpp"

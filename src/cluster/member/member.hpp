@@ -23,19 +23,19 @@
 #include <string>
 #include <utility>
 
-#include "src/cluster/absence.hpp"
 #include "src/cluster/coordinator.hpp"
-#include "src/cluster/epoch_quorum.hpp"
-#include "src/cluster/joining.hpp"
-#include "src/cluster/known_past.hpp"
-#include "src/cluster/member_options.hpp"
-#include "src/cluster/moves.hpp"
+#include "src/cluster/member/absence.hpp"
+#include "src/cluster/member/epoch_quorum.hpp"
+#include "src/cluster/member/joining.hpp"
+#include "src/cluster/member/known_past.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/moves.hpp"
+#include "src/cluster/member/ownership_lease.hpp"
+#include "src/cluster/member/pending_requests.hpp"
+#include "src/cluster/member/vouching.hpp"
 #include "src/cluster/notes.hpp"
-#include "src/cluster/ownership_lease.hpp"
-#include "src/cluster/pending_requests.hpp"
 #include "src/cluster/records/peer_message.hpp"
 #include "src/cluster/records/store_keys.hpp"
-#include "src/cluster/vouching.hpp"
 
 namespace driftlock::cluster {
 

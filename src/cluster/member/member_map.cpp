@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "src/cluster/deadlines.hpp"
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 

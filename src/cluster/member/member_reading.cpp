@@ -4,7 +4,7 @@
 
 #include "src/base/mark.hpp"
 #include "src/cluster/deadlines.hpp"
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 namespace {

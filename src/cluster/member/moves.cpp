@@ -1,4 +1,4 @@
-#include "src/cluster/moves.hpp"
+#include "src/cluster/member/moves.hpp"
 
 #include <algorithm>
 #include <string>

@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "src/cluster/member_options.hpp"
-#include "src/cluster/move_stage.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/move_stage.hpp"
 #include "src/cluster/notes.hpp"
 #include "src/cluster/placement.hpp"
 

@@ -1,4 +1,4 @@
-#include "src/cluster/ownership_lease.hpp"
+#include "src/cluster/member/ownership_lease.hpp"
 
 #include <algorithm>
 

@@ -20,8 +20,8 @@
 #include <cstdint>
 #include <deque>
 
-#include "src/cluster/member_options.hpp"
-#include "src/cluster/peers.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/peers.hpp"
 
 namespace driftlock::cluster {
 

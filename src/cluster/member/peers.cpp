@@ -1,4 +1,4 @@
-#include "src/cluster/peers.hpp"
+#include "src/cluster/member/peers.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/cluster/pending_requests.hpp"
+#include "src/cluster/member/pending_requests.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/cluster/vouching.hpp"
+#include "src/cluster/member/vouching.hpp"
 
 #include <algorithm>
 

@@ -19,7 +19,7 @@
 #include <string>
 #include <vector>
 
-#include "src/cluster/member_options.hpp"
+#include "src/cluster/member/member_options.hpp"
 #include "src/cluster/records/peer_message.hpp"
 
 namespace driftlock::cluster {

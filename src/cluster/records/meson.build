@@ -2,7 +2,6 @@
 cluster_records_lib = static_library('driftlock_cluster_records',
   'announcement.cpp',
   'identity.cpp',
-  'kept_record.cpp',
   'node_record.cpp',
   'peer_message.cpp',
   'roster_message.cpp',

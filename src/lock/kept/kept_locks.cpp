@@ -1,4 +1,4 @@
-#include "src/lock/kept_locks.hpp"
+#include "src/lock/kept/kept_locks.hpp"
 
 #include <algorithm>
 

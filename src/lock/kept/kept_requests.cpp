@@ -1,4 +1,4 @@
-#include "src/lock/ops/kept_requests.hpp"
+#include "src/lock/kept/kept_requests.hpp"
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "src/lock/kept_locks.hpp"
+#include "src/lock/kept/kept_locks.hpp"
 #include "src/lock/rights.hpp"
 
 namespace driftlock {

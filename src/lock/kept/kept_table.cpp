@@ -1,4 +1,4 @@
-#include "src/lock/tables/kept_table.hpp"
+#include "src/lock/kept/kept_table.hpp"
 
 namespace driftlock {
 

@@ -11,8 +11,8 @@
 
 #include "src/base/counter.hpp"
 #include "src/base/id_index.hpp"
+#include "src/lock/kept/stored_hold.hpp"
 #include "src/lock/tables/session_table.hpp"
-#include "src/lock/tables/stored_hold.hpp"
 
 namespace driftlock {
 

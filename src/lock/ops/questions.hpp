@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "src/lock/ops/kept_requests.hpp"
+#include "src/lock/kept/kept_requests.hpp"
 #include "src/lock/ops/lock_operations.hpp"
 #include "src/lock/rights.hpp"
 

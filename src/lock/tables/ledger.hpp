@@ -8,13 +8,13 @@
 #include <memory_resource>
 
 #include "src/lock/engine_options.hpp"
+#include "src/lock/kept/kept_table.hpp"
 #include "src/lock/namespaces.hpp"
 #include "src/lock/tables/change_log.hpp"
 #include "src/lock/tables/client_use.hpp"
 #include "src/lock/tables/descriptions.hpp"
 #include "src/lock/tables/group_table.hpp"
 #include "src/lock/tables/hold_trail.hpp"
-#include "src/lock/tables/kept_table.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/lock/tables/session_table.hpp"
 #include "src/lock/tables/suspect_set.hpp"

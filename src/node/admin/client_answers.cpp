@@ -8,8 +8,8 @@
 
 #include "src/lock/ops/claimants.hpp"
 #include "src/node/admin/whole_cluster.hpp"
-#include "src/node/threads/finding_words.hpp"
-#include "src/node/threads/findings.hpp"
+#include "src/node/findings/finding_words.hpp"
+#include "src/node/findings/findings.hpp"
 
 namespace driftlock {
 namespace {

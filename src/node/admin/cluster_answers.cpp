@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
-#include "src/node/admin/key_rotation.hpp"
 #include "src/node/admin/whole_cluster.hpp"
+#include "src/node/settings/key_rotation.hpp"
 #include "src/node/state/drain_mark.hpp"
 
 namespace driftlock {

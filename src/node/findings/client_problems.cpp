@@ -1,4 +1,4 @@
-#include "src/node/admin/client_problems.hpp"
+#include "src/node/findings/client_problems.hpp"
 
 #include <nlohmann/json.hpp>
 

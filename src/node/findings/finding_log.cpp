@@ -1,4 +1,4 @@
-#include "src/node/threads/finding_log.hpp"
+#include "src/node/findings/finding_log.hpp"
 
 #include "src/node/log/log.hpp"
 

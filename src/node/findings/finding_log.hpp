@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "src/node/threads/findings.hpp"
+#include "src/node/findings/findings.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/threads/finding_words.hpp"
+#include "src/node/findings/finding_words.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,10 +1,10 @@
-#include "src/node/threads/findings.hpp"
+#include "src/node/findings/findings.hpp"
 
 #include <algorithm>
 #include <cstdlib>
 
+#include "src/node/findings/finding_words.hpp"
 #include "src/node/lcore/session_survey.hpp"
-#include "src/node/threads/finding_words.hpp"
 #include "src/wire/client_description.hpp"
 
 namespace driftlock {

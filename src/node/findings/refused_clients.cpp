@@ -1,4 +1,4 @@
-#include "src/node/admin/refused_clients.hpp"
+#include "src/node/findings/refused_clients.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/node/threads/run_exchange.hpp"
+#include "src/node/findings/run_exchange.hpp"
 
 #include <pthread.h>
 

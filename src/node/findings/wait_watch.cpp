@@ -1,4 +1,4 @@
-#include "src/node/threads/wait_watch.hpp"
+#include "src/node/findings/wait_watch.hpp"
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "src/node/admin/history_answers.hpp"
+#include "src/node/history/history_answers.hpp"
 
 #include <algorithm>
 #include "src/node/admin/holder_answers.hpp"

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/cluster/kept_file.hpp"
+#include "src/cluster/kept/kept_file.hpp"
 
 namespace driftlock {
 

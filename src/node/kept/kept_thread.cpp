@@ -1,4 +1,4 @@
-#include "src/node/threads/kept_thread.hpp"
+#include "src/node/kept/kept_thread.hpp"
 
 #include <pthread.h>
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <thread>
 
+#include "src/node/kept/kept_file_io.hpp"
 #include "src/node/lcore/lcore.hpp"
-#include "src/node/state/kept_file_io.hpp"
 
 namespace driftlock {
 

@@ -1,4 +1,4 @@
-#include "src/node/admin/agreement.hpp"
+#include "src/node/settings/agreement.hpp"
 
 #include <sodium.h>
 

@@ -4,9 +4,9 @@
 #include <cmath>
 
 #include "src/base/text_hash.hpp"
-#include "src/cluster/absence.hpp"
+#include "src/cluster/kept/kept_record.hpp"
+#include "src/cluster/member/absence.hpp"
 #include "src/cluster/records/bytes.hpp"
-#include "src/cluster/records/kept_record.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/state/past.hpp"
 

@@ -1,14 +1,14 @@
-#include "src/node/admin/backup_answer.hpp"
+#include "src/node/settings/backup_answer.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "src/cluster/records/kept_record.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/etcd/etcd_json.hpp"
+#include "src/node/kept/kept_file_io.hpp"
 #include "src/node/settings/backup.hpp"
-#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
 namespace driftlock {

@@ -1,11 +1,11 @@
-#include "src/node/admin/key_rotation.hpp"
+#include "src/node/settings/key_rotation.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include "hw/client/udp_transport.hpp"
 #include "src/node/admin/cluster_problems.hpp"
-#include "src/node/admin/ticket_renewal.hpp"
 #include "src/node/admin/whole_cluster.hpp"
+#include "src/node/settings/ticket_renewal.hpp"
 
 namespace driftlock {
 namespace {

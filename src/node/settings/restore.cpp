@@ -9,11 +9,11 @@
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/base/time_text.hpp"
-#include "src/cluster/records/kept_record.hpp"
+#include "src/cluster/kept/kept_record.hpp"
+#include "src/node/kept/kept_file_io.hpp"
 #include "src/node/settings/backup.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/settings/node_settings.hpp"
-#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
 namespace driftlock {

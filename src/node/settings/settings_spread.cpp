@@ -1,14 +1,14 @@
-#include "src/node/admin/settings_spread.hpp"
+#include "src/node/settings/settings_spread.hpp"
 
 #include <pthread.h>
 
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
-#include "src/node/admin/ticket_renewal.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/settings/etcd_settings.hpp"
+#include "src/node/settings/ticket_renewal.hpp"
 
 namespace driftlock {
 namespace {

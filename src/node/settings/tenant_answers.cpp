@@ -1,4 +1,4 @@
-#include "src/node/admin/tenant_answers.hpp"
+#include "src/node/settings/tenant_answers.hpp"
 
 #include <sodium.h>
 

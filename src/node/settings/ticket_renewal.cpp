@@ -1,4 +1,4 @@
-#include "src/node/admin/ticket_renewal.hpp"
+#include "src/node/settings/ticket_renewal.hpp"
 
 #include <set>
 

@@ -15,9 +15,9 @@
 
 #include "bpf/probe.hpp"
 #include "src/node/config/options.hpp"
+#include "src/node/findings/finding_log.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/lcore/queue_survey.hpp"
-#include "src/node/threads/finding_log.hpp"
 #include "src/node/threads/sample_recorder.hpp"
 #include "src/predict/predictor.hpp"
 #include "src/predict/renewal_policy.hpp"

@@ -1,14 +1,14 @@
 """Deliberate bugs of the cluster, as mutations.py has those of one node: found by --nodes 5."""
 
-MAP = "src/cluster/member_map.cpp"
-MEMBER = "src/cluster/member.cpp"
-JOIN = "src/cluster/member_join.cpp"
-JOINING = "src/cluster/joining.cpp"
-LEASE = "src/cluster/ownership_lease.cpp"
-READING = "src/cluster/member_reading.cpp"
+MAP = "src/cluster/member/member_map.cpp"
+MEMBER = "src/cluster/member/member.cpp"
+JOIN = "src/cluster/member/member_join.cpp"
+JOINING = "src/cluster/member/joining.cpp"
+LEASE = "src/cluster/member/ownership_lease.cpp"
+READING = "src/cluster/member/member_reading.cpp"
 DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
-VOUCHING = "src/cluster/vouching.cpp"
+VOUCHING = "src/cluster/member/vouching.cpp"
 STANDBY = "src/cluster/standby.cpp"
 STEADY = "src/cluster/steady_time.cpp"
 
@@ -47,7 +47,7 @@ CLUSTER_MUTATIONS = [
     ("nobody-vouches", "the nodes stop `grace` after the coordinator", [
         (VOUCHING, "if (disk_horizon_ns_ < now", "if (MUTANT || disk_horizon_ns_ < now")]),
     ("last-of-two-replaced", "a node takes over from a survivor that will go on by itself", [
-        ("src/cluster/member_map.cpp", "if (record.majority == kLastOfTwo &&",
+        ("src/cluster/member/member_map.cpp", "if (record.majority == kLastOfTwo &&",
          "if (!MUTANT && record.majority == kLastOfTwo &&")]),
     ("conversion-before-the-map", "a client converts a lock that a map on its way will make it reclaim again", [
         ("src/client/session/sender.cpp", "if (named != nullptr && !lease_.knows(",
@@ -72,7 +72,7 @@ CLUSTER_MUTATIONS = [
         (MAP, "  requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});",
          "  if (!MUTANT) requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});")]),
     ("swap-forgotten", "a node serves again what it has asked to give away, and may yet", [
-        ("src/cluster/moves.cpp", "  const std::optional<MoveStage> next",
+        ("src/cluster/member/moves.cpp", "  const std::optional<MoveStage> next",
          "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
          "  const std::optional<MoveStage> next")]),
     ("divided-group-believed", "a group's late grant is believed although the rest of it has been given back", [
@@ -101,9 +101,9 @@ CLUSTER_MUTATIONS = [
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
         (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
     ("stuck-node-stays", "promises keep a node in service whose slots wait for an answer of the coordinator", [
-        ("src/cluster/member_peers.cpp", "return needs_answer && ", "return !MUTANT && needs_answer && ")]),
+        ("src/cluster/member/member_peers.cpp", "return needs_answer && ", "return !MUTANT && needs_answer && ")]),
     ("gap-without-majority", "a node skips epochs without having heard a majority", [
-        ("src/cluster/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
+        ("src/cluster/member/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
         ("src/client/routing/operations.cpp", "if (!follows || ", "if (MUTANT || !follows || ")]),
     ("guard-for-ever", "a clock's guard outlasts the suspicion while nobody is heard", [
@@ -180,7 +180,7 @@ CLUSTER_MUTATIONS = [
     ("written-by-the-set-clock", "a node whose clock was set back first writes leases that others find over", [
         (STEADY, "std::max(fastest_ns_ + error_ns,", "std::max(MUTANT ? kLongAgo : fastest_ns_ + error_ns,")]),
     ("kept-by-the-time-of-day", "a new owner whose clock was set forward ends kept locks early", [
-        ("src/cluster/kept_loader.cpp", "      hold.until_ns = end_ns;", "      if (!MUTANT) hold.until_ns = end_ns;")]),
+        ("src/cluster/kept/kept_loader.cpp", "      hold.until_ns = end_ns;", "      if (!MUTANT) hold.until_ns = end_ns;")]),
     ("gap-forgets-rosters", "a standby discards what it knows at every gap of its lease", [
         (STANDBY, "member_.counters().absences +",
          "(MUTANT ? member_.counters().lapses : member_.counters().absences) +")]),

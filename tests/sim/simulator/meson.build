@@ -2,7 +2,6 @@
 sim_sources = files(
   'client.cpp',
   'client_availability.cpp',
-  'client_kept.cpp',
   'client_tasks.cpp',
   'cluster.cpp',
   'cluster_clocks.cpp',
@@ -10,7 +9,8 @@ sim_sources = files(
   'cluster_ownership.cpp',
   'cluster_store.cpp',
   'faults.cpp',
-  'kept_oracle.cpp',
+  'kept/client_kept.cpp',
+  'kept/kept_oracle.cpp',
   'monitor.cpp',
   'monitor_checks.cpp',
   'network.cpp',
@@ -30,8 +30,8 @@ sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
 
 # The deliberate bugs of mutations.py: a second simulator, from a changed copy of these folders.
 if get_option('mutants')
-  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/cluster/records',
-    'src/gossip', 'src/lock', 'src/lock/failover', 'src/lock/ops', 'tests/sim/simulator']
+  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/gossip', 'src/lock',
+    'tests/sim/simulator']
   mutant_outputs = ['mutant_table.cpp']
   foreach folder : mutant_folders
     mutant_outputs += 'mutant_' + folder.split('/')[-1] + '.cpp'
@@ -43,7 +43,7 @@ if get_option('mutants')
   mutants_lib = static_library('driftlock_mutants', mutant_sources,
     pic: false, cpp_args: ['-iquote', meson.current_build_dir() / 'mutants'], override_options: ['unity=off'],
     dependencies: sim_deps)
-  mutant_tests = files('mutant_tests_main.cpp')
+  mutant_tests = files('../mutant_tests_main.cpp')
   foreach name : ['client/client_cluster', 'client/client_moving_locks', 'cluster/cluster_absence',
                   'cluster/cluster_hand_over', 'cluster/cluster_parts', 'cluster/cluster_standby',
                   'cluster/cluster_vouching', 'cluster/steady_time', 'gossip/clock_ensemble', 'lock/engine_cluster']

@@ -14,7 +14,7 @@
 #include "src/client/lease_view.hpp"
 #include "src/wire/wire.hpp"
 #include "tests/sim/simulator/events.hpp"
-#include "tests/sim/simulator/kept_oracle.hpp"
+#include "tests/sim/simulator/kept/kept_oracle.hpp"
 #include "tests/sim/simulator/keys.hpp"
 
 namespace driftlock::sim {

@@ -7,7 +7,7 @@
 
 #include "tests/sim/simulator/client.hpp"
 #include "tests/sim/simulator/cluster.hpp"
-#include "tests/sim/simulator/kept_store.hpp"
+#include "tests/sim/simulator/kept/kept_store.hpp"
 #include "tests/sim/simulator/node.hpp"
 #include "tests/sim/simulator/stray_holds.hpp"
 

@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "src/cluster/disk_watch.hpp"
-#include "src/cluster/joining.hpp"
-#include "src/cluster/moves.hpp"
-#include "src/cluster/ownership_lease.hpp"
+#include "src/cluster/member/joining.hpp"
+#include "src/cluster/member/moves.hpp"
+#include "src/cluster/member/ownership_lease.hpp"
 
 namespace driftlock::cluster {
 namespace cluster_parts_test {

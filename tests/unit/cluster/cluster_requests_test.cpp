@@ -1,8 +1,8 @@
 // What a member has asked for and may still be applied, and how far a hand-over has come.
 #include <gtest/gtest.h>
 
-#include "src/cluster/move_stage.hpp"
-#include "src/cluster/pending_requests.hpp"
+#include "src/cluster/member/move_stage.hpp"
+#include "src/cluster/member/pending_requests.hpp"
 #include "src/cluster/records/identity.hpp"
 
 namespace driftlock::cluster {

@@ -9,7 +9,7 @@
 #include <random>
 #include <vector>
 
-#include "src/cluster/member.hpp"
+#include "src/cluster/member/member.hpp"
 #include "tests/support/memory_store.hpp"
 
 namespace driftlock::test {

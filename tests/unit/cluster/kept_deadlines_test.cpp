@@ -1,5 +1,5 @@
 // The time that a kept lock has left at its next owner, whose clock and its writer's are set.
-#include "src/cluster/kept_deadlines.hpp"
+#include "src/cluster/kept/kept_deadlines.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "src/cluster/kept_file.hpp"
+#include "src/cluster/kept/kept_file.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 #include "src/cluster/records/bytes.hpp"
-#include "src/cluster/records/kept_record.hpp"
 
 namespace driftlock::cluster {
 namespace kept_formats_test {

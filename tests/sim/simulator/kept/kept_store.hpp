@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "src/cluster/kept_file.hpp"
+#include "src/cluster/kept/kept_file.hpp"
 #include "tests/sim/simulator/node_thread.hpp"
 
 namespace driftlock::sim {

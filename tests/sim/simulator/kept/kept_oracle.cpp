@@ -1,4 +1,4 @@
-#include "tests/sim/simulator/kept_oracle.hpp"
+#include "tests/sim/simulator/kept/kept_oracle.hpp"
 
 #include <charconv>
 

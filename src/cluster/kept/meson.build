@@ -1,0 +1,6 @@
+cluster_kept_sources = files(
+  'kept_deadlines.cpp',
+  'kept_file.cpp',
+  'kept_loader.cpp',
+  'kept_record.cpp',
+  'kept_writer.cpp')

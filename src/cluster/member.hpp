@@ -1,0 +1,2 @@
+// Forwards programs that include the header by this path.
+#include "src/cluster/member/member.hpp"

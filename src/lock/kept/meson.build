@@ -1,0 +1,4 @@
+lock_kept_sources = files(
+  'kept_locks.cpp',
+  'kept_requests.cpp',
+  'kept_table.cpp')
