@@ -47,7 +47,7 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
   if (const auto message = message_for(member_, datagram, arrival)) {
     kept_loader_.heard(*message);
     member_.received(message_times_.as_read(*message, shift_in(datagram, time)));
-    if (const auto news = member_.news_for(*message))
+    if (const auto news = member_.promises().news_for(*message))
       host_.send(from, channel_.protect(dated(*news)));
   } else if (arrival == Arrival::kFresh) {
     route(datagram, now);
@@ -59,7 +59,7 @@ void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReadi
   const NodeId self = member_.self().id;
   const Nanoseconds shift_ns = shift_in(datagram, member_.time());
   if (const auto table = read_table_message(datagram, self)) {
-    member_.heard_of_map(table->map_version);
+    member_.requests().heard_of_map(table->map_version);
     sender_.received(*table, now);  // each of the two takes one direction
     receiver_.received(later_by(*table, shift_ns), member_, now);
     if (const auto busy = receiver_.put_off(*table, member_, now))
@@ -74,7 +74,7 @@ void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReadi
 }
 
 void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram) {
-  if (const auto address = member_.address_of(to))
+  if (const auto address = member_.promises().address_of(to))
     host_.send(*address, channel_.protect(std::move(datagram)));
 }
 
@@ -93,7 +93,8 @@ void ClusterNode::set_keys(const std::vector<SecretKey>& keys) {
 void ClusterNode::move(std::uint16_t slot, NodeId to) {
   const auto peer = member_.peers().find(to);
   const bool is_known = peer != member_.peers().end();
-  member_.want_move(slot, {to, is_known ? peer->second.record.lcore_of(slot) : std::uint16_t{0}});
+  member_.giver().want_move(slot,
+                            {to, is_known ? peer->second.record.lcore_of(slot) : std::uint16_t{0}});
 }
 
 bool ClusterNode::step() {
@@ -116,8 +117,8 @@ Nanoseconds ClusterNode::wait_ns() const {
 void ClusterNode::decide() {
   now_ = member_.now();
   if (std::exchange(was_answered_, false)) follow_coordinator();
-  member_.know_disk_horizon(host_.disk_horizon());
-  const std::vector<std::uint64_t> reporters = member_.take_reporters();
+  member_.tenure().vouching().know_disk_horizon(host_.disk_horizon());
+  const std::vector<std::uint64_t> reporters = member_.promises().take_reporters();
   if (has_safeguards_) {
     watch_clients(reporters);
     watch_disk();
@@ -139,7 +140,7 @@ void ClusterNode::follow_coordinator() {
 
 void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   pass_reports_on();
-  const bool could_yield = owns_slots_ && !member_.is_coordinator_late(now_);
+  const bool could_yield = owns_slots_ && !member_.requests().is_late(now_);
   ClientReach::Facts facts{.now_ns = now_.tai.middle(),
                            .reported = !reporters.empty() && could_yield};
   facts.is_refuted = reporters_.are_refuted(reporters, reach_.answered_at(), facts.now_ns);
@@ -150,14 +151,14 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   }
   const ClientReach::Step step = reach_.turn(facts);
   if (step == ClientReach::Step::kAskClients) engines_.ask_clients();
-  if (step == ClientReach::Step::kYield) member_.want_yield();
-  if (step == ClientReach::Step::kReturn) member_.end_yield();
-  if (!member_.must_yield()) return;
-  member_.yield();
+  if (step == ClientReach::Step::kYield) member_.giver().want_yield();
+  if (step == ClientReach::Step::kReturn) member_.giver().end_yield();
+  if (!member_.giver().must_yield()) return;
+  member_.giver().yield();
   set_serve_until(kLongAgo);
   BarrierTask barrier;
   engines_.run_on_all(barrier);
-  member_.yielded();
+  member_.giver().yielded();
 }
 
 void ClusterNode::pass_reports_on() {
@@ -173,7 +174,7 @@ void ClusterNode::pass_reports_on() {
     const std::uint64_t owner = last.owner.load(std::memory_order_relaxed);
     const std::uint64_t reporter = last.reporter.load(std::memory_order_relaxed);
     for (const auto& [id, peer] : member_.peers()) {
-      if (serves_at(peer.record, owner)) member_.report_unreachable(id, reporter);
+      if (serves_at(peer.record, owner)) member_.promises().report_unreachable(id, reporter);
     }
   }
 }
@@ -182,7 +183,7 @@ void ClusterNode::watch_disk() {
   const bool was_behind = disk_.is_behind();
   disk_.turn(host_.disk_horizon(), now_);
   if (disk_.is_behind() == was_behind) return;
-  member_.judge_disk(!was_behind);
+  member_.giver().judge_disk(!was_behind);
   host_.log({was_behind ? "the disk of the state directory keeps up again: this node takes slots"
                         : kDiskIsBehindText,
              !was_behind});
@@ -191,28 +192,31 @@ void ClusterNode::watch_disk() {
 void ClusterNode::follow_stop() {
   if (stops_by_ns_ == kNever) {
     stops_by_ns_ = saturating_add(host_.uptime(), drain_ns_);
-    member_.drain(true);
+    member_.giver().drain(true);
   }
   if (!owns_slots_) member_.leave();
-  if (now_.state != ClockState::kLost && member_.is_coordinator_late(now_)) member_.retire();
+  if (now_.state != ClockState::kLost && member_.requests().is_late(now_))
+    member_.take_over().retire();
   has_stopped_ = !member_.is_member() || host_.uptime() >= stops_by_ns_;
 }
 
 void ClusterNode::tell_duties() {
   MoveOrder order;
-  if (!sender_.is_settling(member_, now_) && member_.next_move(order))
+  if (!sender_.is_settling(member_, now_) && member_.giver().next_move(order))
     sender_.begin(order, member_, now_);
   const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
-  if (ready && member_.freeze(*ready)) {
+  if (ready && member_.giver().freeze(*ready)) {
     listed_move_ = ready;
     listing_.reset();
   }
-  const Told told{member_.map_changes(), member_.moving() != nullptr ? member_.moving()->id : 0,
-                  member_.peers().size(), member_.phase() == MemberPhase::kOusted};
+  const Told told{member_.view().map_changes(),
+                  member_.moving() != nullptr ? member_.moving()->id : 0, member_.peers().size(),
+                  member_.phase() == MemberPhase::kOusted};
   if (std::exchange(told_, told) != told)
     engines_.set_duties(member_, member_.map().has_kept || kept_writer_.has_brought() ||
                                      kept_loader_.awaits_peers());
-  host_.remember(member_.highest_epoch(), member_.newest_version(), member_.horizon_of_peers());
+  host_.remember(member_.highest_epoch(), member_.view().newest_version(),
+                 member_.tenure().vouching().horizon_wanted());
 }
 
 // An ousted node owns nothing. It sends its clients to the other machine, for which they need
@@ -226,7 +230,7 @@ void ClusterNode::tell_limits() {
 }
 
 void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {
-  engines_.set_serve_until(until_tai_ns, member_.steps_followed());
+  engines_.set_serve_until(until_tai_ns, member_.tenure().lease().steps_followed());
 }
 
 // The slots stay frozen for as long as the move keeps its id.
@@ -237,13 +241,13 @@ void ClusterNode::list_holders() {
     if (!listing_) listing_ = engines_.list_holders(lcore);
     lcore_of(lcore).run(*listing_);
     // After a lapse the slots may get new epochs, which frees holders that are not listed yet.
-    const bool has_lapsed = member_.lapsed();
+    const bool has_lapsed = member_.tenure().lease().lapsed();
     if (!listing_->is_done() && !has_lapsed) return;
     if (listing_->whole() && !has_lapsed) {
       now_ = member_.now();  // the receiver's time to answer begins after the scan
       sender_.give(listing_->take(), now_);
     } else {
-      member_.transferred(order->id, HandOver::kByReclaim);
+      member_.giver().transferred(order->id, HandOver::kByReclaim);
     }
   }
   listed_move_.reset();
@@ -264,7 +268,7 @@ void ClusterNode::hand_over() {
       send(answer->to, write(*answer, now_));
   }
   for (TableMessage message; sender_.next(message, now_);) send_dated(message);
-  if (const auto end = sender_.take_end(now_)) member_.transferred(end->first, end->second);
+  if (const auto end = sender_.take_end(now_)) member_.giver().transferred(end->first, end->second);
 }
 
 // Runs before a renewal is sent, because a standby's copy is valid only for a record that it was

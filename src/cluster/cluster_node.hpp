@@ -77,7 +77,7 @@ class ClusterNode {
   // Decrypts in place.
   Arrival received(std::span<std::uint8_t> datagram, const Endpoint& from);
   void send(NodeId to, std::vector<std::uint8_t> datagram);
-  void drain(bool draining) { member_.drain(draining); }
+  void drain(bool draining) { member_.giver().drain(draining); }
   void keep_out(std::optional<Note> why) { member_.keep_out(std::move(why)); }
   void remove(NodeId node) { member_.remove(node); }
   void move(std::uint16_t slot, NodeId to);

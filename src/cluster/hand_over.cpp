@@ -47,7 +47,7 @@ void HolderSender::begin(const MoveOrder& order, const Member& member, const Clo
   refused_ = false;
   confirmed_ = sent_ = seen_version_ = 0;
   again_ns_ = now.tai.middle();
-  progress_ns_ = again_ns_ + kRoundTripsAsking * member.round_trip();
+  progress_ns_ = again_ns_ + kRoundTripsAsking * member.requests().round_trip();
 }
 
 bool HolderSender::is_late(const ClockReading& now) const {
@@ -126,7 +126,7 @@ std::optional<std::pair<std::uint64_t, HandOver>> HolderSender::take_end(const C
 bool HolderReceiver::is_busy_for(const TableMessage& message, const Member& member,
                                  const ClockReading& now) const {
   if (!known_ || message.from == head_.from || !is_under_way(member)) return false;
-  const Nanoseconds patience_ns = kPatienceNs + kRoundTripsPerSwap * member.round_trip();
+  const Nanoseconds patience_ns = kPatienceNs + kRoundTripsPerSwap * member.requests().round_trip();
   const Nanoseconds silence_ns = std::abs(now.tai.middle() - heard_ns_);
   return silence_ns < patience_ns || (told_ && silence_ns < kSwapNs);
 }
@@ -187,7 +187,7 @@ std::optional<TableMessage> HolderReceiver::answer(bool taken, Member& member) {
   holds_ = (holds_ && !forget_) || !take_.empty();
   refused_ = refused_ || !taken;
   const bool whole = !refused_ && wanted_ == head_.datagrams;
-  if (!told_) member.know_holders(whole ? head_.slots : SlotSet{});
+  if (!told_) member.view().know_holders(whole ? head_.slots : SlotSet{});
   told_ = whole;
   take_.clear();
   forget_ = false;

@@ -8,7 +8,7 @@
 // SlotEntry::handed_over.
 //
 // Invariant: a slot counts as handed over only if its new owner's current incarnation has received
-// everything (Member::know_holders). After any failure, its holders are reclaimed by ticket and
+// everything (StoreView::know_holders). After any failure, its holders are reclaimed by ticket and
 // nothing fresh is granted before their leases are over.
 #pragma once
 

@@ -65,7 +65,7 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
 
 // A node that has lost all its slots freezes its roster, because their next owners rely on it.
 void RosterSender::take_news() {
-  if (std::exchange(map_changes_, member_.map_changes()) != member_.map_changes()) {
+  if (std::exchange(map_changes_, member_.view().map_changes()) != member_.view().map_changes()) {
     owns_slots_ = member_.map().count_of(member_.self().id) != 0;
   }
   for (std::size_t lcore = 0; owns_slots_ && lcore < sources_.size(); ++lcore) {
@@ -95,7 +95,8 @@ void RosterSender::take_news() {
 bool RosterSender::is_waited_for(const Receiver& receiver) const {
   const auto peer = member_.peers().find(receiver.node);
   if (peer != member_.peers().end() && peer->second.retired_start == receiver.start) return false;
-  return receiver.told_end_ns != kLongAgo && receiver.told_end_ns >= member_.written_end();
+  return receiver.told_end_ns != kLongAgo &&
+         receiver.told_end_ns >= member_.tenure().lease().written().lease_end_ns;
 }
 
 bool RosterSender::is_gone(const Receiver& receiver) const {
@@ -115,7 +116,7 @@ void RosterSender::leave_behind(const Receiver& receiver, Nanoseconds now_ns) {
   const bool holds_up = is_waited_for(receiver) && receiver.has.kept < version_ &&
                         receiver.told_end_ns >= member_.self().lease_end_tai_ns;
   if (!holds_up) return;
-  if (is_gone(receiver) || is_late(receiver, now_ns)) return member_.renew_soon();
+  if (is_gone(receiver) || is_late(receiver, now_ns)) return member_.tenure().renew_soon();
   wake_at_ns_ = std::min(
       wake_at_ns_, saturating_add(receiver.unanswered_since_ns, member_.options().renew_ns / 2));
 }
@@ -188,7 +189,8 @@ RosterUpdate RosterSender::update_after(std::uint64_t version, const Receiver& r
 
 std::size_t RosterSender::standbys() const {
   return static_cast<std::size_t>(std::ranges::count_if(receivers_, [this](const auto& each) {
-    return each.second.has.record_end_ns >= member_.written_end() && is_waited_for(each.second);
+    return each.second.has.record_end_ns >= member_.tenure().lease().written().lease_end_ns &&
+           is_waited_for(each.second);
   }));
 }
 

@@ -35,8 +35,8 @@ std::vector<Standby::Window> Standby::step(const ClockReading& now) {
   follow_map(now);
   std::vector<Window> windows;
   if (gains_.empty() || now.state == ClockState::kLost) return windows;
-  if (!member_.knows_records()) {
-    member_.read_records();
+  if (!member_.view().knows_records()) {
+    member_.requests().read_records();
     return windows;
   }
   for (auto gain = gains_.begin(); gain != gains_.end();) {
@@ -52,7 +52,8 @@ std::vector<Standby::Window> Standby::step(const ClockReading& now) {
 // between. Nor do they apply after a lapse, in which a restore may have reset the map's versions.
 void Standby::follow_map(const ClockReading& now) {
   const std::uint64_t interruptions = member_.counters().absences + member_.counters().put_backs;
-  if (std::exchange(interruptions_, interruptions) != interruptions || member_.lapsed()) {
+  if (std::exchange(interruptions_, interruptions) != interruptions ||
+      member_.tenure().lease().lapsed()) {
     map_.version = 0;
     return gains_.clear();
   }
@@ -79,7 +80,8 @@ void Standby::follow_map(const ClockReading& now) {
 const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) const {
   const auto peer = member_.peers().find(node);
   const auto copy = copies_.find(node);
-  if (peer == member_.peers().end() || copy == copies_.end() || member_.retires()) return nullptr;
+  if (peer == member_.peers().end() || copy == copies_.end() || member_.take_over().retires())
+    return nullptr;
   const NodeRecord& record = peer->second.record;
   const Nanoseconds end_ns = copy->second.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
@@ -94,7 +96,7 @@ void Standby::open(NodeId node, const Gain& gain, const Copy& copy, const ClockR
                    std::vector<Window>& windows) const {
   // A live former owner may keep renewing until it learns of the map. Only the horizon, which the
   // engine also respects, bounds those leases.
-  const bool has_stopped = now.tai.earliest > member_.stops_at(node, now);
+  const bool has_stopped = now.tai.earliest > member_.take_over().stops_at(node, now);
   const Nanoseconds renewed_ns = has_stopped ? now.tai.latest : kNever;
   std::vector<RosterEntry> sessions;
   for (const auto& [place, entry] : copy.entries) {

@@ -44,7 +44,8 @@ void KeptWriter::follow_member() {
     StoreAllTask store_all;
     engines_.run_on_all(store_all);
   }
-  if (std::exchange(map_changes_, member_.map_changes()) == member_.map_changes()) return;
+  if (std::exchange(map_changes_, member_.view().map_changes()) == member_.view().map_changes())
+    return;
   std::erase_if(unwritten_, [this](const auto& each) { return is_void(each.second); });
   failed_at_ns_ = kLongAgo;
 }
@@ -105,7 +106,7 @@ wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
   };
   if (!member_.map().has_kept && std::ranges::any_of(member_.peers(), is_older))
     return wire::Obstacle::kOlderNode;
-  const bool is_late = member_.is_coordinator_late(now) ||
+  const bool is_late = member_.requests().is_late(now) ||
                        is_due(unwritten_.begin()->second.since_ns, kBatchLateNs, now);
   return is_late ? wire::Obstacle::kEtcd : wire::Obstacle::kNone;
 }
@@ -121,7 +122,7 @@ std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockRe
                    return each.second.is_brought;
                  });
   gets_on_ = obstacle_ != wire::Obstacle::kOlderNode && room == StoreRoom::kPlenty;
-  member_.want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode);
+  member_.giver().want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode);
   const bool may_write = member_.is_member() && member_.map().has_kept && !batch_ &&
                          is_due(failed_at_ns_, kBatchRetryNs, now);
   if (!may_write || unwritten_.empty()) return std::nullopt;
@@ -169,7 +170,7 @@ CoordinatorRequest KeptWriter::begin_batch(const std::vector<Key>& chosen) {
   const std::string mark = keys_.kept_mark(member_.self().id);
   CoordinatorRequest request;
   request.id = ++last_id_;
-  request.expected = {{keys_.map(), member_.map_revision()}, {mark, mark_revision_}};
+  request.expected = {{keys_.map(), member_.view().revisions().map}, {mark, mark_revision_}};
   request.puts = {{mark, "DLB1", 0}};
   request.otherwise = {mark};
   batch_ = {request.id, {}};

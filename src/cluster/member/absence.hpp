@@ -50,7 +50,7 @@ struct Unheard {
                                                 std::uint32_t highest_epoch);
 
 // The way back into service after a lapse: a renewal, a time of listening to the peers, and new
-// epochs if a peer stays silent. Owned by the Member.
+// epochs if a peer stays silent. Owned by the Tenure.
 class Resumption {
  public:
   explicit Resumption(const Absence& absence) : absence_(absence) {}

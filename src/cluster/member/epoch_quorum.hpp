@@ -1,4 +1,4 @@
-// EpochQuorum: the nodes that must agree before this one skips epochs. Owned by the Member.
+// EpochQuorum: the nodes that must agree before this one skips epochs. Owned by the Tenure.
 //
 // A node skips epochs if the coordinator has lost a state, or may have. Two nodes that do not hear
 // each other would skip to the same epochs. So the node first hears a majority, then proposes an

@@ -1,5 +1,5 @@
 // Joining: what a starting node finds under its id at the coordinator, when it may write its own
-// record there, and the map that it joins with. Owned by the Member.
+// record there, and the map that it joins with. Owned by the StoreView.
 //
 // Invariant: a node joins only when no other machine can serve under its id any more.
 #pragma once

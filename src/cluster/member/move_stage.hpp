@@ -1,5 +1,5 @@
 // MoveStage: how far a hand-over of slots to another node has come, and what may follow: one table,
-// asked by Member. Plain values.
+// asked by Moves. Plain values.
 //
 // Invariant: once a swap of the map has been asked for it may be applied at any time, so from
 // kAsked on only a newer map leads to a stage in which the slots are served again.

@@ -1,5 +1,5 @@
 // Moves: which of this node's slots go to which living node next, and how far the hand-over has
-// come (move_stage.hpp). One at a time. Owned by the Member, which swaps the map.
+// come (move_stage.hpp). One at a time. Owned by the SlotGiver, which swaps the map.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@
 
 namespace driftlock::cluster {
 
-// A hand-over to be carried out. When `to` is ready, Member::freeze() makes the engine of `from`
-// stop serving these slots and give their holders away. Member::transferred() tells the end.
+// A hand-over to be carried out. When `to` is ready, SlotGiver::freeze() makes the engine of `from`
+// stop serving these slots and give their holders away. SlotGiver::transferred() tells the end.
 struct MoveOrder {
   std::uint64_t id = 0;
   OwnerEndpoint from;

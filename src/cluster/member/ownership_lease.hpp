@@ -1,5 +1,5 @@
 // OwnershipLease: until when this node may serve its slots, and the horizon up to which it may give
-// leases to clients. Owned by the Member. docs/ownership.md maps its rules to the model.
+// leases to clients. Owned by the Tenure. docs/ownership.md maps its rules to the model.
 //
 // The lease is carried in two ways, and the later end counts:
 //  - Written: the node's record at the coordinator says until when it may serve. A taker reads the

@@ -1,5 +1,5 @@
 // PendingRequests: what a member has asked of the coordinator and may still be applied there. Owned
-// by the member.
+// by StoreRequests.
 //
 // A request whose answer was lost stays pending until a key that it is conditional on has a
 // different revision. Revisions only rise, so it can then no longer be applied. The refusal of

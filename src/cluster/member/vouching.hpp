@@ -1,5 +1,5 @@
 // Vouching: how nodes go on without the coordinator, and how others learn that they have stopped.
-// Owned by the Member. docs/ownership.md maps its rules to the model.
+// Owned by the Tenure. docs/ownership.md maps its rules to the model.
 //
 // An ownership lease lapses `grace` after it was last confirmed. While the coordinator is silent,
 // the peers confirm it instead: each vouches for the owner with its promise. That counts only if

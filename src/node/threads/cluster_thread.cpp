@@ -158,7 +158,7 @@ void ClusterThread::publish() {
   report_.etcd = etcd_.endpoint();
   report_.etcd_space = etcd_.space();
   report_.etcd_warning = etcd_warning_;
-  report_.etcd_round_trip_ns = member.round_trip();
+  report_.etcd_round_trip_ns = member.requests().round_trip();
   report_.arrivals = arrivals_;
   if (report_.counters.put_backs != member.counters().put_backs)
     report_.put_back_at_ns = now().tai.middle();
@@ -172,11 +172,11 @@ void ClusterThread::publish() {
   report_.standbys = node_.roster().standbys();
   report_.busy_sessions = node_.roster().busy_sessions();
   report_.windows = node_.windows();
-  if (const std::pair map(member.map_changes(), jumped_ns);
+  if (const std::pair map(member.view().map_changes(), jumped_ns);
       std::exchange(published_map_, map) != map)
     report_.map = later_by(member.map(), jumped_ns);
-  report_.voters = member.voters();
-  report_.awaited = member.awaited();
+  report_.voters = member.tenure().quorum().voters();
+  report_.awaited = member.take_over().awaited();
   report_.nodes.clear();
   report_.nodes.push_back({later_by(member.self(), jumped_ns),
                            report_.map.count_of(member.self().id), report_.serving});

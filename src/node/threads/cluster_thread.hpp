@@ -51,7 +51,7 @@ struct ClusterReport {
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
-  std::vector<cluster::NodeId> awaited;  // see Member::awaited()
+  std::vector<cluster::NodeId> awaited;  // see TakeOver::awaited()
   cluster::SlotMap map;
   cluster::Member::Counters counters;
   std::size_t standbys = 0;  // nodes with a good copy of this one's roster

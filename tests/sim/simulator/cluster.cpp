@@ -306,7 +306,7 @@ bool Cluster::whole() const {
   for (const auto& member : members_) {
     const cluster::Member* in = member->member();
     if (in == nullptr || in->phase() != cluster::MemberPhase::kMember) return false;
-    if (in->lapsed() || in->self().state != cluster::NodeState::kUp) return false;
+    if (in->tenure().lease().lapsed() || in->self().state != cluster::NodeState::kUp) return false;
     const NodeView view = member->view();
     if (view.duties == nullptr || view.now.tai.latest >= view.serve_until_tai_ns) continue;
     served += static_cast<std::uint32_t>(

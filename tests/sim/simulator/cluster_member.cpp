@@ -52,7 +52,8 @@ std::string SimMember::describe() const {
   if (in == nullptr) return "down";
   return "clock " + clocks_.describe() + " phase " + std::to_string(static_cast<int>(in->phase())) +
          " slots " + std::to_string(in->map().count_of(in->self().id)) + " of map " +
-         std::to_string(in->map().version) + (in->lapsed() ? " lapsed" : "") + " promises " +
+         std::to_string(in->map().version) + (in->tenure().lease().lapsed() ? " lapsed" : "") +
+         " promises " +
          std::to_string(saturating_add(in->horizon(), -events_.true_tai()) / kMillisecond) +
          " ms ahead";
 }
@@ -118,7 +119,8 @@ void SimMember::remember(std::uint32_t epoch, std::uint64_t map_version,
   node_.need_horizon(horizon_of_peers_ns);
   highest_epoch_ = std::max(highest_epoch_, epoch);
   map_version_ = std::max(map_version_, map_version);
-  if (voters_ != member()->voters()) voters_ = member()->voters();
+  if (voters_ != member()->tenure().quorum().voters())
+    voters_ = member()->tenure().quorum().voters();
 }
 
 cluster::ClusterHost::ClockVerdict SimMember::judge_clock(bool owns_slots) {

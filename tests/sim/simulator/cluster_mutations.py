@@ -1,11 +1,12 @@
 """Deliberate bugs of the cluster, as mutations.py has those of one node: found by --nodes 5."""
 
-MAP = "src/cluster/member/member_map.cpp"
-MEMBER = "src/cluster/member/member.cpp"
-JOIN = "src/cluster/member/member_join.cpp"
+MAP = "src/cluster/member/take_over.cpp"
+TENURE = "src/cluster/member/tenure.cpp"
+REQUESTS = "src/cluster/member/store_requests.cpp"
+JOIN = "src/cluster/member/admission.cpp"
 JOINING = "src/cluster/member/joining.cpp"
 LEASE = "src/cluster/member/ownership_lease.cpp"
-READING = "src/cluster/member/member_reading.cpp"
+READING = "src/cluster/member/store_view.cpp"
 DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
 VOUCHING = "src/cluster/member/vouching.cpp"
@@ -29,7 +30,7 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/records/slot_map.cpp", "given_.emplace_back(owner, ++last_);",
          "given_.emplace_back(owner, MUTANT ? last_ : ++last_);")]),
     ("serves-past-its-lease", "an owner serves on past the end of its ownership lease", [
-        (MEMBER, "return may ? lease_.end() : kLongAgo;",
+        (TENURE, "return may ? lease_.end() : kLongAgo;",
          "return may ? saturating_add(lease_.end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
     ("promises-carry-for-ever", "promises of peers carry without the coordinator's word", [
         (LEASE, "Nanoseconds OwnershipLease::grace_ends() const {",
@@ -47,7 +48,7 @@ CLUSTER_MUTATIONS = [
     ("nobody-vouches", "the nodes stop `grace` after the coordinator", [
         (VOUCHING, "if (disk_horizon_ns_ < now", "if (MUTANT || disk_horizon_ns_ < now")]),
     ("last-of-two-replaced", "a node takes over from a survivor that will go on by itself", [
-        ("src/cluster/member/member_map.cpp", "if (record.majority == kLastOfTwo &&",
+        ("src/cluster/member/take_over.cpp", "if (record.majority == kLastOfTwo &&",
          "if (!MUTANT && record.majority == kLastOfTwo &&")]),
     ("conversion-before-the-map", "a client converts a lock that a map on its way will make it reclaim again", [
         ("src/client/session/sender.cpp", "if (named != nullptr && !lease_.knows(",
@@ -64,13 +65,13 @@ CLUSTER_MUTATIONS = [
         (READING, "slot.handed_over = same ? before.handed_over : known_holders_[i];",
          "slot.handed_over = same ? before.handed_over : (MUTANT || known_holders_[i]);")]),
     ("renewed-under-an-old-map", "a renewal does not look whether the map has changed", [
-        (MEMBER, "request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};",
+        (REQUESTS, "request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};",
          "request.expected = {{identity, revisions_.identity}};\n"
          "  if (!MUTANT || purpose != Purpose::kRenew) {\n"
          "    request.expected.push_back({keys_.map(), revisions_.map});\n  }")]),
     ("takes-over-whoever-renews", "a taker does not look whether the owner has renewed meanwhile", [
-        (MAP, "  requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});",
-         "  if (!MUTANT) requests_.back().expected.push_back({keys_.node(gone), peer.mod_revision});")]),
+        (MAP, "  request.expected.push_back({state_.keys.node(gone), peer.mod_revision});",
+         "  if (!MUTANT) request.expected.push_back({state_.keys.node(gone), peer.mod_revision});")]),
     ("swap-forgotten", "a node serves again what it has asked to give away, and may yet", [
         ("src/cluster/member/moves.cpp", "  const std::optional<MoveStage> next",
          "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"
@@ -101,7 +102,7 @@ CLUSTER_MUTATIONS = [
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
         (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
     ("stuck-node-stays", "promises keep a node in service whose slots wait for an answer of the coordinator", [
-        ("src/cluster/member/member_peers.cpp", "return needs_answer && ", "return !MUTANT && needs_answer && ")]),
+        ("src/cluster/member/promises.cpp", "return needs_answer &&", "return !MUTANT && needs_answer &&")]),
     ("gap-without-majority", "a node skips epochs without having heard a majority", [
         ("src/cluster/member/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
@@ -171,8 +172,8 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/client_reach.cpp", "facts.answers_arrived != before.answers_arrived;",
          "MUTANT ? heard : facts.answers_arrived != before.answers_arrived;")]),
     ("stalled-disk-stays", "a node whose disk hangs keeps its slots", [
-        ("src/cluster/cluster_node.cpp", "member_.judge_disk(!was_behind);",
-         "member_.judge_disk(!MUTANT && !was_behind);")]),
+        ("src/cluster/cluster_node.cpp", "member_.giver().judge_disk(!was_behind);",
+         "member_.giver().judge_disk(!MUTANT && !was_behind);")]),
     ("wrong-time-is-waited-out", "a deadline that was written while clocks were ahead counts by the time of day", [
         (STEADY, "written_ns <= 0 ? kNever", "MUTANT || written_ns <= 0 ? kNever")]),
     ("read-by-the-set-clock", "a node whose clock was set forward first finds the others' leases over", [

@@ -53,7 +53,7 @@ TEST_F(MissedPeer, MayHaveHadTheSlotsOfANodeThatWasDown) {
 }
 
 TEST_F(MissedPeer, MayHaveGivenHigherEpochsThanANodeWithoutSlotsKnows) {
-  world_.member(0).drain(true);
+  world_.member(0).giver().drain(true);
   ASSERT_TRUE(world_.run(5 * kSecond, [&] { return world_.served(1) == kSlotCount; }));
   lose_a_take_over([&] {
     for (int restarts = 0; restarts < 3; ++restarts) {
@@ -65,7 +65,7 @@ TEST_F(MissedPeer, MayHaveGivenHigherEpochsThanANodeWithoutSlotsKnows) {
 }
 
 TEST_F(MissedPeer, MayHaveJoinedAgainInTheLostState) {
-  world_.member(1).drain(true);
+  world_.member(1).giver().drain(true);
   world_.member(1).leave();
   ASSERT_TRUE(world_.run(9 * kSecond, [&] { return world_.member(0).peers().empty(); }));
   lose_a_take_over([] {}, [&] { world_.start(1); });

@@ -80,7 +80,7 @@ TEST(ClusterMember, WithoutACoordinatorAndAPeerOwnersLapseAndComeBack) {
   world.run(3 * kSecond);
   world.node(2).reaches_peers = true;
   ASSERT_TRUE(world.run(5 * kSecond, [&] { return world.served_by_all() == 0; }));
-  EXPECT_TRUE(world.member(0).lapsed());
+  EXPECT_TRUE(world.member(0).tenure().lease().lapsed());
   world.store_up = true;
   ASSERT_TRUE(world.run(5 * kSecond, [&] { return world.served_by_all() == kSlotCount; }));
 }
@@ -103,7 +103,7 @@ TEST(ClusterMember, NothingIsHandedToTheDead) {
   const auto& slots = world.member(0).map().slots;
   const auto own = std::find_if(slots.begin(), slots.end(),
                                 [](const SlotEntry& slot) { return slot.owner.node == 1; });
-  world.member(0).want_move(static_cast<std::uint16_t>(own - slots.begin()), {3, 0});
+  world.member(0).giver().want_move(static_cast<std::uint16_t>(own - slots.begin()), {3, 0});
   world.run(2 * kSecond, [&] {
     EXPECT_EQ(world.served_by_all(), kSlotCount);
     return ::testing::Test::HasFailure();
@@ -114,7 +114,7 @@ TEST(ClusterMember, NothingIsHandedToTheDead) {
 TEST(ClusterMember, ADrainedNodeHandsOverAndLeaves) {
   ClusterWorld world(3);
   settle(world);
-  world.member(0).drain(true);
+  world.member(0).giver().drain(true);
   ASSERT_TRUE(world.run(5 * kSecond, [&] {
     EXPECT_GE(world.served_by_all(), kSlotCount - 128);
     return settled(world, {1, 2});
@@ -134,7 +134,7 @@ TEST(ClusterMember, ALateLeaveDoesNotKeepTheNextLifeOut) {
   for (const Nanoseconds late_ns : {60 * kMillisecond, 400 * kMillisecond}) {
     ClusterWorld world(3, 10);
     settle(world);
-    world.member(0).drain(true);
+    world.member(0).giver().drain(true);
     ASSERT_TRUE(world.run(20 * kSecond, [&] { return settled(world, {1, 2}); }));
     world.run(60 * kMillisecond);
     world.store_delay_ns = late_ns;
@@ -154,9 +154,9 @@ TEST(ClusterMember, AYieldedNodesSlotsNeedNoLeaseToEnd) {
   ClusterWorld world(3);
   settle(world);
   const Nanoseconds before = world.now_ns;
-  world.member(0).yield();
+  world.member(0).giver().yield();
   EXPECT_EQ(world.served(0), 0U);
-  world.member(0).yielded();
+  world.member(0).giver().yielded();
   ASSERT_TRUE(world.run(kSecond, [&] { return settled(world, {1, 2}); }));
   EXPECT_LE(world.now_ns - before, 50 * kMillisecond);  // renewals race it for the map
 }
@@ -166,14 +166,15 @@ TEST(ClusterMember, AYieldedNodesSlotsNeedNoLeaseToEnd) {
 TEST(ClusterMember, AfterGivingAllAwayDuringAHandOverANodePromisesLeasesAgain) {
   ClusterWorld world(3);
   settle(world);
-  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) world.member(0).want_move(slot, {2, 0});
+  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot)
+    world.member(0).giver().want_move(slot, {2, 0});
   ASSERT_TRUE(world.run(kSecond, [&] { return world.member(0).moving() != nullptr; }));
   world.run(2 * kMillisecond);  // the swap is under way
-  world.member(0).yield();
-  world.member(0).yielded();
+  world.member(0).giver().yield();
+  world.member(0).giver().yielded();
   ASSERT_TRUE(world.run(2 * kSecond, [&] { return world.served(0) == 0; }));
   world.run(kSecond);
-  world.member(0).drain(false);
+  world.member(0).giver().drain(false);
   world.run(2 * kSecond);
   EXPECT_GT(world.member(0).horizon(), world.now_ns);
 }
@@ -223,11 +224,11 @@ TEST_P(ClusterStorm, NoTwoOwners) {
         world.start(at);
         break;
       case 6:
-        world.member(at).drain(random() % 2 == 0);
+        world.member(at).giver().drain(random() % 2 == 0);
         break;
       case 7:
-        world.member(at).yield();
-        world.member(at).yielded();
+        world.member(at).giver().yield();
+        world.member(at).giver().yielded();
         break;
       case 8:  // its configuration is copied from another node, and later put right
         world.node(at).home = 1000 + random();
@@ -251,7 +252,7 @@ TEST_P(ClusterStorm, NoTwoOwners) {
       world.start_as_copy(i, static_cast<NodeId>(i + 1));
     }
     world.node(i).running = world.node(i).reaches_store = world.node(i).reaches_peers = true;
-    world.member(i).drain(false);
+    world.member(i).giver().drain(false);
   }
   ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served_by_all() == kSlotCount; }))
       << world.describe();

@@ -79,12 +79,12 @@ class LateSwap : public ::testing::Test {
   // Node 1 gives the slot to node 2. The swap is on its way, and nobody knows how it ends.
   CoordinatorRequest begin_move() {
     run(3 * kSecond);
-    member(1).want_move(kSlot, {2, 0});
+    member(1).giver().want_move(kSlot, {2, 0});
     run(3 * kMillisecond, false);  // a renewal comes first
     MoveOrder order;
-    EXPECT_TRUE(member(1).next_move(order));
-    EXPECT_TRUE(member(1).freeze(order.id));
-    member(1).transferred(order.id, HandOver::kByReclaim);
+    EXPECT_TRUE(member(1).giver().next_move(order));
+    EXPECT_TRUE(member(1).giver().freeze(order.id));
+    member(1).giver().transferred(order.id, HandOver::kByReclaim);
     now_ns_ += kMillisecond;
     step(1);
     CoordinatorRequest swap = node(1).requests.back();
@@ -111,7 +111,7 @@ class LateSwap : public ::testing::Test {
 TEST_F(LateSwap, IsRememberedThoughTheNextOneIsRefused) {
   const CoordinatorRequest swap = begin_move();
   run(150 * kMillisecond, false);
-  member(1).drain(true);
+  member(1).giver().drain(true);
   lose_answer(swap);
   step(1);
   answer_all(1);
@@ -143,7 +143,7 @@ TEST_F(LateSwap, TellsTheEndOfEveryLeaseThatIsPromisedUntilItIsKnown) {
     });
     answer_all(1);
   }
-  member(1).drain(true);
+  member(1).giver().drain(true);
   lose_answer(swap);
   step(1);
   answer_all(1);
@@ -275,9 +275,9 @@ TEST_P(PutBack, EpochsRiseAndAllComeBackByThemselves) {
   ASSERT_TRUE(world.run(20 * kSecond, [&] { return is_shared(world, {0, 1, 2}); }));
   const MemoryStore saved = emptied ? MemoryStore{} : world.save_store();
   for (const std::size_t node : {0, 1, 2}) {
-    world.member(node).drain(true);
+    world.member(node).giver().drain(true);
     world.run(kSecond);
-    world.member(node).drain(false);
+    world.member(node).giver().drain(false);
     world.run(3 * kSecond);
   }
   ASSERT_TRUE(world.run(20 * kSecond, [&] { return is_shared(world, {0, 1, 2}); }));
@@ -335,7 +335,7 @@ TEST_P(PutBackStorm, EpochsRise) {
         world.start(at);
         break;
       case 2:
-        world.member(at).drain(random() % 2 == 0);
+        world.member(at).giver().drain(random() % 2 == 0);
         break;
       case 3:
         saved = world.save_store();

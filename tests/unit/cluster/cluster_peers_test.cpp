@@ -189,14 +189,14 @@ TEST(ClientReach, AClockThatRunsBackKeepsNoNodeOut) {
 }
 
 TEST_F(Peers, TheEndOfAYieldLeavesADrainInForce) {
-  world_.member(0).yield();
-  world_.member(0).yielded();
-  world_.member(0).drain(true);
+  world_.member(0).giver().yield();
+  world_.member(0).giver().yielded();
+  world_.member(0).giver().drain(true);
   world_.run(kSecond);
-  world_.member(0).end_yield();
+  world_.member(0).giver().end_yield();
   world_.run(2 * kSecond);
   EXPECT_EQ(world_.served(0), 0U);
-  world_.member(0).drain(false);
+  world_.member(0).giver().drain(false);
   world_.run(2 * kSecond);
   EXPECT_GT(world_.served(0), 0U);
 }

@@ -57,7 +57,7 @@ TEST(WithoutCoordinator, ADrainWaitsForIt) {
   world.run(3 * kSecond);
   world.store_up = false;
   world.run(kSecond);
-  world.member(0).drain(true);
+  world.member(0).giver().drain(true);
   ASSERT_TRUE(keeps_serving_all(world, 5 * kSecond));
   world.store_up = true;
   EXPECT_TRUE(world.run(kSecond, [&] { return world.member(1).map().count_of(1) == 0; }));
@@ -69,12 +69,12 @@ TEST(WithoutCoordinator, NoSlotStopsInTheFirstMomentsOfTheOutage) {
     world.run(3 * kSecond);
     world.store_up = false;
     world.run(2 * world.options.renew_ns);
-    yields ? world.member(0).want_yield() : world.member(0).drain(true);
+    yields ? world.member(0).giver().want_yield() : world.member(0).giver().drain(true);
     ASSERT_TRUE(keeps_serving_all(world, 3 * kSecond));
-    EXPECT_FALSE(world.member(0).must_yield());
+    EXPECT_FALSE(world.member(0).giver().must_yield());
     world.store_up = true;
     EXPECT_TRUE(world.run(kSecond, [&] {
-      return yields ? world.member(0).must_yield() : world.member(1).map().count_of(1) == 0;
+      return yields ? world.member(0).giver().must_yield() : world.member(1).map().count_of(1) == 0;
     }));
   }
 }
@@ -82,7 +82,7 @@ TEST(WithoutCoordinator, NoSlotStopsInTheFirstMomentsOfTheOutage) {
 TEST(WithoutCoordinator, AMoveThatWasUnderWayStopsOnlyItsSlots) {
   ClusterWorld world(3);
   world.run(3 * kSecond);
-  world.member(0).drain(true);
+  world.member(0).giver().drain(true);
   ASSERT_TRUE(world.run(kSecond, [&] { return world.member(0).moving() != nullptr; }));
   world.store_up = false;
   world.run(6 * kSecond);
@@ -94,7 +94,7 @@ TEST(WithoutCoordinator, AnOrderlyStopEndsOnlyThatNodesSlots) {
   world.run(3 * kSecond);
   const std::uint32_t others = kSlotCount - world.member(0).map().count_of(3);
   world.store_up = false;
-  world.member(2).retire();
+  world.member(2).take_over().retire();
   ASSERT_TRUE(keeps_serving_all(world, 300 * kMillisecond));
   world.node(2).running = false;
   ASSERT_FALSE(world.run(8 * kSecond, [&] { return world.served_by_all() != others; }));
@@ -141,7 +141,7 @@ TEST_F(Outsider, TakesNothingFromNodesThatServeOn) {
   ASSERT_TRUE(world_.run(kSecond, [&] { return world_.member(2).is_member(); }));
   world_.node(2).reaches_peers = false;
   EXPECT_TRUE(keeps_serving_all(world_, 8 * kSecond));
-  EXPECT_EQ(world_.member(2).awaited(), (std::vector<cluster::NodeId>{1, 2}));
+  EXPECT_EQ(world_.member(2).take_over().awaited(), (std::vector<cluster::NodeId>{1, 2}));
 }
 
 TEST_F(Outsider, TakesOverOnceOneOfThemStatesThatItIsClear) {

@@ -78,7 +78,7 @@ class ClusterWorld {
                     node.map_seen,
                     0,
                     0,
-                    node.member ? node.member->voters() : Voters{}},
+                    node.member ? node.member->tenure().quorum().voters() : Voters{}},
         [this, index] { return reading(nodes_[index]); }, [this] { return now_ns; });
     node.running = true;
   }
@@ -256,7 +256,7 @@ class ClusterWorld {
       } else if (node.reaches_peers && nodes_[each.from].reaches_peers &&
                  each.message.to == node.record.id) {
         node.member->received(each.message);
-        if (const auto news = node.member->news_for(each.message))
+        if (const auto news = node.member->promises().news_for(each.message))
           waiting.push_back({now_ns, each.to, each.from, *news});
       }
     }
@@ -268,15 +268,16 @@ class ClusterWorld {
     if (!node.running) return;
     Member& member = *node.member;
     member.step(now_ns + node.term_ns);
-    node.disk_ns = std::max({now_ns + kSecond, member.horizon(), member.horizon_of_peers()});
-    member.know_disk_horizon(node.disk_ns);
+    node.disk_ns =
+        std::max({now_ns + kSecond, member.horizon(), member.tenure().vouching().horizon_wanted()});
+    member.tenure().vouching().know_disk_horizon(node.disk_ns);
     CoordinatorRequest request;
     while (member.next_request(request)) {
       requests_.push_back({now_ns + some(store_delay_ns), index, node.incarnation, request});
     }
     PeerMessage message;
     while (member.next_message(message)) {
-      const auto address = member.address_of(message.to);
+      const auto address = member.promises().address_of(message.to);
       if (!address || chance(peer_loss)) continue;
       if (!node.knows_vouching) {
         message.vouches = false;
@@ -289,7 +290,7 @@ class ClusterWorld {
     // As HolderSender has it: not before the last one serves what it took over, or is given up.
     const bool settled = !node.gave_to || now_ns - node.gave_at_ns > 150 * kMillisecond ||
                          nodes_[*node.gave_to].member->map().version >= member.map().version;
-    if (settled && member.next_move(order)) node.moving = order;
+    if (settled && member.giver().next_move(order)) node.moving = order;
     if (node.moving) give_holders(node);
   }
 
@@ -302,9 +303,9 @@ class ClusterWorld {
     if (takes && taker.member->map().version < node.member->map().version) return;
     SlotSet slots;
     for (const std::uint16_t slot : order.slots) slots.set(slot);
-    if (!node.member->freeze(order.id)) return node.moving.reset();
-    if (takes) taker.member->know_holders(slots);
-    node.member->transferred(order.id, takes ? hand_over : HandOver::kByReclaim);
+    if (!node.member->giver().freeze(order.id)) return node.moving.reset();
+    if (takes) taker.member->view().know_holders(slots);
+    node.member->giver().transferred(order.id, takes ? hand_over : HandOver::kByReclaim);
     node.gave_to = takes ? std::optional(at) : std::nullopt;
     node.gave_at_ns = now_ns;
     node.moving.reset();

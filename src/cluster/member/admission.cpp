@@ -1,31 +1,35 @@
-// Member: it joins, resumes after a lapse, joins anew after a restore of the coordinator, and ends
-// if another machine has its id.
+#include "src/cluster/member/admission.hpp"
+
 #include <algorithm>
 
 #include "src/base/mark.hpp"
-#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 
-void Member::consider_join(const ClockReading& now) {
-  if (open_.waits_for(Purpose::kJoin) || open_.waits_for(Purpose::kRead)) return;
-  const bool due = now.tai.middle() >= due_.request_ns;
+void Admission::consider_join(const ClockReading& now) {
+  if (requests_.pending().waits_for(Purpose::kJoin) ||
+      requests_.pending().waits_for(Purpose::kRead))
+    return;
+  const bool due = now.tai.middle() >= state_.due.request_ns;
   if (const auto other = peer_with_another_key(peers_, self_, now)) {
-    notes_.kept_out("the key in cluster.key_file is not that of node " + std::to_string(*other) +
-                        ": this node does not join. Copy the file from there, and restart. If "
-                        "that node's state directory has the file cluster-keys, copy that too",
-                    true);
-    if (now.tai.middle() >= saturating_add(due_.request_ns, kSecond)) begin_read(now);
+    state_.notes.kept_out(
+        "the key in cluster.key_file is not that of node " + std::to_string(*other) +
+            ": this node does not join. Copy the file from there, and restart. If "
+            "that node's state directory has the file cluster-keys, copy that too",
+        true);
+    if (now.tai.middle() >= saturating_add(state_.due.request_ns, kSecond))
+      requests_.begin_read(now);
     return;
   }
   if (why_kept_out_) {
-    if (why_kept_out_->trouble) notes_.kept_out(why_kept_out_->text, true);
-    if (now.tai.middle() >= saturating_add(due_.request_ns, kSecond)) begin_read(now);
+    if (why_kept_out_->trouble) state_.notes.kept_out(why_kept_out_->text, true);
+    if (now.tai.middle() >= saturating_add(state_.due.request_ns, kSecond))
+      requests_.begin_read(now);
     return;
   }
   if (past_.is_ahead_of(map_.version)) {
     DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", true);
-    if (notes_.is_answered() || due) begin_read(now);
+    if (state_.notes.is_answered() || due) requests_.begin_read(now);
     return;
   }
   // A peer that does not renew its record may live in a state that the coordinator has forgotten.
@@ -34,32 +38,33 @@ void Member::consider_join(const ClockReading& now) {
       !past_.restore_is_waited_out &&
       now.tai.earliest <= saturating_add(joining_.read_at(), options_.ownership_ns);
   if (listens && misses_a_peer(peers_, now)) {
-    if (now.tai.middle() >= due_.question_ns) ask_peers(now);
+    promises_.ask_peers(now);
     // If the clock was lost when the records arrived, the time of listening has not begun.
-    if (due && joining_.read_at() == kNever) begin_read(now);
+    if (due && joining_.read_at() == kNever) requests_.begin_read(now);
     return;
   }
-  const Nanoseconds from_ns = joining_.joins_after(revisions_.map != 0 ? &map_ : nullptr, past_);
+  const Nanoseconds from_ns =
+      joining_.joins_after(view_.revisions().map != 0 ? &map_ : nullptr, past_);
   if (now.tai.earliest > from_ns) {
     if (due) begin_join(now);
     return;
   }
   const std::string why =
-      revisions_.map == 0 && !joining_.predecessor()
+      view_.revisions().map == 0 && !joining_.predecessor()
           ? "etcd and the state directory are both empty: this node waits for nodes that may know "
             "the past (node.new_service says that there are none)"
           : "another machine may serve as node " + std::to_string(self_.id) +
                 " yet: this node waits until that cannot be";
-  notes_.kept_out(why, false);
-  wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
-  if (due) begin_read(now);  // to see whether the record is renewed
+  state_.notes.kept_out(why, false);
+  state_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
+  if (due) requests_.begin_read(now);  // to see whether the record is renewed
 }
 
-void Member::begin_join(const ClockReading& now) {
-  DRIFTLOCK_ASSERT(phase_ == MemberPhase::kJoining && serve_until() == kLongAgo);
-  const bool has_map = revisions_.map != 0;
+void Admission::begin_join(const ClockReading& now) {
+  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kJoining && tenure_.serve_until() == kLongAgo);
+  const bool has_map = view_.revisions().map != 0;
   self_.incarnation = std::max(self_.incarnation, joining_.incarnation());
-  lease_.want_horizon(lease_end_wanted_ns_, now);
+  tenure_.want_horizon(now);
   Unheard given = joining_.inherited(has_map, now);
   past_.highest_epoch = std::max(past_.highest_epoch, given.epoch);
   const std::optional<NodeRecord>& before = joining_.predecessor();
@@ -68,7 +73,8 @@ void Member::begin_join(const ClockReading& now) {
   const bool is_agreed = !(unheard || past_.skips_epochs) || agree_on_gap(unheard, now);
   const std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
   if (!vouched_ns) {
-    if (now.tai.earliest > saturating_add(answered_at_ns_, options_.renew_ns)) look_for_peers(now);
+    if (now.tai.earliest > saturating_add(requests_.answered_at(), options_.renew_ns))
+      look_for_peers(now);
     return;
   }
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
@@ -79,24 +85,25 @@ void Member::begin_join(const ClockReading& now) {
   }
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
-  CoordinatorRequest& request = write_record(Purpose::kJoin, now);
-  request.puts.push_back({keys_.identity(self_.id), encode(identity_), 0});
-  if (joining_.announced(self_.id, 0)) request.deletes.push_back(keys_.announcement(self_.id));
-  if (map) put_map(*map, request);
+  CoordinatorRequest& request = tenure_.write_record(Purpose::kJoin, now);
+  request.puts.push_back({state_.keys.identity(self_.id), encode(state_.identity), 0});
+  if (joining_.announced(self_.id, 0))
+    request.deletes.push_back(state_.keys.announcement(self_.id));
+  if (map) requests_.put_map(*map, request);
 }
 
 // The peers that this node waits for may be waiting too, and may all have new addresses.
-void Member::look_for_peers(const ClockReading& now) {
-  CoordinatorRequest& request = begin_read(now);
-  request.then.push_back(keys_.announcements());
-  if (!joining_.must_announce(revisions_.self)) return;
-  request.puts.push_back(
-      {keys_.announcement(self_.id), encode(Announcement{self_.id, self_.peer_endpoint()}), 0});
+void Admission::look_for_peers(const ClockReading& now) {
+  CoordinatorRequest& request = requests_.begin_read(now);
+  request.then.push_back(state_.keys.announcements());
+  if (!joining_.must_announce(view_.revisions().self)) return;
+  request.puts.push_back({state_.keys.announcement(self_.id),
+                          encode(Announcement{self_.id, self_.peer_endpoint()}), 0});
 }
 
 // Nodes may still serve without the coordinator: by a state that it has lost, or together with a
 // predecessor on another machine. Once they cannot, returns the end of the leases that they gave.
-std::optional<Nanoseconds> Member::outlast_vouching(const ClockReading& now) {
+std::optional<Nanoseconds> Admission::outlast_vouching(const ClockReading& now) {
   const bool replaces = joining_.replaces_another_machine();
   if (!replaces && !past_.skips_epochs) return kLongAgo;
   past_.restored_by_ns = std::min(past_.restored_by_ns, now.tai.latest);
@@ -106,22 +113,23 @@ std::optional<Nanoseconds> Member::outlast_vouching(const ClockReading& now) {
     const NodeRecord& before = *joining_.predecessor();
     doubt = {Doubt::Asker::kReplacement, before.lease_end_tai_ns, before.grace_ns, before.majority};
   }
-  const DoubtVerdict verdict = vouching_.judge(doubt, voters(), now);
+  const DoubtVerdict verdict = tenure_.vouching().judge(doubt, quorum_.voters(), now);
   const auto owns = [this](NodeId node) { return map_.count_of(node) != 0; };
   if (verdict.have_lapsed || (!past_.skips_epochs && std::ranges::none_of(verdict.unclear, owns))) {
-    if (replaces) vouching_.inherit(verdict.horizon_ns, now);
+    if (replaces) tenure_.vouching().inherit(verdict.horizon_ns, now);
     return verdict.horizon_ns;
   }
-  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
+  if (now.tai.middle() >= state_.due.vote_ns) promises_.ask_voters(now);
   if (now.tai.earliest > saturating_add(doubt.since_ns, 2 * doubt.grace_ns))
-    notes_.kept_out("this node does not join: " + describe_awaited(verdict.unclear, self_.id),
-                    true);
+    state_.notes.kept_out("this node does not join: " + describe_awaited(verdict.unclear, self_.id),
+                          true);
   return std::nullopt;
 }
 
 // After a lapse, others may have had this node's slots in a state that the coordinator has lost.
-void Member::consider_resuming(const ClockReading& now) {
-  const bool is_renewed = now.tai.earliest <= saturating_add(confirmed_at(), options_.absence_ns());
+void Admission::consider_resuming(const ClockReading& now) {
+  const bool is_renewed =
+      now.tai.earliest <= saturating_add(tenure_.confirmed_at(), options_.absence_ns());
   if (!is_renewed || past_.is_ahead_of(map_.version)) return;
   if (resumption_.listens(peers_, now)) return;
   const Absence& absence = resumption_.absence();
@@ -135,18 +143,18 @@ void Member::consider_resuming(const ClockReading& now) {
     Unheard given = resumption_.unheard();
     given.raise({0, lease_.horizon()});
     if (const auto map = renumbered(map_, self_.id, given, past_.highest_epoch)) {
-      if (!open_.waits_for_a_map() && notes_.is_answered())
-        begin_map_change(Purpose::kKeep, *map, now);
+      if (!requests_.pending().waits_for_a_map() && state_.notes.is_answered())
+        requests_.begin_map_change(Purpose::kKeep, *map, now);
       return;
     }
   }
   if (now.tai.latest >= lease_.end()) return;  // the next renewal has a longer term
-  notes_.joined();
+  state_.notes.joined();
   lease_.resume();
-  check_lease(now);
+  tenure_.check_lease(now);
 }
 
-std::optional<Unheard> Member::find_unheard(const ClockReading& now) const {
+std::optional<Unheard> Admission::find_unheard(const ClockReading& now) const {
   Absence absence = resumption_.absence();
   absence.misses_unrecorded = quorum_.misses_unrecorded(peers_);
   // An epoch that is not in the map may have been used in a lost state.
@@ -157,27 +165,27 @@ std::optional<Unheard> Member::find_unheard(const ClockReading& now) const {
 
 // Others may have given epochs that no majority has heard of. True once this node may go on above
 // them.
-bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now) {
-  if (was_away(now)) return false;
-  if (now.tai.middle() >= due_.vote_ns) ask_voters(now);
+bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now) {
+  if (requests_.was_away(now)) return false;
+  if (now.tai.middle() >= state_.due.vote_ns) promises_.ask_voters(now);
   if (quorum_.listens(options_.ownership_ns, now)) return false;
   if (quorum_.may_propose()) {
     if (past_.skips_epochs && past_.highest_epoch < kEpochEnd / 2)
       past_.highest_epoch += kEpochsLeftOut;
     if (unheard) resumption_.allow_for(*unheard);
     if (unheard && map_.count_of(self_.id) != 0) {
-      notes_.add(
+      state_.notes.add(
           "a node that may have had this one's slots is not heard: they get new epochs, and grant "
           "nothing fresh for one lease term");
     }
     past_.highest_epoch = std::max(past_.highest_epoch, resumption_.unheard().epoch);
     quorum_.proposed();
-    ask_voters(now);
+    promises_.ask_voters(now);
   }
   if (quorum_.accepts(past_.highest_epoch)) return true;
-  DRIFTLOCK_MARK("no-majority-for-a-gap", counters_.put_backs > 1 && !quorum_.accepts(0));
+  DRIFTLOCK_MARK("no-majority-for-a-gap", state_.counters.put_backs > 1 && !quorum_.accepts(0));
   if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
-    notes_.kept_out(
+    state_.notes.kept_out(
         "etcd may have been restored meanwhile, so this node waits for a majority of its cluster. "
         "Silent nodes: " +
             ids +
@@ -188,67 +196,38 @@ bool Member::agree_on_gap(const std::optional<Unheard>& unheard, const ClockRead
   return false;
 }
 
-// Every node may serve by the lost state until the ownership leases of that state are over. Nobody
-// can renew one.
-void Member::was_put_back() {
-  if (phase_ == MemberPhase::kLeft || phase_ == MemberPhase::kOusted) return;
-  DRIFTLOCK_MARK("restored-while-the-clock-is-lost", clock_().state == ClockState::kLost);
-  past_.restored_by_ns = kNever;
-  past_.epoch_at_restore = past_.highest_epoch;
-  ++counters_.put_backs;
-  phase_ = MemberPhase::kPutBack;
-  notes_.kept_out(
-      "the cluster's keys in etcd were deleted, or put back to an earlier state: this node joins "
-      "anew when every earlier lease is over",
-      true);
-}
-
 // The wait never grows: the clock may have been wrong when the restore was found.
-void Member::wait_for_old_leases(const ClockReading& now) {
+void Admission::wait_for_old_leases(const ClockReading& now) {
   past_.restored_by_ns = std::min(past_.restored_by_ns, now.tai.latest);
   const Nanoseconds rejoin_ns = saturating_add(
       past_.restored_by_ns, longest_grace(peers_, options_.grace_ns) + options_.ownership_ns);
-  lease_.want_horizon(lease_end_wanted_ns_, now);
-  if (may_serve()) lease_.raise_horizon();
-  if (now.tai.middle() >= due_.question_ns) ask_peers(now);
+  tenure_.want_horizon(now);
+  if (tenure_.may_serve()) lease_.raise_horizon();
+  promises_.ask_peers(now);
   if (now.tai.earliest > rejoin_ns) begin_anew();
-  wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
+  state_.wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
 }
 
-void Member::begin_anew() {
-  DRIFTLOCK_ASSERT(phase_ == MemberPhase::kPutBack);
+void Admission::begin_anew() {
+  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kPutBack);
   past_.skips_epochs = true;
   quorum_.begin_round();
-  past_.map_version = newest_version();
+  past_.map_version = view_.newest_version();
   past_.restore_is_waited_out = true;
-  past_.leases_until_ns = std::max({past_.leases_until_ns, horizon(), self_.horizon_tai_ns});
-  for (auto& [id, peer] : peers_) {
+  past_.leases_until_ns = std::max({past_.leases_until_ns, lease_.horizon(), self_.horizon_tai_ns});
+  for (const auto& [id, peer] : peers_) {
     past_.leases_until_ns =
         std::max({past_.leases_until_ns, peer.promised_horizon_ns,
                   saturating_add(peer.record.horizon_tai_ns, peer.record.grace_ns)});
-    peer.mod_revision = 0;
   }
-  open_.clear();
   requests_.clear();
-  revisions_ = {};
+  view_.forget_revisions();
   self_.confirmed_revision = 0;
-  joining_.forget();
   lease_.forget();
   moves_.abandon();
-  yielding_ = Yielding::kNo;
-  phase_ = MemberPhase::kReading;
-  due_.request_ns = kLongAgo;
-}
-
-// Two machines cannot be one node. The one that comes second, or wakes up to find itself replaced,
-// gives way for good.
-void Member::end_service(const NodeRecord& other, const std::string& why) {
-  if (phase_ == MemberPhase::kOusted) return;
-  other_ = other;
-  phase_ = MemberPhase::kOusted;
-  notes_.kept_out("node id " + std::to_string(self_.id) + " is another machine's, too: " + why +
-                      ". This node ends its service; give one of the two another cluster.node_id",
-                  true);
+  state_.yielding = Yielding::kNo;
+  state_.phase = MemberPhase::kReading;
+  state_.due.request_ns = kLongAgo;
 }
 
 }  // namespace driftlock::cluster

@@ -1,10 +1,10 @@
-// Member: handles the coordinator's answers and watch events.
+#include "src/cluster/member/store_view.hpp"
+
 #include <algorithm>
 #include <charconv>
 
 #include "src/base/mark.hpp"
 #include "src/cluster/deadlines.hpp"
-#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -58,41 +58,55 @@ void take_record(const NodeRecord& written, std::int64_t revision, const SteadyT
 
 }  // namespace
 
-void Member::absorb(const CoordinatorAnswer& answer) {
+void StoreView::absorb_map(const CoordinatorAnswer& answer, Nanoseconds horizon_ns) {
   revisions_.newest = std::max(revisions_.newest, answer.revision);
   if (const KeyValue* map = find(answer, keys_.map())) {
-    absorb_map(*map, find(answer, keys_.map_written()));
-    if (phase_ == MemberPhase::kPutBack) return;
+    read_map(*map, find(answer, keys_.map_written()), horizon_ns);
   } else if (reads(answer, keys_.map()) && revisions_.map == 0) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
+}
+
+void StoreView::absorb_records(const CoordinatorAnswer& answer) {
   absorb_nodes(answer);
   for (const KeyValue& pair : answer.read) {
     if (!pair.key.starts_with(keys_.announcements())) continue;
     const Result<Announcement> announcement = decode_announcement(pair.value);
     if (announcement.ok()) joining_.found_announcement(announcement.value(), pair.mod_revision);
   }
-  quorum_.follow(peers_, is_member() && may_serve(), clock_());
-  open_.settle([this](const std::string& key) {
-    if (key == keys_.map()) return revisions_.map;
-    if (key == keys_.node(self_.id)) return revisions_.self;
-    if (key == keys_.identity(self_.id)) return revisions_.identity;
-    const auto peer = std::find_if(peers_.begin(), peers_.end(),
-                                   [&](const auto& each) { return key == keys_.node(each.first); });
-    return peer == peers_.end() ? std::int64_t{0} : peer->second.mod_revision;
-  });
 }
 
-void Member::absorb_map(const KeyValue& pair, const KeyValue* written) {
+void StoreView::note_written(std::int64_t revision, bool has_joined) {
+  revisions_.self = std::max(revisions_.self, revision);
+  if (has_joined) revisions_.identity = revision;
+}
+
+void StoreView::forget_revisions() {
+  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kPutBack);
+  for (auto& [id, peer] : peers_) peer.mod_revision = 0;
+  revisions_ = {};
+  joining_.forget();
+}
+
+std::int64_t StoreView::revision_of(const std::string& key) const {
+  if (key == keys_.map()) return revisions_.map;
+  if (key == keys_.node(self_.id)) return revisions_.self;
+  if (key == keys_.identity(self_.id)) return revisions_.identity;
+  const auto peer =
+      std::ranges::find_if(peers_, [&](const auto& each) { return key == keys_.node(each.first); });
+  return peer == peers_.end() ? 0 : peer->second.mod_revision;
+}
+
+void StoreView::read_map(const KeyValue& pair, const KeyValue* written, Nanoseconds horizon_ns) {
   if (pair.mod_revision < revisions_.map) return;
   Result<SlotMap> map = decode_slot_map(pair.value);
-  if (!map.ok()) return notes_.add(keys_.map() + ": " + map.error().message, true);
+  if (!map.ok()) return state_.notes.add(keys_.map() + ": " + map.error().message, true);
   if (pair.mod_revision ==
       revisions_.map) {  // the same, or one that an emptied coordinator counted so
-    if (map->version != map_.version || contradicts(*map, map_)) was_put_back();
+    if (map->version != map_.version || contradicts(*map, map_)) state_.was_put_back();
     return;
   }
-  if (revisions_.map != 0 && contradicts(*map, map_)) return was_put_back();
+  if (revisions_.map != 0 && contradicts(*map, map_)) return state_.was_put_back();
   // A slot counts as handed over only if its holders have arrived in this incarnation, whatever the
   // map says.
   for (std::size_t i = 0; i < kSlotCount; ++i) {
@@ -103,12 +117,12 @@ void Member::absorb_map(const KeyValue& pair, const KeyValue* written) {
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
   }
-  const Nanoseconds shift_ns = time_.shift_in(time_of_writing(pair, written), time_.arrival());
-  take_map(later_by(*map, shift_ns), pair.mod_revision);
+  const Nanoseconds shift_ns =
+      state_.time.shift_in(time_of_writing(pair, written), state_.time.arrival());
+  take_map(later_by(*map, shift_ns), pair.mod_revision, horizon_ns);
 }
 
-// Whatever was bound to the map before can no longer be applied.
-void Member::take_map(const SlotMap& map, std::int64_t revision) {
+void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds horizon_ns) {
   DRIFTLOCK_ASSERT(revision > revisions_.map);
   DRIFTLOCK_MARK("another-map-but-no-newer-version", map.version <= map_.version && map != map_);
   // A new epoch empties a slot, but this node's leases run on. The map may not know of them, even
@@ -119,41 +133,39 @@ void Member::take_map(const SlotMap& map, std::int64_t revision) {
     if (slot.owner.node != self_.id || before.owner.node != self_.id) continue;
     const bool renamed = before.epoch != slot.epoch;
     DRIFTLOCK_MARK("new-epoch-over-promised-leases",
-                   renamed && horizon() > slot.leases_until_tai_ns);
+                   renamed && horizon_ns > slot.leases_until_tai_ns);
     slot.leases_until_tai_ns = std::max(
-        {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon() : kLongAgo});
+        {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon_ns : kLongAgo});
   }
   map_.version = map.version;
   map_.has_kept = map.has_kept;
   ++map_changes_;
   revisions_.map = revision;
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());
-  lease_.uncap_horizon();
   // It counts on from all that was known. Until this node has joined, one of the same version may
   // be another map than its clients know by that.
-  if (map_.version >= past_.map_version + (phase_ == MemberPhase::kMember ? 0 : 1))
+  if (map_.version >= past_.map_version + (state_.phase == MemberPhase::kMember ? 0 : 1))
     past_.restore_is_waited_out = false;
-  counters_.moves += moves_.follow(map_, clock_());
 }
 
-void Member::absorb_nodes(const CoordinatorAnswer& answer) {
+void StoreView::absorb_nodes(const CoordinatorAnswer& answer) {
   const bool all = reads(answer, keys_.nodes());
   if (all && answer.revision < revisions_.nodes) return;
   if (all) revisions_.nodes = answer.revision;
   absorb_identity(answer);
-  if (phase_ == MemberPhase::kPutBack) return;
+  if (state_.phase == MemberPhase::kPutBack) return;
   std::vector<NodeId> seen;
   for (const KeyValue& pair : answer.read) {
     if (pair.key.rfind(keys_.nodes(), 0) != 0) continue;
     const Result<NodeRecord> record = decode_node_record(pair.value);
     if (!record.ok() || keys_.node(record.value().id) != pair.key) {
-      notes_.add(pair.key + ": " + (record.ok() ? "another node's record" : record.error().message),
-                 true);
+      state_.notes.add(
+          pair.key + ": " + (record.ok() ? "another node's record" : record.error().message), true);
       continue;
     }
     seen.push_back(record.value().id);
     if (record.value().id == self_.id) {
-      absorb_self(as_read(record.value(), time_.arrival(), time_), pair.mod_revision);
+      absorb_self(as_read(record.value(), state_.time.arrival(), state_.time), pair.mod_revision);
       continue;
     }
     PeerState& peer = peers_[record.value().id];
@@ -162,16 +174,16 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
       peer.promised_end_ns = peer.promised_horizon_ns = kLongAgo;
     }
     if (peer.mod_revision != 0 && pair.mod_revision > peer.mod_revision) peer.seen_to_renew = true;
-    take_record(record.value(), pair.mod_revision, time_, peer);
+    take_record(record.value(), pair.mod_revision, state_.time, peer);
   }
   if (!all) return;
   if (std::find(seen.begin(), seen.end(), self_.id) == seen.end()) {
     // The record is gone: this incarnation has left, or a late request of the previous one was
     // applied. Its leases still count, but the next write must not expect a record.
-    if (phase_ == MemberPhase::kLeaving) phase_ = MemberPhase::kLeft;
+    if (state_.phase == MemberPhase::kLeaving) state_.phase = MemberPhase::kLeft;
     revisions_.self = 0;
   }
-  joining_.found_all(clock_());
+  joining_.found_all(state_.now());
   for (auto it = peers_.begin(); it != peers_.end();) {
     const bool there = std::find(seen.begin(), seen.end(), it->first) != seen.end();
     // An owner whose record is gone still owns, until somebody takes over.
@@ -180,20 +192,20 @@ void Member::absorb_nodes(const CoordinatorAnswer& answer) {
   }
 }
 
-void Member::absorb_self(const NodeRecord& record, std::int64_t revision) {
+void StoreView::absorb_self(const NodeRecord& record, std::int64_t revision) {
   const bool newer = revision > revisions_.self;
   if (revision >= revisions_.self) recorded_state_ = record.state;
   revisions_.self = std::max(revisions_.self, revision);
   if (!newer) return;
-  if (phase_ == MemberPhase::kReading || phase_ == MemberPhase::kJoining) {
+  if (state_.phase == MemberPhase::kReading || state_.phase == MemberPhase::kJoining) {
     if (!joining_.found_record(record))
-      end_service(record, place_of(record) + " is running, and renews its record");
-  } else if (phase_ == MemberPhase::kMember && !same_machine(record, self_)) {
-    end_service(record, place_of(record) + " has taken its place");
+      state_.end_service(record, place_of(record) + " is running, and renews its record");
+  } else if (state_.phase == MemberPhase::kMember && !same_machine(record, self_)) {
+    state_.end_service(record, place_of(record) + " has taken its place");
   }
 }
 
-void Member::absorb_identity(const CoordinatorAnswer& answer) {
+void StoreView::absorb_identity(const CoordinatorAnswer& answer) {
   const std::string key = keys_.identity(self_.id);
   const KeyValue* pair = find(answer, key);
   if (pair == nullptr) {
@@ -201,22 +213,23 @@ void Member::absorb_identity(const CoordinatorAnswer& answer) {
     revisions_.identity = 0;
     joining_.found_identity({});
     // Nobody removes it but with all the rest.
-    if (phase_ == MemberPhase::kMember || phase_ == MemberPhase::kLeaving) was_put_back();
+    if (state_.phase == MemberPhase::kMember || state_.phase == MemberPhase::kLeaving)
+      state_.was_put_back();
     return;
   }
   if (pair->mod_revision <= revisions_.identity) return;
   const Result<Identity> identity = decode_identity(pair->value);
-  if (!identity.ok()) notes_.add(key + ": " + identity.error().message, true);
+  if (!identity.ok()) state_.notes.add(key + ": " + identity.error().message, true);
   revisions_.identity = pair->mod_revision;
   const Identity found = identity.ok() ? identity.value() : Identity{};
   joining_.found_identity(found);
-  if (phase_ == MemberPhase::kReading || phase_ == MemberPhase::kJoining) return;
-  if (found == identity_) return;
+  if (state_.phase == MemberPhase::kReading || state_.phase == MemberPhase::kJoining) return;
+  if (found == state_.identity) return;
   const KeyValue* node = find(answer, keys_.node(self_.id));
   const Result<NodeRecord> record = decode_node_record(node == nullptr ? "" : node->value);
-  end_service(record.ok() ? record.value() : NodeRecord{},
-              (record.ok() ? place_of(record.value()) : std::string("another machine")) +
-                  " has taken its place");
+  state_.end_service(record.ok() ? record.value() : NodeRecord{},
+                     (record.ok() ? place_of(record.value()) : std::string("another machine")) +
+                         " has taken its place");
 }
 
 }  // namespace driftlock::cluster

@@ -1,28 +1,37 @@
-// Member: its messages to and from the other nodes.
+#include "src/cluster/member/promises.hpp"
+
 #include <algorithm>
 
 #include "src/base/mark.hpp"
-#include "src/cluster/member/member.hpp"
 
 namespace driftlock::cluster {
+
+bool Promises::next(PeerMessage& message) {
+  if (messages_.empty()) return false;
+  message = messages_.front();
+  messages_.pop_front();
+  return true;
+}
 
 // True if slots stand still until the coordinator answers this node, the answer is overdue, and a
 // peer has reached the coordinator since. Promises would keep that peer from taking the slots over
 // until the clients' leases had ended.
-bool Member::is_stuck(const ClockReading& now) const {
-  const bool needs_answer = moving() != nullptr || newest_version() != map_.version;
-  const Nanoseconds patience_ns = options_.quiet_ns() + round_trip_ns_;
+bool Promises::is_stuck(const ClockReading& now) const {
+  const bool needs_answer = giver_.moving() != nullptr || view_.newest_version() != map_.version;
+  const Nanoseconds patience_ns = options_.quiet_ns() + requests_.round_trip();
   const auto does_better = [this](const auto& each) {
-    return each.second.renewed_at_ns > unanswered_since_ns_;
+    return each.second.renewed_at_ns > requests_.unanswered_since();
   };
-  return needs_answer && now.tai.latest > saturating_add(unanswered_since_ns_, patience_ns) &&
+  return needs_answer &&
+         now.tai.latest > saturating_add(requests_.unanswered_since(), patience_ns) &&
          std::ranges::any_of(peers_, does_better);
 }
 
 // An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
 // lapse makes this node allow for those (absence.hpp), or a take-over from a peer that has retired.
-bool Member::may_be_vouched_for() const {
-  if (!is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release()) return false;
+bool Promises::may_be_vouched_for() const {
+  if (!state_.is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release())
+    return false;
   std::uint32_t slots = map_.count_of(self_.id);
   for (const auto& [id, peer] : peers_)
     slots += peer.lapsed && !peer.has_retired() ? 0 : map_.count_of(id);
@@ -31,79 +40,72 @@ bool Member::may_be_vouched_for() const {
 
 // A node that asks for no promise still reports its map, epochs and horizon: the coordinator may
 // have forgotten them.
-void Member::ask_peers(const ClockReading& now) {
-  due_.question_ns = now.tai.middle() + options_.renew_ns;
-  const bool may_count = lease_.is_in_force(now) || newest_version() == map_.version;
+void Promises::ask_peers(const ClockReading& now) {
+  if (now.tai.middle() < state_.due.question_ns) return;
+  state_.due.question_ns = now.tai.middle() + options_.renew_ns;
+  const bool may_count = lease_.is_in_force(now) || view_.newest_version() == map_.version;
   const OwnershipLease::Question question =
-      lease_.ask(may_serve() && may_count && !is_stuck(now), now);
+      lease_.ask(tenure_.may_serve() && may_count && !is_stuck(now), now);
   const bool needs_vouching =
       question.lease_end_ns != kLongAgo && lease_.misses_coordinator(now) && may_be_vouched_for();
   for (const auto& [id, peer] : peers_) {
-    messages_.push_back({.op = phase_ == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
-                         .from = self_.id,
-                         .to = id,
-                         .incarnation = self_.incarnation,
-                         .sequence = question.sequence,
-                         .map_version = newest_version(),
-                         .highest_epoch = past_.highest_epoch,
-                         .lease_end_tai_ns = question.lease_end_ns,
-                         .horizon_tai_ns = std::max(question.horizon_ns, horizon()),
-                         .vouches = needs_vouching && !peer.lapsed,
-                         .vouched = vouching_.statement(now),
-                         .renewed_at_ns = confirmed_at()});
+    messages_.push_back(
+        {.op = state_.phase == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
+         .from = self_.id,
+         .to = id,
+         .incarnation = self_.incarnation,
+         .sequence = question.sequence,
+         .map_version = view_.newest_version(),
+         .highest_epoch = past_.highest_epoch,
+         .lease_end_tai_ns = question.lease_end_ns,
+         .horizon_tai_ns = std::max(question.horizon_ns, lease_.horizon()),
+         .vouches = needs_vouching && !peer.lapsed,
+         .vouched = vouching_.statement(now),
+         .renewed_at_ns = tenure_.confirmed_at()});
   }
 }
 
-void Member::heard_of_map(std::uint64_t version) {
-  if (version > map_.version) read_records();
-}
-
-void Member::read_records() {
-  if (phase_ != MemberPhase::kMember || open_.waits_for(Purpose::kRead)) return;
-  ask(Purpose::kRead, clock_());
-}
-
-std::optional<PeerMessage> Member::news_for(const PeerMessage& message) const {
-  const bool knows = is_member() || phase_ == MemberPhase::kPutBack;
+std::optional<PeerMessage> Promises::news_for(const PeerMessage& message) const {
+  const bool knows = state_.is_member() || state_.phase == MemberPhase::kPutBack;
   if (message.op != PeerOp::kEnquire || !knows) return std::nullopt;
   return news_to(message.from);
 }
 
-PeerMessage Member::news_to(NodeId node) const {
+PeerMessage Promises::news_to(NodeId node) const {
   return {.op = PeerOp::kNews,
           .from = self_.id,
           .to = node,
-          .map_version = newest_version(),
+          .map_version = view_.newest_version(),
           .highest_epoch = past_.highest_epoch,
-          .horizon_tai_ns = std::max(horizon(), self_.horizon_tai_ns),
-          .vouched = vouching_.statement(clock_())};
+          .horizon_tai_ns = std::max(lease_.horizon(), self_.horizon_tai_ns),
+          .vouched = vouching_.statement(state_.now())};
 }
 
 // The news carry the proposal, and the answer to the enquiry confirms it.
-void Member::ask_voters(const ClockReading& now) {
-  due_.vote_ns = now.tai.middle() + options_.renew_ns / 4;
+void Promises::ask_voters(const ClockReading& now) {
+  state_.due.vote_ns = now.tai.middle() + options_.renew_ns / 4;
   for (const auto& [id, address] : quorum_.voters()) {
     messages_.push_back(news_to(id));
     messages_.push_back({.op = PeerOp::kEnquire, .from = self_.id, .to = id});
   }
 }
 
-std::optional<Endpoint> Member::address_of(NodeId node) const {
+std::optional<Endpoint> Promises::address_of(NodeId node) const {
   const auto peer = peers_.find(node);
   const auto announced =
-      joining_.announced(node, peer == peers_.end() ? 0 : peer->second.mod_revision);
-  if (announced && phase_ == MemberPhase::kJoining) return announced;
+      view_.joining().announced(node, peer == peers_.end() ? 0 : peer->second.mod_revision);
+  if (announced && state_.phase == MemberPhase::kJoining) return announced;
   if (peer != peers_.end() && peer->second.record.id != 0)
     return peer->second.record.peer_endpoint();
-  const auto voter = voters().find(node);
-  return voter == voters().end() ? std::nullopt : std::optional(voter->second);
+  const auto voter = quorum_.voters().find(node);
+  return voter == quorum_.voters().end() ? std::nullopt : std::optional(voter->second);
 }
 
-void Member::received(const PeerMessage& message) {
+void Promises::received(const PeerMessage& message) {
   if (message.op == PeerOp::kEnquire) return;
-  const ClockReading now = clock_();
-  check_lease(now);
-  heard_of_map(message.map_version);
+  const ClockReading now = state_.now();
+  tenure_.check_lease(now);
+  requests_.heard_of_map(message.map_version);
   past_.map_version = std::max(past_.map_version, message.map_version);
   if (message.highest_epoch < kEpochEnd) {
     past_.highest_epoch = std::max(past_.highest_epoch, message.highest_epoch);
@@ -140,36 +142,36 @@ void Member::received(const PeerMessage& message) {
   if (message.vouches && knows_its_map && now.state != ClockState::kLost && may_be_vouched_for())
     lease_.vouched(peer, message.sequence,
                    saturating_add(message.vouched.horizon_ns, -message.spread_ns));
-  if (may_serve()) lease_.raise_horizon();
-  check_lease(now);
+  if (tenure_.may_serve()) lease_.raise_horizon();
+  tenure_.check_lease(now);
 }
 
-void Member::promise(const PeerMessage& message, const ClockReading& now) {
+void Promises::promise(const PeerMessage& message, const ClockReading& now) {
   PeerState& peer = peers_[message.from];
   if (message.incarnation != peer.record.incarnation || now.state == ClockState::kLost) return;
-  if (open_.may_take_from(message.from)) return;
+  if (requests_.pending().may_take_from(message.from)) return;
   // A clock that runs far ahead must not keep a dead node's slots for long.
   const Nanoseconds reasonable_ns =
       saturating_add(now.tai.latest, std::max(2 * options_.ownership_ns, options_.grace_ns));
   if (message.lease_end_tai_ns > reasonable_ns) return;
   peer.promised_end_ns = std::max(peer.promised_end_ns, message.lease_end_tai_ns);
   peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
-  ++counters_.promises;
+  ++state_.counters.promises;
   PeerMessage answer = message;
   answer.op = PeerOp::kPromise;
   answer.from = self_.id;
   answer.to = message.from;
-  answer.map_version = newest_version();
+  answer.map_version = view_.newest_version();
   answer.highest_epoch = past_.highest_epoch;
-  answer.vouches = message.vouches && is_member() && !lease_.lapsed() &&
+  answer.vouches = message.vouches && state_.is_member() && !lease_.lapsed() &&
                    vouching_.vouch(message.horizon_tai_ns, now);
   answer.vouched = vouching_.statement(now);
-  answer.retires = retires_;
-  answer.renewed_at_ns = confirmed_at();
+  answer.retires = state_.retires;
+  answer.renewed_at_ns = tenure_.confirmed_at();
   messages_.push_back(answer);
 }
 
-void Member::report_unreachable(NodeId node, std::uint64_t reporter) {
+void Promises::report_unreachable(NodeId node, std::uint64_t reporter) {
   if (!peers_.contains(node)) return;
   messages_.push_back({.op = PeerOp::kYield,
                        .from = self_.id,
@@ -177,7 +179,7 @@ void Member::report_unreachable(NodeId node, std::uint64_t reporter) {
                        .incarnation = self_.incarnation,
                        .sequence = reporter,
                        .map_version = map_.version,
-                       .vouched = vouching_.statement(clock_())});
+                       .vouched = vouching_.statement(state_.now())});
 }
 
 }  // namespace driftlock::cluster
