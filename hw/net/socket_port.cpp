@@ -332,10 +332,12 @@ bool SocketPort::wait(Nanoseconds timeout_ns) {
     return true;
   }
   std::array descriptors{pollfd{timer_.expire_within(timeout_ns), POLLIN, 0},
+                         pollfd{bell_.descriptor(), POLLIN, 0},
                          pollfd{sockets_.front().descriptor.get(), POLLIN, 0},
                          pollfd{sockets_.back().descriptor.get(), POLLIN, 0}};
-  ppoll(descriptors.data(), 1 + sockets_.size(), nullptr, nullptr);
-  return descriptors[1].revents != 0 || descriptors[2].revents != 0;
+  ppoll(descriptors.data(), 2 + sockets_.size(), nullptr, nullptr);
+  if (descriptors[1].revents != 0) bell_.reset();
+  return descriptors[2].revents != 0 || descriptors[3].revents != 0;
 }
 
 static_assert(Port<SocketPort>);

@@ -14,6 +14,7 @@
 
 #include "hw/clock/device_clock.hpp"
 #include "hw/net/local_addresses.hpp"
+#include "hw/os/bell.hpp"
 #include "hw/os/sleep_timer.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/counter.hpp"
@@ -58,6 +59,8 @@ class SocketPort {
   // most datagrams since the last sleep went unanswered, the port is being flooded. It then lets
   // datagrams accumulate, because a wake-up costs as much as receiving a few.
   [[nodiscard]] bool wait(Nanoseconds timeout_ns);
+  // Ends the present or the next wait(). Any thread.
+  void wake() const { bell_.ring(); }
 
   // The NIC's clock read `device_ns` when the node's counter stood at `ticks`. After some of these
   // the NIC's stamps are used if packets carry them; until then the kernel's are.
@@ -129,6 +132,7 @@ class SocketPort {
   DeviceClock device_clock_;
   SocketPortCounters counters_;
   SleepTimer timer_;
+  Bell bell_;
 };
 
 }  // namespace driftlock

@@ -129,9 +129,9 @@ Status Node::open_parts() {
   }
   serving_ = true;
   if (!cluster_) {
-    kept_ =
-        std::make_unique<KeptThread>(life_->directory(), lcores_, std::exchange(kept_before_, {}),
-                                     [this] { return clock_->now(); });
+    kept_ = std::make_unique<KeptThread>(life_->directory(), lcores_, news_,
+                                         std::exchange(kept_before_, {}),
+                                         [this] { return clock_->now(); });
   }
   read_left_holds();
   inherit_holds();
@@ -280,7 +280,7 @@ Status Node::open_shards() {
   std::vector<ShardParts> parts;
   for (const auto& lcore : lcores_) {
     parts.push_back({*lcore->engine, clock_->published(), lcore->profiles.get(), lcore->counters,
-                     lcore->speculator.get(), &lcore->refused});
+                     lcore->speculator.get(), &lcore->refused, &news_});
   }
   Options::Port port = options_.port;
   if (port.stamps_phc.empty() && options_.clock.source == "phc") {

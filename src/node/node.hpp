@@ -99,6 +99,7 @@ class Node {
   std::unique_ptr<ClockThread> clock_;
   TableMemory memory_;
   std::unique_ptr<AuditLog> audit_;
+  Bell news_;
   Lcores lcores_;
   std::unique_ptr<PortWatch> port_;
   std::unique_ptr<PortSteering> steering_;  // null: the port is not AF_XDP, or the probe does it

@@ -91,7 +91,8 @@ Status Node::open_cluster() {
        .epoch_seen = [this](std::uint32_t epoch,
                             std::uint64_t map_version) { life_->see_epoch(epoch, map_version); },
        .gossip = *gossip_,
-       .socket = *peer_socket_});
+       .socket = *peer_socket_,
+       .bell = news_});
   if (!opened.ok()) return opened.error();
   cluster_ = std::move(opened).value();
   return done();

@@ -339,13 +339,13 @@ bool EtcdCoordinator::next(CoordinatorAnswer& answer) {
   return true;
 }
 
-void EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
+bool EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
   send_copies();
   if (answering_) {
     keep_watching();
     keep_space();
   }
-  http_.wait(descriptors, answers_.empty() ? timeout_ns : 0);
+  return http_.wait(descriptors, answers_.empty() ? timeout_ns : 0) || !answers_.empty();
 }
 
 }  // namespace driftlock

@@ -47,8 +47,8 @@ class EtcdCoordinator final : public cluster::Coordinator {
 
   void begin(const cluster::CoordinatorRequest& request) override;
   [[nodiscard]] bool next(cluster::CoordinatorAnswer& answer) override;
-  // Blocks until one of the descriptors or etcd has data, or the timeout passes.
-  void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
+  // Blocks until one of the descriptors or etcd has data (true), or the timeout passes.
+  bool wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
   [[nodiscard]] const std::string& endpoint() const { return options_.endpoints[endpoint_]; }
   [[nodiscard]] bool speaks_grpc() const { return grpc_; }
   [[nodiscard]] const EtcdSpace& space() const { return space_; }

@@ -173,17 +173,19 @@ void HttpClient::end_finished() {
   }
 }
 
-void HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
+bool HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
   std::vector<curl_waitfd> others;
   for (const int descriptor : descriptors) others.push_back({descriptor, CURL_WAIT_POLLIN, 0});
   // Rounded up: less than a millisecond must not become a busy loop. A new call ends it at once.
   const Nanoseconds timeout_ms =
       (std::clamp<Nanoseconds>(timeout_ns, 0, kSecond) + kMillisecond - 1) / kMillisecond;
+  int ready = 0;
   curl().curl_multi_poll(multi_, others.data(), static_cast<unsigned>(others.size()),
-                         static_cast<int>(timeout_ms), nullptr);
+                         static_cast<int>(timeout_ms), &ready);
   int running = 0;
   curl().curl_multi_perform(multi_, &running);
   end_finished();
+  return ready != 0;
 }
 
 }  // namespace driftlock

@@ -51,8 +51,8 @@ class HttpClient {
   void start(HttpCall call);
   void end_streams();  // without on_end()
   [[nodiscard]] std::size_t under_way() const { return transfers_.size(); }
-  // Blocks until one of the descriptors or a call has data, or the timeout passes.
-  void wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
+  // Blocks until one of the descriptors or a call has data (true), or the timeout passes.
+  bool wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
 
  private:
   class Transfer;

@@ -1,5 +1,6 @@
 #include "src/node/kept/kept_thread.hpp"
 
+#include <poll.h>
 #include <pthread.h>
 
 #include <chrono>
@@ -16,7 +17,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// An lcore makes no system call, so it cannot wake this thread. The thread checks often only while
+// An lcore on DPDK does not wake this thread. The thread checks often only while
 // locks are being kept.
 constexpr milliseconds kBusyInterval{1};
 constexpr milliseconds kIdleInterval{20};
@@ -35,9 +36,10 @@ cluster::Uptime uptime() {
 
 }  // namespace
 
-KeptThread::KeptThread(std::string directory, const Lcores& lcores, cluster::KeptContent before,
-                       std::function<ClockReading()> now)
+KeptThread::KeptThread(std::string directory, const Lcores& lcores, const Bell& news,
+                       cluster::KeptContent before, std::function<ClockReading()> now)
     : directory_(std::move(directory)),
+      news_(news),
       file_(engines_of(lcores), std::move(before), uptime, std::move(now)),
       thread_([this](const std::stop_token& stopping) { run(stopping); }) {}
 
@@ -47,7 +49,9 @@ void KeptThread::run(const std::stop_token& stopping) {
   while (!stopping.stop_requested()) {
     const auto now = std::chrono::steady_clock::now();
     if (turn()) busy_until = now + kBusyFor;
-    std::this_thread::sleep_for(now < busy_until ? kBusyInterval : kIdleInterval);
+    const milliseconds pause = now < busy_until ? kBusyInterval : kIdleInterval;
+    pollfd bell{news_.descriptor(), POLLIN, 0};
+    if (poll(&bell, 1, static_cast<int>(pause.count())) > 0) news_.reset();
   }
 }
 

@@ -14,8 +14,8 @@ namespace driftlock {
 
 class KeptThread {
  public:
-  KeptThread(std::string directory, const Lcores& lcores, cluster::KeptContent before,
-             std::function<ClockReading()> now);
+  KeptThread(std::string directory, const Lcores& lcores, const Bell& news,
+             cluster::KeptContent before, std::function<ClockReading()> now);
 
  private:
   void run(const std::stop_token& stopping);
@@ -23,6 +23,7 @@ class KeptThread {
   bool turn();
 
   const std::string directory_;
+  const Bell& news_;
   cluster::KeptFile file_;
   bool has_failed_ = false;
   std::jthread thread_;

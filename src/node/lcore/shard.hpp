@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "hw/os/bell.hpp"
 #include "src/base/seqlock.hpp"
 #include "src/clock/snapshot.hpp"
 #include "src/datapath/fast_path.hpp"
@@ -46,7 +47,16 @@ struct ShardParts {
   FastPathCounters& counters;
   Speculator* speculator;  // null: contention is not predicted
   RefusedOpens* refused = nullptr;
+  const Bell* news = nullptr;  // see news_of()
 };
+
+// Rises when the engine's roster or its kept locks have changed, for which clients wait. An lcore
+// on a socket then rings ShardParts::news, at most once in kNewsIntervalNs. An lcore on DPDK makes
+// no system call, so the thread that stores the news must check this number at that interval.
+[[nodiscard]] inline std::uint64_t news_of(Engine& engine) {
+  return engine.roster().news_told() + engine.kept().changes();
+}
+inline constexpr Nanoseconds kNewsIntervalNs = kMillisecond;
 
 class Shard {
  public:

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include <atomic>
 #include <chrono>
@@ -13,6 +14,7 @@
 
 #include "hw/clock/node_clock.hpp"
 #include "hw/os/cpu_binding.hpp"
+#include "hw/os/monotonic_time.hpp"
 #include "src/datapath/backlog.hpp"
 #include "src/datapath/fast_path_impl.hpp"
 #include "src/node/lcore/shard.hpp"
@@ -26,7 +28,9 @@ class ShardThread {
  public:
   // buffers: how many the port has.
   ShardThread(P& port, std::size_t buffers, const ShardParts& parts, std::int64_t cpu)
-      : engine_(parts.engine),
+      : port_(port),
+        engine_(parts.engine),
+        news_(parts.news),
         clock_(parts.clock),
         observer_(parts.profiles, parts.speculator, parts.refused),
         backlog_(port, backlog_options(buffers)),
@@ -50,7 +54,11 @@ class ShardThread {
       entered.set_value(status);
       if (!ok) return;
       while (!stopping_.load(std::memory_order_relaxed)) {
-        if (path_.poll() == 0 && !asked_.load(std::memory_order_relaxed)) idle();
+        // The poll after a task sends the pushes that the task has caused.
+        const bool was_asked = errand_.is_open();
+        const std::size_t received = path_.poll();
+        if constexpr (kMakesSystemCalls) tell_news();
+        if (received == 0 && !was_asked && !errand_.is_open()) idle();
       }
       leave();
     });
@@ -60,15 +68,13 @@ class ShardThread {
     stopping_.store(true, std::memory_order_relaxed);
     if (thread_.joinable()) thread_.join();
   }
-  // The caller polls for completion, because waking it would cost the lcore a system call.
   void ask(EngineTask& task) {
     const std::scoped_lock one_at_a_time(ask_mutex_);
-    Errand errand(task);
-    asked_.store(true, std::memory_order_relaxed);
-    const bool posted = path_.post(&errand);
+    errand_.open(task);
+    const bool posted = path_.post(&errand_);
     DRIFTLOCK_ASSERT(posted);  // one asker at a time, with one question
-    while (!errand.done()) std::this_thread::sleep_for(std::chrono::microseconds(200));
-    asked_.store(false, std::memory_order_relaxed);
+    if constexpr (kMakesSystemCalls) port_.wake();
+    errand_.wait();
   }
   [[nodiscard]] bool order(const SessionOrder& order) { return path_.order(order); }
   [[nodiscard]] bool next_outcome(OrderOutcome& outcome) { return path_.next_outcome(outcome); }
@@ -76,6 +82,8 @@ class ShardThread {
   [[nodiscard]] bool serves_anyone() const { return engine_.gauges().sessions_active.read() != 0; }
 
  private:
+  static constexpr bool kMakesSystemCalls = requires(P & port) { port.wake(); };
+
   // A full queue is about a millisecond of work over DPDK, and several over a kernel socket. The
   // patience is the time to serve a spike that fills the kernel's buffer; clients have retried by
   // then.
@@ -89,18 +97,34 @@ class ShardThread {
   // A task that says when it is done.
   class Errand final : public EngineTask {
    public:
-    explicit Errand(EngineTask& task) : task_(task) {}
+    Errand() { sem_init(&done_, 0, 0); }
+    void open(EngineTask& task) { task_.store(&task, std::memory_order_relaxed); }
+    [[nodiscard]] bool is_open() const { return task_.load(std::memory_order_relaxed) != nullptr; }
     [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-      if (!task_.run(engine, now)) return false;
-      done_.store(true, std::memory_order_release);
+      if (!task_.load(std::memory_order_relaxed)->run(engine, now)) return false;
+      task_.store(nullptr, std::memory_order_relaxed);
+      sem_post(&done_);  // a system call only if the asker sleeps in sem_wait()
       return true;
     }
-    [[nodiscard]] bool done() const { return done_.load(std::memory_order_acquire); }
+    void wait() {
+      while ((kMakesSystemCalls ? sem_wait(&done_) : sem_trywait(&done_)) != 0)
+        std::this_thread::sleep_for(std::chrono::microseconds(200));
+    }
 
    private:
-    EngineTask& task_;
-    std::atomic<bool> done_{false};  // writer: lcore; reader: asking thread
+    std::atomic<EngineTask*> task_{nullptr};
+    sem_t done_{};
   };
+
+  void tell_news() {
+    const std::uint64_t news = news_of(engine_);
+    if (news == news_told_ || news_ == nullptr) return;
+    const Nanoseconds now_ns = monotonic_ns();
+    if (now_ns - rung_at_ns_ < kNewsIntervalNs) return;
+    news_told_ = news;
+    rung_at_ns_ = now_ns;
+    news_->ring();
+  }
 
   void bind() const {
     if (cpu_ < 0 || bind_to_cpu(cpu_)) return;
@@ -108,7 +132,11 @@ class ShardThread {
              {{"cpu", std::to_string(cpu_)}});
   }
 
+  P& port_;
   Engine& engine_;
+  const Bell* const news_;
+  std::uint64_t news_told_ = 0;
+  Nanoseconds rung_at_ns_ = 0;
   const NodeClock clock_;
   ShardObserver observer_;
   Backlog<P> backlog_;
@@ -116,7 +144,7 @@ class ShardThread {
   const std::int64_t cpu_;
   std::atomic<bool> stopping_{false};  // writer: main thread; reader: lcore
   std::mutex ask_mutex_;
-  std::atomic<bool> asked_{false};  // writer: asking thread; reader: lcore
+  Errand errand_;
   std::thread thread_;
 };
 

@@ -1,6 +1,4 @@
 // ClusterThread: builds the node's cluster record from its options.
-#include <sys/eventfd.h>
-
 #include "src/node/lcore/engine_access.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 
@@ -93,7 +91,6 @@ ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
              parts.unknown_epoch, parts.unknown_leases_ns, parts.voters, parts.steps},
-            engines_of(parts.lcores), *this),
-      waker_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+            engines_of(parts.lcores), *this) {}
 
 }  // namespace driftlock

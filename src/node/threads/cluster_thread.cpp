@@ -1,8 +1,6 @@
 #include "src/node/threads/cluster_thread.hpp"
 
 #include <pthread.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -14,7 +12,6 @@ namespace driftlock {
 
 ClusterThread::~ClusterThread() {
   stop();
-  close(waker_);
 }
 
 void ClusterThread::start() {
@@ -23,33 +20,25 @@ void ClusterThread::start() {
     BackgroundLog background_log;
     run();
   });
-  if (!parts_.options.cluster.standby) return;
-  const auto news_told = [](const Lcore& each) {
-    return each.engine->roster().news_told() + each.engine->kept().changes();
-  };
-  doorbell_.emplace([this, news_told] { return sum_of(parts_.lcores, news_told); },
-                    [this] { wake(); });
 }
 
 void ClusterThread::stop() {
   if (!thread_.joinable()) return;
-  {
-    const std::lock_guard held(mutex_);
-    commands_.emplace_back([this] { node_.stop(); });
-  }
-  wake();
+  post([this] { node_.stop(); });
   thread_.join();
   desk_.stop();
-  doorbell_.reset();
   for (const auto& lcore : parts_.lcores) lcore->engine->set_serve_until(kLongAgo);
 }
 
-void ClusterThread::wake() const {
-  eventfd_write(waker_, 1);
+void ClusterThread::post(std::function<void()> command) {
+  const std::lock_guard held(mutex_);
+  commands_.push_back(std::move(command));
+  wake();
 }
 
 void ClusterThread::run() {
   while (true) {
+    const std::uint64_t news_seen = news();
     take_commands();
     take_answers();
     listen();
@@ -64,11 +53,22 @@ void ClusterThread::run() {
     publish();
     write_log();
     if (node_.has_stopped()) return;
-    const std::array descriptors{parts_.socket.descriptor(), waker_};
-    etcd_.wait(descriptors, node_.wait_ns());
-    eventfd_t ignored = 0;
-    static_cast<void>(eventfd_read(waker_, &ignored));
+    sleep(news_seen);
   }
+}
+
+std::uint64_t ClusterThread::news() const {
+  return sum_of(parts_.lcores, [](const Lcore& each) { return news_of(*each.engine); });
+}
+
+void ClusterThread::sleep(std::uint64_t news_seen) {
+  const std::array descriptors{parts_.socket.descriptor(), parts_.bell.descriptor()};
+  const Nanoseconds nap_max_ns = parts_.options.port.kind == "dpdk" ? kNewsIntervalNs : kNever;
+  const Nanoseconds until_ns = uptime() + node_.wait_ns();
+  while (!etcd_.wait(descriptors, std::min(nap_max_ns, until_ns - uptime()))) {
+    if (news() != news_seen || uptime() >= until_ns) return;
+  }
+  parts_.bell.reset();
 }
 
 void ClusterThread::take_commands() {
@@ -173,17 +173,19 @@ void ClusterThread::publish() {
   report_.busy_sessions = node_.roster().busy_sessions();
   report_.windows = node_.windows();
   if (const std::pair map(member.view().map_changes(), jumped_ns);
-      std::exchange(published_map_, map) != map)
+      std::exchange(published_map_, map) != map) {
     report_.map = later_by(member.map(), jumped_ns);
+    slots_.clear();
+    for (const cluster::SlotEntry& slot : report_.map.slots) ++slots_[slot.owner.node];
+  }
   report_.voters = member.tenure().quorum().voters();
   report_.awaited = member.take_over().awaited();
   report_.nodes.clear();
-  report_.nodes.push_back({later_by(member.self(), jumped_ns),
-                           report_.map.count_of(member.self().id), report_.serving});
+  report_.nodes.push_back(
+      {later_by(member.self(), jumped_ns), slots_[member.self().id], report_.serving});
   for (const auto& [id, peer] : member.peers()) {
     report_.nodes.push_back(
-        {later_by(peer.record, jumped_ns), report_.map.count_of(id),
-         cluster::seems_alive(peer, time),
+        {later_by(peer.record, jumped_ns), slots_[id], cluster::seems_alive(peer, time),
          peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
          after_setting(peer.heard_at_ns, jumped_ns)});
   }
@@ -207,34 +209,26 @@ void ClusterThread::drain(bool draining) {
 }
 
 void ClusterThread::keep_out(std::optional<cluster::Note> why) {
-  const std::lock_guard held(mutex_);
-  commands_.emplace_back([this, why = std::move(why)] { node_.keep_out(why); });
-  wake();
+  post([this, why = std::move(why)] { node_.keep_out(why); });
 }
 
 void ClusterThread::remove(cluster::NodeId node) {
-  const std::lock_guard held(mutex_);
-  commands_.emplace_back([this, node] { node_.remove(node); });
-  wake();
+  post([this, node] { node_.remove(node); });
 }
 
 void ClusterThread::set_keys(std::vector<SecretKey> between_nodes) {
-  const std::lock_guard held(mutex_);
-  commands_.emplace_back([this, keys = std::move(between_nodes)] { node_.set_keys(keys); });
-  wake();
+  post([this, keys = std::move(between_nodes)] { node_.set_keys(keys); });
 }
 
 std::future<cluster::CoordinatorAnswer> ClusterThread::ask_etcd(
     cluster::CoordinatorRequest request) {
   const auto promise = std::make_shared<std::promise<cluster::CoordinatorAnswer>>();
   std::future<cluster::CoordinatorAnswer> answer = promise->get_future();
-  const std::lock_guard held(mutex_);
-  commands_.emplace_back([this, promise, request = std::move(request)]() mutable {
+  post([this, promise, request = std::move(request)]() mutable {
     request.id = --last_errand_;
     errands_.emplace(request.id, std::move(*promise));
     etcd_.begin(request);
   });
-  wake();
   return answer;
 }
 

@@ -19,7 +19,6 @@
 #include "src/node/etcd/etcd_coordinator.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/state/keys.hpp"
-#include "src/node/threads/doorbell.hpp"
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/peer_desk.hpp"
 
@@ -84,6 +83,7 @@ class ClusterThread final : private cluster::ClusterHost {
     std::function<void(std::uint32_t, std::uint64_t)> epoch_seen;
     GossipThread& gossip;
     GossipSocket& socket;  // at peer_address()
+    const Bell& bell;      // ShardParts::news
   };
 
   [[nodiscard]] static Result<std::unique_ptr<ClusterThread>> open(const Parts& parts);
@@ -148,14 +148,17 @@ class ClusterThread final : private cluster::ClusterHost {
   void suspect_key(const Endpoint& from);
   void publish();
   void write_log();
-  void wake() const;
+  void sleep(std::uint64_t news_seen);
+  [[nodiscard]] std::uint64_t news() const;
+  void wake() const { parts_.bell.ring(); }
+  void post(std::function<void()> command);
 
   const Parts parts_;
   EtcdCoordinator etcd_;
   cluster::ClusterNode node_;
-  const int waker_;  // eventfd
   PeerDesk desk_{parts_.identity.start, [this] { wake(); }};
   std::pair<std::uint64_t, Nanoseconds> published_map_;  // its changes, and the clock's steps
+  std::map<cluster::NodeId, std::uint32_t> slots_;       // of each node in that map
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;
@@ -170,7 +173,6 @@ class ClusterThread final : private cluster::ClusterHost {
   cluster::WaitList own_waits_;
   cluster::PeerWaits peer_waits_;
   std::vector<std::function<void()>> commands_;
-  std::optional<Doorbell> doorbell_;  // for the lcores' rosters and kept locks
   std::thread thread_;
 };
 
