@@ -135,8 +135,7 @@ Status Node::open_parts() {
   }
   read_left_holds();
   inherit_holds();
-  audit_->start();
-  history_->start();
+  start_records();
   if (cluster_) start_cluster();
   predictor_->start();
   for (const auto& admin : admins_) admin->start();
@@ -392,11 +391,11 @@ Node::~Node() {
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes
   record_peers();
   spread_.stop();
-  waits_.reset();
-  runs_.reset();
+  copies_.reset();
+  events_ = {};
   admins_.clear();
   web_.reset();
-  if (history_) history_->stop();
+  if (serving_) history_->stop();
   predictor_.reset();
   kept_.reset();
   for (const auto& lcore : lcores_) {

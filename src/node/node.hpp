@@ -77,6 +77,7 @@ class Node {
   void share_slots();
   [[nodiscard]] EngineOptions engine_options() const;
   [[nodiscard]] Status open_cluster();
+  void start_records();
   void start_cluster();
   [[nodiscard]] Status open_history();
   [[nodiscard]] Status open_shards();
@@ -120,8 +121,8 @@ class Node {
   std::unique_ptr<HoldHistory> history_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;
-  std::unique_ptr<WaitWatch> waits_;
-  std::unique_ptr<RunExchange> runs_;
+  std::jthread events_;
+  std::optional<CopyLoop> copies_;
   std::vector<std::unique_ptr<Admin>> admins_;
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
   LeftHolds left_holds_;              // that are not taken in yet

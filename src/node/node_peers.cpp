@@ -1,9 +1,11 @@
 // Node: opens the parts that talk to other nodes.
 #include <sys/random.h>
 
+#include "hw/os/monotonic_time.hpp"
 #include "src/node/history/grant_log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/state/drain_mark.hpp"
+#include "src/node/threads/repeat.hpp"
 
 namespace driftlock {
 namespace {
@@ -104,7 +106,6 @@ Status Node::open_history() {
       .holds_max = static_cast<std::size_t>(options_.history.holds_max),
       .now = [this] { return clock_->now(); },
       .log = nullptr,
-      .cluster = cluster_.get(),
       .node = static_cast<std::uint16_t>(cluster_ ? options_.cluster.node_id : 0),
       .start = start_,
       .directory = life_->directory() + "/history",
@@ -115,6 +116,15 @@ Status Node::open_history() {
     };
   history_ = std::make_unique<HoldHistory>(std::move(setup));
   return done();
+}
+
+void Node::start_records() {
+  events_ = repeat("events", std::chrono::milliseconds(50), [this] {
+    history_->turn();
+    audit_->turn(monotonic_ns());
+    if (web_) web_->turn();
+  });
+  history_->start();
 }
 
 void Node::start_cluster() {
@@ -131,9 +141,11 @@ void Node::start_cluster() {
                                             : answer_peer(question, node, from);
       });
   spread_.start(view());
-  waits_ = std::make_unique<WaitWatch>(lcores_, *cluster_, options_.cluster.node_id);
-  if (predictor_->report().predicting)
-    runs_ = std::make_unique<RunExchange>(*predictor_, *cluster_);
+  std::vector<CopyJob> jobs{
+      history_->copy_job(*cluster_),
+      {.turn = WaitWatch(lcores_, *cluster_, view().node_id()), .take = nullptr}};
+  if (predictor_->report().predicting) jobs.push_back(copy_runs(*predictor_, *cluster_));
+  copies_.emplace(cluster_->desk(), jobs);
 }
 
 }  // namespace driftlock

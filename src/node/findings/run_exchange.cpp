@@ -1,7 +1,5 @@
 #include "src/node/findings/run_exchange.hpp"
 
-#include <pthread.h>
-
 #include <cstring>
 
 namespace driftlock {
@@ -36,41 +34,40 @@ std::string answer_runs(const PredictorThread& predictor, const std::string& que
   return answer;
 }
 
-RunExchange::RunExchange(PredictorThread& predictor, ClusterThread& cluster)
-    : predictor_(predictor),
-      cluster_(cluster),
-      thread_([this](const std::stop_token& stopping) { run(stopping); }) {}
-
-void RunExchange::run(const std::stop_token& stopping) {
-  pthread_setname_np(pthread_self(), "runs");
-  std::unique_lock lock(mutex_);
-  while (!stopping.stop_requested()) {
-    fetch();
-    wake_.wait_for(lock, stopping, std::chrono::seconds(1), [] { return false; });
-  }
-}
-
-void RunExchange::fetch() {
-  const ClusterReport report = cluster_.report();
-  std::vector<PeerDesk::Errand> errands;
-  for (const ClusterReport::NodeLine& node : report.nodes) {
-    if (node.record.id == report.self || !node.alive) continue;
-    Copied& copied = copied_[node.record.id];
-    if (copied.start != node.record.start) copied = {node.record.start, 0};
-    errands.push_back({node.record.id, true, RunsHead{.last_change = copied.last_change}.bytes()});
-  }
-  if (errands.empty()) return;
-  for (const auto& [node, answer] : cluster_.desk().ask(PeerTopic::kRuns, errands)) {
+CopyJob copy_runs(PredictorThread& predictor, const ClusterThread& cluster) {
+  struct Copied {
+    std::uint64_t start = 0;  // of the other node: it numbers its changes anew at each start
+    std::uint64_t last_change = 0;
+    bool is_asked = false;
+  };
+  const auto all = std::make_shared<std::map<cluster::NodeId, Copied>>();
+  const auto ask = [all, &cluster] {
+    const ClusterReport report = cluster.report();
+    std::vector<PeerDesk::Errand> errands;
+    for (const ClusterReport::NodeLine& node : report.nodes) {
+      Copied& copied = (*all)[node.record.id];
+      if (node.record.id == report.self || !node.alive || std::exchange(copied.is_asked, true))
+        continue;
+      if (std::exchange(copied.start, node.record.start) != node.record.start)
+        copied.last_change = 0;
+      errands.push_back(
+          {node.record.id, true, RunsHead{.last_change = copied.last_change}.bytes()});
+    }
+    return errands;
+  };
+  const auto take = [all, &predictor](cluster::NodeId node, const std::string& answer) {
+    (*all)[node].is_asked = false;
     const std::optional<RunsHead> head = RunsHead::in(answer);
-    if (!head) continue;
-    copied_[node].last_change = head->last_change;
+    if (!head) return;
+    (*all)[node].last_change = head->last_change;
     std::vector<RunRecord> records;
     for (std::size_t at = sizeof(RunsHead); at + sizeof(RunRecord) <= answer.size();
          at += sizeof(RunRecord)) {
       std::memcpy(&records.emplace_back(), &answer[at], sizeof(RunRecord));
     }
-    predictor_.remember_runs(records);
-  }
+    predictor.remember_runs(records);
+  };
+  return {.topic = PeerTopic::kRuns, .turn = ask, .take = take};
 }
 
 }  // namespace driftlock

@@ -1,7 +1,5 @@
 #include "src/node/findings/wait_watch.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 
 #include "src/base/printable.hpp"
@@ -29,22 +27,11 @@ class DeadlockTask final : public EngineTask {
 
 }  // namespace
 
-WaitWatch::WaitWatch(const Lcores& lcores, ClusterThread& cluster, cluster::NodeId self)
-    : lcores_(lcores),
-      cluster_(cluster),
-      self_(self),
-      thread_([this](const std::stop_token& stopping) { run(stopping); }) {}
-
-void WaitWatch::run(const std::stop_token& stopping) {
-  pthread_setname_np(pthread_self(), "waits");
-  std::unique_lock lock(mutex_);
-  while (!stopping.stop_requested()) {
-    const auto next = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-    cluster_.share_waits(sum_of(lcores_, &EngineGauges::waiters) == 0 ? cluster::WaitList()
-                                                                      : own_waits());
-    tell_of_deadlocks();
-    wake_.wait_until(lock, stopping, next, [] { return false; });
-  }
+std::vector<PeerDesk::Errand> WaitWatch::operator()() {
+  cluster_.share_waits(sum_of(lcores_, &EngineGauges::waiters) == 0 ? cluster::WaitList()
+                                                                    : own_waits());
+  tell_of_deadlocks();
+  return {};
 }
 
 // The busiest locks, then the longest waits.

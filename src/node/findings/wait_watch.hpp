@@ -1,13 +1,11 @@
 // WaitWatch: while somebody waits at this node of a cluster, tells the others once a second, and
-// logs the deadlocks that their lists and its own make together. A thread of its own: a large table
+// logs the deadlocks that their lists and its own make together. A CopyJob's turn: a large table
 // takes longer to read than the cluster thread may be away.
 #pragma once
 
-#include <condition_variable>
-#include <mutex>
 #include <set>
 #include <string>
-#include <thread>
+#include <vector>
 
 #include "src/node/threads/cluster_thread.hpp"
 
@@ -15,10 +13,13 @@ namespace driftlock {
 
 class WaitWatch {
  public:
-  WaitWatch(const Lcores& lcores, ClusterThread& cluster, cluster::NodeId self);
+  WaitWatch(const Lcores& lcores, ClusterThread& cluster, cluster::NodeId self)
+      : lcores_(lcores), cluster_(cluster), self_(self) {}
+
+  // Asks nothing, because each node sends its list unasked.
+  std::vector<PeerDesk::Errand> operator()();
 
  private:
-  void run(const std::stop_token& stopping);
   [[nodiscard]] cluster::WaitList own_waits() const;
   void tell_of_deadlocks();
 
@@ -26,9 +27,6 @@ class WaitWatch {
   ClusterThread& cluster_;
   const cluster::NodeId self_;
   std::set<std::string> logged_;
-  std::mutex mutex_;
-  std::condition_variable_any wake_;
-  std::jthread thread_;
 };
 
 }  // namespace driftlock

@@ -11,7 +11,6 @@
 namespace driftlock {
 namespace {
 
-constexpr std::chrono::milliseconds kReadEvery{50};
 constexpr std::chrono::milliseconds kCopyEvery{250};
 constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
@@ -31,14 +30,13 @@ HoldHistory::HoldHistory(Setup setup)
   for (const auto& lcore : setup_.lcores) readers_.emplace_back(*lcore);
 }
 
+void HoldHistory::turn() {
+  const std::lock_guard held(mutex_);
+  read_trails();
+  if (read_at_.earliest > saturating_add(lossy_since_ns_, kSecond)) end_vanished_holds();
+}
+
 void HoldHistory::start() {
-  reading_ = repeat("holds", kReadEvery, [this] {
-    const std::lock_guard held(mutex_);
-    read_trails();
-    if (read_at_.earliest > saturating_add(lossy_since_ns_, kSecond)) end_vanished_holds();
-  });
-  if (setup_.cluster != nullptr)
-    copying_ = repeat("copies", kCopyEvery, [this] { fetch_copies(); });
   if (setup_.disk_bytes_max == 0) return reading_files_.set_value();
   writing_ = repeat("history-files", kWriteEvery, [this, has_read = false]() mutable {
     if (!std::exchange(has_read, true)) read_files();
@@ -47,9 +45,6 @@ void HoldHistory::start() {
 }
 
 void HoldHistory::stop() {
-  if (!reading_.joinable()) return;
-  copying_ = {};
-  reading_ = {};
   catch_up();
   if (!writing_.joinable()) return;
   writing_ = {};
@@ -243,18 +238,20 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
   return errands;
 }
 
-void HoldHistory::fetch_copies() {
-  ClusterThread& cluster = *setup_.cluster;
-  for (const auto& [node, bytes] :
-       cluster.desk().ask(PeerTopic::kHistory, follow_peers(cluster.report()))) {
-    const std::vector<HoldExcerpt> changes = decode_excerpts(bytes);
-    const std::lock_guard held(mutex_);
-    for (PeerBook& copy : copies_) {
-      if (changes.empty() || copy.node != node || copy.start != changes.front().start) continue;
-      copy.book.copy(changes.front());
-      copy.last_change = changes.front().last_change;
-      for (const HoldRecord& hold : changes.front().holds) own_.inherit(hold);
-    }
+CopyJob HoldHistory::copy_job(const ClusterThread& cluster) {
+  return {PeerTopic::kHistory, kCopyEvery,
+          [this, &cluster] { return follow_peers(cluster.report()); },
+          std::bind_front(&HoldHistory::take_copy, this)};
+}
+
+void HoldHistory::take_copy(cluster::NodeId node, const std::string& bytes) {
+  const std::vector<HoldExcerpt> changes = decode_excerpts(bytes);
+  const std::lock_guard held(mutex_);
+  for (PeerBook& copy : copies_) {
+    if (changes.empty() || copy.node != node || copy.start != changes.front().start) continue;
+    copy.book.copy(changes.front());
+    copy.last_change = changes.front().last_change;
+    for (const HoldRecord& hold : changes.front().holds) own_.inherit(hold);
   }
 }
 

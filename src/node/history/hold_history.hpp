@@ -1,7 +1,6 @@
 // HoldHistory: who held which lock at this node, and copies of what the other nodes have recorded,
-// which outlive those nodes. One thread reads the lcores' trails, one fetches the copies, and one
-// reads and writes the files. Its methods are for any control thread. It is stopped before the
-// lcores.
+// which outlive those nodes. Its own thread reads and writes the files. Its methods are for any
+// control thread. It is stopped before the lcores.
 #pragma once
 
 #include <functional>
@@ -15,6 +14,7 @@
 #include "src/node/history/hold_journal.hpp"
 #include "src/node/history/trail_reader.hpp"
 #include "src/node/threads/cluster_thread.hpp"
+#include "src/node/threads/copy_loop.hpp"
 
 namespace driftlock {
 
@@ -25,7 +25,6 @@ class HoldHistory {
     std::size_t holds_max = 0;
     std::function<ClockReading()> now;
     std::function<void(const HoldRecord&)> log;  // of each beginning and end; may be empty
-    ClusterThread* cluster = nullptr;            // null: the node is alone
     std::uint16_t node = 0;
     std::uint64_t start = 0;           // names this incarnation
     std::string directory{};           // of the files
@@ -36,6 +35,9 @@ class HoldHistory {
 
   void start();
   void stop();
+  // Call it every 50 ms, or the lcores' trails overflow.
+  void turn();
+  [[nodiscard]] CopyJob copy_job(const ClusterThread& cluster);
   // Reads what the lcores have noted until now.
   void catch_up();
   // Gives a hold from the lock table its recorded beginning. False if there is no record of it.
@@ -65,7 +67,7 @@ class HoldHistory {
   void read_trails();
   void end_vanished_holds();
   [[nodiscard]] std::vector<PeerDesk::Errand> follow_peers(const ClusterReport& report);
-  void fetch_copies();
+  void take_copy(cluster::NodeId node, const std::string& bytes);
   void read_files();
   void write_files(bool is_last);
 
@@ -87,8 +89,6 @@ class HoldHistory {
   Nanoseconds complete_since_ns_ = kNever;
   Interval read_at_{kLongAgo, kLongAgo};
   Nanoseconds lossy_since_ns_ = kNever;  // own_ may lack the ends of holds since then
-  std::jthread reading_;
-  std::jthread copying_;
   std::jthread writing_;
 };
 

@@ -1,7 +1,5 @@
 #include "src/node/log/audit_log.hpp"
 
-#include <pthread.h>
-
 #include <chrono>
 
 #include "src/node/log/trace_points.hpp"
@@ -15,7 +13,6 @@ constexpr double kAuditAtOnce = 50.0;
 constexpr double kGrantsPerSecond = 1000.0;
 constexpr double kGrantsAtOnce = 10'000.0;
 constexpr Nanoseconds kToldEvery = 10 * kSecond;
-constexpr auto kInterval = std::chrono::milliseconds(100);
 
 Nanoseconds steady_now_ns() {
   return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
@@ -45,25 +42,7 @@ AuditLog::AuditLog(Write write, std::size_t lcores) : write_(std::move(write)) {
   for (std::size_t i = 0; i < lcores; ++i) sources_.push_back(std::make_unique<Source>());
 }
 
-AuditLog::~AuditLog() {
-  stop();
-}
-
-void AuditLog::start() {
-  thread_ = std::jthread([this](const std::stop_token& stopping) {
-    pthread_setname_np(pthread_self(), "audit");
-    while (!stopping.stop_requested()) {
-      turn(steady_now_ns());
-      std::unique_lock lock(mutex_);
-      wake_.wait_for(lock, stopping, kInterval, [] { return false; });
-    }
-  });
-}
-
 void AuditLog::stop() {
-  if (!thread_.joinable()) return;
-  thread_.request_stop();
-  thread_.join();
   turn(steady_now_ns());
   const std::lock_guard lock(mutex_);
   write_left_out(steady_now_ns(), true);
@@ -84,7 +63,7 @@ void AuditLog::note(std::string_view event, std::initializer_list<LogField> fiel
 }
 
 void AuditLog::write(std::string_view event, std::vector<LogField> fields, Nanoseconds now_ns) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   Kind& kind = kinds_.try_emplace(std::string(event)).first->second;
   const bool grant = event == kGranted || event == kHoldEnded;
   if (!kind.budget.take(now_ns, grant ? kGrantsPerSecond : kAuditPerSecond,
@@ -92,6 +71,7 @@ void AuditLog::write(std::string_view event, std::vector<LogField> fields, Nanos
     kind.leave_out(1, now_ns);
     return;
   }
+  lock.unlock();
   fields.insert(fields.begin(), {"event", std::string(event)});
   write_(fields);
 }

@@ -1,10 +1,9 @@
 // AuditLog: records forced changes to locks, clients and the node, one line per event: `audit
-// event=lease_expired client=7 ...`. Each lcore's events come by a ring, which a thread of its own
+// event=lease_expired client=7 ...`. Each lcore's events come by a ring, which turn()
 // empties; control threads note theirs themselves. Each kind of event is rate-limited, and the
 // suppressed ones are counted.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
@@ -13,7 +12,6 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "src/base/token_bucket.hpp"
@@ -30,21 +28,17 @@ class AuditLog {
 
   using Write = std::function<void(const std::vector<LogField>&)>;
 
-  // `write` is called by one thread at a time.
+  // Several threads may call `write` at once, so that one that the log blocks delays no other.
   explicit AuditLog(Write write, std::size_t lcores = 1);
-  ~AuditLog();
-  AuditLog(const AuditLog&) = delete;
-  AuditLog& operator=(const AuditLog&) = delete;
 
   [[nodiscard]] AuditRing& ring(std::size_t lcore = 0) { return sources_[lcore]->ring; }
-  void start();
   // After the lcores have ended: writes what is left.
   void stop();
 
   // caller: any control thread. `now_ns`: of a clock that never steps.
   void note(std::string_view event, std::initializer_list<LogField> fields, Nanoseconds now_ns);
   void note(std::string_view event, std::initializer_list<LogField> fields);
-  // The audit thread's work: writes the lcores' events and the counts of suppressed ones.
+  // Writes the lcores' events and the counts of suppressed ones. caller: one thread.
   void turn(Nanoseconds now_ns);
 
  private:
@@ -68,8 +62,6 @@ class AuditLog {
   std::vector<std::unique_ptr<Source>> sources_;  // by lcore
   std::mutex mutex_;                              // guards what follows
   std::map<std::string, Kind, std::less<>> kinds_;
-  std::condition_variable_any wake_;
-  std::jthread thread_;
 };
 
 }  // namespace driftlock

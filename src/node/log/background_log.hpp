@@ -15,7 +15,7 @@ namespace driftlock {
 
 class BackgroundLog {
  public:
-  static constexpr std::size_t kWaitingMax = 4096;
+  static constexpr std::size_t kWaitingMax = 16384;  // more than a burst of log.grants
 
   // Starts a thread. The destructor waits until that thread has written all lines.
   BackgroundLog();

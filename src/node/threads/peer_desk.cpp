@@ -40,13 +40,9 @@ void PeerDesk::stop() {
 
 std::map<cluster::NodeId, std::string> PeerDesk::ask(PeerTopic topic,
                                                      const std::vector<Errand>& errands) {
-  std::unique_lock lock(mutex_);
   std::map<cluster::NodeId, std::uint64_t> ids;
-  for (const Errand& each : errands) {
-    ids[each.node] = inquiries_.ask(each.node, static_cast<char>(topic) + each.question,
-                                    each.seems_alive, desk_now_ns());
-  }
-  wake_();
+  for (const Errand& each : errands) ids[each.node] = begin(topic, each);
+  std::unique_lock lock(mutex_);
   answered_.wait_for(lock, std::chrono::seconds(3), [&] {
     return has_stopped_ || std::ranges::all_of(ids, [this](const auto& each) {
              return inquiries_.has_ended(each.second);
@@ -55,6 +51,18 @@ std::map<cluster::NodeId, std::string> PeerDesk::ask(PeerTopic topic,
   std::map<cluster::NodeId, std::string> answers;
   for (const auto& [node, id] : ids) answers[node] = inquiries_.take_answer(id);
   return answers;
+}
+
+std::uint64_t PeerDesk::begin(PeerTopic topic, const Errand& errand) {
+  const std::lock_guard lock(mutex_);
+  wake_();
+  return inquiries_.ask(errand.node, static_cast<char>(topic) + errand.question, errand.seems_alive,
+                        desk_now_ns());
+}
+
+std::optional<std::string> PeerDesk::take(std::uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  return inquiries_.has_ended(id) ? std::optional(inquiries_.take_answer(id)) : std::nullopt;
 }
 
 void PeerDesk::received(const cluster::InquiryPart& part) {

@@ -34,6 +34,9 @@ class PeerDesk {
   // Asks all at once, for 3 s at most. The answer of a silent node is empty.
   [[nodiscard]] std::map<cluster::NodeId, std::string> ask(PeerTopic topic,
                                                            const std::vector<Errand>& errands);
+  // Like ask(), without waiting. take() returns nothing while the question is under way.
+  [[nodiscard]] std::uint64_t begin(PeerTopic topic, const Errand& errand);
+  [[nodiscard]] std::optional<std::string> take(std::uint64_t id);
 
   // caller: the cluster thread.
   void received(const cluster::InquiryPart& part);

@@ -1,29 +1,17 @@
 #include "src/node/web/history.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <chrono>
 
 namespace driftlock {
 
-History::History(const NodeView& view)
-    : view_(view), before_(totals(view)), thread_([this](const std::stop_token& stopping) {
-        pthread_setname_np(pthread_self(), "history");
-        run(stopping);
-      }) {}
-
-History::~History() = default;
-
-void History::run(const std::stop_token& stopping) {
-  std::unique_lock lock(mutex_);
-  while (!stopping.stop_requested()) {
-    lock.unlock();
-    const Sample sample = take();
-    lock.lock();
-    ring_[count_++ % kSamplesMax] = sample;
-    wake_.wait_for(lock, stopping, std::chrono::seconds(1), [] { return false; });
-  }
+void History::turn() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < due_) return;
+  due_ = now + std::chrono::seconds(1);
+  const Sample sample = take();
+  const std::scoped_lock lock(mutex_);
+  ring_[count_++ % kSamplesMax] = sample;
 }
 
 History::Totals History::totals(const NodeView& view) {

@@ -1,13 +1,12 @@
 // History: the node's figures for the last quarter of an hour, one sample a second, for the status
-// page. A ring of fixed size; written by its own thread, copied out under a mutex by whoever serves
+// page. A ring of fixed size; written by turn(), copied out under a mutex by whoever serves
 // the page.
 #pragma once
 
 #include <array>
-#include <condition_variable>
+#include <chrono>
 #include <cstdint>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "src/node/node_view.hpp"
@@ -42,25 +41,23 @@ class History {
   };
   [[nodiscard]] static Totals totals(const NodeView& view);
 
-  explicit History(const NodeView& view);
-  ~History();
-  History(const History&) = delete;
-  History& operator=(const History&) = delete;
+  explicit History(const NodeView& view) : view_(view), before_(totals(view)) {}
+
+  // Takes a sample if one is due. caller: one thread.
+  void turn();
 
   // Oldest first.
   [[nodiscard]] std::vector<Sample> samples() const;
 
  private:
-  void run(const std::stop_token& stopping);
   [[nodiscard]] Sample take();
 
   const NodeView view_;
-  Totals before_;  // history thread
+  Totals before_;
+  std::chrono::steady_clock::time_point due_{};
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
   std::array<Sample, kSamplesMax> ring_{};  // guarded by mutex_
   std::uint64_t count_ = 0;                 // of all samples so far; guarded by mutex_
-  std::jthread thread_;
 };
 
 }  // namespace driftlock

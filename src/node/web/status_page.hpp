@@ -25,6 +25,7 @@ class StatusPage {
  public:
   explicit StatusPage(const NodeView& view) : view_(view), history_(view) {}
 
+  void turn() { history_.turn(); }
   // One object: `unix_ms`, and the admin socket's answers by command: status, clock, locks (those
   // held), waiting (those waited for, with queues and deadlocks), and what else the node knows.
   [[nodiscard]] std::string state_json();
@@ -40,7 +41,7 @@ class StatusPage {
   [[nodiscard]] std::string make_state() const;
 
   const NodeView view_;
-  const History history_;
+  History history_;
   std::mutex search_mutex_;
   TokenBucket searches_;  // guarded by search_mutex_
   std::mutex mutex_;

@@ -90,6 +90,10 @@ WebServer::WebServer(std::unique_ptr<Server> server, std::string metrics_url)
 
 WebServer::~WebServer() = default;
 
+void WebServer::turn() {
+  server_->page.turn();
+}
+
 Result<std::unique_ptr<WebServer>> WebServer::serve(const std::string& address,
                                                     const NodeView& view) {
   HostPort where;

@@ -20,6 +20,8 @@ class WebServer {
   WebServer(const WebServer&) = delete;
   WebServer& operator=(const WebServer&) = delete;
 
+  // Samples the figures for the page's plots. Call it several times a second.
+  void turn();
   [[nodiscard]] const std::string& metrics_url() const { return metrics_url_; }
 
  private:
