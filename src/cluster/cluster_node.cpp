@@ -226,7 +226,8 @@ void ClusterNode::tell_limits() {
       saturating_add(now_.tai.latest, lcore_of(0).engine->options().term_max_ns);
   engines_.set_lease_horizon(
       std::min(host_.disk_horizon(), told_.is_ousted ? sessions_until_ns : member_.horizon()));
-  set_serve_until(told_.is_ousted ? sessions_until_ns : member_.serve_until());
+  const Nanoseconds serve_until_ns = is_held_back_ ? kLongAgo : member_.serve_until();
+  set_serve_until(told_.is_ousted ? sessions_until_ns : serve_until_ns);
 }
 
 void ClusterNode::set_serve_until(Nanoseconds until_tai_ns) {

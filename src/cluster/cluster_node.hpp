@@ -79,6 +79,8 @@ class ClusterNode {
   void send(NodeId to, std::vector<std::uint8_t> datagram);
   void drain(bool draining) { member_.giver().drain(draining); }
   void keep_out(std::optional<Note> why) { member_.keep_out(std::move(why)); }
+  // While this is set, the engines serve nothing, although the node is a member.
+  void hold_back(bool is_held_back) { is_held_back_ = is_held_back; }
   void remove(NodeId node) { member_.remove(node); }
   void move(std::uint16_t slot, NodeId to);
   // Replaces ClusterNodeOptions::keys.
@@ -167,6 +169,7 @@ class ClusterNode {
   std::uint64_t reports_ = 0;  // of clients that do not reach another node
   Nanoseconds reported_at_ns_ = 0;
   std::uint64_t windows_ = 0;
+  bool is_held_back_ = false;
   bool stops_ = false;
   Nanoseconds stops_by_ns_ = kNever;
   bool has_stopped_ = false;

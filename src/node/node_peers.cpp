@@ -132,7 +132,9 @@ void Node::start_cluster() {
     log_line(LogLevel::kWarning, "this node stays drained until `driftlock cluster undrain`");
     cluster_->drain(true);
   }
-  cluster_->keep_out(cluster::Note());  // until spread_ knows which keys are revoked
+  // Until spread_ knows which keys are revoked.
+  cluster_->keep_out(cluster::Note());
+  cluster_->hold_back(true);
   cluster_->start();
   cluster_->desk().start(
       [node = view()](cluster::NodeId from, PeerTopic topic, const std::string& question) {

@@ -43,7 +43,6 @@ class EtcdCopy {
     }
   }
   [[nodiscard]] std::shared_ptr<const SharedSettings> content() const { return content_; }
-  [[nodiscard]] bool has_served() const { return has_served_; }
   // See SettingsSpread::trouble(). Nothing until etcd has answered.
   [[nodiscard]] std::optional<std::string> trouble() const {
     if (!unmerged_ || !copy_.hides_changes_from(*view_.settings.shared())) return unmerged_;
@@ -98,6 +97,12 @@ void fetch_settings(const NodeView& view, cluster::NodeId node) {
   }
 }
 
+// Returns false if the node has not joined soon.
+bool await_join(const NodeView& view) {
+  for (int i = 0; i < 25 && !view.cluster->report().serving; ++i) std::this_thread::sleep_for(5ms);
+  return view.cluster->report().serving;
+}
+
 }  // namespace
 
 void compare_with_peers(const NodeView& view) {
@@ -125,6 +130,7 @@ void SettingsSpread::start(const NodeView& node) {
 void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) {
   EtcdCopy etcd(view);
   TicketRenewal tickets;
+  bool has_joined = false;
   // After a start, the turns follow each other quickly until the peers are known.
   for (auto pause = 125ms; !stopping.stop_requested();) {
     etcd.turn();
@@ -140,13 +146,15 @@ void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) 
     trouble_ = trouble;
     has_caught_up_ = has_caught_up_ || found == "";
     lock.unlock();
-    if (found) compare_with_peers(view);  // silent peers must not delay the join
+    if (found && !has_joined && !await_join(view)) continue;
+    if (found) compare_with_peers(view);
+    if (found && !std::exchange(has_joined, true)) view.cluster->hold_back(false);
     view.settings.store_again();
     tickets.turn(view);
     lock.lock();
     woken_.wait_for(lock, stopping, found ? pause : 25ms, [this] { return is_woken_; });
     is_woken_ = false;
-    if (found && etcd.has_served()) pause = std::min(2 * pause, 2000ms);
+    if (has_joined) pause = std::min(2 * pause, 2000ms);
   }
 }
 

@@ -212,6 +212,10 @@ void ClusterThread::keep_out(std::optional<cluster::Note> why) {
   post([this, why = std::move(why)] { node_.keep_out(why); });
 }
 
+void ClusterThread::hold_back(bool is_held_back) {
+  post([this, is_held_back] { node_.hold_back(is_held_back); });
+}
+
 void ClusterThread::remove(cluster::NodeId node) {
   post([this, node] { node_.remove(node); });
 }
