@@ -171,7 +171,7 @@ void read_question(const Question& asked, const PythonConnection& connection,
     const char* const end = name.data() + name.size();
     const auto terms = wire::load<TextTerms>(reinterpret_cast<const std::uint8_t*>(end));
     operation.token = terms.token;
-    operation.page_from = terms.argument;
+    operation.set_argument(terms.argument);
     operation.text.assign(end + sizeof(terms), terms.text_length);
     return operation.name_lock(terms.namespace_id, name);
   }

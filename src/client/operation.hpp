@@ -88,8 +88,7 @@ struct Operation {
   wire::ProbeReport report;        // probe report; the library numbers it
   std::vector<GroupMember> group;  // acquire group: 1 to wire::kGroupKeysMax locks
   Nanoseconds hold_ns = 0;         // acquire: how long the lock will be held; 0 = as predicted
-  // Paged answers: where this page begins, and which node is asked (port 0: any). For a
-  // wire::TextRequest, `page_from` is its argument.
+  // Paged answers: where this page begins, and which node is asked (port 0: any).
   std::uint64_t page_from = 0;
   Endpoint at;
   bool asks_who = false;  // query: also list holders and waiters, in Completion::page
@@ -107,6 +106,25 @@ struct Operation {
   Nanoseconds hold_max_ns = 0;    // acquire, group: see HoldLimits; 0 = only the namespace's limit
   bool resizes = false;           // acquire: a semaphore in use with another size gets this one
   Nanoseconds hold_min_ns = 0;    // Client::acquire(): keep the lock for this time
+  Nanoseconds keep_ns = 0;        // keep for: from now
+  std::uint64_t secret = 0;       // end kept: of the lock's handle
+  std::uint64_t serial = 0;       // set value: of two values of one hold, the higher serial stays
+
+  // The field that travels as wire::TextRequest::argument depends on `op`.
+  [[nodiscard]] std::uint64_t argument() const {
+    if (op == wire::Op::kKeepFor) return static_cast<std::uint64_t>(keep_ns);
+    if (op == wire::Op::kEndKept) return secret;
+    return op == wire::Op::kSetValue ? serial : page_from;
+  }
+  void set_argument(std::uint64_t value) {
+    if (op == wire::Op::kKeepFor) {
+      keep_ns = static_cast<Nanoseconds>(value);
+    } else if (op == wire::Op::kEndKept) {
+      secret = value;
+    } else {
+      (op == wire::Op::kSetValue ? serial : page_from) = value;
+    }
+  }
 
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);

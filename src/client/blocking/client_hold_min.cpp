@@ -17,7 +17,7 @@ client::Operation keep_of(const client::Operation& acquire, Nanoseconds for_ns, 
   keep.op = wire::Op::kKeepFor;
   keep.name = acquire.name;
   keep.token = token;
-  keep.page_from = static_cast<std::uint64_t>(for_ns);
+  keep.keep_ns = for_ns;
   keep.patience_ns = patience_ns;
   keep.stands_by = acquire.wait_ns != 0 && acquire.wait_ns != kNever;
   return keep;
@@ -106,7 +106,7 @@ void Client::decline(Lock& lock) {
   if (lock.valid() && lock.kept_secret_ != 0) {
     client::Operation end = named(wire::Op::kEndKept, lock.key());
     end.token = lock.token_;
-    end.page_from = lock.kept_secret_;
+    end.secret = lock.kept_secret_;
     start(end, nullptr);
   }
   unlock_nowait(lock);

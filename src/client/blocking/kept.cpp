@@ -48,7 +48,7 @@ Result<wire::Reply> ask_to_store(Client& client, wire::Op op, const client::Lock
   operation.op = op;
   operation.name = name;
   operation.token = token;
-  operation.page_from = argument;
+  operation.set_argument(argument);
   operation.text = text;
   operation.patience_ns = client.patience_ns();
   const Result<client::Completion> answer = client.call(operation);

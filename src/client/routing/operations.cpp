@@ -45,14 +45,14 @@ OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending 
   if (spent_ns > wait_ns && changes_nothing_held(operation.op))
     operation.patience_ns =
         std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
-  const std::uint64_t argument = operation.page_from;
+  const Nanoseconds keep_ns = operation.keep_ns;
   if (operation.op == wire::Op::kKeepFor) {
     const auto passed_ns =
         static_cast<Nanoseconds>(static_cast<double>(spent_ns) * (1 - drift_bound));
-    operation.page_from = std::max<Nanoseconds>(static_cast<Nanoseconds>(argument) - passed_ns, 1);
+    operation.keep_ns = std::max<Nanoseconds>(keep_ns - passed_ns, 1);
   }
   const OperationId id = session.submit(operation, now, sending);
-  operation.page_from = argument;
+  operation.keep_ns = keep_ns;
   operation.wait_ns = wait_ns;  // the session has what is left of both
   operation.patience_ns = patience_ns;
   return id;
@@ -344,7 +344,7 @@ bool Operations::await_store(Route routed, const Completion& completion, const L
   undo.op = wire::Op::kEndKept;
   undo.name = routed->operation().name;
   undo.token = routed->operation().token;
-  undo.page_from = reply.secret;
+  undo.secret = reply.secret;
   dispatch_deferred(now);
   dispatch(routed_.add(++last_id_, undo, now.local_ns), now);
   return false;

@@ -144,7 +144,7 @@ void fill_text_request(const Operation& operation, Flight& flight) {
   fill_text(operation.text, flight);
   auto& record = wire::as<wire::TextRequest>(flight.record);
   record.token = operation.token;
-  record.argument = operation.page_from;
+  record.argument = operation.argument();
   if (operation.op == wire::Op::kGetValue || operation.op == wire::Op::kList)
     record.more_count = wire::kOpsSentMax - 1;
 }

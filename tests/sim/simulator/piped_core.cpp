@@ -92,7 +92,7 @@ client::OperationId PipedCore::submit(const client::Operation& operation, Time n
   if (stores(asked.op)) {
     line << "store " << last_id_ << ' ' << static_cast<int>(asked.op) << ' '
          << operation.patience_ns << ' ' << operation.token << ' '
-         << static_cast<std::int64_t>(operation.page_from);
+         << static_cast<std::int64_t>(operation.argument());
   } else {
     line << "submit " << last_id_ << ' ' << static_cast<int>(asked.op) << ' ' << operation.wait_ns
          << ' ' << operation.patience_ns << ' ' << asked.handle;

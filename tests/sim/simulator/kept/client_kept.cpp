@@ -59,7 +59,7 @@ void SimClient::ask_store(Task& task, Op op) {
   } else {
     task.argument = oracle_.kept().stored_serial(subject.token);
   }
-  if (op != Op::kGetValue) operation.page_from = task.argument;
+  if (op != Op::kGetValue) operation.set_argument(task.argument);
   task.doing = Doing::kStoring;
   submit(task, operation);
 }
