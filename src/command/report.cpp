@@ -46,10 +46,11 @@ int after_output(int code) {
   return code == kExitOk ? kExitOutput : code;
 }
 
-void Report::result(const nlohmann::json& object, const std::string& text) const {
-  std::printf("%s\n", json_ ? line_of(object).c_str() : for_terminal(text).c_str());
+void Report::result(nlohmann::json object, const std::string& text) const {
+  const std::string done_at = object.contains("done_at") ? object.value("done_at", "") : "";
+  std::printf("%s\n", json_ ? line_of(std::move(object)).c_str() : for_terminal(text).c_str());
   std::fflush(stdout);  // whoever waits at the other end of a pipe waits for this line
-  if (object.contains("done_at")) note("done at " + object.value("done_at", ""));
+  if (!done_at.empty()) note("done at " + done_at);
 }
 
 void Report::note(const std::string& text) const {

@@ -17,7 +17,7 @@ class Report {
 
   // A result: `object` with --json, `text` without. A note names the service that has taken an
   // order.
-  void result(const nlohmann::json& object, const std::string& text) const;
+  void result(nlohmann::json object, const std::string& text) const;
   // A progress note on standard error; omitted with --json.
   void note(const std::string& text) const;
   // Returns `code`, to be returned by the caller in turn.

@@ -18,6 +18,7 @@ class AdminAnswer {
 
   [[nodiscard]] bool ok() const { return answer_.ok(); }
   [[nodiscard]] const nlohmann::json& value() const { return answer_.value(); }
+  [[nodiscard]] nlohmann::json take() { return std::move(answer_).value(); }
   [[nodiscard]] const Error& error() const { return answer_.error(); }
   [[nodiscard]] const std::string& reason() const { return reason_; }  // empty if ok()
   [[nodiscard]] bool is_refusal() const { return exit_code_ == kExitRefused; }

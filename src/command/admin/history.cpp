@@ -199,9 +199,10 @@ int history_command(const HistorySettings& settings, const Report& report) {
     question["from_unix_ms"] = at->earliest / kMillisecond;
     if (settings.since.empty()) question["to_unix_ms"] = at->latest / kMillisecond;
   }
-  const AdminAnswer answer = ask_about_lock(settings, question, "holds");
+  AdminAnswer answer = ask_about_lock(settings, question, "holds");
   if (!answer.ok()) return answer.fail(report);
-  report.result(answer.value(), report.json() ? "" : describe_history(answer.value()));
+  const std::string described = report.json() ? "" : describe_history(answer.value());
+  report.result(answer.take(), described);
   return kExitOk;
 }
 

@@ -279,7 +279,7 @@ struct AdminCommand {
   std::string_view name;
   // Whether this question changes nothing, so that the socket for watching answers it.
   bool (*only_asks)(const json& question);
-  json (*answer)(const Asked& asked);
+  json (*answer)(const Asked& asked);  // an object, or a string with the finished line
 };
 
 bool always(const json& /*question*/) {
@@ -302,7 +302,10 @@ constexpr AdminCommand kAdminCommands[] = {
        return join_status(a.view, a.question, status_answer(a.view, a.question, a.metrics_url));
      }},
     {"holders", always, [](const Asked& a) { return holders_answer(a.view, a.question); }},
-    {"history", always, [](const Asked& a) { return history_answer(a.view, a.question); }},
+    {"history", always,
+     [](const Asked& a) {
+       return json(history_answer(a.view, *a.view.settings.tenants(), a.question));
+     }},
     {"options", always, [](const Asked& a) { return options_answer(a.view.options); }},
     {"clients", always,
      [](const Asked& a) {
@@ -407,6 +410,7 @@ std::string answer_admin(const std::string& line, const NodeView& view,
   json question = json::parse(line, nullptr, false);
   take_names_from_bytes(question);
   json answer = answer_question(question, view, metrics_url, asker, role);
+  if (answer.is_string()) return std::move(answer.get_ref<std::string&>());
   audit_order(view, question, answer, asker);
   if (!answer.contains("error") && !only_asks(question)) answer["done_at"] = name_of_service(view);
   return answer_line(*view.settings.tenants(), std::move(answer));

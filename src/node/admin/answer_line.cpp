@@ -21,6 +21,10 @@ void add_namespace_names(const Tenants& tenants, json& answer) {
 
 }  // namespace
 
+json unpack_answer(const std::string& bytes) {
+  return json::from_msgpack(bytes, true, false);
+}
+
 std::string json_line(json value) {
   add_names_as_bytes(value);
   return value.dump(-1, ' ', false, json::error_handler_t::replace);

@@ -11,6 +11,13 @@ namespace driftlock {
 namespace {
 
 using nlohmann::json;
+
+json owner_answer(const NodeView& view, const HoldOwner& owner) {
+  json answer;
+  describe_owner(view.names, owner,
+                 [&answer](const char* name, const auto& value) { answer[name] = value; });
+  return answer;
+}
 using SlotBits = std::bitset<kSlotCount>;
 
 constexpr std::size_t kLocksShownMax = 100'000;
@@ -211,20 +218,6 @@ HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
   hold.owner = std::make_shared<HoldOwner>(HoldOwner{
       holder.client_id, holder.session_id, look.text(holder.description), holder.address});
   return hold;
-}
-
-json owner_answer(const NodeView& view, const HoldOwner& owner) {
-  json answer{{"client_id", owner.client_id},
-              {"name", view.names.of(owner.client_id)},
-              {"session_id", owner.session_id}};
-  if (owner.address.udp_port != 0) answer["address"] = address_text(owner.address);
-  const ClientDescription who = ClientDescription::of(owner.description);
-  if (!who.host.empty()) answer["host"] = who.host;
-  if (!who.process.empty()) answer["process"] = who.process;
-  if (!who.program.empty()) answer["program"] = who.program;
-  if (!who.text.empty()) answer["text"] = who.text;
-  if (!who.empty()) answer["who"] = who.for_people();
-  return answer;
 }
 
 json holders_part(const NodeView& view, const json& question) {

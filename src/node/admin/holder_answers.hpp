@@ -15,7 +15,20 @@ namespace driftlock {
 // A holder as the lock table alone knows it.
 [[nodiscard]] HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
                                    const LockLook::Holder& holder);
-// The fields that say who holds or waits.
-[[nodiscard]] nlohmann::json owner_answer(const NodeView& view, const HoldOwner& owner);
+
+// Calls add(name, value) for each field that says who holds or waits.
+template <typename Add>
+void describe_owner(const ClientNames& names, const HoldOwner& owner, const Add& add) {
+  add("client_id", owner.client_id);
+  add("name", names.of(owner.client_id));
+  add("session_id", owner.session_id);
+  if (owner.address.udp_port != 0) add("address", address_text(owner.address));
+  const ClientDescription who = ClientDescription::of(owner.description);
+  if (!who.host.empty()) add("host", who.host);
+  if (!who.process.empty()) add("process", who.process);
+  if (!who.program.empty()) add("program", who.program);
+  if (!who.text.empty()) add("text", who.text);
+  if (!who.empty()) add("who", who.for_people());
+}
 
 }  // namespace driftlock

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include "hw/os/socket_address.hpp"
+#include "src/node/admin/answer_line.hpp"
 
 namespace driftlock {
 namespace {
@@ -75,7 +76,7 @@ NodeAnswers ask_peers(const NodeView& view, json question, cluster::NodeId only)
   }
   const auto heard = view.cluster->desk().ask(PeerTopic::kAdmin, errands);
   for (NodeAnswer& each : answers) {
-    if (json answer = json::from_msgpack(heard.at(each.node), true, false); answer.is_object())
+    if (json answer = unpack_answer(heard.at(each.node)); answer.is_object())
       each.answer = std::move(answer);
   }
   return answers;

@@ -1,9 +1,12 @@
 #include "src/node/history/history_answers.hpp"
 
 #include <algorithm>
+#include "src/base/json_names.hpp"
+#include "src/node/admin/answer_line.hpp"
 #include "src/node/admin/holder_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/history/hold_story.hpp"
+#include "src/node/history/json_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -29,30 +32,39 @@ HoldQuery query_of(const NodeView& view, const json& question) {
 }
 
 // An end that is not known is left out.
-json interval_answer(const Interval& time) {
-  json answer = json::object();
-  if (time.earliest > 0) answer["earliest_ns"] = time.earliest;
-  if (time.latest != kNever) answer["latest_ns"] = time.latest;
-  return answer;
+std::string interval_answer(const Interval& time) {
+  JsonText answer;
+  if (time.earliest > 0) answer.add("earliest_ns", time.earliest);
+  if (time.latest != kNever) answer.add("latest_ns", time.latest);
+  return answer.finish();
 }
 
-json hold_answer(const NodeView& view, const HoldStory::Whole& whole) {
+std::string hold_answer(const NodeView& view, const Tenants& tenants,
+                        const HoldStory::Whole& whole) {
   const HoldRecord& hold = whole.hold;
-  json answer = owner_answer(view, *hold.owner);
-  answer["namespace"] = hold.namespace_id;
-  answer["key"] = hold.key;
-  answer["mode"] = wire::to_string(hold.mode);
-  answer["token"] = hold.token;
-  answer["last_token"] = hold.last_token;
-  answer["count"] = hold.count;
-  answer["state"] = to_string(hold.step);
-  answer["began"] = interval_answer(hold.began);
-  if (is_end(hold.step)) answer["ended"] = interval_answer(hold.ended);
-  if (!reason_of(hold.step).empty()) answer["reason"] = reason_of(hold.step);
-  if (hold.has_grant) answer["waited_us"] = hold.waited_us;
-  if (!hold.has_grant) answer["may_be_older"] = true;
-  if (view.cluster != nullptr) answer["nodes"] = whole.nodes;
-  return answer;
+  JsonText answer;
+  describe_owner(view.names, *hold.owner,
+                 [&](const char* name, const auto& value) { answer.add(name, value); });
+  answer.add("session_id_text", std::to_string(hold.owner->session_id))
+      .add("namespace", hold.namespace_id)
+      .add("key", hold.key)
+      .add("mode", wire::to_string(hold.mode))
+      .add("token", hold.token)
+      .add("token_text", std::to_string(hold.token))
+      .add("last_token", hold.last_token)
+      .add("last_token_text", std::to_string(hold.last_token))
+      .add("count", hold.count)
+      .add("state", to_string(hold.step))
+      .add_raw("began", interval_answer(hold.began));
+  if (const std::string name = tenants.name_of_namespace(hold.namespace_id); !name.empty())
+    answer.add("namespace_name", name);
+  if (!is_utf8(hold.key)) answer.add_bytes("key_bytes", hold.key);
+  if (is_end(hold.step)) answer.add_raw("ended", interval_answer(hold.ended));
+  if (!reason_of(hold.step).empty()) answer.add("reason", reason_of(hold.step));
+  if (hold.has_grant) answer.add("waited_us", hold.waited_us);
+  if (!hold.has_grant) answer.add_raw("may_be_older", "true");
+  if (view.cluster != nullptr) answer.add_list("nodes", whole.nodes);
+  return answer.finish();
 }
 
 json gap_answer(const HistoryGap& gap) {
@@ -67,7 +79,7 @@ json gap_answer(const HistoryGap& gap) {
        {"not_written", "the node could not write the records of this time to its disk"}}};
   const auto& [cause, text] =
       kCauses[std::min(static_cast<std::size_t>(gap.cause), kCauses.size() - 1)];
-  json answer = interval_answer(gap.time);
+  json answer = json::parse(interval_answer(gap.time));
   answer.update(
       {{"cause", cause},
        {"node", gap.node},
@@ -94,7 +106,7 @@ json history_part(const NodeView& view, const json& question) {
   return {{"excerpts", view.history.select(query, held)}, {"loading", is_loading}};
 }
 
-json history_answer(const NodeView& view, const json& question) {
+std::string history_answer(const NodeView& view, const Tenants& tenants, const json& question) {
   const Nanoseconds tai_offset_ns = view.clock.report().tai_offset_ns;
   json asked = question;
   for (const std::string end : {"from", "to"}) {
@@ -104,7 +116,7 @@ json history_answer(const NodeView& view, const json& question) {
         std::clamp<std::int64_t>(unix_ms, 0, kNever / kMillisecond) * kMillisecond, tai_offset_ns);
   }
   std::vector<HoldExcerpt> excerpts;
-  json answer{{"holds", json::array()}, {"gaps", json::array()}, {"tai_offset_ns", tai_offset_ns}};
+  json answer{{"gaps", json::array()}, {"tai_offset_ns", tai_offset_ns}};
   for (const NodeAnswer& each : gather(view, asked, history_part(view, asked))) {
     if (!each.ok()) note_incomplete(answer, each.failure());
     if (each.answer.value("loading", false)) {
@@ -118,14 +130,15 @@ json history_answer(const NodeView& view, const json& question) {
                       std::back_inserter(excerpts));
   }
   const HoldStory story = join_excerpts(excerpts, query_of(view, asked));
+  std::string line = R"({"holds":[)";
   for (const HoldStory::Whole& whole : story.holds)
-    answer["holds"].push_back(hold_answer(view, whole));
+    line.append(line.back() == '[' ? "" : ",").append(hold_answer(view, tenants, whole));
   for (const HistoryGap& gap : story.gaps) {
     if (gap.cause != HistoryGap::Cause::kStart || !answer.contains("loading"))
       answer["gaps"].push_back(gap_answer(gap));
   }
   answer["truncated"] = story.is_truncated;
-  return answer;
+  return std::move(line) + "]," + answer_line(tenants, std::move(answer)).substr(1);
 }
 
 }  // namespace driftlock

@@ -6,6 +6,7 @@
 
 #include "hw/os/socket_address.hpp"
 #include "src/base/printable.hpp"
+#include "src/node/history/json_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -38,8 +39,8 @@ std::uint64_t id_in(const json& text) {
   return std::stoull(text.get<std::string>());
 }
 
-json bounds_of(const Interval& time) {
-  return json::array({time.earliest, time.latest});
+std::array<Nanoseconds, 2> bounds_of(const Interval& time) {
+  return {time.earliest, time.latest};
 }
 Interval interval_in(const json& bounds) {
   return {bounds.at(0).get<Nanoseconds>(), bounds.at(1).get<Nanoseconds>()};
@@ -53,27 +54,26 @@ Endpoint endpoint_in(const std::string& text) {
   return host->with_port(static_cast<std::uint16_t>(std::stoul(text.substr(colon + 1)))).endpoint();
 }
 
-void write_hold(const HoldRecord& hold, json& object) {
+void write_hold(const HoldRecord& hold, JsonText& object) {
   const HoldOwner& owner = *hold.owner;
   const std::string shown = printable(hold.key);
-  object.update({{"namespace", hold.namespace_id},
-                 {"key", shown},
-                 {"mode", word_for(kHoldModes, hold.mode)},
-                 {"state", word_for(kHoldSteps, hold.step)},
-                 {"token", std::to_string(hold.token)},
-                 {"began", bounds_of(hold.began)},
-                 {"arrived_ns", hold.arrived_ns},
-                 {"client", std::to_string(owner.client_id)},
-                 {"session", std::to_string(owner.session_id)},
-                 {"who", owner.description}});
-  if (shown != hold.key)
-    object["key_bytes"] = std::vector<std::uint8_t>(hold.key.begin(), hold.key.end());
-  if (!reason_of(hold.step).empty()) object["reason"] = reason_of(hold.step);
-  if (is_end(hold.step)) object["ended"] = bounds_of(hold.ended);
-  if (hold.has_grant) object["waited_us"] = hold.waited_us;
+  object.add("namespace", hold.namespace_id)
+      .add("key", shown)
+      .add("mode", word_for(kHoldModes, hold.mode))
+      .add("state", word_for(kHoldSteps, hold.step))
+      .add("token", std::to_string(hold.token))
+      .add_list("began", bounds_of(hold.began))
+      .add("arrived_ns", hold.arrived_ns)
+      .add("client", std::to_string(owner.client_id))
+      .add("session", std::to_string(owner.session_id))
+      .add("who", owner.description);
+  if (shown != hold.key) object.add_bytes("key_bytes", hold.key);
+  if (!reason_of(hold.step).empty()) object.add("reason", reason_of(hold.step));
+  if (is_end(hold.step)) object.add_list("ended", bounds_of(hold.ended));
+  if (hold.has_grant) object.add("waited_us", hold.waited_us);
   if (hold.count > 1)
-    object.update({{"count", hold.count}, {"last_token", std::to_string(hold.last_token)}});
-  if (owner.address.udp_port != 0) object["address"] = address_text(owner.address);
+    object.add("count", hold.count).add("last_token", std::to_string(hold.last_token));
+  if (owner.address.udp_port != 0) object.add("address", address_text(owner.address));
 }
 
 HoldRecord read_hold(const json& object) {
@@ -109,17 +109,18 @@ HoldRecord read_hold(const json& object) {
 }  // namespace
 
 std::string write_line(const HistoryLine& line, const std::string& utc) {
-  json object{{"at", utc},
-              {"kind", word_for(kLineKinds, line.kind)},
-              {"node", line.node},
-              {"start", std::to_string(line.start)},
-              {"time_ns", line.time_ns}};
-  if (line.kind == HistoryLine::Kind::kBegin) object["format"] = 1;
+  JsonText object;
+  object.add("at", utc)
+      .add("kind", word_for(kLineKinds, line.kind))
+      .add("node", line.node)
+      .add("start", std::to_string(line.start))
+      .add("time_ns", line.time_ns);
+  if (line.kind == HistoryLine::Kind::kBegin) object.add("format", 1);
   if (line.kind == HistoryLine::Kind::kHold) write_hold(line.hold, object);
   if (line.kind == HistoryLine::Kind::kGap)
-    object.update(
-        {{"cause", word_for(kGapCauses, line.gap.cause)}, {"time", bounds_of(line.gap.time)}});
-  return object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+    object.add("cause", word_for(kGapCauses, line.gap.cause))
+        .add_list("time", bounds_of(line.gap.time));
+  return object.finish() + "\n";
 }
 
 std::optional<HistoryLine> read_line(std::string_view text) {
