@@ -385,7 +385,7 @@ NodeView Node::view() {
 }
 
 Node::~Node() {
-  if (const auto lack = admins_.empty() ? std::nullopt : lack_of_room(view()))
+  if (const auto lack = admins_.empty() ? std::nullopt : lack_of_room(view().for_peers()))
     log_line(LogLevel::kWarning, lack->text);
   // Who asks goes first, who is asked last; the lcore before what it reads.
   if (cluster_) cluster_->stop();  // while all of it can still be asked how that goes

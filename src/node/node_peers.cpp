@@ -142,7 +142,7 @@ void Node::start_cluster() {
         return topic == PeerTopic::kHistory ? node.history.changes_for(question)
                                             : answer_peer(question, node, from);
       });
-  spread_.start(view());
+  spread_.start(view().for_settings());
   std::vector<CopyJob> jobs{
       history_->copy_job(*cluster_),
       {.turn = WaitWatch(lcores_, *cluster_, view().node_id()), .take = nullptr}};

@@ -1,5 +1,5 @@
 // NodeView: what the control threads (metrics, admin) may look at of a running node. All of it
-// outlives them.
+// outlives them. A feature's handlers get only their part of it.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,36 @@
 #include "src/node/threads/rehearsal_source.hpp"
 
 namespace driftlock {
+
+// For asking the lcores and the other nodes.
+struct PeerView {
+  const Options& options;
+  std::string name;
+  const Lcores& lcores;
+  const ClockThread& clock;
+  ClusterThread* cluster = nullptr;  // null: the node is alone
+
+  // 0 if the node is alone.
+  [[nodiscard]] std::uint16_t node_id() const {
+    return static_cast<std::uint16_t>(cluster != nullptr ? options.cluster.node_id : 0);
+  }
+};
+
+// For answers about locks, their history and their clients.
+struct HoldsView : PeerView {
+  const ClientNames& names;
+  HoldHistory& history;
+  const PredictorThread& predictor;
+};
+
+// For keys and rules.
+struct SettingsView : PeerView {
+  NodeSettings& settings;
+  Agreement& agreement;
+  SettingsSpread& spread;
+  ClusterKeyring& cluster_keyring;
+  AuditLog& audit;
+};
 
 struct NodeView {
   const Options& options;
@@ -49,10 +79,12 @@ struct NodeView {
   const GossipThread* gossip = nullptr;       // null: no gossip
   ClusterThread* cluster = nullptr;           // null: the node is alone
 
-  // 0 if the node is alone.
-  [[nodiscard]] std::uint16_t node_id() const {
-    return static_cast<std::uint16_t>(cluster != nullptr ? options.cluster.node_id : 0);
+  [[nodiscard]] PeerView for_peers() const { return {options, name, lcores, clock, cluster}; }
+  [[nodiscard]] HoldsView for_holds() const { return {for_peers(), names, history, predictor}; }
+  [[nodiscard]] SettingsView for_settings() const {
+    return {for_peers(), settings, agreement, spread, cluster_keyring, audit};
   }
+  [[nodiscard]] std::uint16_t node_id() const { return for_peers().node_id(); }
   [[nodiscard]] bool learns_locks() const { return lcores.front()->speculator != nullptr; }
 };
 

@@ -95,7 +95,7 @@ json status_answer(const NodeView& view, const json& question, const std::string
               {"epoch", view.epoch},
               {"uptime_s", (unix_now_ns() - view.started_unix_ns) / kSecond},
               {"ready", trouble == nullptr},
-              {"problems", problem_answers(view, problems, has_names)},
+              {"problems", problem_answers(view.for_peers(), problems, has_names)},
               {"ready_in_ms", ready_in(view) / kMillisecond},
               {"sessions", sum_of(lcores, &EngineGauges::sessions_active)},
               {"sessions_max", options.limits.sessions_max * count},
@@ -255,7 +255,8 @@ json options_answer(const Options& options) {
 // The options and key files for a new node. The answer contains secrets.
 json node_files_answer(const NodeView& view) {
   if (view.cluster == nullptr) return cluster_answer(view, json::object(), "");
-  if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
+  if (const Status fit = check_in_touch(view.for_peers()); !fit.ok())
+    return {{"error", fit.error().message}};
   const Result<std::optional<std::string>> keys = read_file_if_any(view.options.auth.keys_file);
   if (!keys.ok()) return {{"error", keys.error().message}};
   if (!keys.value()) return {{"error", view.options.auth.keys_file + " is gone from this node"}};
@@ -299,17 +300,20 @@ bool only_asks_about_cluster(const json& question) {
 constexpr AdminCommand kAdminCommands[] = {
     {"status", always,
      [](const Asked& a) {
-       return join_status(a.view, a.question, status_answer(a.view, a.question, a.metrics_url));
+       return join_status(a.view.for_peers(), a.question,
+                          status_answer(a.view, a.question, a.metrics_url));
      }},
-    {"holders", always, [](const Asked& a) { return holders_answer(a.view, a.question); }},
+    {"holders", always,
+     [](const Asked& a) { return holders_answer(a.view.for_holds(), a.question); }},
     {"history", always,
      [](const Asked& a) {
-       return json(history_answer(a.view, *a.view.settings.tenants(), a.question));
+       return json(history_answer(a.view.for_holds(), *a.view.settings.tenants(), a.question));
      }},
     {"options", always, [](const Asked& a) { return options_answer(a.view.options); }},
     {"clients", always,
      [](const Asked& a) {
-       return join_clients(a.view, a.question, clients_list_answer(a.view, a.question));
+       return join_clients(a.view.for_peers(), a.question,
+                           clients_list_answer(a.view.for_holds(), a.question));
      }},
     {"clock", always, [](const Asked& a) { return clock_answer(a.view.clock); }},
     {"clocks", always, [](const Asked& a) { return clocks_answer(a.view); }},
@@ -318,9 +322,11 @@ constexpr AdminCommand kAdminCommands[] = {
     {"cluster", only_asks_about_cluster,
      [](const Asked& a) { return cluster_answer(a.view, a.question, a.asker); }},
     {"keys", only_lists,
-     [](const Asked& a) { return keys_answer(a.view, a.question, a.asker, a.is_remote); }},
+     [](const Asked& a) {
+       return keys_answer(a.view.for_settings(), a.question, a.asker, a.is_remote);
+     }},
     {"namespaces", only_lists,
-     [](const Asked& a) { return namespaces_answer(a.view, a.question); }},
+     [](const Asked& a) { return namespaces_answer(a.view.for_settings(), a.question); }},
     {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},
     {"backup", never, [](const Asked& a) { return backup_answer(a.view); }},
     {"force_release", never,
@@ -386,12 +392,12 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   const std::string command = question.value("command", "");
   if (command == "status") return status_answer(view, question, "");
   if (command == "digests") return view.agreement.digests();
-  if (command == "settings") return view.spread.answer_peer(view, question);
+  if (command == "settings") return view.spread.answer_peer(view.for_settings(), question);
   if (command == "backup") return backup_part(view);
-  if (command == "rotation") return follow_rotation(view, question);
-  if (command == "holders") return holders_part(view, question);
-  if (command == "history") return history_part(view, question);
-  if (command == "clients") return clients_list_answer(view, question);
+  if (command == "rotation") return follow_rotation(view.for_settings(), question);
+  if (command == "holders") return holders_part(view.for_holds(), question);
+  if (command == "history") return history_part(view.for_holds(), question);
+  if (command == "clients") return clients_list_answer(view.for_holds(), question);
   const std::string action = command == "cluster" ? question.value("action", "") : "";
   const bool is_about_node = action == "remove" || action == "drain" || action == "undrain";
   if (command != "force_release" && !is_about_node)

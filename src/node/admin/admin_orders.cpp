@@ -37,7 +37,7 @@ class ForceReleaseTask final : public EngineTask {
 json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
                    const std::string& asker) {
   order["by"] = asker;
-  const NodeAnswers answers = ask_peers(view, order, owner);
+  const NodeAnswers answers = ask_peers(view.for_peers(), order, owner);
   if (answers.empty())
     return {{"error", "the lock has no owner now; try again"}, {"reason", "unknown"}};
   if (answers.front().answer.value("reason", "") != "no_answer") return answers.front().answer;
@@ -54,7 +54,7 @@ json force_release_answer(const NodeView& view, const json& question, const std:
     return {
         {"error", "force_release wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
   }
-  if (is_for_cluster(view, question)) {
+  if (is_for_cluster(view.for_peers(), question)) {
     const cluster::NodeId owner =
         view.cluster->report().map.slots[slot_named_by(question)].owner.node;
     if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
@@ -94,7 +94,7 @@ json reload_keys_answer(const NodeView& view) {
   const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
   const Status reloaded = view.reload_keys();
   if (!reloaded.ok()) return {{"error", reloaded.error().message}};
-  if (view.cluster != nullptr) compare_with_peers(view);
+  if (view.cluster != nullptr) compare_with_peers(view.for_settings());
   json others = json::array();
   for (const auto& [node, options] : view.agreement.differences()) {
     if (std::ranges::count(options, "auth.keys_file") != 0) others.push_back(node);

@@ -173,7 +173,7 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
 
 }  // namespace
 
-json clients_list_answer(const NodeView& view, const json& question) {
+json clients_list_answer(const HoldsView& view, const json& question) {
   const PredictorReport report = view.predictor.report();
   if (view.lcores.front()->profiles == nullptr || report.mode == PredictionMode::kOff) {
     return {{"error", "clients are not profiled: predict.mode is \"off\""}};

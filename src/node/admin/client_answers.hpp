@@ -9,7 +9,7 @@
 namespace driftlock {
 
 // {"command": "clients", "limit": 100}: suspects first, then the busiest.
-[[nodiscard]] nlohmann::json clients_list_answer(const NodeView& view,
+[[nodiscard]] nlohmann::json clients_list_answer(const HoldsView& view,
                                                  const nlohmann::json& question);
 
 }  // namespace driftlock

@@ -80,9 +80,10 @@ json show(const NodeView& view, const json& question) {
         {{"node", id}, {"peer_address", address_text(report.voters.at(id))}});
   answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
   if (answer["settled"]) answer["longest_silence_ns"] = longest_silence(report, now);
-  const json own{{"problems", problem_answers(view, judge_health(view))}};
-  answer["problems"] = join_status(
-      view, {{"command", "status"}, {"scope", question.value("scope", "")}}, own)["problems"];
+  const json own{{"problems", problem_answers(view.for_peers(), judge_health(view))}};
+  answer["problems"] =
+      join_status(view.for_peers(), {{"command", "status"}, {"scope", question.value("scope", "")}},
+                  own)["problems"];
   if (!report.trouble.empty()) answer["trouble"] = report.trouble;
   if (report.serve_until_ns != kLongAgo) answer["serve_until_ns"] = report.serve_until_ns;
   return answer;
@@ -136,9 +137,9 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 // Each node keeps its own list of voters. The node that is asked decides, and tells the others.
 json remove_everywhere(const NodeView& view, json order, const std::string& asker) {
   json answer = remove(*view.cluster, order.value("node", std::int64_t{0}));
-  if (answer.contains("error") || !is_for_cluster(view, order)) return answer;
+  if (answer.contains("error") || !is_for_cluster(view.for_peers(), order)) return answer;
   order["by"] = asker;
-  for (const NodeAnswer& each : ask_peers(view, order)) {
+  for (const NodeAnswer& each : ask_peers(view.for_peers(), order)) {
     const bool knows_none = each.answer.value("reason", "") == "no_such_node";
     if (!each.ok() && !knows_none && each.node != order["node"])
       note_incomplete(answer, each.failure());
@@ -149,7 +150,7 @@ json remove_everywhere(const NodeView& view, json order, const std::string& aske
 json drain(const NodeView& view, bool draining) {
   view.cluster->drain(draining);
   json answer{{"draining", draining}, {"node", view.node_id()}};
-  if (const std::optional<Problem> lack = lack_of_room(view); lack && draining)
+  if (const std::optional<Problem> lack = lack_of_room(view.for_peers()); lack && draining)
     answer["warning"] = lack->text;
   const ClusterReport report = view.cluster->report();
   const bool has_taker = std::ranges::any_of(report.nodes, [&report](const auto& node) {
@@ -170,7 +171,7 @@ json drain_other(const NodeView& view, json order, const std::string& asker) {
   const auto node = static_cast<cluster::NodeId>(id);
   order["by"] = asker;
   const NodeAnswers answers =
-      node == id && node != 0 ? ask_peers(view, order, node) : NodeAnswers();
+      node == id && node != 0 ? ask_peers(view.for_peers(), order, node) : NodeAnswers();
   if (answers.empty()) return {{"error", "there is no node " + std::to_string(id)}};
   if (answers.front().ok()) return answers.front().answer;
   return {{"error", answers.front().failure() + "; give the order at that node"}};
@@ -184,7 +185,7 @@ std::uint16_t slot_named_by(const json& question) {
                   {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}});
 }
 
-void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::NodeId>& heard,
+void add_deadlocks_of_cluster(const PeerView& view, const std::set<cluster::NodeId>& heard,
                               json& deadlocks) {
   if (view.cluster == nullptr) return;
   for (const cluster::WaitList& cycle : cluster::lasting_deadlocks(view.cluster->waits())) {
@@ -196,7 +197,7 @@ void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::Node
 }
 
 // A lapse of the ownership lease is usually over within a moment.
-Status check_in_touch(const NodeView& view) {
+Status check_in_touch(const PeerView& view) {
   for (int looks = 0; view.cluster != nullptr && !view.cluster->report().serving; ++looks) {
     if (looks == 40)
       return Error{"this node does not serve, so it may not know of a revocation: ask another one"};
@@ -215,10 +216,10 @@ json cluster_answer(const NodeView& view, const json& question, const std::strin
   if (action == "busiest")
     return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
   if (action == "remove") return remove_everywhere(view, question, asker);
-  if (action == "rotate_key") return rotate_key(view, question);
+  if (action == "rotate_key") return rotate_key(view.for_settings(), question);
   if (action == "drain" || action == "undrain") {
     if (question.contains("node") && question["node"] != view.node_id()) {
-      if (is_for_cluster(view, question)) return drain_other(view, question, asker);
+      if (is_for_cluster(view.for_peers(), question)) return drain_other(view, question, asker);
       return {{"error",
                "a node drains only itself, and this is node " + std::to_string(view.node_id())}};
     }

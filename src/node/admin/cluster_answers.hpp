@@ -14,10 +14,10 @@ namespace driftlock {
                                             const std::string& asker);
 
 // Adds the deadlocks that none of the nodes in `heard` sees in its own table.
-void add_deadlocks_of_cluster(const NodeView& view, const std::set<cluster::NodeId>& heard,
+void add_deadlocks_of_cluster(const PeerView& view, const std::set<cluster::NodeId>& heard,
                               nlohmann::json& deadlocks);
 // An Error if this node is out of touch with its cluster. It then gives no rights and no secrets.
-[[nodiscard]] Status check_in_touch(const NodeView& view);
+[[nodiscard]] Status check_in_touch(const PeerView& view);
 
 // By the object's "namespace" and "key".
 [[nodiscard]] std::uint16_t slot_named_by(const nlohmann::json& question);

@@ -68,9 +68,9 @@ void judge_gossip(const NodeView& view, Problems& problems) {
 }
 
 // At the lcore that has most.
-std::int64_t most_of(const NodeView& view, Counter EngineGauges::*gauge) {
+std::int64_t most_of(const Lcores& lcores, Counter EngineGauges::*gauge) {
   std::int64_t most = 0;
-  for (const auto& lcore : view.lcores)
+  for (const auto& lcore : lcores)
     most = std::max(most, static_cast<std::int64_t>((lcore->engine->gauges().*gauge).read()));
   return most;
 }
@@ -78,7 +78,7 @@ std::int64_t most_of(const NodeView& view, Counter EngineGauges::*gauge) {
 void judge_tables(const NodeView& view, Problems& problems) {
   const auto judge = [&](const char* cause, const std::string& what, Counter EngineGauges::*gauge,
                          const std::string& option, std::int64_t limit) {
-    const std::int64_t most = most_of(view, gauge);
+    const std::int64_t most = most_of(view.lcores, gauge);
     if (most * 10 <= limit * 9) return;
     problems.push_back({cause, most >= limit ? Weight::kStopsLocks : Weight::kWarning,
                         "the table of " + what + " has " + std::to_string(most) + " of " +
@@ -138,12 +138,13 @@ Nanoseconds ready_in(const NodeView& view) {
 }
 
 // Locks spread evenly over the slots, and the other nodes are taken to have this one's limits.
-std::optional<Problem> lack_of_room(const NodeView& view) {
+std::optional<Problem> lack_of_room(const PeerView& view) {
   if (view.cluster == nullptr) return std::nullopt;
   const std::int64_t owners = std::ranges::count_if(
       view.cluster->report().nodes, [](const auto& node) { return node.alive && node.slots != 0; });
   if (owners < 2) return std::nullopt;
-  const std::int64_t needed = most_of(view, &EngineGauges::locks_in_use) * owners / (owners - 1);
+  const std::int64_t needed =
+      most_of(view.lcores, &EngineGauges::locks_in_use) * owners / (owners - 1);
   const std::int64_t limit = view.options.limits.locks_max;
   if (needed * 10 <= limit * 9) return std::nullopt;
   return Problem{"no_room", Weight::kWarning,
@@ -175,7 +176,8 @@ Problems judge_health(const NodeView& view) {
   }
   judge_tables(view, problems);
   judge_agreement(view, problems);
-  if (std::optional<Problem> lack = lack_of_room(view)) problems.push_back(*std::move(lack));
+  if (std::optional<Problem> lack = lack_of_room(view.for_peers()))
+    problems.push_back(*std::move(lack));
   if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {
     problems.push_back({"deadlock", Weight::kWarning, "clients wait for each other's locks",
                         "`driftlock holders --waiting` names them; end one"});

@@ -29,7 +29,7 @@ struct Problem {
 using Problems = std::vector<Problem>;
 
 // Nothing if the other nodes have room for the locks of any one node.
-[[nodiscard]] std::optional<Problem> lack_of_room(const NodeView& view);
+[[nodiscard]] std::optional<Problem> lack_of_room(const PeerView& view);
 // The worst first.
 [[nodiscard]] Problems judge_health(const NodeView& view);
 // Null if the node is ready to grant locks. Held locks are unaffected either way.

@@ -12,7 +12,7 @@ namespace {
 
 using nlohmann::json;
 
-json owner_answer(const NodeView& view, const HoldOwner& owner) {
+json owner_answer(const HoldsView& view, const HoldOwner& owner) {
   json answer;
   describe_owner(view.names, owner,
                  [&answer](const char* name, const auto& value) { answer[name] = value; });
@@ -53,7 +53,7 @@ class KnownSlots final : public EngineTask {
   SlotBits slots_;
 };
 
-json holder_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry,
+json holder_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
                    const LockLook::Holder& holder) {
   const ClockReading& now = look.taken_at();
   HoldRecord hold = record_of(look, entry, holder);
@@ -79,7 +79,7 @@ json holder_answer(const NodeView& view, const LockLook& look, const LockLook::E
   return answer;
 }
 
-json entry_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry) {
+json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry) {
   const std::span holders =
       std::span(look.holders()).subspan(entry.holder_first, entry.holder_count);
   json answer{{"namespace", entry.namespace_id},
@@ -94,7 +94,7 @@ json entry_answer(const NodeView& view, const LockLook& look, const LockLook::En
   return answer;
 }
 
-json queue_answer(const NodeView& view, const LockLook& look, const LockLook::Entry& entry) {
+json queue_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry) {
   json queue = json::array();
   for (const auto& waiter :
        std::span(look.waiters()).subspan(entry.waiter_first, entry.waiter_count)) {
@@ -155,7 +155,7 @@ std::string why_unknown(const NodeAnswers& answers, cluster::NodeId owner) {
   return "holders from before a move or a failover may not have reclaimed at " + who + " yet";
 }
 
-void note_unknown_slots(const NodeView& view, const json& question, const NodeAnswers& answers,
+void note_unknown_slots(const HoldsView& view, const json& question, const NodeAnswers& answers,
                         const SlotSources& sources, json& joined) {
   const ClusterReport report = view.cluster != nullptr ? view.cluster->report() : ClusterReport();
   const bool is_named = !question.value("key", "").empty();
@@ -220,7 +220,7 @@ HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
   return hold;
 }
 
-json holders_part(const NodeView& view, const json& question) {
+json holders_part(const HoldsView& view, const json& question) {
   LockFilter filter{.key = question.value("key", ""),
                     .prefix = question.value("prefix", ""),
                     .search = search_of(view, question),
@@ -250,7 +250,7 @@ json holders_part(const NodeView& view, const json& question) {
           {"serving", view.cluster == nullptr || view.cluster->report().serving}};
 }
 
-json holders_answer(const NodeView& view, const json& question) {
+json holders_answer(const HoldsView& view, const json& question) {
   const bool is_wide = is_for_cluster(view, question);
   const std::size_t skip = is_wide ? question.value("skip", std::size_t{0}) : 0;
   const std::size_t limit = locks_wanted(question);

@@ -4,13 +4,14 @@
 #include <nlohmann/json.hpp>
 #include "src/node/lcore/lock_look.hpp"
 #include "src/node/node_view.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 
 // {"command": "holders"}
-[[nodiscard]] nlohmann::json holders_answer(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json holders_answer(const HoldsView& view, const nlohmann::json& question);
 // This node's part of it, for the node that was asked.
-[[nodiscard]] nlohmann::json holders_part(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json holders_part(const HoldsView& view, const nlohmann::json& question);
 
 // A holder as the lock table alone knows it.
 [[nodiscard]] HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,

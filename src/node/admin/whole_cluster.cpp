@@ -52,11 +52,11 @@ std::string NodeAnswer::failure() const {
   return "node " + std::to_string(node) + " (" + name + "): " + answer.value("error", "");
 }
 
-bool is_for_cluster(const NodeView& view, const json& question) {
+bool is_for_cluster(const PeerView& view, const json& question) {
   return view.cluster != nullptr && question.value("scope", "") == "cluster";
 }
 
-NodeAnswers ask_peers(const NodeView& view, json question, cluster::NodeId only) {
+NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only) {
   question.erase("scope");
   if (question.contains("key")) question["key"] = key_of_name(question.value("key", ""));
   std::string bytes;
@@ -82,7 +82,7 @@ NodeAnswers ask_peers(const NodeView& view, json question, cluster::NodeId only)
   return answers;
 }
 
-NodeAnswers gather(const NodeView& view, const json& question, json own) {
+NodeAnswers gather(const PeerView& view, const json& question, json own) {
   NodeAnswers answers = is_for_cluster(view, question) ? ask_peers(view, question) : NodeAnswers();
   const auto later = std::ranges::upper_bound(answers, view.node_id(), {}, &NodeAnswer::node);
   answers.insert(later, {view.node_id(), view.name, std::move(own)});
@@ -94,7 +94,7 @@ void note_incomplete(json& answer, const std::string& why) {
   answer["incomplete"] = before.empty() ? why : before + "; " + why;
 }
 
-ClaimSearch search_of(const NodeView& view, const json& question) {
+ClaimSearch search_of(const HoldsView& view, const json& question) {
   const auto term = [&view](const std::string& text, bool in_part) {
     ClaimSearch::Term made{text, {}, std::nullopt};
     if (text.empty()) return made;
@@ -112,7 +112,7 @@ ClaimSearch search_of(const NodeView& view, const json& question) {
   return search;
 }
 
-json problem_answers(const NodeView& view, const Problems& problems, bool has_names) {
+json problem_answers(const PeerView& view, const Problems& problems, bool has_names) {
   json answers = json::array();
   for (const Problem& each : problems) {
     answers.push_back({{"cause", each.cause},
@@ -126,7 +126,7 @@ json problem_answers(const NodeView& view, const Problems& problems, bool has_na
   return answers;
 }
 
-json join_status(const NodeView& view, const json& question, json own) {
+json join_status(const PeerView& view, const json& question, json own) {
   if (!is_for_cluster(view, question)) return own;
   const ClusterReport report = view.cluster->report();
   for (const NodeAnswer& each : gather(view, question, own)) {
@@ -142,7 +142,7 @@ json join_status(const NodeView& view, const json& question, json own) {
   return own;
 }
 
-json join_clients(const NodeView& view, const json& question, json own) {
+json join_clients(const PeerView& view, const json& question, json own) {
   if (!is_for_cluster(view, question)) return own;
   const NodeAnswers answers = gather(view, question, own);
   if (std::ranges::none_of(answers, &NodeAnswer::ok)) return own;

@@ -20,24 +20,24 @@ struct NodeAnswer {
 using NodeAnswers = std::vector<NodeAnswer>;
 
 // Whether the question has "scope": "cluster", and there is one.
-[[nodiscard]] bool is_for_cluster(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] bool is_for_cluster(const PeerView& view, const nlohmann::json& question);
 // Asks the other nodes, or only one of them.
-[[nodiscard]] NodeAnswers ask_peers(const NodeView& view, nlohmann::json question,
+[[nodiscard]] NodeAnswers ask_peers(const PeerView& view, nlohmann::json question,
                                     cluster::NodeId only = 0);
 // `own` and, if the question is for the cluster, the answers of the other nodes; by node id.
-[[nodiscard]] NodeAnswers gather(const NodeView& view, const nlohmann::json& question,
+[[nodiscard]] NodeAnswers gather(const PeerView& view, const nlohmann::json& question,
                                  nlohmann::json own);
 // Adds a reason to the answer's "incomplete".
 void note_incomplete(nlohmann::json& answer, const std::string& why);
 // By the question's "client", "client_id", "host" and "search".
-[[nodiscard]] ClaimSearch search_of(const NodeView& view, const nlohmann::json& question);
-[[nodiscard]] nlohmann::json problem_answers(const NodeView& view, const Problems& problems,
+[[nodiscard]] ClaimSearch search_of(const HoldsView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json problem_answers(const PeerView& view, const Problems& problems,
                                              bool has_names = false);
 
 // Each completes this node's answer to the command of its name.
-[[nodiscard]] nlohmann::json join_status(const NodeView& view, const nlohmann::json& question,
+[[nodiscard]] nlohmann::json join_status(const PeerView& view, const nlohmann::json& question,
                                          nlohmann::json own);
-[[nodiscard]] nlohmann::json join_clients(const NodeView& view, const nlohmann::json& question,
+[[nodiscard]] nlohmann::json join_clients(const PeerView& view, const nlohmann::json& question,
                                           nlohmann::json own);
 
 }  // namespace driftlock

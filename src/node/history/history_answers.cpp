@@ -13,7 +13,7 @@ namespace {
 
 using nlohmann::json;
 
-HoldQuery query_of(const NodeView& view, const json& question) {
+HoldQuery query_of(const HoldsView& view, const json& question) {
   HoldQuery query;
   query.key = key_of_name(question.value("key", ""));
   if (question.contains("namespace")) query.namespace_id = question["namespace"];
@@ -39,7 +39,7 @@ std::string interval_answer(const Interval& time) {
   return answer.finish();
 }
 
-std::string hold_answer(const NodeView& view, const Tenants& tenants,
+std::string hold_answer(const HoldsView& view, const Tenants& tenants,
                         const HoldStory::Whole& whole) {
   const HoldRecord& hold = whole.hold;
   JsonText answer;
@@ -89,7 +89,7 @@ json gap_answer(const HistoryGap& gap) {
 
 }  // namespace
 
-json history_part(const NodeView& view, const json& question) {
+json history_part(const HoldsView& view, const json& question) {
   const HoldQuery query = query_of(view, question);
   const bool is_loading = !view.history.has_read_files();
   // The table also has the holds whose beginning there was no room to record.
@@ -106,7 +106,7 @@ json history_part(const NodeView& view, const json& question) {
   return {{"excerpts", view.history.select(query, held)}, {"loading", is_loading}};
 }
 
-std::string history_answer(const NodeView& view, const Tenants& tenants, const json& question) {
+std::string history_answer(const HoldsView& view, const Tenants& tenants, const json& question) {
   const Nanoseconds tai_offset_ns = view.clock.report().tai_offset_ns;
   json asked = question;
   for (const std::string end : {"from", "to"}) {

@@ -7,9 +7,9 @@
 namespace driftlock {
 
 // {"command": "history"}, as answer_line() would write it.
-[[nodiscard]] std::string history_answer(const NodeView& view, const Tenants& tenants,
+[[nodiscard]] std::string history_answer(const HoldsView& view, const Tenants& tenants,
                                          const nlohmann::json& question);
 // This node's part of it, for the node that was asked.
-[[nodiscard]] nlohmann::json history_part(const NodeView& view, const nlohmann::json& question);
+[[nodiscard]] nlohmann::json history_part(const HoldsView& view, const nlohmann::json& question);
 
 }  // namespace driftlock

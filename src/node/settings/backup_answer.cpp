@@ -72,13 +72,13 @@ Status add_etcd(const NodeView& view, std::uint64_t map_version, Backup& backup)
 }
 
 Status add_cluster(const NodeView& view, Backup& backup, json& answer) {
-  if (const Status fit = check_in_touch(view); !fit.ok()) return fit.error();
+  if (const Status fit = check_in_touch(view.for_peers()); !fit.ok()) return fit.error();
   if (std::string trouble = view.spread.trouble(); !trouble.empty())
     return Error{std::move(trouble)};
-  compare_with_peers(view);
+  compare_with_peers(view.for_settings());
   const ClusterReport report = view.cluster->report();
   for (const NodeAnswer& each :
-       gather(view, {{"command", "backup"}, {"scope", "cluster"}}, backup_part(view))) {
+       gather(view.for_peers(), {{"command", "backup"}, {"scope", "cluster"}}, backup_part(view))) {
     if (each.answer.value("brings_kept", false)) return Error{kEtcdLacksKept};
     const auto sealed = SharedSettings::unseal(each.answer.value("sealed", ""),
                                                keys_between_nodes(view.cluster_keyring.in_use()));

@@ -15,7 +15,7 @@ using RotationStage = ClusterKeyring::Stage;
 
 // Nodes judge by etcd's records whether they share a key. So a stage counts only once the records
 // of all nodes, as this node knows them, show it.
-int stage_on_record(const NodeView& view, const SecretKey& newest) {
+int stage_on_record(const SettingsView& view, const SecretKey& newest) {
   const std::uint32_t print =
       cluster::fingerprints_of({derive_cluster_keys(newest, newest).between_nodes}).front();
   int stage = static_cast<int>(RotationStage::kSigns);
@@ -32,7 +32,7 @@ std::uint64_t serial_of(const NodeAnswer& node) {
 }
 
 // Gives the order to every node. An Error names the first that fails.
-Result<NodeAnswers> order_all(const NodeView& view, json order) {
+Result<NodeAnswers> order_all(const SettingsView& view, json order) {
   order.update({{"command", "rotation"}, {"scope", "cluster"}});
   NodeAnswers answers = gather(view, order, follow_rotation(view, order));
   for (const NodeAnswer& each : answers) {
@@ -44,7 +44,8 @@ Result<NodeAnswers> order_all(const NodeView& view, json order) {
   return answers;
 }
 
-Status send_key(const NodeView& view, const NodeAnswer& node, const ClusterKeyring::Progress& own) {
+Status send_key(const SettingsView& view, const NodeAnswer& node,
+                const ClusterKeyring::Progress& own) {
   const Result<std::string> box =
       ClusterKeyring::seal_for(node.answer.value("public_key", ""), own.newest);
   if (!box.ok()) return box.error();
@@ -56,7 +57,7 @@ Status send_key(const NodeView& view, const NodeAnswer& node, const ClusterKeyri
 }
 
 // The serial ends with this node's id, so that no two rotations have the same.
-Status begin_rotation(const NodeView& view, const NodeAnswers& nodes) {
+Status begin_rotation(const SettingsView& view, const NodeAnswers& nodes) {
   const std::uint64_t highest = serial_of(std::ranges::max(nodes, {}, serial_of));
   const auto is_finished = [highest](const NodeAnswer& each) {
     return serial_of(each) == highest &&
@@ -68,7 +69,7 @@ Status begin_rotation(const NodeView& view, const NodeAnswers& nodes) {
 }
 
 // All nodes must get the same epoch, also if the last step is resumed.
-std::uint32_t old_epoch_for(const NodeView& view, const NodeAnswers& nodes) {
+std::uint32_t old_epoch_for(const SettingsView& view, const NodeAnswers& nodes) {
   for (const NodeAnswer& node : nodes) {
     if (const auto given = node.answer.value("old_epoch", 0U); given != 0) return given;
   }
@@ -76,7 +77,7 @@ std::uint32_t old_epoch_for(const NodeView& view, const NodeAnswers& nodes) {
 }
 
 // Returns the stage that all nodes have reached.
-Result<int> take_step(const NodeView& view, const NodeAnswers& nodes) {
+Result<int> take_step(const SettingsView& view, const NodeAnswers& nodes) {
   const ClusterKeyring::Progress own = view.cluster_keyring.progress();
   int reached = static_cast<int>(RotationStage::kHasNoOther);
   int on_record = static_cast<int>(RotationStage::kSigns);
@@ -96,7 +97,7 @@ Result<int> take_step(const NodeView& view, const NodeAnswers& nodes) {
   return reached;
 }
 
-Result<json> rotate_or_fail(const NodeView& view, const json& order) {
+Result<json> rotate_or_fail(const SettingsView& view, const json& order) {
   const ClusterReport report = view.cluster->report();
   if (const auto stopped = stopped_voters(report); !stopped.empty())
     return Error{"node " + std::to_string(stopped.front()) + " is stopped: start or remove it"};
@@ -119,7 +120,7 @@ Result<json> rotate_or_fail(const NodeView& view, const json& order) {
   return answer;
 }
 
-Status take_ordered_step(const NodeView& view, const json& order) {
+Status take_ordered_step(const SettingsView& view, const json& order) {
   const auto serial = order.value("serial", std::uint64_t{0});
   if (order.contains("box")) {
     const Result<SecretKey> key = view.cluster_keyring.unseal(order["box"].get<std::string>());
@@ -134,13 +135,13 @@ Status take_ordered_step(const NodeView& view, const json& order) {
 
 }  // namespace
 
-json rotate_key(const NodeView& view, const json& order) {
+json rotate_key(const SettingsView& view, const json& order) {
   const Result<json> answer = rotate_or_fail(view, order);
   if (answer.ok()) return answer.value();
   return {{"error", "the key is not rotated: " + answer.error().message}};
 }
 
-json follow_rotation(const NodeView& view, const json& order) {
+json follow_rotation(const SettingsView& view, const json& order) {
   const ClusterKeyring::Progress before = view.cluster_keyring.progress();
   if (const Status taken = take_ordered_step(view, order); !taken.ok())
     return {{"error", taken.error().message}};

@@ -16,18 +16,18 @@ namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
 
-Result<SharedSettings> unseal_settings(const NodeView& view, std::string_view bytes) {
+Result<SharedSettings> unseal_settings(const SettingsView& view, std::string_view bytes) {
   return SharedSettings::unseal(bytes, keys_between_nodes(view.cluster_keyring.in_use()));
 }
 
-std::string seal_settings(const NodeView& view, const SharedSettings& settings) {
+std::string seal_settings(const SettingsView& view, const SharedSettings& settings) {
   return settings.seal(view.cluster_keyring.in_use().front().between_nodes);
 }
 
 // Sends the requests of an EtcdSettings. One request is under way at most.
 class EtcdCopy {
  public:
-  explicit EtcdCopy(const NodeView& view)
+  explicit EtcdCopy(const SettingsView& view)
       : view_(view), copy_(store_keys(view.options).settings()) {}
 
   // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
@@ -79,7 +79,7 @@ class EtcdCopy {
                     : "the cluster's keys and rules are not in effect: " + merged.error().message;
   }
 
-  const NodeView& view_;
+  const SettingsView& view_;
   EtcdSettings copy_;
   std::future<cluster::CoordinatorAnswer> answer_;
   std::optional<std::string> unmerged_;  // why the node has not taken over what it has read
@@ -87,7 +87,7 @@ class EtcdCopy {
   bool has_served_ = false;
 };
 
-void fetch_settings(const NodeView& view, cluster::NodeId node) {
+void fetch_settings(const SettingsView& view, cluster::NodeId node) {
   for (const NodeAnswer& each : ask_peers(view, {{"command", "settings"}}, node)) {
     const json sealed = each.answer.value("sealed", json());
     if (!sealed.is_string()) continue;
@@ -98,14 +98,14 @@ void fetch_settings(const NodeView& view, cluster::NodeId node) {
 }
 
 // Returns false if the node has not joined soon.
-bool await_join(const NodeView& view) {
+bool await_join(const SettingsView& view) {
   for (int i = 0; i < 25 && !view.cluster->report().serving; ++i) std::this_thread::sleep_for(5ms);
   return view.cluster->report().serving;
 }
 
 }  // namespace
 
-void compare_with_peers(const NodeView& view) {
+void compare_with_peers(const SettingsView& view) {
   std::map<cluster::NodeId, Agreement::Digests> others;
   for (const NodeAnswer& each : ask_peers(view, {{"command", "digests"}})) {
     for (const auto& [option, digest] : each.answer.items()) {
@@ -120,14 +120,14 @@ void compare_with_peers(const NodeView& view) {
   view.agreement.compare(others);
 }
 
-void SettingsSpread::start(const NodeView& node) {
+void SettingsSpread::start(const SettingsView& node) {
   thread_ = std::jthread([this, view = node](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "settings");
     run(view, stopping);
   });
 }
 
-void SettingsSpread::run(const NodeView& view, const std::stop_token& stopping) {
+void SettingsSpread::run(const SettingsView& view, const std::stop_token& stopping) {
   EtcdCopy etcd(view);
   TicketRenewal tickets;
   bool has_joined = false;
@@ -179,7 +179,7 @@ std::uint64_t SettingsSpread::version_in_etcd(const std::string& name) const {
   return in_etcd_ ? in_etcd_->version_of(name) : 0;
 }
 
-json SettingsSpread::confirm(const NodeView& view, const std::string& name) {
+json SettingsSpread::confirm(const SettingsView& view, const std::string& name) {
   const std::uint64_t version = view.settings.shared()->version_of(name);
   const auto give_up_at = std::chrono::steady_clock::now() + 2s;
   const auto is_late = [](const NodeAnswer& each) {
@@ -208,7 +208,7 @@ json SettingsSpread::confirm(const NodeView& view, const std::string& name) {
           {"in_etcd", version_in_etcd(name) >= version}};
 }
 
-json SettingsSpread::answer_peer(const NodeView& view, const json& question) {
+json SettingsSpread::answer_peer(const SettingsView& view, const json& question) {
   const std::shared_ptr<const SharedSettings> own = view.settings.shared();
   if (!question.contains("name")) return {{"sealed", seal_settings(view, *own)}};
   const bool has =

@@ -16,18 +16,19 @@
 
 namespace driftlock {
 
-struct NodeView;
+struct SettingsView;
 
 class SettingsSpread {
  public:
-  void start(const NodeView& view);
+  void start(const SettingsView& view);
   void stop() { thread_ = {}; }
 
   // Waits up to two seconds until the other nodes and etcd have this node's version of a setting.
   // Returns the answer's fields that say where it is in effect.
-  [[nodiscard]] nlohmann::json confirm(const NodeView& view, const std::string& name);
+  [[nodiscard]] nlohmann::json confirm(const SettingsView& view, const std::string& name);
   // Answers another node's question "settings", which confirm() or the thread has asked.
-  [[nodiscard]] nlohmann::json answer_peer(const NodeView& view, const nlohmann::json& question);
+  [[nodiscard]] nlohmann::json answer_peer(const SettingsView& view,
+                                           const nlohmann::json& question);
 
   // Whether the node has had all of etcd's copy since its start.
   [[nodiscard]] bool has_caught_up() const;
@@ -35,7 +36,7 @@ class SettingsSpread {
   [[nodiscard]] std::string trouble() const;
 
  private:
-  void run(const NodeView& view, const std::stop_token& stopping);
+  void run(const SettingsView& view, const std::stop_token& stopping);
   void wake();
   [[nodiscard]] std::uint64_t version_in_etcd(const std::string& name) const;
 
@@ -49,6 +50,6 @@ class SettingsSpread {
 };
 
 // Takes over the other nodes' shared settings, and updates the Agreement.
-void compare_with_peers(const NodeView& view);
+void compare_with_peers(const SettingsView& view);
 
 }  // namespace driftlock

@@ -17,7 +17,7 @@ using nlohmann::json;
 using Changes = SharedSettings::Changes;
 
 // Makes the changes, and says where they are in effect.
-json change_settings(const NodeView& view, const NodeSettings::Decide& decide) {
+json change_settings(const SettingsView& view, const NodeSettings::Decide& decide) {
   const Result<Changes> changes =
       view.settings.change(decide, static_cast<std::uint64_t>(unix_now_ns() / kMicrosecond));
   if (!changes.ok()) return {{"error", changes.error().message}};
@@ -93,7 +93,7 @@ Status check_new_name(const Tenants& tenants, const std::string& name) {
 
 // The id is random, so that it collides neither with one that another node gives at the same time
 // nor with one that is added to a key file later.
-json add_key(const NodeView& view, const json& order, const std::string& asker) {
+json add_key(const SettingsView& view, const json& order, const std::string& asker) {
   ClientKey client{.id = 0, .name = order.value("name", ""), .key = random_seed()};
   json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
     if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
@@ -125,7 +125,7 @@ bool is_last_operator(const Tenants& tenants, std::uint64_t id) {
   return acts(*tenants.keys.find(id)) && std::ranges::count_if(tenants.keys, acts) == 1;
 }
 
-json change_key(const NodeView& view, const json& order, bool revokes, bool is_remote) {
+json change_key(const SettingsView& view, const json& order, bool revokes, bool is_remote) {
   std::uint64_t id = 0;
   bool locks_out = false;
   json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
@@ -169,7 +169,7 @@ json namespace_answer(const Tenants& tenants, std::uint16_t id) {
           {"rules", rule != tenants.rules.end() ? rule->second : NamespaceRule()}};
 }
 
-Result<Changes> change_rule(const NodeView& view, const Tenants& tenants, std::uint16_t id,
+Result<Changes> change_rule(const SettingsView& view, const Tenants& tenants, std::uint16_t id,
                             const NamespaceRule& fields) {
   if (fields.empty()) return Error{"name a rule to change, as KEY=VALUE"};
   NamespaceRule of_file = split_namespace_rules(view.options.namespaces.rules)[id];
@@ -194,7 +194,7 @@ Result<Changes> change_rule(const NodeView& view, const Tenants& tenants, std::u
 
 }  // namespace
 
-json keys_answer(const NodeView& view, const json& question, const std::string& asker,
+json keys_answer(const SettingsView& view, const json& question, const std::string& asker,
                  bool is_remote) {
   const std::string action = question.value("action", "list");
   if (action == "add" || action == "set") {
@@ -210,7 +210,7 @@ json keys_answer(const NodeView& view, const json& question, const std::string& 
   return {{"keys", std::move(keys)}};
 }
 
-json namespaces_answer(const NodeView& view, const json& question) {
+json namespaces_answer(const SettingsView& view, const json& question) {
   const std::string action = question.value("action", "list");
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
   if (action == "list") {

@@ -7,9 +7,9 @@
 
 namespace driftlock {
 
-[[nodiscard]] nlohmann::json keys_answer(const NodeView& view, const nlohmann::json& question,
+[[nodiscard]] nlohmann::json keys_answer(const SettingsView& view, const nlohmann::json& question,
                                          const std::string& asker, bool is_remote);
-[[nodiscard]] nlohmann::json namespaces_answer(const NodeView& view,
+[[nodiscard]] nlohmann::json namespaces_answer(const SettingsView& view,
                                                const nlohmann::json& question);
 
 }  // namespace driftlock

@@ -17,7 +17,7 @@ std::set<cluster::NodeId> nodes_that_take_slots(const ClusterReport& report) {
 }
 
 // Each node gives to the next one in a ring, so the shares stay equal.
-void pass_slots_on(const NodeView& view, const ClusterReport& report,
+void pass_slots_on(const SettingsView& view, const ClusterReport& report,
                    const cluster::SlotSet& slots) {
   const std::set<cluster::NodeId> nodes = nodes_that_take_slots(report);
   const auto next = nodes.upper_bound(report.self);
@@ -37,7 +37,7 @@ void pass_slots_on(const NodeView& view, const ClusterReport& report,
 
 }  // namespace
 
-cluster::SlotSet slots_with_old_tickets(const NodeView& view, const ClusterReport& report) {
+cluster::SlotSet slots_with_old_tickets(const SettingsView& view, const ClusterReport& report) {
   const std::uint32_t old_epoch = view.cluster_keyring.progress().old_epoch;
   cluster::SlotSet slots;
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot)
@@ -45,12 +45,12 @@ cluster::SlotSet slots_with_old_tickets(const NodeView& view, const ClusterRepor
   return slots;
 }
 
-bool may_move_for_tickets(const NodeView& view, const ClusterReport& report) {
+bool may_move_for_tickets(const SettingsView& view, const ClusterReport& report) {
   return view.options.cluster.rebalance && nodes_that_take_slots(report).size() > 1 &&
          !lack_of_room(view);
 }
 
-void TicketRenewal::turn(const NodeView& view) {
+void TicketRenewal::turn(const SettingsView& view) {
   const ClusterKeyring::Progress own = view.cluster_keyring.progress();
   if (own.old_epoch == 0) return;
   const ClusterReport report = view.cluster->report();

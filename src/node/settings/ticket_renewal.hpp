@@ -10,14 +10,14 @@
 
 namespace driftlock {
 
-[[nodiscard]] cluster::SlotSet slots_with_old_tickets(const NodeView& view,
+[[nodiscard]] cluster::SlotSet slots_with_old_tickets(const SettingsView& view,
                                                       const ClusterReport& report);
 // False if slots must stay where they are. They then get new epochs by the next restart or move.
-[[nodiscard]] bool may_move_for_tickets(const NodeView& view, const ClusterReport& report);
+[[nodiscard]] bool may_move_for_tickets(const SettingsView& view, const ClusterReport& report);
 
 class TicketRenewal {
  public:
-  void turn(const NodeView& view);
+  void turn(const SettingsView& view);
 
  private:
   std::uint64_t serial_ = 0;                // of the rotation that the next field is for
