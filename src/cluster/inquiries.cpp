@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/wire/generated/peer_records.hpp"
+
 namespace driftlock::cluster {
 namespace {
 
@@ -15,15 +17,7 @@ constexpr Nanoseconds kPeerPatienceNs = kSecond;
 constexpr Nanoseconds kSilentPeerPatienceNs = 100 * kMillisecond;
 constexpr Nanoseconds kInquiryMaxNs = 2500 * kMillisecond;
 
-struct [[gnu::packed]] InquiryHead {
-  std::uint16_t op = 0;
-  NodeId from = 0;
-  NodeId to = 0;
-  std::uint16_t length = 0;
-  std::uint64_t id = 0;
-  std::uint32_t offset = 0;
-  std::uint32_t total = 0;
-};
+using wire::InquiryHead;
 static_assert(sizeof(InquiryHead) + InquiryPart::kBytesMax ==
               wire::kOpsSentMax * wire::kRecordBytes);
 
@@ -35,9 +29,13 @@ std::vector<std::uint8_t> write(const InquiryPart& part, NodeId self, const Cloc
   std::vector<std::uint8_t> out(wire::datagram_bytes(records));
   wire::store(out.data(), peer_header(self, 0, 0, records, now));
   std::uint8_t* const body = wire::record(out.data(), 0);
-  wire::store(body, InquiryHead{part.is_answer ? kAnswerOp : kQuestionOp, self, part.peer,
-                                static_cast<std::uint16_t>(part.bytes.size()), part.id, part.offset,
-                                part.total});
+  wire::store(body, InquiryHead{.op = part.is_answer ? kAnswerOp : kQuestionOp,
+                                .from = self,
+                                .to = part.peer,
+                                .length = static_cast<std::uint16_t>(part.bytes.size()),
+                                .id = part.id,
+                                .offset = part.offset,
+                                .total = part.total});
   std::ranges::copy(part.bytes, body + sizeof(InquiryHead));
   return out;
 }

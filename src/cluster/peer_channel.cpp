@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/wire/generated/peer_records.hpp"
 #include "src/wire/seal.hpp"
 
 namespace driftlock::cluster {
@@ -14,11 +15,7 @@ constexpr std::uint8_t kEncrypted = 2;
 constexpr Nanoseconds kOldNs = 60 * kSecond;
 
 // The common prefix of all messages.
-struct [[gnu::packed]] Route {
-  std::uint16_t op = 0;
-  NodeId from = 0;
-  NodeId to = 0;
-};
+using Route = wire::PeerHead;
 
 Route route_of(std::span<const std::uint8_t> datagram) {
   return wire::load<Route>(wire::record(datagram.data(), 0));

@@ -23,6 +23,9 @@ def files(protocol: Protocol) -> dict[str, list[str]]:
         f"{_FOLDER}/records.hpp": _header([numbers], [
             *_structure("RequestHead", "The fields with which every request begins.", head, protocol),
             *(line for each in others for line in _record(each, protocol))]),
+        f"{_FOLDER}/peer_records.hpp": _header([], [
+            line for each in protocol.records.values() if each.entry.option("only") == "nodes"
+            for line in _record(each, protocol)]),
         f"{_FOLDER}/replies.hpp": _header([numbers], [line for each in replies for line in _record(each, protocol)]),
         f"{_FOLDER}/requests.hpp": _header(['"src/wire/request_frame.hpp"'],
                                            [line for each in requests for line in _request(each, protocol)]),

@@ -2,33 +2,14 @@
 
 #include <algorithm>
 
+#include "src/wire/generated/peer_records.hpp"
+
 namespace driftlock::cluster {
 namespace {
 
 enum PeerFlag : std::uint8_t { kClockWasSet = 1, kRetires = 2, kBringsKept = 4 };
 
-// docs/protocol.md, "Between nodes".
-struct [[gnu::packed]] PeerRecord {
-  std::uint8_t op = 0;
-  std::uint8_t vouches = 0;
-  std::uint16_t from = 0;
-  std::uint16_t to = 0;
-  std::uint8_t flags = 0;
-  std::uint8_t reserved = 0;
-  std::uint32_t incarnation = 0;
-  std::uint32_t highest_epoch = 0;
-  std::uint64_t sequence = 0;
-  std::uint64_t map_version = 0;
-  std::int64_t lease_end_ns = 0;
-  std::int64_t horizon_ns = 0;
-  std::int64_t stated_at_ns = 0;
-  std::int64_t vouched_at_ns = 0;
-  std::int64_t vouched_horizon_ns = 0;
-  std::int64_t renewed_at_ns = 0;
-  std::uint64_t mark = 0;
-  std::uint64_t repeated_mark = 0;
-};
-static_assert(sizeof(PeerRecord) == wire::kRecordBytes);
+using wire::PeerRecord;
 
 }  // namespace
 

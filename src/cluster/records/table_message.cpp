@@ -4,42 +4,18 @@
 #include <array>
 
 #include "src/cluster/records/peer_message.hpp"
+#include "src/cluster/records/slot_bits.hpp"
+#include "src/wire/generated/peer_records.hpp"
 
 namespace driftlock::cluster {
 namespace {
 
-// docs/protocol.md, "Handing over".
-struct [[gnu::packed]] Head {
-  std::uint8_t op = 0;
-  std::uint8_t reserved0 = 0;
-  std::uint16_t from = 0;
-  std::uint16_t to = 0;
-  std::uint16_t to_shard = 0;
-  std::uint32_t incarnation = 0;
-  std::uint32_t reserved2 = 0;
-  std::uint64_t sequence = 0;
-  std::uint64_t map_version = 0;
-  std::uint64_t hand_over = 0;
-  std::uint64_t datagrams = 0;
-  std::array<std::uint8_t, 48> ends_s{};  // of the holders' leases, 32 bits each
-};
-static_assert(sizeof(Head) == wire::kRecordBytes);
+using Head = wire::HandOverHead;
+using Holder = wire::HandedHolder;
+
 constexpr std::size_t kEndBytes = sizeof(HandedClaim::end_s);
 constexpr std::size_t kEndsMax = sizeof(Head::ends_s) / kEndBytes;
 static_assert(kHoldersPerDatagram <= kEndsMax);
-
-struct [[gnu::packed]] Holder {
-  std::uint8_t reserved0 = 0;
-  std::uint8_t key_length = 0;
-  std::uint16_t namespace_id = 0;
-  std::uint16_t permits = 0;
-  std::uint16_t permits_max = 0;
-  std::uint64_t client_id = 0;
-  std::uint64_t token = 0;
-  std::array<std::uint8_t, wire::kKeyBytesMax> key{};
-  std::uint64_t former_token = 0;
-};
-static_assert(sizeof(Holder) == wire::kRecordBytes);
 
 constexpr std::size_t kSlotBytes = kSlotCount / 8;
 constexpr std::size_t kSlotRecords = (kSlotBytes + wire::kRecordBytes - 1) / wire::kRecordBytes;
@@ -47,18 +23,6 @@ constexpr std::size_t kSlotRecords = (kSlotBytes + wire::kRecordBytes - 1) / wir
 std::size_t records_of(const TableMessage& message) {
   if (message.op == TableOp::kBegin) return 1 + kSlotRecords;
   return 1 + message.holders.size();
-}
-
-void store_slots(std::uint8_t* out, const SlotSet& slots) {
-  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
-    if (slots[slot]) out[slot / 8] = static_cast<std::uint8_t>(out[slot / 8] | 1U << slot % 8);
-  }
-}
-
-SlotSet load_slots(const std::uint8_t* in) {
-  SlotSet slots;
-  for (std::size_t slot = 0; slot < kSlotCount; ++slot) slots[slot] = in[slot / 8] >> slot % 8 & 1;
-  return slots;
 }
 
 Holder record_of(const HandedClaim& claim) {

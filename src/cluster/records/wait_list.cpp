@@ -6,6 +6,7 @@
 
 #include "src/cluster/records/peer_message.hpp"
 #include "src/lock/deadlock.hpp"
+#include "src/wire/generated/peer_records.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -14,24 +15,8 @@ constexpr std::uint8_t kWaitsOp = 10;
 constexpr std::size_t kPerDatagram = wire::kOpsSentMax - 1;
 constexpr Nanoseconds kKeptNs = 1500 * kMillisecond;
 
-struct [[gnu::packed]] WaitsHead {
-  std::uint8_t op = kWaitsOp;
-  std::uint8_t part = 0;
-  NodeId from = 0;
-  NodeId to = 0;
-};
-
-struct [[gnu::packed]] WaitRecord {
-  std::uint8_t reserved = 0;
-  std::uint8_t key_length = 0;
-  std::uint16_t namespace_id = 0;
-  std::uint32_t waiters = 0;
-  std::uint32_t waited_ms = 0;
-  std::uint64_t waiter = 0;
-  std::uint64_t blocker = 0;
-  std::array<char, wire::kKeyBytesMax> key{};
-};
-static_assert(sizeof(WaitRecord) <= wire::kRecordBytes);
+using wire::WaitRecord;
+using wire::WaitsHead;
 
 WaitRecord record_of(const ListedWait& wait) {
   WaitRecord record{.namespace_id = wait.namespace_id,
@@ -39,8 +24,8 @@ WaitRecord record_of(const ListedWait& wait) {
                     .waited_ms = wait.waited_ms,
                     .waiter = wait.waiter,
                     .blocker = wait.blocker};
-  record.key_length =
-      static_cast<std::uint8_t>(wait.key.copy(record.key.data(), record.key.size()));
+  record.key_length = static_cast<std::uint8_t>(
+      wait.key.copy(reinterpret_cast<char*>(record.key.data()), record.key.size()));
   return record;
 }
 
@@ -51,8 +36,10 @@ std::vector<std::vector<std::uint8_t>> write(const WaitList& waits, NodeId from,
   std::vector<std::vector<std::uint8_t>> datagrams;
   for (std::size_t at = 0; at < std::min(waits.size(), kListedWaitsMax); at += kPerDatagram) {
     const std::size_t count = std::min(kPerDatagram, waits.size() - at);
-    const WaitsHead head{
-        .part = static_cast<std::uint8_t>(datagrams.size()), .from = from, .to = to};
+    const WaitsHead head{.op = kWaitsOp,
+                         .part = static_cast<std::uint8_t>(datagrams.size()),
+                         .from = from,
+                         .to = to};
     std::uint8_t* out = datagrams.emplace_back(wire::datagram_bytes(1 + count)).data();
     wire::store(out, peer_header(from, 0, 0, 1 + count, now));
     wire::store(wire::record(out, 0), head);
@@ -68,7 +55,7 @@ void PeerWaits::take(std::span<const std::uint8_t> datagram, Nanoseconds now_ns)
   Part& part = parts_[{NodeId{head.from}, head.part}] = {now_ns, {}};
   for (std::size_t i = 1; i < wire::view<wire::Header>(datagram.data()).op_count; ++i) {
     const auto record = wire::load<WaitRecord>(wire::record(datagram.data(), i));
-    const std::string key(record.key.data(),
+    const std::string key(reinterpret_cast<const char*>(record.key.data()),
                           std::min<std::size_t>(record.key_length, record.key.size()));
     part.waits.push_back({head.from, record.namespace_id, key, record.waiters, record.waited_ms,
                           record.waiter, record.blocker});
