@@ -14,11 +14,8 @@ constexpr std::uint8_t kEncrypted = 2;
 // Age limit by the sender's clock, if no sequence number applies.
 constexpr Nanoseconds kOldNs = 60 * kSecond;
 
-// The common prefix of all messages.
-using Route = wire::PeerHead;
-
-Route route_of(std::span<const std::uint8_t> datagram) {
-  return wire::load<Route>(wire::record(datagram.data(), 0));
+wire::PeerHead route_of(std::span<const std::uint8_t> datagram) {
+  return wire::load<wire::PeerHead>(wire::record(datagram.data(), 0));
 }
 
 // Each series of sequence numbers has its own key.

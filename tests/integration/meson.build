@@ -63,9 +63,6 @@ turn_client = executable('turn_client', 'programs/turn_client.cpp',
 test('advance', python, args: [files('prediction/advance_test.py'), driftlockd, driftlock_exe, turn_client],
   suite: 'integration', timeout: 180)
 
-restart_storm = executable('restart_storm', 'programs/restart_storm.cpp',
-  dependencies: [hw_client_dep, client_dep, threads_dep])
-
 soak_clients = executable('soak_clients', 'programs/soak_clients.cpp',  # for tools/soak
   build_by_default: false, override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
@@ -117,7 +114,7 @@ foreach script, cases : {
   }
   foreach case : cases
     test('node_' + case, python,
-      args: [files(script), case, driftlockd, driftlock_exe, crossed_clients, restart_storm],
+      args: [files(script), case, driftlockd, driftlock_exe, crossed_clients, cluster_storm],
       suite: case in ['prometheus', 'predict', 'keys', 'restart'] ? ['integration', 'threads'] : ['integration'],
       kwargs: case in ['end', 'restart', 'killed'] ? alone : {}, timeout: 300)
   endforeach
@@ -126,7 +123,7 @@ endforeach
 # A node of several lcores.
 foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 'tap']
   test('lcores_' + case, python,
-    args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, restart_storm, lock_storm],
+    args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, cluster_storm, lock_storm],
     suite: case == 'locks' ? 'integration' : 'variants', timeout: 400)
 endforeach
 

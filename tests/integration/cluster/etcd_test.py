@@ -101,10 +101,9 @@ def case_learner_first(service):
     service.start_etcd()
     peer, url = "http://127.0.0.2:2380", "http://127.0.0.2:2379"
     service.etcdctl("member", "add", "new", "--learner", "--peer-urls", peer)
-    service.spawn(["etcd", "--name", "new", "--data-dir", service.folder / "learner", "--listen-peer-urls", peer,
-                   "--initial-advertise-peer-urls", peer, "--listen-client-urls", url, "--advertise-client-urls", url,
-                   "--initial-cluster", f"default=http://localhost:2380,new={peer}", "--initial-cluster-state",
-                   "existing"]).wait_for("ready to serve client requests")
+    service.start_etcd("--name", "new", "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                       "--initial-cluster", f"default=http://localhost:2380,new={peer}", "--initial-cluster-state",
+                       "existing", data="learner", url=url)
     service.start(cluster__etcd_endpoints=f"{url},{service.etcd_url}")
     renews(service)
     doctor_finds(service, 1, "etcd", 1, "learner")

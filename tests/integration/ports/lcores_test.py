@@ -2,7 +2,7 @@
 """A node of several lcores, each with a UDP port, an engine and tables of its own: clients that know one
 port find the others, and what a node promises holds across them.
 
-usage: lcores_test.py CASE DRIFTLOCKD DRIFTLOCK CROSSED_CLIENTS RESTART_STORM LOCK_STORM
+usage: lcores_test.py CASE DRIFTLOCKD DRIFTLOCK CROSSED_CLIENTS CLUSTER_STORM LOCK_STORM
 
 All of it in network namespaces of the test's own.
 """
@@ -10,7 +10,6 @@ All of it in network namespaces of the test's own.
 import json
 import re
 import shutil
-import signal
 import sys
 import tempfile
 
@@ -103,18 +102,7 @@ def case_restart(site):
     where its slot is by then, none is lost and none held twice."""
     for before, after in ((2, 2), (2, 1), (1, 2)):
         site.configure("[clock]\nsource = \"simulated\"\n")
-        with site.daemon("--set", f"port.lcores={before}") as first, site.restart_storm(40, 20) as storm:
-            first.wait_for(READY)
-            storm.wait_for("^holding 800$", timeout_s=120)
-            first.send_signal(signal.SIGKILL)
-            first.wait()
-            with site.daemon("--set", f"port.lcores={after}") as second:
-                second.wait_for(READY)
-                storm.wait_for("^fresh$", timeout_s=120)
-                said = storm.wait_for("^checked .*$", timeout_s=120).group(0)
-                print(f"{before} lcores, then {after}: {said}", flush=True)
-                assert said == "checked 800 lost 0 double 0", (said, storm.output)
-                assert second.stop() == 0, second.output
+        site.kill_under_storm(40, 20, ("--set", f"port.lcores={before}"), ("--set", f"port.lcores={after}"))
         shutil.rmtree(site.folder / "state")  # or the next would wait for leases of this one
         (site.folder / "admin.sock.past").unlink()
 
@@ -177,9 +165,9 @@ def storm_over_device(site, user):
 
 def main():
     need_namespaces()
-    case, driftlockd, driftlock, crossed_clients, restart_storm, lock_storm = sys.argv[1:]
+    case, driftlockd, driftlock, crossed_clients, cluster_storm, lock_storm = sys.argv[1:]
     with tempfile.TemporaryDirectory(prefix="driftlock-lcores-") as folder, Namespace("lcores") as namespace:
-        site = Site(folder, namespace, driftlockd, driftlock, crossed_clients, restart_storm)
+        site = Site(folder, namespace, driftlockd, driftlock, crossed_clients, cluster_storm)
         site.lock_storm, site.keys = lock_storm, site.folder / "keys.toml"
         globals()["case_" + case](site)
 

@@ -371,6 +371,9 @@ class Storm {
 
   // Fresh locks in the slots of the owner that is struck.
   void strike(const Endpoint& victim, Nanoseconds at_ns) {
+    const auto is_struck = [&victim](const ClusterCore& core, const client::LockName& name) {
+      return core.primary().map_version_seen() == 0 || core.owner_of(name) == victim;
+    };
     struck_ns_ = at_ns;
     fresh_ns_ = kLongAgo;
     said_fresh_ = said_reclaimed_ = false;
@@ -379,7 +382,7 @@ class Storm {
       Session& session = sessions_[i];
       session.reclaimed_ns = kLongAgo;
       const bool concerned = std::any_of(session.held.begin(), session.held.end(), [&](auto& held) {
-        return session.core->owner_of(held.name) == victim;
+        return is_struck(*session.core, held.name);
       });
       if (concerned) ++concerned_;
     }
@@ -387,7 +390,7 @@ class Storm {
     ++round_;
     for (std::size_t i = 0, found = 0; found < kFreshKeys && i < 100000; ++i) {
       const client::LockName name(0, "fresh" + std::to_string(round_) + "/" + std::to_string(i));
-      if (!(stranger.core->owner_of(name) == victim)) continue;
+      if (!is_struck(*stranger.core, name)) continue;
       Operation operation;
       operation.op = wire::Op::kAcquire;
       operation.name = name;

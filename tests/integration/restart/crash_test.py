@@ -2,7 +2,6 @@
 
 import re
 import signal
-import time
 
 from harness import run_case, until
 
@@ -59,24 +58,9 @@ def case_restart(site):
 
 def case_killed(site):
     """kill -9 under 100,000 locks of 1,000 sessions: all are reclaimed, none is held twice."""
-    sessions, locks_each = 1000, 100
     site.configure("[clock]\nsource = \"simulated\"\n[limits]\nsessions_max = 4096\n"
                    "locks_max = 200000\n")
-    with site.daemon() as first, site.restart_storm(sessions, locks_each) as storm:
-        first.wait_for("^driftlockd ready")
-        storm.wait_for(f"^holding {sessions * locks_each}$", timeout_s=120)
-        killed = time.monotonic()
-        first.send_signal(signal.SIGKILL)
-        first.wait()
-        with site.daemon() as second:
-            second.wait_for("^driftlockd ready")
-            print(f"ready {time.monotonic() - killed:.2f} s after the kill")
-            storm.wait_for(f"^reclaimed {sessions} of {sessions}$", timeout_s=60)
-            print(f"{sessions * locks_each} locks of {sessions} sessions reclaimed "
-                  f"{time.monotonic() - killed:.2f} s after the kill")
-            storm.wait_for("^fresh$", timeout_s=60)
-            print(f"first fresh grant {time.monotonic() - killed:.2f} s after the kill")
-            print(storm.wait_for("^checked .* lost 0 double 0$", timeout_s=120).group(0))
+    site.kill_under_storm(1000, 100)
 
 
 def case_waiting(site):

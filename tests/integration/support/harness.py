@@ -4,13 +4,14 @@ etcd, and `until` the way to wait. network_site.py, service.py and cluster_world
 import json
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-from netns import Namespace, Process, free_port, need_namespaces, run
+from netns import Namespace, Process, Talker, free_port, need_namespaces, run
 
 KEY = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 
@@ -27,11 +28,11 @@ class Site:
     """The programs are the test's first two arguments, unless they are given. Named nodes can share a folder."""
 
     def __init__(self, folder, namespace=None, driftlockd=None, driftlock=None, crossed_clients=None,
-                 restart_storm=None, name=None):
+                 cluster_storm=None, name=None):
         self.folder = pathlib.Path(folder)
         self.namespace = namespace
         self.driftlockd, self.driftlock = driftlockd or sys.argv[1], driftlock or sys.argv[2]
-        self._crossed_clients, self._restart_storm = crossed_clients, restart_storm
+        self._crossed_clients, self._cluster_storm = crossed_clients, cluster_storm
         self.server = "127.0.0.1:4780"
         self.admin_socket = self.folder / f"{name or 'admin'}.sock"
         self.config = self.folder / f"{name or 'driftlockd'}.toml"
@@ -75,8 +76,21 @@ class Site:
     def crossed_clients(self):
         return Process([self._crossed_clients, self.server, self.keys], self.namespace)
 
-    def restart_storm(self, sessions, locks_each):
-        return Process([self._restart_storm, self.server, self.keys, sessions, locks_each], self.namespace)
+    def kill_under_storm(self, sessions, locks_each, before=(), after=()):
+        """The node is killed and started again, with those options. All locks come back, and none is held twice."""
+        words = [self._cluster_storm, self.server, self.keys, sessions, locks_each, 20_000]
+        with self.daemon(*before) as first, Talker(words, self.namespace) as storm:
+            storm.wait_for(f"^holding {sessions * locks_each}$", timeout_s=120)
+            first.send_signal(signal.SIGKILL)
+            first.wait()
+            storm.say(f"strike {self.server} {time.monotonic_ns()}")
+            with self.daemon(*after) as second:
+                storm.wait_for(rf"^reclaimed \d+ of {sessions}$", timeout_s=60)
+                storm.wait_for(r"^fresh \d+$", timeout_s=120)
+                storm.say("check")
+                storm.wait_for(f"^checked {sessions * locks_each} lost 0 double 0 ", timeout_s=120)
+                print(storm.output, flush=True)
+                assert second.stop() == 0, second.output
 
     def client(self, *arguments):
         return Process(self._command(arguments), self.namespace, self.environment)

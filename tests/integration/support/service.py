@@ -58,8 +58,8 @@ class Service(contextlib.ExitStack):
         agent.wait_for("agent ready")
         return agent
 
-    def start_etcd(self, *options, data="etcd"):
-        self.etcd = self._own(etcd(self.folder / data, self.etcd_url, *options))
+    def start_etcd(self, *options, data="etcd", url=None):
+        self.etcd = self._own(etcd(self.folder / data, url or self.etcd_url, *options))
         self.etcd.wait_for("ready to serve client requests")
 
     def etcdctl(self, *words):
