@@ -9,7 +9,7 @@ namespace driftlock::cluster {
 namespace {
 
 // Each request reads a page of each of the keys' ranges in one such part of the slots.
-constexpr std::uint16_t kReadParts = 4;
+constexpr std::uint16_t kReadParts = 8;
 constexpr std::size_t kLoadedPerTurn = 512;
 constexpr Nanoseconds kReadRetryNs = 20 * kMillisecond;
 

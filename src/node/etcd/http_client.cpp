@@ -165,15 +165,18 @@ void HttpClient::end_streams() {
   std::erase_if(transfers_, [](const auto& each) { return each.second->is_stream(); });
 }
 
-void HttpClient::end_finished() {
+// One at a time: several long answers take longer to read than the caller may be away.
+bool HttpClient::end_one_finished() {
   int left = 0;
-  while (const CURLMsg* message = curl().curl_multi_info_read(multi_, &left)) {
-    if (message->msg != CURLMSG_DONE) continue;
+  const CURLMsg* const message = curl().curl_multi_info_read(multi_, &left);
+  if (message == nullptr) return false;
+  if (message->msg == CURLMSG_DONE)
     transfers_.extract(message->easy_handle).mapped()->end(message->data.result);
-  }
+  return true;
 }
 
 bool HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) {
+  if (end_one_finished()) return true;
   std::vector<curl_waitfd> others;
   for (const int descriptor : descriptors) others.push_back({descriptor, CURL_WAIT_POLLIN, 0});
   // Rounded up: less than a millisecond must not become a busy loop. A new call ends it at once.
@@ -184,8 +187,7 @@ bool HttpClient::wait(std::span<const int> descriptors, Nanoseconds timeout_ns) 
                          static_cast<int>(timeout_ms), &ready);
   int running = 0;
   curl().curl_multi_perform(multi_, &running);
-  end_finished();
-  return ready != 0;
+  return end_one_finished() || ready != 0;
 }
 
 }  // namespace driftlock

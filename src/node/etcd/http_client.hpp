@@ -56,7 +56,7 @@ class HttpClient {
 
  private:
   class Transfer;
-  void end_finished();
+  bool end_one_finished();
 
   TlsFiles tls_;
   void* multi_;
