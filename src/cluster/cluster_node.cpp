@@ -200,9 +200,17 @@ void ClusterNode::follow_stop() {
   has_stopped_ = !member_.is_member() || host_.uptime() >= stops_by_ns_;
 }
 
+// A slot that moved on before its kept locks are loaded would grant nothing at either node.
+bool ClusterNode::loads_slots_of(const MoveOrder& order) const {
+  const auto is_loading = [this](std::uint16_t slot) { return engines_.awaiting_kept()[slot]; };
+  return member_.self().state == NodeState::kUp && !kept_loader_.lacks_room() &&
+         std::ranges::any_of(order.slots, is_loading);
+}
+
 void ClusterNode::tell_duties() {
   MoveOrder order;
-  if (!sender_.is_settling(member_, now_) && member_.giver().next_move(order))
+  if (!sender_.is_settling(member_, now_) && !loads_slots_of(member_.giver().moves().order()) &&
+      member_.giver().next_move(order))
     sender_.begin(order, member_, now_);
   const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
   if (ready && member_.giver().freeze(*ready)) {

@@ -130,6 +130,7 @@ class ClusterNode {
     message.brings_kept = kept_writer_.is_bringing();
     return write(message_times_.as_written(message), member_.time().stamp());
   }
+  [[nodiscard]] bool loads_slots_of(const MoveOrder& order) const;
   void follow_coordinator();
   void watch_clients(std::span<const std::uint64_t> reporters);
   void pass_reports_on();
