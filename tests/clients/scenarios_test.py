@@ -192,15 +192,19 @@ def wait_covers_a_full_table(cell):
     cell.expect("granted")
 
 
-def wait_covers_a_silent_node(cell):
+def wait_covers_a_silent_node(cell, term=LONG):
     """The node falls silent for longer than the client's timeout, while the full table delays the least hold."""
-    cell.open(term=LONG, timeout=2000)
+    cell.open(term=term, timeout=2000)
     cell.worker.say("wait", cell.who, cell.lock, LONG, 100)
     until("it has the lock", lambda: cell.rival.query(cell.lock).holders or cell.journal.count(cell.who, "granted"))
     cell.path.is_cut = True
     time.sleep(3)
     cell.path.is_cut = False
     cell.expect("granted")
+
+
+def wait_covers_a_lost_lease(cell):
+    wait_covers_a_silent_node(cell, term=2000)
 
 
 def namespace_in_code_wins(cell):
@@ -215,7 +219,8 @@ def namespace_in_code_wins(cell):
 # The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
 ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
           (revoked_leader_competes_again, wait_ends_by_its_limit, leader_closes_its_client,
-           close_ends_a_wait_in_an_outage, wait_covers_a_full_table, wait_covers_a_silent_node),
+           close_ends_a_wait_in_an_outage, wait_covers_a_full_table, wait_covers_a_silent_node,
+           wait_covers_a_lost_lease),
           (cut_off_leader_stops_in_time, cut_off_leader_gets_its_grace, leader_outlasts_an_outage,
            close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
 

@@ -105,15 +105,22 @@ func (c *Client) ExpectedWait(ctx context.Context, name string) (time.Duration, 
 }
 
 func (c *Client) lock(ctx context.Context, name string, waitNs int64, options []Option) (*Lock, error) {
-	o := &operation{op: opAcquire, waitNs: waitNs}
-	if len(name) > keyBytesMax {
-		o.fullName = name
+	_, isLimited := ctx.Deadline()
+	for {
+		o := &operation{op: opAcquire, waitNs: waitNs}
+		if len(name) > keyBytesMax {
+			o.fullName = name
+		}
+		locks, err := c.acquire(ctx, o, []string{name}, options)
+		if err == nil {
+			return locks[0], nil
+		}
+		// If the lock was lost before its terms were stored, no work has begun, and the wait goes on.
+		wasLost := len(locks) != 0 && (errors.Is(err, ErrLost) || errors.Is(err, Status(statusNotHeld)))
+		if !wasLost || !isLimited || waitNs == 0 {
+			return nil, fmt.Errorf("driftlock: lock %q: %w%s", name, err, detailOf(o.reply))
+		}
 	}
-	locks, err := c.acquire(ctx, o, []string{name}, options)
-	if err != nil {
-		return nil, fmt.Errorf("driftlock: lock %q: %w%s", name, err, detailOf(o.reply))
-	}
-	return locks[0], nil
 }
 
 func (c *Client) acquire(ctx context.Context, o *operation, names []string, options []Option) ([]*Lock, error) {

@@ -218,7 +218,7 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
 void Client::cancel(client::OperationId id) {
   if (!usable().ok()) return;
   Held held(mutex_);
-  keeping_.erase(id);
+  if (const auto attempt = keeping_.extract(id)) id = attempt.mapped();
   core_.cancel(id, clock_->read());
   ++unsent_;
   pass_on(held);

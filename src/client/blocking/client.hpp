@@ -10,6 +10,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -370,8 +371,9 @@ class Client {
                                                     bool reentrant, const std::stop_token& stop);
   client::OperationId start_acquire_and_keep(client::Operation operation, bool reentrant,
                                              Callback done);
-  void start_keep(const client::Operation& keep, Nanoseconds wait_until_ns,
-                  const Completion& granted, const Callback& done);
+  struct LeastHold;
+  client::OperationId start_grant(const LeastHold& asked);
+  void start_keep(const LeastHold& asked, const Completion& granted);
   [[nodiscard]] Result<Completion> if_kept(Held& held, const client::LockName& name,
                                            Completion granted, Result<Completion> kept);
   // client_lists.cpp: passes each page of each owner's answer to `read`.
@@ -400,8 +402,9 @@ class Client {
   client::ReceiveBuffers buffers_{options_.session.slots_max()};
   client::ThreadHolds holds_;
   client::RunningWork work_;
-  std::set<client::OperationId> keeping_;  // acquires that store a least hold and are not cancelled
-  std::string transport_error_;            // the last one; empty once something has arrived
+  // The acquires that store a least hold and are not cancelled, and the latest attempt of each.
+  std::map<client::OperationId, client::OperationId> keeping_;
+  std::string transport_error_;  // the last one; empty once something has arrived
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;

@@ -149,19 +149,22 @@ class Client:
         `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
         election does, its long wait raises no alert. It stays taken for `hold_min` seconds after its grant, as by
         Lock.keep(). With `resize`, a semaphore that is in use with another size gets `permits_max`."""
-        request = lock_request(key, self._open_within(wait), mode, permits, permits_max, hold, hold_max, stands_by,
-                               resize)
+        wait = self._open_within(wait)
+        request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by, resize)
         if hold_min is None:
             return self._take(request, reentrant)
         kept.kept_ns(hold_min, "hold_min")
         deadline = least_hold.deadline_of(wait)
-        lock = self._take(request, reentrant)
-        with least_hold.storing(lock):
-            while True:
-                with least_hold.attempt(deadline):
-                    lock.keep(hold_min)
-                    return lock
-                time.sleep(least_hold.PAUSE_S)
+        while True:
+            lock = self._take(request, reentrant)
+            with least_hold.storing(lock, deadline):
+                while True:
+                    with least_hold.attempt(deadline):
+                        lock.keep(hold_min)
+                        return lock
+                    time.sleep(least_hold.PAUSE_S)
+            wait = self._open_within(least_hold.rest_of(deadline))
+            request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by, resize)
 
     def _take(self, request: LockRequest, reentrant: bool) -> Lock:
         runner = current_runner() if reentrant else None
@@ -187,13 +190,16 @@ class Client:
                 return await self._backend.lock_async(request, wrap)
             kept.kept_ns(hold_min, "hold_min")
             deadline = least_hold.deadline_of(left)
-            lock = await self._backend.lock_async(request, wrap)
-            with least_hold.storing(lock):
-                while True:
-                    with least_hold.attempt(deadline):
-                        await lock.keep_async(hold_min)
-                        return lock
-                    await asyncio.sleep(least_hold.PAUSE_S)
+            while True:
+                lock = await self._backend.lock_async(request, wrap)
+                with least_hold.storing(lock, deadline):
+                    while True:
+                        with least_hold.attempt(deadline):
+                            await lock.keep_async(hold_min)
+                            return lock
+                        await asyncio.sleep(least_hold.PAUSE_S)
+                left = await self._open_within_async(least_hold.rest_of(deadline))
+                request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by, resize)
         return AsyncRequest(take)
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Iterator
 
-from .errors import DriftlockError, NodeSilent, Refused
+from .errors import DriftlockError, LockLost, NodeSilent, Refused
 from .locks import Lock
 from .wire import Status
 
@@ -17,6 +17,10 @@ _PASSING = Status.NOT_STORED, Status.FULL, Status.QUOTA, Status.WRONG_OWNER, Sta
 def deadline_of(wait: float | None) -> float:
     """A limited wait covers the storing too. Without a limit, a broken store is reported."""
     return time.monotonic() + (0 if wait is None or wait == math.inf else wait)
+
+
+def rest_of(deadline: float) -> float:
+    return max(deadline - time.monotonic(), 0.001)  # 0 would be a try
 
 
 @contextlib.contextmanager
@@ -30,13 +34,15 @@ def attempt(deadline: float) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def storing(lock: Lock) -> Iterator[None]:
-    """Releases the lock if the block fails."""
+def storing(lock: Lock, deadline: float) -> Iterator[None]:
+    """Releases the lock if the block fails. Suppresses its loss before the deadline: the wait then goes on."""
     try:
         yield
-    except DriftlockError:
+    except DriftlockError as error:
+        was_lost = isinstance(error, LockLost) or not lock.still_held()
         lock._give_up()
-        raise
+        if not was_lost or time.monotonic() >= deadline:
+            raise
     except BaseException:  # a cancellation or an interrupt, which the request to keep may have crossed
         if lock._grant is not None and len(lock._grant.locks) == 1:
             threading.Thread(target=_decline, args=(lock,), name="driftlock-decline").start()
