@@ -321,7 +321,8 @@ bool Operations::try_again(Route routed, const Completion& completion, const Loc
   routed->redirects = 0;
   routed_.retry_at(*routed,
                    now.local_ns + (status == wire::Status::kMoving ? kMovingNs : kNobodyNs));
-  router_.fetch().want_by(now.local_ns + kMovingNs);
+  // A node that is handing the slot over tells of the new map in a later answer.
+  if (status != wire::Status::kMoving) router_.fetch().want_by(now.local_ns + kMovingNs);
   return true;
 }
 
