@@ -44,7 +44,11 @@ class SplitGroup {
       locks = std::vector<Lock>(members_.size());
       const int outcome = take_in_order(patience_ns, locks);
       if (outcome == DRIFTLOCK_OK && std::ranges::all_of(locks, &Lock::still_held)) return outcome;
-      if (outcome == DRIFTLOCK_NO_ANSWER) return outcome;  // `locks` releases in the background
+      // In both cases `locks` releases in the background.
+      const bool was_cut_short = client_.local_ns() >= wait_ends_ns_ && left_ns() != 0;
+      if (was_cut_short && outcome != DRIFTLOCK_TIMEOUT && !stop_of_thread().stop_requested())
+        continue;
+      if (outcome == DRIFTLOCK_NO_ANSWER) return outcome;
       for (Lock& lock : locks) static_cast<void>(client_.unlock(lock));
       if (outcome == DRIFTLOCK_OK) continue;
       if (is_try_ || (outcome != DRIFTLOCK_BUSY && outcome != DRIFTLOCK_TIMEOUT)) return outcome;
@@ -62,12 +66,14 @@ class SplitGroup {
   }
   int take_in_order(Nanoseconds patience_ns, std::vector<Lock>& locks) {
     for (const std::size_t index : order_) {
-      Result<LockAnswer> answer = client_.lock(
-          name_of(index),
-          {.mode = static_cast<wire::Mode>(members_[index].mode),
-           .wait_ns = std::min(left_ns(), index == order_.front() ? kNever : patience_ns),
-           .reentrant = false,
-           .stop = stop_of_thread()});
+      const Nanoseconds wait_ns =
+          std::min(left_ns(), index == order_.front() ? kNever : patience_ns);
+      wait_ends_ns_ = saturating_add(client_.local_ns(), wait_ns);
+      Result<LockAnswer> answer =
+          client_.lock(name_of(index), {.mode = static_cast<wire::Mode>(members_[index].mode),
+                                        .wait_ns = wait_ns,
+                                        .reentrant = false,
+                                        .stop = stop_of_thread()});
       if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
       if (!answer->lock) {
         wire::Reply refusal;
@@ -84,6 +90,7 @@ class SplitGroup {
   std::vector<std::size_t> order_;
   bool is_try_;
   Nanoseconds deadline_ns_;
+  Nanoseconds wait_ends_ns_ = kNever;  // for the latest lock; a move or a failover may take longer
 };
 
 int acquire_group(driftlock_client& owner, std::span<const driftlock_group_member> members,

@@ -29,12 +29,12 @@ UNREACHABLE = Rule(3, "a node gives its slots away after clients have not heard 
 PLAIN_RULES = {
     "mute": UNREACHABLE,
     "cut_off": UNREACHABLE,
-    "crossing_moves": Rule(2, "each new owner of a slot first reads its kept locks from etcd"),
+    "crossing_moves": Rule(2, "changes of the map take turns at etcd, and a new owner first reads the kept locks"),
     "slow_store_and_pause": Rule(2, "the node pauses for a second, and a slow etcd lets nobody take over sooner"),
     "slow_store_and_kill": Rule(4, "a failover takes an ownership lease and four round trips to a slow etcd")}
 RULES = {"free": PLAIN_RULES, "free and kept": PLAIN_RULES | {
     "cut_off": Rule(7, "a node without etcd stores nothing, and is replaced after cluster.grace_ms"),
-    "crossing_moves": Rule(3, "that read, and a write that is repeated for each new map"),
+    "crossing_moves": Rule(3, "the same, and a write that is repeated for each new map"),
     "kill_leader": Rule(5, "etcd stores nothing until it has elected a leader"),
     "slow_store_and_pause": Rule(6, "a slow etcd stores the batch before, and then this one"),
     "slow_store_and_kill": Rule(6, "the failover, and then two batches at a slow etcd")}}

@@ -5,6 +5,7 @@ import itertools
 import signal
 import urllib.request
 import sys
+import time
 
 from harness import until
 from netns import run
@@ -79,6 +80,20 @@ def case_group(service):
             rival.lock(early, wait=60).release()
         waiting.result().release()
     client.lock_all([first, driftlock.name_beside(second, first)], wait=10).release()
+
+
+def case_a_group_waits_through_an_outage(service):
+    names = names_at_two_nodes(service, cluster__ownership_ms=4000)
+    client, rival = service.client(term=60), service.client(term=60)
+    owner_of_last = service.nodes[1 + names.index(max(names))]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with rival.lock(min(names), wait=10):
+            waiting = pool.submit(client.lock_all, names, wait=120)
+            until("the group waits for its first lock", lambda: rival.query(min(names)).waiters)
+            owner_of_last.send_signal(signal.SIGSTOP)
+        time.sleep(2.5)
+        owner_of_last.send_signal(signal.SIGCONT)
+        waiting.result().release()
 
 
 def case_a_detached_lock_has_its_term_or_fails(service):

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 
 from .arguments import name_bytes
-from .errors import Busy, LockLost, WaitTimeout, refusal
+from .errors import Busy, LockLost, NodeSilent, Refused, WaitTimeout, refusal
 from .locks import Lock, Locks
 from .wire import Mode, Status
 
@@ -22,12 +22,18 @@ def take_in_order(take: Take, modes: dict[str | bytes, Mode], is_try: bool, dead
             try:
                 for key in sorted(modes, key=name_bytes):
                     wait = min(max(deadline - time.monotonic(), 0), patience if taken else math.inf)
+                    wait_ends = time.monotonic() + wait
                     taken[key] = held.enter_context(take(key, modes[key], wait))
             except (Busy, WaitTimeout):
                 if is_try:
                     raise
                 if time.monotonic() >= deadline:
                     raise refusal(repr(list(modes)), Status.TIMEOUT) from None
+            except (NodeSilent, Refused):  # a move or a failover may take longer than the patience
+                for lock in taken.values():
+                    lock._give_up()
+                if not wait_ends <= time.monotonic() < deadline:
+                    raise
             if len(taken) == len(modes) and all(lock.still_held() for lock in taken.values()):
                 group = Locks(taken[key] for key in modes)
                 held.pop_all()
