@@ -3,6 +3,7 @@ project('driftlock', ['c', 'cpp'],
   version: '0.2.0',
   license: 'Apache-2.0',
   meson_version: '>=0.63.0',
+  subproject_dir: 'tools/dependencies/wraps',
   default_options: [
     'cpp_std=c++20',
     'c_std=c11',

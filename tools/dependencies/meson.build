@@ -4,7 +4,8 @@ system = {'include_type': 'system'}
 threads_dep = dependency('threads')
 sodium_dep = dependency('libsodium', kwargs: system)
 xxhash_dep = dependency('libxxhash', version: '>=0.8', kwargs: system)
-tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', kwargs: system)
+# If toml++ or prometheus-cpp is not installed, Meson fetches it by its file in wraps/.
+tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', default_options: ['default_library=static'], kwargs: system)
 highwayhash_dep = cpp.find_library('highwayhash', required: get_option('highwayhash'))
 aes_gcm = get_option('aes_gcm').require(cpp.has_header_symbol('intel-ipsec-mb.h', 'init_mb_mgr_auto'),
   error_message: 'AES-GCM needs intel-ipsec-mb 1.0 or later')
@@ -17,7 +18,6 @@ spdlog_dep = dependency('spdlog', required: wanted, kwargs: system)
 systemd_dep = dependency('libsystemd', required: wanted)
 curl_dep = dependency('libcurl', required: wanted, kwargs: system)
 json_dep = dependency('nlohmann_json', required: wanted, kwargs: system)
-prometheus_dep = dependency('prometheus-cpp-core', required: wanted, kwargs: system)
 microhttpd_dep = dependency('libmicrohttpd', required: wanted, kwargs: system)
 gnutls_dep = dependency('gnutls', version: '>=3.6.5', required: wanted, kwargs: system)
 eigen_dep = dependency('eigen3', version: '>=3.4', required: wanted, kwargs: system)
@@ -28,10 +28,12 @@ if not stb_dep.found() and cpp.has_header('stb_truetype.h', required: wanted)  #
 endif
 with_daemon = (cpp.has_header('protozero/pbf_reader.hpp', required: wanted)
   and cpp.has_header('sys/sdt.h', required: wanted))
-foreach each : [cli11_dep, spdlog_dep, systemd_dep, curl_dep, json_dep, prometheus_dep, microhttpd_dep,
+foreach each : [cli11_dep, spdlog_dep, systemd_dep, curl_dep, json_dep, microhttpd_dep,
                 gnutls_dep, zlib_dep, stb_dep, eigen_dep]
   with_daemon = with_daemon and each.found()
 endforeach
+prometheus_dep = dependency('prometheus-cpp-core', required: wanted, allow_fallback: with_daemon, kwargs: system)
+with_daemon = with_daemon and prometheus_dep.found()
 
 # DPDK's pkg-config forces -include rte_config.h and -march on every consumer: hw alone sees it.
 wanted = get_option('dpdk').require(with_daemon, error_message: 'it needs -Ddaemon=enabled')
