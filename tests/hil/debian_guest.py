@@ -11,7 +11,7 @@ import image
 from lab import Guest
 from netns import run
 
-PACKAGES = "systemd-sysv udev dbus kmod procps iproute2 ethtool openssh-server driverctl librte-net-e1000-23"
+PACKAGES = "adduser systemd-sysv udev dbus kmod procps iproute2 ethtool openssh-server driverctl librte-net-e1000-23"
 BOOT = "rw net.ifnames=0 quiet mitigations=off tsc=nowatchdog systemd.mask=e2scrub_reap.service"
 MOUNT_ROOT = """#!/bin/busybox sh
 for module in /modules/*; do /bin/busybox insmod $module; done

@@ -13,7 +13,8 @@ endforeach
 test('hil_groups', python,
   args: [files('groups_test.py'), meson.current_build_dir() / 'lab', driftlockd, driftlock_exe],
   env: lab_environment, suite: 'hil', is_parallel: false, timeout: 1800)
-foreach name, program : {'keepers': witness, 'init': witness, 'incidents': witness, 'service': driftlock_exe}
+foreach name, program : {'keepers': witness, 'init': witness, 'incidents': witness, 'service': driftlock_exe,
+                         'etcd': driftlock_exe}
   test('hil_' + name, python,
     args: [files(name + '_test.py'), meson.current_build_dir() / 'lab', meson.project_source_root(),
            meson.project_build_root(), program, igb_latch],

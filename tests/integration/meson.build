@@ -278,6 +278,9 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'c
     depends: [cluster_storm, hold_many, slow_log], kwargs: long_test, timeout: 600)
 endforeach
 
+test('own_etcd', python, args: [files('cluster/own_etcd_test.py'), driftlockd, driftlock_exe],
+  suite: 'variants', timeout: 1200)
+
 foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_path()}
   test(name, python, args: [files('prediction/sticky_test.py'), driftlockd, driftlock_exe],
     env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)

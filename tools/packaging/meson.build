@@ -2,7 +2,7 @@
 shared_dir = get_option('datadir') / 'driftlock'
 service = {'install_tag': 'service'}
 
-foreach unit : ['driftlockd', 'driftlock-agent', 'driftlock-probe@', 'driftlock-ptp4l@', 'driftlock-phc2sys@']
+foreach unit : ['driftlockd', 'driftlock-agent', 'driftlock-etcd', 'driftlock-probe@', 'driftlock-ptp4l@', 'driftlock-phc2sys@']
   configure_file(input: 'systemd' / unit + '.service', output: unit + '.service', capture: true,
     command: ['sed', '-e', 's|/usr/sbin/driftlockd|' + get_option('prefix') / get_option('sbindir') / 'driftlockd|',
               '-e', 's|/usr/bin/driftlock|' + get_option('prefix') / get_option('bindir') / 'driftlock|', '@INPUT@'],

@@ -339,6 +339,7 @@ void add_cluster_command(CommandSyntax& parent) {
   line.flag("--clocks", own.clocks, "everyone's clocks instead");
   add_init_command(line);
   add_node_command(line);
+  add_etcd_command(line);
 }
 
 }  // namespace driftlock::cli

@@ -1,4 +1,6 @@
 // The cluster's coordinator, by the node's own client: its certificates, its user, its keys.
+#include <unistd.h>
+
 #include <sstream>
 #include <utility>
 
@@ -44,8 +46,12 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   if (!options.ok())
     return {kEtcdCheck, Level::kError, options.error().message, "driftlockd does not start"};
   const std::string prefix = std::exchange(options->watch_prefix, "");
+  const bool is_own = std::exchange(options->is_own, false);
+  options->endpoints.resize(1);  // no other member may answer instead
   EtcdCoordinator etcd(*options);
-  const std::string command = "etcdctl --endpoints=" + quoted(endpoint) + " endpoint status";
+  const std::string command = is_own
+                                  ? "journalctl -u driftlock-etcd -n 50   # on that machine"
+                                  : "etcdctl --endpoints=" + quoted(endpoint) + " endpoint status";
   if (const std::string trouble = try_as_node(etcd, prefix); !trouble.empty()) {
     const bool learner = trouble.find("for learner") != std::string::npos;
     return {kEtcdCheck,
@@ -70,6 +76,45 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
           ""};
 }
 
+// The configuration may name members that have been replaced since.
+Findings check_own_etcd(const Site& site) {
+  const OwnEtcd etcd(site.options.cluster);
+  if (access(site.options.cluster.etcd_authority_file.c_str(), R_OK) != 0 && errno == EACCES)
+    return {{kEtcdCheck, Level::kNote, "etcd is not checked",
+             "only root and the node may read its certificate"}};
+  const std::vector<std::string> mend{"systemctl enable --now driftlock-etcd   # on each node",
+                                      "journalctl -u driftlock-etcd -n 50"};
+  const Result<EtcdOptions> options = etcd_options(site.options.cluster);
+  const Result<EtcdMembers> members =
+      options.ok() ? EtcdMembership(etcd).list(options->endpoints) : options.error();
+  if (!members.ok())
+    return {{kEtcdCheck, Level::kError, "the node cannot reach the cluster's own etcd",
+             members.error().message, mend}};
+  Findings findings;
+  for (const EtcdMember& member : members.value()) {
+    findings.push_back(member.client_url.empty()
+                           ? Finding{kEtcdCheck, Level::kWarning,
+                                     "the member at " + member.peer_url + " has never started",
+                                     "etcd survives fewer failures", mend}
+                           : check_endpoint(site, member.client_url));
+  }
+  if (members->size() < 3)
+    findings.push_back({kEtcdCheck, Level::kNote, "etcd has fewer than three members",
+                        "etcd stops if one of them fails"});
+  return findings;
+}
+
+Findings check_certificate(const Site& site) {
+  const std::optional<OwnEtcd::Expiry> expiry = OwnEtcd(site.options.cluster).expiry();
+  if (!expiry) return {};
+  if (!expiry->is_near) return {{kEtcdCheck, Level::kGood, expiry->text, ""}};
+  return {{kEtcdCheck,
+           expiry->has_passed ? Level::kError : Level::kWarning,
+           expiry->text,
+           "etcd refuses a certificate that has expired",
+           {expiry->remedy}}};
+}
+
 }  // namespace
 
 Findings check_etcd(const Site& site) {
@@ -83,7 +128,11 @@ Findings check_etcd(const Site& site) {
              "one node alone needs none",
              {}}};
   }
-  Findings findings;
+  Findings findings = check_certificate(site);
+  if (site.etcd.empty() && OwnEtcd(cluster).is_used()) {
+    std::ranges::move(check_own_etcd(site), std::back_inserter(findings));
+    return findings;
+  }
   std::istringstream list(endpoints);
   for (std::string endpoint; std::getline(list, endpoint, ',');) {
     findings.push_back(check_endpoint(site, endpoint));

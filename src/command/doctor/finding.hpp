@@ -51,6 +51,8 @@ bool take_running_options(Site& site);
 Findings check_configuration(const Site& site);
 Findings check_nic(const Site& site);
 Findings check_pci(const Site& site);
+Findings check_dpdk_driver(const Site& site);
+Findings check_selinux(const Site& site);
 Findings check_timestamping(const Site& site);
 Findings check_phc(const Site& site);
 Findings check_time_sync(const Site& site);

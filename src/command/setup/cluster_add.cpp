@@ -21,9 +21,17 @@ struct AddSettings : Settings {
 };
 
 // Beginnings of the options that the plan gives each node.
-constexpr std::array<std::string_view, 9> kPlannedOptions{
-    "node.",          "port.address", "cluster.node_id", "cluster.peer_address", "cluster.key_file",
-    "auth.keys_file", "admin.socket", "admin.watch_",    "cluster.address"};
+constexpr std::array<std::string_view, 11> kPlannedOptions{"node.",
+                                                           "port.address",
+                                                           "cluster.node_id",
+                                                           "cluster.peer_address",
+                                                           "cluster.key_file",
+                                                           "auth.keys_file",
+                                                           "admin.socket",
+                                                           "admin.watch_",
+                                                           "cluster.address",
+                                                           "cluster.etcd_authority_file",
+                                                           "cluster.etcd_directory"};
 // Beginnings of the options that describe one machine's devices and files.
 constexpr std::array<std::string_view, 19> kMachineOptions{
     "port.kind",          "port.device",
@@ -111,7 +119,8 @@ ClusterHeritage heritage_of(const json& answer, std::size_t node_id) {
   ClusterHeritage heritage{node_id, {}};
   for (const auto& [field, path] :
        {std::pair("keys_file", "keys.toml"), std::pair("key_file", "cluster.key"),
-        std::pair("settings", "state/settings"), std::pair("rotated_keys", "state/cluster-keys")}) {
+        std::pair("etcd_authority", "etcd-authority.pem"), std::pair("settings", "state/settings"),
+        std::pair("rotated_keys", "state/cluster-keys")}) {
     if (std::string content = answer.value(field, ""); !content.empty())
       heritage.files.push_back({path, std::move(content), 0600});
   }
@@ -149,6 +158,7 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
   ClusterWish wish = settings.wish;
   wish.nodes = {settings.node};
   wish.etcd = text(options, "cluster.etcd_endpoints");
+  wish.runs_etcd = files.value().contains("etcd_authority");
   wish.encrypts = false;  // cluster.encrypt is inherited
   wish.assignments.insert(wish.assignments.begin(), inherited.assignments.begin(),
                           inherited.assignments.end());

@@ -52,6 +52,8 @@ int cluster_init_command(ClusterWish wish, const Report& report) {
   if (!plan.ok()) return report.fail(kExitUsage, "usage", plan.error().message);
   if (const Status written = write_plan(wish.directory, plan.value()); !written.ok())
     return report.fail(kExitUsage, "directory", written.error().message);
+  if (wish.etcd.empty() && wish.nodes.size() < 3)
+    report.note("with fewer than three nodes, etcd stops if one machine fails");
   report.result(
       {{"directory", wish.directory}, {"nodes", plan->names}},
       wish.directory + " has the files of " + counted(plan->names.size(), "node") + ". Next:\n  " +
@@ -73,7 +75,9 @@ void add_init_command(CommandSyntax& cluster) {
               "each as "
               "ADDRESS[,interface=NAME][,serve=ADDRESS][,name=NAME][,phc=DEVICE][,device=DPDK's]")
       .required();
-  line.option("--etcd", wish->etcd, "URLs of etcd's members, with commas between").required();
+  line.option(
+      "--etcd", wish->etcd,
+      "URLs of an existing etcd's members, with commas between [the nodes run their own etcd]");
   line.option("--directory,-o", wish->directory, "a new directory for the files [cluster]");
   add_machine_options(line, *wish);
   line.flag(

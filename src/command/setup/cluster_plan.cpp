@@ -5,10 +5,12 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/socket_address.hpp"
+#include "hw/tls/certificates.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/setup/keygen.hpp"
 #include "src/command/words.hpp"
 #include "src/node/config/options.hpp"
+#include "src/node/etcd/own_etcd.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -85,7 +87,6 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
       "cluster.node_id=" + std::to_string(id),
       "cluster.peer_address=" + node.address,
       "cluster.key_file=" + place("/etc/driftlock") + "/cluster.key",
-      "cluster.etcd_endpoints=" + wish.etcd,
       "auth.keys_file=" + place("/etc/driftlock") + "/keys.toml",
       "metrics.address=" + address_with_port(node.address, 9478),
       "metrics.show_locks=false",
@@ -93,6 +94,11 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
   if (!wish.in_place)
     all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
                            "admin.watch_group=driftlock-watch"});
+  if (!wish.etcd.empty()) all.push_back("cluster.etcd_endpoints=" + wish.etcd);
+  if (wish.runs_etcd)
+    all.push_back("cluster.etcd_authority_file=" + place("/etc/driftlock") + "/etcd-authority.pem");
+  if (wish.runs_etcd && wish.in_place)
+    all.push_back("cluster.etcd_directory=" + place("") + "/etcd");
   if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
   if (wish.encrypts) all.emplace_back("cluster.encrypt=true");
   if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
@@ -159,17 +165,24 @@ std::string install_script(const ClusterWish& wish, const PlannedNode& node, boo
       "install --backup=numbered -m 600 -o driftlock -g driftlock -t /var/lib/driftlock state/*\n";
   // By default only root may read a PHC.
   constexpr const char* kPhcAccess = "driftlock setup --apply --only phc\n";
-  const std::string units =
-      (wish.ptp.empty() ? "" : "driftlock-ptp4l@" + node.interface + " ") + "driftlockd";
+  constexpr const char* kEtcdFiles = R"sh(command -v etcd >/dev/null ||
+  { echo "$0: this machine has no etcd: install the package etcd-server" >&2; exit 1; }
+put -m 600 -o driftlock -g driftlock etcd-authority.pem
+install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock-etcd /var/lib/driftlock-etcd/data
+[ ! -d etcd ] || install -m 644 -t /var/lib/driftlock-etcd/data etcd/data/founders
+)sh";
+  const std::string units = (wish.ptp.empty() ? "" : "driftlock-ptp4l@" + node.interface + " ") +
+                            (wish.runs_etcd ? "driftlock-etcd " : "") + "driftlockd";
   return R"sh(#!/bin/sh
 # Installs this node's files beside the package, and starts the node. With --no-start it only
 # installs. Files that are replaced are kept as NAME.~1~.
 set -eu
 cd "$(dirname "$0")"
 put() { install --compare --backup=numbered -t /etc/driftlock "$@"; }
-put -m 600 -o driftlock -g driftlock keys.toml cluster.key
-)sh" + std::string(is_added ? kStateFiles : kClientFiles) +
-         "put -m 644 driftlockd.toml" + std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
+)sh" + std::string(wish.runs_etcd ? kEtcdFiles : "") +
+         "put -m 600 -o driftlock -g driftlock keys.toml cluster.key\n" +
+         (is_added ? kStateFiles : kClientFiles) + "put -m 644 driftlockd.toml" +
+         std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
 driftlockd --check-config /etc/driftlock/driftlockd.toml
 )sh" + (wish.ptp == "hardware" ? kPhcAccess : "") +
          R"sh([ "${1:-}" != --no-start ] || exit 0
@@ -191,6 +204,11 @@ Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<s
                                          "the id " + std::to_string(options.cluster.node_id)}) {
     if (!taken.insert(own).second) return Error{own + " is used twice"};
   }
+  if (wish.runs_etcd && !wish.in_place &&
+      options.cluster.etcd_directory != default_options().cluster.etcd_directory)
+    return Error{
+        "the unit driftlock-etcd writes only to the default of cluster.etcd_directory; mount a "
+        "disk there"};
   const std::string folder = wish.directory + "/" + node.name;
   plan.names.push_back(node.name);
   plan.files.push_back({node.name + "/driftlockd.toml", file.value()});
@@ -201,6 +219,8 @@ Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<s
     if (added_id == 0) plan.files.push_back({node.name + "/state/new", "", 0600});
     if (!wish.ptp.empty())
       plan.steps.push_back("ptp4l -f " + folder + "/ptp4l.conf -i " + node.interface);
+    if (wish.runs_etcd)
+      plan.steps.push_back("driftlock cluster etcd --node-config " + folder + "/driftlockd.toml");
     plan.steps.push_back("driftlockd --config " + folder + "/driftlockd.toml");
   } else {
     plan.files.push_back({node.name + "/install", install_script(wish, node, added_id != 0), 0755});
@@ -239,6 +259,35 @@ std::string plan_operator(const ClusterWish& wish, const std::vector<std::string
   return "\n" + key + "operate = \"act\"\nwatch = \"*\"\n";
 }
 
+// Plans the cluster's own etcd, and sets `wish.etcd` to its members. Their addresses come from a
+// draft of the nodes' options.
+Status plan_etcd(ClusterWish& wish, ClusterPlan& plan) {
+  const Result<std::string> authority = make_authority();
+  if (!authority.ok())
+    return Error{"cannot make etcd's certificates: " + authority.error().message};
+  ClusterPlan draft;
+  std::set<std::string> taken;
+  std::vector<std::string> urls;
+  std::string founders;
+  for (std::size_t i = 0; i < wish.nodes.size(); ++i) {
+    const Result<Options> options = plan_node(wish, i, taken, draft);
+    if (!options.ok()) return Error{"node " + wish.nodes[i] + ": " + options.error().message};
+    const OwnEtcd etcd(options->cluster);
+    if (options->cluster.etcd_endpoints != default_options().cluster.etcd_endpoints)
+      return Error{"name an existing etcd with --etcd, not with --set"};
+    if (i >= OwnEtcd::kMembersMax) continue;
+    urls.push_back(etcd.client_url());
+    founders += etcd.founders_line();
+  }
+  for (const std::string& name : draft.names) {
+    plan.files.insert(plan.files.end(), {{name + "/etcd-authority.pem", authority.value(), 0600},
+                                         {name + "/etcd/data/founders", founders}});
+  }
+  wish.etcd = joined(urls, ",");
+  wish.runs_etcd = true;
+  return done();
+}
+
 }  // namespace
 
 Result<ClusterPlan> plan_new_node(const ClusterWish& wish, const ClusterHeritage& heritage) {
@@ -252,9 +301,11 @@ Result<ClusterPlan> plan_new_node(const ClusterWish& wish, const ClusterHeritage
   return plan;
 }
 
-Result<ClusterPlan> plan_cluster(const ClusterWish& wish) {
+Result<ClusterPlan> plan_cluster(ClusterWish wish) {
   if (const Status checked = check_printable(wish); !checked.ok()) return checked.error();
   ClusterPlan plan;
+  if (const Status etcd = wish.etcd.empty() ? plan_etcd(wish, plan) : done(); !etcd.ok())
+    return etcd.error();
   std::set<std::string> taken{"client", "operator", "prometheus.yml"};
   std::vector<std::string> admins;
   std::vector<std::string> servers;

@@ -18,6 +18,7 @@ struct ClusterWish {
   std::string ptp;
   std::vector<std::string> assignments;
   bool encrypts = true;
+  bool runs_etcd = false;  // see OwnEtcd
   bool dpdk = false;
   bool in_place = false;
 };
@@ -41,7 +42,7 @@ struct ClusterHeritage {
 };
 
 // Writes nothing. `wish.directory` is absolute.
-[[nodiscard]] Result<ClusterPlan> plan_cluster(const ClusterWish& wish);
+[[nodiscard]] Result<ClusterPlan> plan_cluster(ClusterWish wish);
 // The same for one further node.
 [[nodiscard]] Result<ClusterPlan> plan_new_node(const ClusterWish& wish,
                                                 const ClusterHeritage& heritage);
@@ -53,6 +54,8 @@ void add_machine_options(CommandSyntax& line, ClusterWish& wish);
 [[nodiscard]] Status make_absolute(std::string& directory);
 // All files or none. An existing directory is never replaced.
 [[nodiscard]] Status write_plan(const std::string& directory, const ClusterPlan& plan);
+// cluster_etcd.cpp
+void add_etcd_command(CommandSyntax& cluster);
 // cluster_add.cpp
 void add_node_command(CommandSyntax& cluster);
 

@@ -9,6 +9,7 @@
 #include "src/node/admin/client_answers.hpp"
 #include "src/node/admin/clock_answers.hpp"
 #include "src/node/admin/cluster_answers.hpp"
+#include "src/node/admin/etcd_answers.hpp"
 #include "src/node/admin/holder_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/findings/client_problems.hpp"
@@ -260,11 +261,11 @@ json node_files_answer(const NodeView& view) {
   const Result<std::optional<std::string>> keys = read_file_if_any(view.options.auth.keys_file);
   if (!keys.ok()) return {{"error", keys.error().message}};
   if (!keys.value()) return {{"error", view.options.auth.keys_file + " is gone from this node"}};
-  return {{"options", option_values(view.options)},
-          {"keys_file", *keys.value()},
-          {"key_file", view.cluster_keyring.key_file_text()},
-          {"rotated_keys", view.cluster_keyring.rotated_text()},
-          {"settings", view.settings.shared()->encode()}};
+  return with_etcd_files(view, {{"options", option_values(view.options)},
+                                {"keys_file", *keys.value()},
+                                {"key_file", view.cluster_keyring.key_file_text()},
+                                {"rotated_keys", view.cluster_keyring.rotated_text()},
+                                {"settings", view.settings.shared()->encode()}});
 }
 
 struct Asked {

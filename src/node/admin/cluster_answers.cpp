@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/etcd_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/settings/key_rotation.hpp"
 #include "src/node/state/drain_mark.hpp"
@@ -137,6 +138,8 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 // Each node keeps its own list of voters. The node that is asked decides, and tells the others.
 json remove_everywhere(const NodeView& view, json order, const std::string& asker) {
   json answer = remove(*view.cluster, order.value("node", std::int64_t{0}));
+  if (is_for_cluster(view.for_peers(), order))
+    remove_etcd_member(view, order.value("node", std::int64_t{0}), answer);
   if (answer.contains("error") || !is_for_cluster(view.for_peers(), order)) return answer;
   order["by"] = asker;
   for (const NodeAnswer& each : ask_peers(view.for_peers(), order)) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "src/base/time_text.hpp"
+#include "src/node/admin/etcd_answers.hpp"
 
 namespace driftlock {
 namespace {
@@ -80,6 +81,7 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
   if (!report.serving) return why_not_serving(report, now);
   if (!report.trouble.empty()) return problems_without_etcd(report);
   Problems problems;
+  judge_etcd_members(report.etcd_members, problems);
   if (!report.awaited.empty()) {
     problems.push_back(
         {"take_over_waits", Weight::kStopsLocks,

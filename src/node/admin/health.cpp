@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "src/base/time_text.hpp"
 #include "src/node/admin/cluster_problems.hpp"
+#include "src/node/admin/etcd_answers.hpp"
 
 namespace driftlock {
 namespace {
@@ -170,6 +171,7 @@ Problems judge_health(const NodeView& view) {
     ClusterReport report = view.cluster->report();
     report.serving = now.tai.latest < report.serve_until_ns;  // also if the cluster thread hangs
     judge_cluster(report, now, problems);
+    judge_etcd_certificate(view.options, problems);
     judge_waits(report, now, view.options.lease.term_max_ms * kMillisecond, problems);
   } else if (now.state != ClockState::kLost && !is_ready(view.lcores)) {
     problems.push_back(earlier_leases(view));

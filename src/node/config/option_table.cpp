@@ -194,6 +194,15 @@ std::vector<OptionRow> cluster_rows() {
       {"cluster.etcd_key_file",
        DRIFTLOCK_TEXT(cluster.etcd_key_file, "", "a path, or nothing", any_text),
        "https: the certificate's key."},
+      {"cluster.etcd_authority_file",
+       DRIFTLOCK_TEXT(cluster.etcd_authority_file, "", "a path, or nothing", any_text),
+       "Certificate and key that sign for the cluster's own etcd, the same at every node. If set, "
+       "the three files above are not used."},
+      {"cluster.etcd_directory",
+       DRIFTLOCK_TEXT(cluster.etcd_directory, "/var/lib/driftlock-etcd", "a path", any_text),
+       "The cluster's own etcd keeps its data and this node's certificate here."},
+      {"cluster.etcd_port", DRIFTLOCK_NUMBER(cluster.etcd_port, 4790, 1, 65'534),
+       "TCP port of the cluster's own etcd. Its members talk to each other on the next port."},
       {"cluster.etcd_timeout_ms", DRIFTLOCK_NUMBER(cluster.etcd_timeout_ms, 500, 10, 60'000),
        "If a request is not answered within this time, a copy goes to the next member. It is given "
        "up "

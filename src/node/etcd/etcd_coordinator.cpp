@@ -67,8 +67,9 @@ std::string trouble_of(const HttpResponse& response, bool grpc) {
   return response.status == 200 && !grpc ? "" : etcd_refusal(response.status, response.body);
 }
 
-std::string with_advice(const std::string& trouble) {
+std::string with_advice(const std::string& trouble, bool is_own) {
   if (says(trouble, {"space exceeded"})) return trouble + "; " + kEtcdFullAdvice;
+  if (is_own) return trouble + "; see `systemctl status driftlock-etcd` on each node";
   if (says(trouble, {"permission denied"}))
     return trouble + "; the node's user needs readwrite on the prefix /driftlock/";
   if (says(trouble, {"authentication failed", "user name is empty"}))
@@ -76,6 +77,16 @@ std::string with_advice(const std::string& trouble) {
   if (says(trouble, {"certificate"}))
     return trouble + "; see cluster.etcd_ca_file and cluster.etcd_cert_file";
   return trouble;
+}
+
+void add_known_members(const OwnEtcd& own, EtcdOptions& etcd) {
+  etcd.endpoints_file = own.endpoints_file();
+  std::ifstream file(etcd.endpoints_file);
+  std::string url = own.client_url();
+  do {
+    if (url.starts_with("https://") && std::ranges::count(etcd.endpoints, url) == 0)
+      etcd.endpoints.push_back(url);
+  } while (file >> url);
 }
 
 }  // namespace
@@ -96,9 +107,14 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
     if (!password.ok()) return Error{"cluster.etcd_password_file: " + password.error().message};
     etcd.password = *password;
   }
-  etcd.ca_file = options.etcd_ca_file;
-  etcd.cert_file = options.etcd_cert_file;
-  etcd.key_file = options.etcd_key_file;
+  const OwnEtcd own(options);
+  if (const Result<std::string> authority = own.read_authority(); !authority.ok())
+    return authority.error();
+  if (own.is_used() && options.peer_address.empty())
+    return Error{"cluster.etcd_authority_file needs cluster.peer_address, where etcd listens"};
+  etcd.tls = own.tls();
+  etcd.is_own = own.is_used();
+  if (etcd.is_own) add_known_members(own, etcd);
   etcd.timeout_ns = options.etcd_timeout_ms * kMillisecond;
   etcd.patience_ns = std::max(options.etcd_timeout_ms, options.grace_ms) * kMillisecond;
   etcd.watch_prefix = "/driftlock/" + options.name + "/";
@@ -107,9 +123,7 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
 }
 
 EtcdCoordinator::EtcdCoordinator(EtcdOptions options)
-    : options_(std::move(options)),
-      http_({options_.ca_file, options_.cert_file, options_.key_file}),
-      needs_token_(!options_.user.empty()) {}
+    : options_(std::move(options)), http_(options_.tls), needs_token_(!options_.user.empty()) {}
 
 HttpCall EtcdCoordinator::make_call(const Method& method, std::string body,
                                     std::size_t ahead) const {
@@ -127,16 +141,17 @@ HttpCall EtcdCoordinator::make_call(const Method& method, std::string body,
 
 void EtcdCoordinator::send(HttpCall call, const Then& then, std::size_t ahead) {
   call.on_end = [this, then, grpc = grpc_, route = route_,
-                 asked = (endpoint_ + ahead) %
-                         options_.endpoints.size()](const HttpResponse& response) {
+                 asked = options_.endpoints[(endpoint_ + ahead) % options_.endpoints.size()]](
+                    const HttpResponse& response) {
     const std::string trouble = trouble_of(response, grpc);
-    if (!trouble.empty() && route == route_ && asked == endpoint_) react(response, trouble);
+    if (!trouble.empty() && route == route_ && asked == endpoint()) react(response, trouble);
     const std::size_t open = transactions_.size();
-    then(response, trouble.empty() ? "" : options_.endpoints[asked] + ": " + with_advice(trouble));
+    then(response, trouble.empty() ? "" : asked + ": " + with_advice(trouble, options_.is_own));
     const bool has_won = trouble.empty() && transactions_.size() < open;
-    if (!has_won || asked == endpoint_) return;
+    const auto winner = std::ranges::find(options_.endpoints, asked);
+    if (!has_won || asked == endpoint() || winner == options_.endpoints.end()) return;
     change_route();
-    endpoint_ = asked;
+    endpoint_ = winner - options_.endpoints.begin();
   };
   http_.start(std::move(call));
 }
@@ -303,6 +318,19 @@ void EtcdCoordinator::keep_space() {
   if (outgrown_) compact(*std::exchange(outgrown_, std::nullopt));
 }
 
+void EtcdCoordinator::follow_members() {
+  member_watch_.turn(http_, endpoint());
+  std::vector<std::string> urls = voter_urls(members());
+  const auto current = std::ranges::find(urls, endpoint());
+  if (current == urls.end()) return;
+  endpoint_ = current - urls.begin();
+  options_.endpoints = std::move(urls);
+  if (saved_endpoints_ == options_.endpoints) return;
+  saved_endpoints_ = options_.endpoints;
+  std::ofstream file(options_.endpoints_file);
+  for (const std::string& url : saved_endpoints_) file << url << '\n';
+}
+
 void EtcdCoordinator::compact(std::int64_t revision) {
   HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
                             (grpc_ ? etcd_grpc::compact : etcd_compact)(revision));
@@ -344,6 +372,7 @@ bool EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout
   if (answering_) {
     keep_watching();
     keep_space();
+    if (options_.is_own) follow_members();
   }
   return http_.wait(descriptors, answers_.empty() ? timeout_ns : 0) || !answers_.empty();
 }

@@ -20,6 +20,7 @@
 #include "src/base/time.hpp"
 #include "src/cluster/coordinator.hpp"
 #include "src/node/config/options.hpp"
+#include "src/node/etcd/etcd_members.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 #include "src/node/etcd/http_client.hpp"
 
@@ -29,13 +30,13 @@ struct EtcdOptions {
   std::vector<std::string> endpoints;  // "https://192.0.2.1:2379"
   std::string user;                    // empty: no authentication
   std::string password;
-  std::string ca_file;    // empty: the system's
-  std::string cert_file;  // this client's, if etcd asks for one
-  std::string key_file;
+  TlsFiles tls;
   Nanoseconds timeout_ns = 500 * kMillisecond;   // until the next copy of a request
   Nanoseconds patience_ns = 500 * kMillisecond;  // until the request is given up
   std::string watch_prefix;                      // empty: nothing is watched
   bool compacts = false;
+  bool is_own = false;         // see OwnEtcd: the endpoints follow etcd's members
+  std::string endpoints_file;  // see OwnEtcd
 };
 [[nodiscard]] Result<EtcdOptions> etcd_options(const Options::Cluster& options);
 
@@ -52,6 +53,8 @@ class EtcdCoordinator final : public cluster::Coordinator {
   [[nodiscard]] const std::string& endpoint() const { return options_.endpoints[endpoint_]; }
   [[nodiscard]] bool speaks_grpc() const { return grpc_; }
   [[nodiscard]] const EtcdSpace& space() const { return space_; }
+  // Empty unless etcd is the cluster's own.
+  [[nodiscard]] const EtcdMembers& members() const { return member_watch_.members(); }
   [[nodiscard]] bool has_measured() const { return measured_; }
   // A problem that will stop the cluster unless an operator acts; empty if none.
   [[nodiscard]] std::string warning() const;
@@ -91,10 +94,13 @@ class EtcdCoordinator final : public cluster::Coordinator {
   void authenticate(std::size_t tries_left);
   void keep_watching();
   void keep_space();
+  void follow_members();
   void compact(std::int64_t revision);
 
   EtcdOptions options_;
   HttpClient http_;
+  EtcdMemberWatch member_watch_;
+  std::vector<std::string> saved_endpoints_;
   std::deque<cluster::CoordinatorAnswer> answers_;
   std::map<std::uint64_t, Transaction> transactions_;  // without an answer
   std::size_t endpoint_ = 0;

@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::string_view kBackupName = "driftlock backup ";
 constexpr std::string_view kBackupHead = "driftlock backup 1\n";
+constexpr std::string_view kBackupHeadWithEtcd = "driftlock backup 2\n";
 constexpr std::size_t kPieceBytes = UINT16_MAX;
 
 // In pieces, of which only the last is not full.
@@ -33,7 +34,7 @@ std::string checksum_of(std::string_view bytes) {
   return cluster::Writer().put(TextHash().add(bytes).value()).take();
 }
 
-Result<Backup> read_backup_fields(cluster::Reader reader) {
+Result<Backup> read_backup_fields(cluster::Reader reader, bool has_etcd) {
   Backup backup;
   backup.made_unix_ns = reader.get<Nanoseconds>();
   backup.epoch = reader.get<std::uint32_t>();
@@ -42,6 +43,7 @@ Result<Backup> read_backup_fields(cluster::Reader reader) {
   Result<SharedSettings> settings = SharedSettings::decode(get_file(reader));
   if (!settings.ok()) return Error{"its settings: " + settings.error().message};
   backup.settings = std::move(settings).value();
+  if (has_etcd) backup.etcd_authority = get_file(reader);
   for (auto left = reader.get<std::uint16_t>(); left > 0 && !reader.failed(); --left) {
     const auto node = reader.get<std::uint16_t>();
     backup.configurations[node] = get_file(reader);
@@ -65,25 +67,27 @@ std::string Backup::encode() const {
   writer.put(made_unix_ns).put(epoch);
   for (const std::string& file : {keys_file, cluster_key, rotated_keys, settings.encode()})
     put_file(writer, file);
+  if (!etcd_authority.empty()) put_file(writer, etcd_authority);
   writer.put(static_cast<std::uint16_t>(configurations.size()));
   for (const auto& [node, file] : configurations) put_file(writer.put(node), file);
   for (const std::string& record : kept) writer.text(record);
   std::string bytes = writer.take();
   bytes += checksum_of(bytes);
-  bytes.insert(0, kBackupHead);
+  bytes.insert(0, etcd_authority.empty() ? kBackupHead : kBackupHeadWithEtcd);
   return bytes;
 }
 
 Result<Backup> Backup::decode(std::string_view bytes) {
   if (!bytes.starts_with(kBackupName)) return Error{"it is not a file of `driftlock backup`"};
-  if (std::strtol(std::string(bytes.substr(kBackupName.size(), 8)).c_str(), nullptr, 10) > 1)
+  if (std::strtol(std::string(bytes.substr(kBackupName.size(), 8)).c_str(), nullptr, 10) > 2)
     return Error{"it is of a later release"};
   const Error changed{"its checksum is wrong: it is cut short, or was changed or copied as text"};
   constexpr std::size_t kFrameBytes = kBackupHead.size() + sizeof(std::uint64_t);
-  if (!bytes.starts_with(kBackupHead) || bytes.size() < kFrameBytes) return changed;
+  const bool has_etcd = bytes.starts_with(kBackupHeadWithEtcd);
+  if (!(has_etcd || bytes.starts_with(kBackupHead)) || bytes.size() < kFrameBytes) return changed;
   const std::string_view fields = bytes.substr(kBackupHead.size(), bytes.size() - kFrameBytes);
   if (!bytes.ends_with(checksum_of(fields))) return changed;
-  return read_backup_fields(cluster::Reader(fields));
+  return read_backup_fields(cluster::Reader(fields), has_etcd);
 }
 
 // The service has gone on after the backup, perhaps also from an earlier restore of it. So the gap

@@ -13,10 +13,11 @@ namespace driftlock {
 
 struct Backup {
   Nanoseconds made_unix_ns = 0;
-  std::uint32_t epoch = 0;   // no token has had a higher one
-  std::string keys_file;     // the content of auth.keys_file
-  std::string cluster_key;   // the content of cluster.key_file; empty for a single node
-  std::string rotated_keys;  // see RotatedKeys; empty if there was no rotation
+  std::uint32_t epoch = 0;     // no token has had a higher one
+  std::string keys_file;       // the content of auth.keys_file
+  std::string cluster_key;     // the content of cluster.key_file; empty for a single node
+  std::string rotated_keys;    // see RotatedKeys; empty if there was no rotation
+  std::string etcd_authority;  // the content of cluster.etcd_authority_file, if any
   SharedSettings settings;
   std::map<std::uint16_t, std::string> configurations;  // in TOML, by node; a single node is 1
   std::vector<std::string> kept;                        // see kept_record.hpp

@@ -90,6 +90,9 @@ Status add_cluster(const NodeView& view, Backup& backup, json& answer) {
   }
   for (const cluster::NodeId node : stopped_voters(report))
     answer["without_configuration"].push_back(node);
+  const Result<std::string> authority = OwnEtcd(view.options.cluster).read_authority();
+  if (!authority.ok()) return authority.error();
+  backup.etcd_authority = authority.value();
   backup.cluster_key = view.cluster_keyring.key_file_text();
   backup.rotated_keys = view.cluster_keyring.rotated_text();
   return add_etcd(view, report.map.version, backup);

@@ -6,7 +6,7 @@ node_settings_lib = static_library('driftlock_node_settings',
   'restore.cpp',
   'shared_settings.cpp',
   'tenants.cpp',
-  link_with: [node_state_lib, node_log_lib],
+  link_with: [node_state_lib, node_log_lib, etcd_lib],
   dependencies: [node_options_dep, cluster_dep, hw_client_dep, json_dep],
   override_options: wiring)
 node_settings_dep = declare_dependency(link_with: node_settings_lib,

@@ -10,6 +10,7 @@
 #include "hw/os/errno_error.hpp"
 #include "src/base/time_text.hpp"
 #include "src/cluster/kept/kept_record.hpp"
+#include "src/node/etcd/own_etcd.hpp"
 #include "src/node/kept/kept_file_io.hpp"
 #include "src/node/settings/backup.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
@@ -75,6 +76,7 @@ class Restorer {
     if (status.ok()) status = merge_kept();
     if (status.ok()) status = merge_settings();
     if (status.ok()) status = merge_rotated_keys();
+    if (status.ok()) status = prepare_etcd();
     if (status.ok() && !backup_.cluster_key.empty())
       status = put(options_.cluster.key_file, backup_.cluster_key, 0600);
     if (status.ok()) status = put(options_.auth.keys_file, backup_.keys_file, 0600);
@@ -160,6 +162,24 @@ class Restorer {
     const RotatedKeys saved = RotatedKeys::decode(backup_.rotated_keys).value();
     if (own.ok() && own->replaces == saved.replaces && own->serial >= saved.serial) return done();
     return put(path, backup_.rotated_keys, 0600);
+  }
+
+  // The backup's nodes found an empty etcd, unless the former etcd has survived.
+  [[nodiscard]] Status prepare_etcd() {
+    const OwnEtcd etcd(options_.cluster);
+    if (!etcd.is_used() || backup_.etcd_authority.empty()) return done();
+    std::string founders;
+    std::size_t count = 0;
+    for (const auto& [node, text] : backup_.configurations) {
+      const Result<Options> saved = options_in_backup(text);
+      if (!saved.ok()) return saved.error();
+      if (++count <= OwnEtcd::kMembersMax) founders += OwnEtcd(saved->cluster).founders_line();
+    }
+    Status status = put(options_.cluster.etcd_authority_file, backup_.etcd_authority, 0600);
+    if (status.ok()) status = put(etcd.founders_file(), founders, 0600);
+    if (status.ok()) status = give_to_node(etcd.data_directory());
+    lines_ += "start etcd with: systemctl enable --now driftlock-etcd\n";
+    return status.ok() ? give_to_node(options_.cluster.etcd_directory) : status;
   }
 
   const Options& options_;

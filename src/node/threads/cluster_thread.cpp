@@ -159,6 +159,7 @@ void ClusterThread::publish() {
   report_.etcd_space = etcd_.space();
   report_.etcd_warning = etcd_warning_;
   report_.etcd_round_trip_ns = member.requests().round_trip();
+  report_.etcd_members = etcd_.members();
   report_.arrivals = arrivals_;
   if (report_.counters.put_backs != member.counters().put_backs)
     report_.put_back_at_ns = now().tai.middle();

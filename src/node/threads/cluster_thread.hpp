@@ -38,6 +38,7 @@ struct ClusterReport {
   std::string etcd;
   EtcdSpace etcd_space;
   std::string etcd_warning;
+  EtcdMembers etcd_members;
   Nanoseconds put_back_at_ns = kLongAgo;    // when a restore of etcd was last detected
   std::array<std::uint64_t, 4> arrivals{};  // datagrams from other nodes, by cluster::Arrival
   std::string trouble;

@@ -21,6 +21,7 @@ class Host:
     def __init__(self, program, folder, namespace, interface):
         self.program = pathlib.Path(program).resolve()
         self.folder, self.namespace, self.interface = folder, namespace, interface
+        self.before = []
         self.config = folder / "driftlockd.toml"
         self.keys = folder / "keys.toml"
         self.state = folder / "state"
@@ -46,7 +47,7 @@ trust_unsynchronized = true
     def call(self, command, *options, as_json=True):
         environment = {**os.environ, "PATH": f"{self.program.parent}:{os.environ['PATH']}"}
         return subprocess.run(
-            ["ip", "netns", "exec", self.namespace.name, self.program,
+            ["ip", "netns", "exec", self.namespace.name, *self.before, self.program,
              *(["--json"] if as_json else []), command, "--node-config", self.config,
              "--interface", self.interface, *options],
             capture_output=True, text=True, env=environment, check=False)
@@ -88,6 +89,32 @@ trust_unsynchronized = true
             time.sleep(0.1)
         again = self.call("setup", "--only", check, as_json=False)
         assert again.returncode == 0 and "nothing to do" in again.stdout, again
+
+
+def check_dpdk_driver(host):
+    host.configure(f'[port]\nkind = "dpdk"\naddress = "10.99.4.9"\ndevice = "net_af_xdp0,iface={host.interface}"')
+    host.finds("dpdk_driver", "good", "librte_net_af_xdp")
+    host.before = ["unshare", "--mount", "sh", "-ec", 'mount -t tmpfs none /usr/lib/*/dpdk; exec "$@"', "sh"]
+    assert "port.kind" in host.finds("dpdk_driver", "error", "librte_net_af_xdp.so is not in")["mend"][1]
+    host.before = []
+    host.configure()
+
+
+def check_selinux(host):
+    log = host.folder / "audit.log"
+    host.before = ["unshare", "--mount", "sh", "-ec", """mount -t tmpfs none /sys/fs; mount -t tmpfs none /var/log
+        mkdir /sys/fs/selinux /var/log/audit; echo 1 >/sys/fs/selinux/enforce; cp $0 /var/log/audit; exec "$@" """, log]
+
+    def denial(program="ptp4l", age_s=0, permissive=0):
+        return (f'type=AVC msg=audit({time.time() - age_s:.3f}:7): avc:  denied  {{ sendto }} for  pid=9 '
+                f'comm="{program}" path=0041 scontext=system_u:system_r:{program}_t:s0 '
+                f'tcontext=system_u:system_r:unconfined_service_t:s0 tclass=unix_dgram_socket permissive={permissive}\n')
+    log.write_text(denial("exim") + denial(age_s=3600) + denial(permissive=1) + "avc:  denied driftlock audit(")
+    host.finds("selinux", "good", "nothing")
+    log.write_text(denial() * 2)
+    [found] = host.findings("selinux")
+    assert "(allow ptp4l_t unconfined_service_t (unix_dgram_socket ( sendto )))" in found["mend"][0], found
+    host.before = []
 
 
 def check_nic(host):
@@ -213,6 +240,8 @@ def main():
         host = Host(program, pathlib.Path(name), namespace, veth.left)
         check_configuration(host)
         check_nic(host)
+        check_dpdk_driver(host)
+        check_selinux(host)
         check_keys(host)
         check_ports(host)
         check_polling(host)

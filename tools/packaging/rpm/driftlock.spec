@@ -15,13 +15,15 @@ ExclusiveArch:  x86_64 aarch64
 
 %if 0%{?rhel} == 9
 BuildRequires:  gcc-toolset-14-gcc-c++ gcc-toolset-14-gcc-plugin-annobin
+# Meson fetches toml++ and prometheus-cpp.
+BuildRequires:  git-core
 %else
-BuildRequires:  gcc-c++ >= 12
+BuildRequires:  gcc-c++ >= 12 pkgconfig(tomlplusplus) %{?with_daemon:pkgconfig(prometheus-cpp-core)}
 %endif
-BuildRequires:  meson >= 0.63 pkgconfig(libsodium) pkgconfig(libxxhash) pkgconfig(tomlplusplus)
+BuildRequires:  meson >= 0.63 pkgconfig(libsodium) pkgconfig(libxxhash)
 %if %{with daemon}
 BuildRequires:  pkgconfig(CLI11) pkgconfig(spdlog) pkgconfig(libsystemd) pkgconfig(libcurl) pkgconfig(zlib)
-BuildRequires:  pkgconfig(nlohmann_json) pkgconfig(prometheus-cpp-core) pkgconfig(libmicrohttpd) pkgconfig(gnutls) pkgconfig(eigen3) >= 3.4
+BuildRequires:  pkgconfig(nlohmann_json) pkgconfig(libmicrohttpd) pkgconfig(gnutls) pkgconfig(eigen3) >= 3.4
 BuildRequires:  protozero-devel stb-devel systemtap-sdt-devel systemd-rpm-macros
 %if %{with dpdk}
 BuildRequires:  pkgconfig(libdpdk) >= 22.11 pkgconfig(libbpf) >= 1.0 pkgconfig(libmnl) clang bpftool
@@ -58,7 +60,7 @@ meson setup build --buildtype=plain --prefix=%{_prefix} --libdir=%{_libdir} --sb
 ninja -C build %{?_smp_mflags}
 
 %install
-meson install -C build --no-rebuild --destdir %{buildroot}
+meson install -C build --no-rebuild --skip-subprojects --destdir %{buildroot}
 %if %{with daemon}
 mkdir -p %{buildroot}%{_sysconfdir}
 mv %{buildroot}%{_datadir}/driftlock/etc %{buildroot}%{_sysconfdir}/driftlock
@@ -70,7 +72,7 @@ systemd-tmpfiles --create driftlockd.conf
 %systemd_post driftlockd.service driftlock-agent.service
 
 %preun
-%systemd_preun driftlockd.service driftlock-agent.service
+%systemd_preun driftlockd.service driftlock-etcd.service driftlock-agent.service
 
 %postun
 %systemd_postun_with_restart driftlockd.service driftlock-agent.service

@@ -1,0 +1,212 @@
+// `driftlock cluster etcd`: renews this node's certificate, joins the cluster's own etcd if
+// necessary, and becomes the program etcd. The unit driftlock-etcd runs it.
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <thread>
+
+#include "hw/os/descriptor.hpp"
+#include "hw/os/errno_error.hpp"
+#include "hw/tls/certificates.hpp"
+#include "src/command/settings.hpp"
+#include "src/command/setup/cluster_plan.hpp"
+#include "src/command/words.hpp"
+#include "src/node/etcd/etcd_coordinator.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+using EtcdFlags = std::vector<std::string>;
+
+constexpr std::time_t kCertificateLifeS = std::time_t{3650} * 86'400;
+
+// A member refuses a peer whose source address is not in the peer's certificate, and the kernel may
+// choose any address of the machine.
+std::vector<std::string> certified_addresses(const std::string& peer_address) {
+  constexpr std::size_t kAddressesMax = 256;
+  std::vector<std::string> addresses{peer_address};
+  ifaddrs* list = nullptr;
+  if (getifaddrs(&list) != 0) return addresses;
+  for (ifaddrs* each = list; each != nullptr && addresses.size() < kAddressesMax;
+       each = each->ifa_next) {
+    std::array<char, NI_MAXHOST> host{};
+    if (getnameinfo(each->ifa_addr, sizeof(sockaddr_in6), host.data(), host.size(), nullptr, 0,
+                    NI_NUMERICHOST) == 0 &&
+        std::ranges::count(host, '%') == 0 && host.data() != peer_address)
+      addresses.emplace_back(host.data());
+  }
+  freeifaddrs(list);
+  return addresses;
+}
+
+// The running node may read the file at any time.
+Status replace_pem(const std::string& path, const Result<std::string>& pem) {
+  if (!pem.ok()) return pem.error();
+  const std::string draft = path + ".new";
+  errno = ENOSPC;  // a short write sets none
+  const Descriptor file(open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  if (file.is_open() && write(file.get(), pem->data(), pem->size()) == std::ssize(pem.value()) &&
+      rename(draft.c_str(), path.c_str()) == 0)
+    return done();
+  return errno_error("cannot write " + path);
+}
+
+Status renew_certificate(const Options::Cluster& options) {
+  const OwnEtcd etcd(options);
+  const Result<std::string> authority = etcd.read_authority();
+  if (!authority.ok()) return authority.error();
+  if (Status written = replace_pem(etcd.tls().authorities, certificate_in(authority.value()));
+      !written.ok())
+    return written;
+  return replace_pem(etcd.tls().certificate,
+                     issue_identity(authority.value(), certified_addresses(options.peer_address),
+                                    std::time(nullptr) + kCertificateLifeS));
+}
+
+// Decides how the member starts: with its data, as a founder, or as a new member of a running etcd.
+class MemberStart {
+ public:
+  MemberStart(const Options::Cluster& options, std::vector<std::string> endpoints)
+      : etcd_(options),
+        alone_file_(options.etcd_directory + "/alone"),
+        others_(std::move(endpoints)) {
+    std::erase(others_, etcd_.client_url());
+  }
+
+  // No flags: etcd has enough members without this node. After an Error, try again.
+  [[nodiscard]] Result<EtcdFlags> decide() {
+    const bool has_data = access((etcd_.data_directory() + "/member/wal").c_str(), F_OK) == 0;
+    if (unlink(alone_file_.c_str()) == 0 && has_data) return EtcdFlags{"--force-new-cluster"};
+    const EtcdFlags resume{"--initial-cluster-state=existing"};
+    const Result<EtcdMembers> members = membership_.list(others_);
+    if (!members.ok()) return has_data ? resume : found(members.error());
+    const auto own = std::ranges::find(members.value(), etcd_.peer_url(), &EtcdMember::peer_url);
+    if (own == members->end()) return join(members.value());
+    if (own->client_url.empty()) return flags_among(members.value());
+    return has_data ? resume : join(members.value());
+  }
+
+ private:
+  [[nodiscard]] Result<EtcdFlags> found(const Error& silence) const {
+    std::ifstream file(etcd_.founders_file());
+    const std::vector<std::string> founders{std::istream_iterator<std::string>(file), {}};
+    if (founders.empty()) return silence;
+    if (std::ranges::count(founders, etcd_.name() + "=" + etcd_.peer_url()) == 0)
+      return Error{etcd_.founders_file() + " does not list this node, and " + silence.message};
+    return EtcdFlags{"--initial-cluster-state=new", "--initial-cluster=" + joined(founders, ",")};
+  }
+
+  // The node's former member goes first, since etcd admits no member while another one is silent.
+  [[nodiscard]] Result<EtcdFlags> join(const EtcdMembers& members) {
+    std::size_t count = members.size();
+    for (const EtcdMember& former : members) {
+      if (former.name != etcd_.name() && former.peer_url != etcd_.peer_url()) continue;
+      if (membership_.answers(former))
+        return Error{"the member " + former.name + " still runs at " + former.client_url +
+                     "; stop driftlock-etcd there"};
+      if (const Result<EtcdMembers> left = membership_.remove(former); !left.ok())
+        return Error{"etcd keeps this node's former member: " + left.error().message};
+      --count;
+    }
+    if (count >= OwnEtcd::kMembersMax) return EtcdFlags();
+    const Result<EtcdMembers> all = membership_.add_learner(etcd_.peer_url());
+    if (!all.ok())
+      return Error{"etcd admits a member only while all its members run and vote: " +
+                   all.error().message};
+    // A majority has just confirmed that any data here belongs to no member.
+    std::error_code failed;
+    std::filesystem::remove_all(etcd_.data_directory() + "/member", failed);
+    if (failed) return Error{etcd_.data_directory() + ": " + failed.message()};
+    return flags_among(all.value());
+  }
+
+  [[nodiscard]] EtcdFlags flags_among(const EtcdMembers& members) const {
+    std::vector<std::string> all;
+    for (const EtcdMember& each : members)
+      all.push_back((each.peer_url == etcd_.peer_url() ? etcd_.name() : each.id) + "=" +
+                    each.peer_url);
+    return {"--initial-cluster-state=existing", "--initial-cluster=" + joined(all, ",")};
+  }
+
+  OwnEtcd etcd_;
+  std::string alone_file_;
+  std::vector<std::string> others_;
+  EtcdMembership membership_{etcd_};
+};
+
+// Returns only after a failure. The environment is empty, since ETCD_* may describe another etcd.
+Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
+  words.insert(
+      words.begin(),
+      {"etcd", "--name=" + etcd.name(), "--data-dir=" + etcd.data_directory(),
+       "--listen-client-urls=" + etcd.client_url(), "--advertise-client-urls=" + etcd.client_url(),
+       "--listen-peer-urls=" + etcd.peer_url(), "--initial-advertise-peer-urls=" + etcd.peer_url(),
+       "--initial-cluster-token=driftlock", "--quota-backend-bytes=2147483648",
+       "--auto-compaction-retention=1h", "--snapshot-count=10000", "--pre-vote", "--logger=zap",
+       "--log-level=warn"});
+  for (const std::string side : {"--", "--peer-"}) {
+    words.insert(
+        words.end(),
+        {side + "client-cert-auth", side + "trusted-ca-file=" + etcd.tls().authorities,
+         side + "cert-file=" + etcd.tls().certificate, side + "key-file=" + etcd.tls().key});
+  }
+  std::vector<char*> arguments;
+  for (std::string& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  std::string on_arm = "ETCD_UNSUPPORTED_ARCH=arm64";  // etcd 3.4 starts on arm64 only with this
+  const std::array<char*, 2> environment{on_arm.data(), nullptr};
+  execvpe("etcd", arguments.data(), environment.data());
+  return errno_error("cannot run etcd, which is in Debian's package etcd-server");
+}
+
+Status run_member(const std::string& config, const Report& report) {
+  Options options = default_options();
+  if (const auto wrong = read_options_file(options, config); !wrong.empty())
+    return Error{joined(wrong, "; ")};
+  const OwnEtcd etcd(options.cluster);
+  if (!etcd.is_used())
+    return Error{config + " has no cluster.etcd_authority_file, so this node runs no etcd"};
+  const Result<EtcdOptions> client = etcd_options(options.cluster);
+  if (!client.ok()) return client.error();
+  const std::string& directory = options.cluster.etcd_directory;
+  mkdir(directory.c_str(), 0700);
+  const Descriptor lock(open(directory.c_str(), O_RDONLY | O_DIRECTORY));  // etcd inherits it
+  struct stat status {};
+  if (!lock.is_open() || fstat(lock.get(), &status) != 0) return errno_error(directory);
+  if (status.st_uid != geteuid())
+    return Error{directory + " belongs to another user: run `systemctl start driftlock-etcd`"};
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+    return Error{"a member of etcd already runs in " + directory};
+  chmod(etcd.data_directory().c_str(), 0700);  // as etcd demands
+  if (Status renewed = renew_certificate(options.cluster); !renewed.ok()) return renewed;
+  MemberStart start(options.cluster, client->endpoints);
+  Result<EtcdFlags> flags = start.decide();
+  for (; !flags.ok(); flags = start.decide()) {
+    report.note("waiting to join: " + flags.error().message);
+    std::this_thread::sleep_for(std::chrono::seconds(2));
+  }
+  if (!flags->empty()) return become_etcd(etcd, flags.value());
+  report.note("etcd has enough members, so this node only needs its certificate");
+  return done();
+}
+
+}  // namespace
+
+void add_etcd_command(CommandSyntax& cluster) {
+  CommandSyntax& line =
+      cluster.command("etcd", "run this node's member of the cluster's own etcd, as its unit does");
+  const auto config = std::make_shared<std::string>("/etc/driftlock/driftlockd.toml");
+  line.option("--node-config", *config, "the node's file [/etc/driftlock/driftlockd.toml]");
+  line.runs([config](const Settings&, const Report& report) -> int {
+    const Status ran = run_member(*config, report);
+    return ran.ok() ? kExitOk : report.fail(kExitUsage, "etcd", ran.error().message);
+  });
+}
+
+}  // namespace driftlock::cli

@@ -1,0 +1,65 @@
+#include "src/node/admin/etcd_answers.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace driftlock {
+
+void judge_etcd_members(const EtcdMembers& members, Problems& problems) {
+  std::string text;
+  for (const EtcdMember& member : members) {
+    if (!member.is_silent && !member.is_learner) continue;
+    text += (text.empty() ? "etcd's member " : "; ") + member.name +
+            (member.name.empty() ? "at " : " at ") + member.peer_url +
+            (member.is_silent ? " does not answer" : " has no vote yet");
+  }
+  if (text.empty()) return;
+  problems.push_back({"etcd_member", Problem::Weight::kWarning, text,
+                      "stop no other machine; see `systemctl status driftlock-etcd` on that "
+                      "machine, or replace or remove its node"});
+}
+
+void judge_etcd_certificate(const Options& options, Problems& problems) {
+  const std::optional<OwnEtcd::Expiry> expiry = OwnEtcd(options.cluster).expiry();
+  if (!expiry || !expiry->is_near) return;
+  problems.push_back({"etcd_certificate",
+                      expiry->has_passed ? Problem::Weight::kStopsLocks : Problem::Weight::kWarning,
+                      expiry->text, expiry->remedy});
+}
+
+nlohmann::json with_etcd_files(const NodeView& view, nlohmann::json files) {
+  const Result<std::string> authority = OwnEtcd(view.options.cluster).read_authority();
+  if (!authority.ok()) return {{"error", authority.error().message}};
+  if (authority->empty()) return files;
+  files["etcd_authority"] = authority.value();
+  std::string endpoints;
+  for (const std::string& url : voter_urls(view.cluster->report().etcd_members))
+    endpoints += (endpoints.empty() ? "" : ",") + url;
+  if (!endpoints.empty()) files["options"]["cluster.etcd_endpoints"] = endpoints;
+  return files;
+}
+
+// The member may be left from a removal that etcd refused, or from a node that never started.
+void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::json& answer) {
+  if (answer.contains("error") && answer.value("reason", "") != "no_such_node") return;
+  EtcdMembers members = view.cluster->report().etcd_members;
+  auto found = std::ranges::find(members, OwnEtcd::name_of(node_id), &EtcdMember::name);
+  if (found == members.end() && !answer.contains("error"))
+    found = std::ranges::find(members, "", &EtcdMember::name);
+  if (found == members.end()) return;
+  const EtcdMember member = *found;
+  std::erase_if(members,
+                [&](const EtcdMember& each) { return each.is_silent || each.id == member.id; });
+  EtcdMembership etcd{OwnEtcd(view.options.cluster)};
+  Result<EtcdMembers> left = etcd.list(voter_urls(members));
+  if (left.ok() && std::ranges::count(left.value(), member.id, &EtcdMember::id) != 0)
+    left = etcd.remove(member);
+  answer = {{"removing", node_id}};
+  if (!left.ok()) {
+    answer["warning"] =
+        "etcd still has the node's member, so repeat the command: " + left.error().message;
+  } else if (left->size() < 3) {
+    answer["warning"] = "etcd has fewer than three members now, and stops if one of them fails";
+  }
+}
+
+}  // namespace driftlock

@@ -1,0 +1,18 @@
+// What health, `cluster add` and `cluster remove` know of the cluster's own etcd. Any control
+// thread.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "src/node/admin/health.hpp"
+
+namespace driftlock {
+
+void judge_etcd_members(const EtcdMembers& members, Problems& problems);
+void judge_etcd_certificate(const Options& options, Problems& problems);
+// Adds what a new node needs to join etcd to the answer of `node_files`.
+[[nodiscard]] nlohmann::json with_etcd_files(const NodeView& view, nlohmann::json files);
+// Removes a node's member after the node's own removal, and completes that removal's `answer`.
+void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::json& answer);
+
+}  // namespace driftlock

@@ -1,0 +1,121 @@
+#include "src/node/etcd/etcd_members.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "src/base/printable.hpp"
+#include "src/node/etcd/etcd_json.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr Nanoseconds kMemberCallNs = 2 * kSecond;
+constexpr auto kMembersListedEach = std::chrono::seconds(3);
+
+HttpCall member_call(const std::string& endpoint, const char* action,
+                     const nlohmann::json& request = nlohmann::json::object()) {
+  return {.url = endpoint + "/v3/cluster/member/" + action,
+          .body = request.dump(),
+          .timeout_ns = kMemberCallNs,
+          .on_end = [](const HttpResponse&) {}};
+}
+
+HttpCall version_call(const EtcdMember& member) {
+  return {.url = member.client_url + "/version", .timeout_ns = kMemberCallNs};
+}
+
+Result<EtcdMembers> members_in(const HttpResponse& response) {
+  if (!response.failure.empty()) return Error{response.failure};
+  if (response.status != 200) return Error{etcd_refusal(response.status, response.body)};
+  try {
+    const auto answer = nlohmann::json::parse(response.body);
+    EtcdMembers members;
+    for (const nlohmann::json& each : answer.at("members")) {
+      const auto first = [&each](const char* list) {
+        return each.contains(list) && !each[list].empty()
+                   ? printable(each[list].at(0).get<std::string>())
+                   : "";
+      };
+      members.push_back({each.at("ID").get<std::string>(), printable(each.value("name", "")),
+                         first("peerURLs"), first("clientURLs"), each.value("isLearner", false)});
+    }
+    return members;
+  } catch (const nlohmann::json::exception&) {
+    return Error{"etcd's answer is no list of members"};
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> voter_urls(const EtcdMembers& members) {
+  std::vector<std::string> urls;
+  for (const EtcdMember& member : members) {
+    if (!member.is_learner && !member.client_url.empty()) urls.push_back(member.client_url);
+  }
+  return urls;
+}
+
+HttpResponse EtcdMembership::await(HttpCall call) {
+  HttpResponse answer;
+  call.on_end = [&answer](const HttpResponse& response) { answer = response; };
+  http_.start(std::move(call));
+  while (http_.under_way() != 0) http_.wait({}, kSecond);
+  return answer;
+}
+
+Result<EtcdMembers> EtcdMembership::list(const std::vector<std::string>& endpoints) {
+  std::string trouble = "no other member of etcd answers";
+  for (const std::string& endpoint : endpoints) {
+    endpoint_ = endpoint;
+    Result<EtcdMembers> members = members_in(await(member_call(endpoint, "list")));
+    if (members.ok()) return members;
+    trouble += "; " + endpoint + ": " + members.error().message;
+  }
+  return Error{trouble};
+}
+
+bool EtcdMembership::answers(const EtcdMember& member) {
+  return !member.client_url.empty() && await(version_call(member)).status == 200;
+}
+
+Result<EtcdMembers> EtcdMembership::add_learner(const std::string& peer_url) {
+  return members_in(await(member_call(
+      endpoint_, "add", {{"peerURLs", nlohmann::json::array({peer_url})}, {"isLearner", true}})));
+}
+
+Result<EtcdMembers> EtcdMembership::remove(const EtcdMember& member) {
+  return members_in(await(member_call(endpoint_, "remove", {{"ID", member.id}})));
+}
+
+void EtcdMemberWatch::turn(HttpClient& http, const std::string& endpoint) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_at_) return;
+  next_at_ = now + kMembersListedEach;
+  HttpCall call = member_call(endpoint, "list");
+  call.on_end = [this, &http, endpoint](const HttpResponse& response) {
+    if (Result<EtcdMembers> listed = members_in(response); listed.ok())
+      take_list(http, endpoint, std::move(listed).value());
+  };
+  http.start(std::move(call));
+}
+
+void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, EtcdMembers listed) {
+  for (EtcdMember& member : listed) {
+    const auto known = std::ranges::find(members_, member.id, &EtcdMember::id);
+    member.is_silent = member.client_url.empty() || (known != members_.end() && known->is_silent);
+    if (member.client_url.empty()) continue;
+    HttpCall call = version_call(member);
+    call.on_end = [this, &http, endpoint, id = member.id](const HttpResponse& response) {
+      const auto asked = std::ranges::find(members_, id, &EtcdMember::id);
+      if (asked == members_.end()) return;
+      asked->is_silent = response.status != 200;
+      // etcd refuses the promotion while the learner is behind.
+      if (asked->is_learner && !asked->is_silent)
+        http.start(member_call(endpoint, "promote", {{"ID", id}}));
+    };
+    http.start(std::move(call));
+  }
+  members_ = std::move(listed);
+}
+
+}  // namespace driftlock

@@ -1,0 +1,59 @@
+// The members of the cluster's own etcd, by its JSON gateway. A new member joins as a learner,
+// which has no vote. So a member that never starts cannot cost etcd its majority.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "src/node/etcd/own_etcd.hpp"
+
+namespace driftlock {
+
+struct EtcdMember {
+  std::string id;
+  std::string name;  // empty: a learner that has never started
+  std::string peer_url;
+  std::string client_url;  // empty: the member has never started
+  bool is_learner = false;
+  bool is_silent = false;  // set only by EtcdMemberWatch
+};
+using EtcdMembers = std::vector<EtcdMember>;
+
+// The client URLs of the members that have a vote.
+[[nodiscard]] std::vector<std::string> voter_urls(const EtcdMembers& members);
+
+// Lists and changes the members. Every call blocks. Requires HttpClient::is_installed().
+class EtcdMembership {
+ public:
+  explicit EtcdMembership(const OwnEtcd& etcd) : http_(etcd.tls()) {}
+
+  // Asks the endpoints in turn. The changes below go to the endpoint that has answered.
+  [[nodiscard]] Result<EtcdMembers> list(const std::vector<std::string>& endpoints);
+  [[nodiscard]] bool answers(const EtcdMember& member);
+  // Both return the members after the change.
+  [[nodiscard]] Result<EtcdMembers> add_learner(const std::string& peer_url);
+  [[nodiscard]] Result<EtcdMembers> remove(const EtcdMember& member);
+
+ private:
+  [[nodiscard]] HttpResponse await(HttpCall call);
+
+  HttpClient http_;
+  std::string endpoint_;
+};
+
+// Follows the members without blocking, and gives a learner its vote once it has caught up.
+class EtcdMemberWatch {
+ public:
+  // `endpoint` has just answered a transaction, so its list is current.
+  void turn(HttpClient& http, const std::string& endpoint);
+  [[nodiscard]] const EtcdMembers& members() const { return members_; }
+
+ private:
+  void take_list(HttpClient& http, const std::string& endpoint, EtcdMembers listed);
+
+  std::chrono::steady_clock::time_point next_at_;
+  EtcdMembers members_;
+};
+
+}  // namespace driftlock

@@ -1,0 +1,236 @@
+"""`cluster init` without --etcd. A machine is a network namespace with its own /etc, /run and /var/lib, where the
+node's install script runs. The test starts the units' commands; tests/hil/etcd_test.py has systemd do that."""
+
+import json
+import pathlib
+import signal
+import sys
+import tomllib
+from typing import Any
+
+from harness import until
+from netns import Namespace, Process, run
+from service import Service, run_cases
+
+DAEMON, COMMAND = (pathlib.Path(each).resolve() for each in sys.argv[1:3])
+HOME = "/var/lib/driftlock-etcd"
+PACKAGED = f"""set -e; umask 022
+mount -t tmpfs none /run; mount -t tmpfs none /var/lib; mkdir /run/upper /run/work /run/bin
+mount -t overlay none -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc
+echo driftlock:x:64999:64999::/:/bin/false >>/etc/passwd
+printf '%s\\n' driftlock:x:64999: driftlock-lock:x:64998: driftlock-watch:x:64997:driftlock >>/etc/group
+mkdir -p /etc/driftlock; install -d -o driftlock -g driftlock /run/driftlock /var/lib/driftlock
+install {DAEMON} {COMMAND} "$(command -v etcd)" /run/bin
+echo booted; exec sleep infinity"""
+TRUSTING = ["--set", "clock.trust_unsynchronized=true"]
+
+
+class Machine:
+    def __init__(self, service: Service, number: int) -> None:
+        self.service, self.number, self.address = service, number, f"10.78.0.{number}"
+        network = service.enter_context(Namespace(f"own{number}"))
+        run(["ip", "link", "add", f"to{number}", "up", "master", "br0", "type", "veth", "peer", "name", "eth0",
+             "netns", network.name])
+        service.callback(run, ["ip", "link", "delete", f"to{number}"])
+        run(["sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up"], network)
+        system = service.enter_context(Process(["unshare", "--mount", "sh", "-c", PACKAGED], network))
+        system.wait_for("booted")
+        self._inside = ["nsenter", "--target", str(system.pid), "--mount", "--net", "env", "PATH=/run/bin:/usr/bin"]
+
+    def run(self, *command: object, check: bool = True) -> str:
+        return str(run([*self._inside, *map(str, command)], timeout_s=150, check=check))
+
+    def ask(self, *words: object) -> Any:
+        return json.loads(self.run("driftlock", "--json", *words, check=False).splitlines()[0])
+
+    def problems(self) -> dict[str, str]:
+        return {each["cause"]: each["text"] for each in self.ask("status")["problems"]}
+
+    def _unit(self, *command: str) -> Any:
+        return self.service.spawn([*self._inside, "setpriv", "--reuid=driftlock", "--regid=driftlock", "--init-groups",
+                                   *command])
+
+    def start_etcd(self) -> None:
+        self.etcd = self.service.nodes[f"{self.number}'s etcd"] = self._unit("driftlock", "cluster", "etcd")
+
+    def start(self) -> None:
+        self.start_etcd()
+        self.node = self.service.nodes[self.number] = self._unit("driftlockd")
+        self.node.wait_for("driftlockd ready")
+
+    def install(self, folder: pathlib.Path) -> None:
+        self.run(folder / "install", "--no-start")
+        self.start()
+
+    def kill(self) -> None:
+        for process in (self.etcd, self.node):
+            process.send_signal(signal.SIGKILL)
+            process.wait()
+
+    def wipe(self) -> None:
+        self.run("sh", "-c", f"rm -rf {HOME} /var/lib/driftlock/* /run/driftlock/* /etc/driftlock/*")
+
+    def etcdctl(self, *words: str) -> Any:
+        return json.loads(self.run("etcdctl", f"--endpoints=https://{self.address}:4790", f"--cacert={HOME}/ca.pem",
+                                   f"--cert={HOME}/node.pem", f"--key={HOME}/node.pem", "-w", "json", *words))
+
+    def leads(self) -> bool:
+        status = self.etcdctl("endpoint", "status")[0]["Status"]
+        return bool(status["leader"] == status["header"]["member_id"])
+
+    def voters(self) -> dict[str, int]:
+        return {each["peerURLs"][0]: each["ID"] for each in self.etcdctl("member", "list")["members"]
+                if not each.get("isLearner")}
+
+    def add(self, new: "Machine", *words: object) -> None:
+        folder = self.service.folder / f"added{new.number}"
+        self.run("driftlock", "cluster", "add", new.address, "-o", folder, *words)
+        new.install(next(folder.iterdir()))
+
+
+def settle(machines: list[Machine]) -> None:
+    first = machines[0]
+    until("all nodes are known", lambda: len(first.ask("cluster").get("nodes", [])) == len(machines))
+    first.run("driftlock", "cluster", "settled", "--wait", "120s")
+    until("all members vote", lambda: set(first.voters()) == {f"https://{each.address}:4791" for each in machines[:5]})
+    until("no member is missed", lambda: "etcd_member" not in first.problems())
+
+
+def found(service: Service, count: int = 3) -> list[Machine]:
+    run(["sh", "-ec", "ip link add br0 address 02:00:00:00:00:64 up type bridge; ip addr add 10.78.0.100/24 dev br0"])
+    service.callback(run, ["ip", "link", "delete", "br0"])
+    machines = [Machine(service, number + 1) for number in range(count)]
+    run([COMMAND, "cluster", "init", *(each.address for each in machines), "-o", service.folder / "made", *TRUSTING])
+    for each in machines:
+        each.install(service.folder / f"made/node{each.number}")
+    settle(machines)
+    machines[0].run("driftlock", "run", "first", "--wait", "100s", "--", "true")
+    return machines
+
+
+def keep_locks(machine: Machine) -> None:
+    for number in range(12):
+        machine.run("driftlock", "lock", f"kept{number}", "--detach", "--term", "1h", "--wait", "100s")
+
+
+def tokens(machine: Machine) -> dict[str, list[int]]:
+    return {lock["key"]: [each["token"] for each in lock["holders"]] for lock in machine.ask("holders")["locks"]}
+
+
+def case_the_leaders_machine_is_replaced(service: Service) -> None:
+    machines = found(service)
+    client = service.client(",".join(f"{each.address}:4780" for each in machines), key="made/client/client.key")
+    held = [client.lock(f"held{number}", wait=60) for number in range(60)]
+    keep_locks(machines[0])
+    [dead] = [each for each in machines if each.leads()]
+    machines.remove(dead)
+    run(["ip", "link", "set", f"to{dead.number}", "down"])
+    dead.kill()
+    until("status names the member", lambda: f"node{dead.number}" in machines[0].problems().get("etcd_member", ""))
+    assert f"{dead.address}:4790 does not answer" in machines[0].run("driftlock", "doctor", "--only=etcd", check=False)
+    machines.append(Machine(service, 4))
+    machines[0].add(machines[2], "--id", dead.number)
+    settle(machines)
+    assert all(each.still_held() for each in held) and len(tokens(machines[2])) == 72
+    said = machines[0].run("driftlock", "doctor", "--only=etcd")
+    assert "10.78.0.4:4790 is healthy" in said and "expires in 3649 days" in said, said
+    print(f"etcd's leader, node {dead.number}, was replaced: 60 held and 12 kept locks, none lost\n{said}")
+
+
+def case_certificates(service: Service) -> None:
+    [machine] = found(service, 1)
+    run([COMMAND, "cluster", "init", "10.78.0.1", "-o", service.folder / "other"])
+    for port in (4790, 4791):
+        curl = ["curl", "-sS", "--http1.1", "--cacert", f"{HOME}/ca.pem", f"https://10.78.0.1:{port}/version"]
+        assert "etcdserver" in machine.run(*curl, "--cert", f"{HOME}/node.pem")
+        for words in ([], ["--cert", service.folder / "other/node1/etcd-authority.pem"]):
+            said = machine.run(*curl, *words, check=False)
+            assert said.startswith("curl: (") and "etcdserver" not in said, said
+            print(port, "another certificate:" if words else "no certificate:", said, end="")
+    assert "another user" in machine.run("driftlock", "cluster", "etcd", check=False)
+    for days, text in ((10, "expires in 9 days"), (-1, "has expired")):
+        machine.run("sh", "-ec", f"""cd {HOME}
+            openssl req -new -key node.pem -subj /O=x | openssl x509 -req -days {days} \
+            -CA /etc/driftlock/etcd-authority.pem >short; openssl pkey -in node.pem >>short; cat short >node.pem""")
+        until(text, lambda text=text: text in machine.problems().get("etcd_certificate", ""))
+        assert text in machine.run("driftlock", "doctor", "--only=etcd", check=False)
+    machine.etcd.stop()
+    machine.start_etcd()
+    until("the restart has renewed it", lambda: not {"etcd", "etcd_certificate"} & set(machine.problems()))
+
+
+def case_nodes_come_and_go(service: Service) -> None:
+    machines = found(service, 1)
+    for number in (2, 3):
+        machines.append(Machine(service, number))
+        machines[0].add(machines[-1])
+        settle(machines)
+    first, second, third = machines
+    assert "stop it first" in second.run("driftlock", "cluster", "remove", 1, check=False)
+    first.node.stop(30)
+    until("it is removed", lambda: "fewer than three" in second.run("driftlock", "cluster", "remove", 1, check=False))
+    assert first.etcd.wait() == 0, "systemd would start the member again"
+    settle([second, third])
+    first.start()
+    settle([second, third, first])
+
+
+def case_a_founder_that_lost_its_disk_gets_a_new_id(service: Service) -> None:
+    machines = found(service)
+    before = set(machines[0].voters().values())
+    machines[2].kill()
+    machines[2].wipe()
+    machines[2].install(service.folder / "made/node3")
+    until("a new member votes", lambda: set(machines[0].voters().values()) - before)
+    settle(machines)
+
+
+def case_the_majority_is_lost(service: Service) -> None:
+    survivor, *dead = found(service)
+    keep_locks(survivor)
+    before = tokens(survivor)
+    for each in dead:
+        each.kill()
+    survivor.run("touch", f"{HOME}/alone")
+    survivor.etcd.stop(30)
+    survivor.start_etcd()
+    for each in dead:
+        until("it is removed", lambda each=each: "removing" in survivor.ask("cluster", "remove", each.number))
+        until("it is gone", lambda each=each: each.address not in str(survivor.ask("cluster")["nodes"]))
+    settle([survivor])
+    assert tokens(survivor) == before
+
+
+def case_everything_is_restored(service: Service) -> None:
+    machines = found(service)
+    keep_locks(machines[0])
+    before = tokens(machines[0])
+    machines[0].run("driftlock", "backup", service.folder / "backup")
+    for each in machines:
+        each.kill()
+        each.wipe()
+    for each in machines:
+        each.run("driftlockd", "--restore", service.folder / "backup", "--as-node", each.number)
+        each.start()
+    settle(machines)
+    assert tokens(machines[1]) == before
+
+
+def case_six_nodes_in_place_beside_another_etcd(service: Service) -> None:
+    service.start_etcd()
+    before, made = service.etcd_status(), service.folder / "made"
+    said = run([COMMAND, "cluster", "init", "--in-place", "-o", made, *TRUSTING,
+                *(f"127.0.0.{number}" for number in range(1, 7))])
+    programs = {"driftlock": COMMAND, "driftlockd": DAEMON}
+    steps = [line.split() for line in said.splitlines() if line.startswith("  ")]
+    started = [service.spawn(["env", f"ETCD_DATA_DIR={service.folder}/etcd", programs[name], *words])
+               for name, *words in steps]
+    started[-2].wait_for("only needs its certificate", 120)
+    assert started[-2].wait() == 0
+    run([COMMAND, "--admin", made / "node6/admin.sock", "cluster", "settled", "--wait", "120s"], timeout_s=150)
+    assert tomllib.loads((made / "node6/driftlockd.toml").read_text())["cluster"]["etcd_endpoints"].count(":4790") == 5
+    assert service.etcd_status() == before
+
+
+if __name__ == "__main__":
+    run_cases(globals())
