@@ -14,6 +14,7 @@ from container import check_container
 from first_release import check_first_release, first_packages
 from fresh_root import Root, Service, run, skip
 from programs import check_programs
+from released_libraries import check_released_libraries
 
 PACKAGES = ["driftlockd", "driftlock", "libdriftlock1", "libdriftlock-dev", "driftlock-python"]
 
@@ -33,7 +34,16 @@ def make_release(top, build, root):
     """Of the last commit. Its version, and its packages."""
     source, output = root.path / "packages/source", root.path / "packages/release"
     run("git", "-c", "safe.directory=*", "clone", "--no-tags", "--no-local", top, source)
-    run(source / "tools/release", "--build", build, "--output", output,
+    portable = pathlib.Path(f"{build}-portable")
+    if shutil.which("micromamba"):
+        run(top / "tools/portable/cross-build", portable)
+    else:
+        print("NOT CHECKED: the libraries for glibc 2.28 and musl, whose compilers micromamba installs", flush=True)
+        portable = root.path / "packages/portable"
+        portable.mkdir()
+        (portable / "glibc").symlink_to(build)
+        run("ninja", "-C", build, "portable")
+    run(source / "tools/release", "--build", build, "--portable", portable, "--output", output,
         env={**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym"})
     checked = run("sha256sum", "--check", "SHA256SUMS", cwd=output)
     assert checked.count(".deb: OK") == len(PACKAGES) and ".tar.gz: OK" in checked, checked
@@ -43,6 +53,8 @@ def make_release(top, build, root):
                  env={"PYTHONPATH": root.path / "packages/wheel"})
     assert "wheel/driftlock/lib/libdriftlock" in loaded and "libsodium" not in loaded, loaded
     assert ".jar: OK" in checked and ".pom: OK" in checked and ".tgz: OK" in checked, checked
+    if shutil.which("micromamba"):
+        check_released_libraries(top, build, output, portable)
     packages = sorted(output.glob("*.deb"))
     print(checked + run("lintian", "--allow-root", "--fail-on", "error", *packages), flush=True)
     return re.search(r"_([\d.]+)-", checked)[1], [f"/packages/release/{path.name}" for path in packages]
@@ -87,7 +99,7 @@ def check_contents(root):
 def check_unit(root):
     said = root.call("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/driftlockd.service",
                      "/lib/systemd/system/driftlock-probe@.service", "/lib/systemd/system/driftlock-agent.service",
-                     check=False)
+                     "/lib/systemd/system/driftlock-etcd.service", check=False)
     about_ours = [line for line in said.splitlines() if "driftlock" in line]
     assert not about_ours, said
     rated = root.call("systemd-analyze", "security", "--offline=true", "driftlockd.service",

@@ -3,6 +3,7 @@
 const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
+const { systemName } = require("./lib/system.js");
 
 if (process.platform !== "linux") process.exit(0); // the package's first call says what is supported
 
@@ -18,7 +19,7 @@ function pkgConfig(...options) {
   }
 }
 
-const folder = path.join(__dirname, "native", `${process.platform}-${process.arch}`);
+const folder = path.join(__dirname, "native", systemName());
 const paths = pkgConfig("--libs-only-L").map((option) => `-Wl,-rpath,${option.slice(2)}`);
 fs.mkdirSync(folder, { recursive: true });
 execFileSync(

@@ -3,6 +3,7 @@
 const fs = require("node:fs");
 const path = require("node:path");
 const { LockError } = require("./errors.js");
+const { systemName } = require("./system.js");
 
 /** @typedef {(error: LockError | null, result: any) => boolean | void} Listener Returns true if more answers follow. */
 
@@ -18,10 +19,7 @@ const waitingForThread = new Set();
 /** @param {string} file */
 function adviceFor(file) {
   if (process.platform !== "linux") return "it runs only on Linux, so run this program in a container";
-  if (fs.readFileSync("/proc/self/maps", "utf8").includes("ld-musl-")) {
-    return "a release's addon needs glibc, not musl as on Alpine; use an image such as node:slim";
-  }
-  if (fs.existsSync(path.join(file, "../.."))) return "install the package from git";
+  if (fs.existsSync(path.join(file, "../.."))) return "a release needs glibc 2.28 or musl 1.2; or install the package from git";
   return "with a bundler, keep the package out of the bundle (esbuild: --external:driftlock), and ship node_modules/driftlock";
 }
 
@@ -30,7 +28,7 @@ function adviceFor(file) {
  * @returns {import("./addon.js").Addon}
  */
 function load() {
-  const folder = process.env.DRIFTLOCK_NATIVE || path.join(__dirname, "../native", `${process.platform}-${process.arch}`);
+  const folder = process.env.DRIFTLOCK_NATIVE || path.join(__dirname, "../native", systemName());
   const file = path.resolve(folder, "driftlock_addon.node");
   // Not require(), whose cache a test runner may clear: each copy of this module needs an instance of its own.
   const loaded = { exports: /** @type {import("./addon.js").Addon} */ ({}) };

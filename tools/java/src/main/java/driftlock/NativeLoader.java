@@ -42,15 +42,13 @@ final class NativeLoader {
   }
 
   private static String advice() {
-    if (runsOnMusl()) {
-      return "The library needs glibc, not musl as on Alpine";
-    }
-    return "java.io.tmpdir must be writable and not noexec; or name a folder with " + FILES
+    return "A release's jar needs glibc 2.28 or musl 1.2. "
+        + "java.io.tmpdir must be writable and not noexec; or name a folder with " + FILES
         + " in the property driftlock.native";
   }
 
   private static void loadFromJar() throws IOException {
-    String system = "linux-" + System.getProperty("os.arch");
+    String system = "linux-" + System.getProperty("os.arch") + (runsOnMusl() ? "-musl" : "");
     Path folder = Files.createTempDirectory("driftlock").toAbsolutePath(); // only its owner may enter it
     try {
       for (String name : FILES) {
