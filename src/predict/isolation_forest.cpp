@@ -9,9 +9,8 @@
 #include <utility>
 
 namespace driftlock {
-namespace {
 
-// `count` different indices below `rows`, by a partial Fisher-Yates shuffle.
+// A partial Fisher-Yates shuffle.
 std::vector<std::uint32_t> sample_of(std::size_t rows, std::size_t count, Random& random) {
   std::vector<std::uint32_t> indices(rows);
   std::iota(indices.begin(), indices.end(), 0U);
@@ -22,8 +21,6 @@ std::vector<std::uint32_t> sample_of(std::size_t rows, std::size_t count, Random
   indices.resize(count);
   return indices;
 }
-
-}  // namespace
 
 double mean_search_path(std::size_t n) {
   if (n <= 1) return 0.0;
@@ -127,22 +124,6 @@ void walk_all(std::span<const IsolationTree> trees, std::span<const double> row,
 }
 
 }  // namespace
-
-IsolationForest::IsolationForest(const Matrix& data, std::uint64_t seed, std::size_t trees,
-                                 std::size_t sample)
-    : trees_(trees), normal_path_(mean_search_path(std::min(sample, data.rows()))) {
-  Random random(seed);
-  for (IsolationTree& tree : trees_) {
-    auto rows = sample_of(data.rows(), sample, random);
-    tree.grow(data, rows, random);
-  }
-}
-
-double IsolationForest::score(std::span<const double> row) const {
-  double length = 0.0;
-  walk_all(trees_, row, [&](std::size_t, double path) { length += path; });
-  return std::exp2(-length / static_cast<double>(trees_.size()) / normal_path_);
-}
 
 StreamingForest::StreamingForest(std::size_t columns, std::uint64_t seed, std::size_t window,
                                  std::size_t trees, std::size_t sample)

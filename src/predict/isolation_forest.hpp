@@ -1,4 +1,4 @@
-// Isolation Forest, batch and streaming. A point that random cuts separate from a sample after few
+// Isolation Forest, streaming. A point that random cuts separate from a sample after few
 // cuts is anomalous: score = 2^(-mean path length / c(n)), c(n) = 2 H(n-1) - 2 (n-1)/n, the mean
 // path of an unsuccessful search in a binary tree of n. Higher is more anomalous, in (0, 1).
 // Source: F. T. Liu, K. M. Ting, Z.-H. Zhou, "Isolation Forest", ICDM 2008.
@@ -58,16 +58,9 @@ class IsolationTree {
 // Mean path length of an unsuccessful search among n.
 [[nodiscard]] double mean_search_path(std::size_t n);
 
-class IsolationForest {
- public:
-  IsolationForest(const Matrix& data, std::uint64_t seed, std::size_t trees = kForestTrees,
-                  std::size_t sample = kForestSample);
-  [[nodiscard]] double score(std::span<const double> row) const;
-
- private:
-  std::vector<IsolationTree> trees_;
-  double normal_path_;
-};
+// `count` different indices below `rows`.
+[[nodiscard]] std::vector<std::uint32_t> sample_of(std::size_t rows, std::size_t count,
+                                                   Random& random);
 
 // The streaming form: it remembers the last `window` points and regrows its oldest tree over a
 // sample of them after every window / trees points, so that a tree is never older than one window.

@@ -4,10 +4,10 @@
 
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/one_class_svm.hpp"
-#include "src/predict/tail_calibrator.hpp"
 #include "tools/eval/methods/batch_detectors.hpp"
 #include "tools/eval/methods/combined_score.hpp"
 #include "tools/eval/methods/evaluation.hpp"
+#include "tools/eval/methods/tail_calibrator.hpp"
 
 namespace driftlock {
 namespace predict_detector_test {

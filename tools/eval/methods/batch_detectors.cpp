@@ -29,6 +29,26 @@ svm_parameter parameters(double nu, std::size_t columns) {
 
 }  // namespace
 
+IsolationForest::IsolationForest(const Matrix& data, std::uint64_t seed, std::size_t trees,
+                                 std::size_t sample)
+    : trees_(trees), normal_path_(mean_search_path(std::min(sample, data.rows()))) {
+  Random random(seed);
+  for (IsolationTree& tree : trees_) {
+    auto rows = sample_of(data.rows(), sample, random);
+    tree.grow(data, rows, random);
+  }
+}
+
+double IsolationForest::score(std::span<const double> row) const {
+  double length = 0.0;
+  for (const IsolationTree& tree : trees_) {
+    double path = 0.0;
+    IsolationTree::path_lengths({&tree, 1}, row, {&path, 1});
+    length += path;
+  }
+  return std::exp2(-length / static_cast<double>(trees_.size()) / normal_path_);
+}
+
 Standardizer::Standardizer(const Matrix& data) : means_(data.columns()), scales_(data.columns()) {
   const auto rows = static_cast<double>(data.rows());
   for (std::size_t column = 0; column < data.columns(); ++column) {

@@ -9,9 +9,20 @@
 
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/matrix.hpp"
-#include "src/predict/tail_calibrator.hpp"
+#include "tools/eval/methods/tail_calibrator.hpp"
 
 namespace driftlock {
+
+class IsolationForest {
+ public:
+  IsolationForest(const Matrix& data, std::uint64_t seed, std::size_t trees = kForestTrees,
+                  std::size_t sample = kForestSample);
+  [[nodiscard]] double score(std::span<const double> row) const;
+
+ private:
+  std::vector<IsolationTree> trees_;
+  double normal_path_;
+};
 
 // Subtracts the mean and divides by the deviation, column by column.
 class Standardizer {

@@ -12,7 +12,7 @@
 #include "src/predict/isolation_forest.hpp"
 #include "src/predict/matrix.hpp"
 #include "src/predict/one_class_svm.hpp"
-#include "src/predict/tail_calibrator.hpp"
+#include "tools/eval/methods/tail_calibrator.hpp"
 
 namespace driftlock {
 

@@ -6,6 +6,7 @@ methods_lib = static_library('driftlock_methods',
   'contention_trace.cpp',
   'evaluation.cpp',
   'liveness.cpp',
+  'tail_calibrator.cpp',
   include_directories: root_include,
   dependencies: [predict_dep, svm_dep])
 methods_dep = declare_dependency(link_with: methods_lib, dependencies: predict_dep)

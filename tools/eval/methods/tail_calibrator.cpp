@@ -1,4 +1,4 @@
-#include "src/predict/tail_calibrator.hpp"
+#include "tools/eval/methods/tail_calibrator.hpp"
 
 #include <algorithm>
 #include <cmath>
