@@ -159,6 +159,7 @@ const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) 
     count(score);
     if (score.suspect && score.warning && score.warning->cause == score.cause) ++forecast_suspects;
   }
+  if (summary_.failing != 0) rule_out_successors();
   const std::uint64_t scored = summary_.profiles - summary_.warming;
   if (scored > 0) summary_.score_mean /= static_cast<double>(scored);
   summary_.self_suspect = scored >= options_.self_clients &&
@@ -222,6 +223,19 @@ void Predictor::end_runs() {
     each = is_gone ? pasts_.erase(each) : std::next(each);
   }
   failed_lives_.clear();
+}
+
+void Predictor::rule_out_successors() {
+  std::unordered_map<LockPrint, const RunWatch*> holders;
+  for (const ClientScore& score : scores_) {
+    const RunWatch* run = score.is_failing ? pasts_[score.session_id].run.get() : nullptr;
+    if (run != nullptr && run->signs().holds != 0) holders[run->signs().lock] = run;
+  }
+  for (ClientScore& score : scores_) {
+    const RunWatch* run = pasts_[score.session_id].run.get();
+    const auto holder = run != nullptr ? holders.find(run->signs().lock) : holders.end();
+    score.is_no_successor = holder != holders.end() && run->shares_trouble_of(*holder->second);
+  }
 }
 
 float Predictor::threshold() const {

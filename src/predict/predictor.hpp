@@ -108,6 +108,7 @@ class Predictor {
   void take(const ClientSample& sample, Past& past);
   void follow_run(const ClientSample& sample, Past& past);
   void end_runs();
+  void rule_out_successors();
   [[nodiscard]] ClientScore score_of(const ClientSample& sample, Past& past);
   void sum_trends(const ClientTrends& trends, ClientScore& score);
   void compare_with_peers(Past& past, ClientScore& score);

@@ -318,18 +318,22 @@ void RenewalPolicy::take_scores(std::span<const ClientScore> scores) {
 // The order is repeated with each scoring: its push may be lost, and a waiter may come later.
 void RenewalPolicy::take_failing(std::span<const ClientScore> scores) {
   if (options_.mode == PredictionMode::kOff) return;
+  const auto earlier_orders = std::ssize(orders_);
   for (const ClientScore& score : scores) {
     if (score.index >= watches_.size()) continue;
     Watch& watch = watches_[score.index];
     // A waiter is watched only from its first renewal on.
     const bool is_of_another = watch.session_id != 0 && watch.session_id != score.session_id;
-    if (is_of_another || (!score.is_failing && !watch.is_failing)) continue;
-    watch.is_failing = score.is_failing;
-    watch.asked_to_step_down &= score.is_failing;
-    orders_.push_back({.session_id = score.session_id,
-                       .session = score.index,
-                       .kind = score.is_failing ? OrderKind::kStepDown : OrderKind::kRecovered,
-                       .rehearsal = options_.mode != PredictionMode::kAct});
+    const bool is_failing = score.is_failing || score.is_no_successor;
+    if (is_of_another || (!is_failing && !watch.is_failing)) continue;
+    watch.is_failing = is_failing;
+    watch.asked_to_step_down &= is_failing;
+    // The lcore must know of an unfit waiter before it asks the holder.
+    orders_.insert(score.is_no_successor ? orders_.begin() + earlier_orders : orders_.end(),
+                   {.session_id = score.session_id,
+                    .session = score.index,
+                    .kind = is_failing ? OrderKind::kStepDown : OrderKind::kRecovered,
+                    .rehearsal = options_.mode != PredictionMode::kAct});
   }
 }
 

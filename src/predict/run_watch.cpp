@@ -102,6 +102,22 @@ void RunWatch::add(const RunSigns& signs, const ClientTrends& trends, const Feat
   warning_ = gravest;
 }
 
+// Reports name no device or control group. A limit that is as large and as full is no better
+// anyway.
+bool RunWatch::shares_trouble_of(const RunWatch& holder) const {
+  const std::optional<Warning>& trouble = holder.warning_;
+  if (!trouble || !trouble->forecast || trouble->resource >= kKernelResources || last_.holds != 0)
+    return false;
+  const Amount& own = last_.usage.amount(trouble->resource);
+  const Amount& theirs = trouble->amount;
+  const float limit = std::abs(own.limit);  // negative for a disk that the run has not written to
+  const bool can_be_shared = trouble->cause == Feature::kDisk || trouble->cause == Feature::kMemory;
+  // Two hosts may read a network's disk seconds apart.
+  const float slack = trouble->cause == Feature::kDisk ? 0.1F : 0.02F;
+  return can_be_shared && std::abs(limit - theirs.limit) <= slack * limit &&
+         own.used >= theirs.used - slack * limit;
+}
+
 Warning RunWatch::about(std::size_t resource) const {
   Warning warning;
   warning.cause = cause_of(resource);

@@ -52,6 +52,9 @@ class RunWatch {
   // The gravest warning by the last report.
   [[nodiscard]] const std::optional<Warning>& warning() const { return warning_; }
 
+  // Whether this run is a waiter under the limit that `holder` is failing at.
+  [[nodiscard]] bool shares_trouble_of(const RunWatch& holder) const;
+
   // Takes an agent's report. `trends` has taken its host's signs already.
   void add(const RunSigns& signs, const ClientTrends& trends, const FeatureSet& features,
            Experience& experience);

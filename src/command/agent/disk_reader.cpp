@@ -47,12 +47,12 @@ bool writes_files(const std::string& folder) {
 // The limit leaves out the blocks that are reserved for root, as df(1) does.
 Amount read_disk(pid_t process) {
   const std::string folder = "/proc/" + std::to_string(process);
-  if (!writes_files(folder)) return {};  // a full disk harms only its writers
   struct statvfs disk {};
   if (statvfs((folder + "/cwd").c_str(), &disk) != 0 || (disk.f_flag & ST_RDONLY) != 0) return {};
   const std::uint64_t used = disk.f_blocks - disk.f_bfree;
+  const float sign = writes_files(folder) ? 1.0F : -1.0F;  // a full disk harms only its writers
   return {static_cast<float>(used * disk.f_frsize),
-          static_cast<float>((used + disk.f_bavail) * disk.f_frsize)};
+          sign * static_cast<float>((used + disk.f_bavail) * disk.f_frsize)};
 }
 
 }  // namespace

@@ -23,7 +23,8 @@ class DiskReader {
   DiskReader& operator=(const DiskReader&) = delete;
 
   void begin_round();
-  // No limit if there is no fresh reading, or if the process has written next to nothing.
+  // No limit if there is no fresh reading. The limit is negative if the process has written next to
+  // nothing.
   [[nodiscard]] Amount disk_of(pid_t process);
 
  private:

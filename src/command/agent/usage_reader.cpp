@@ -80,7 +80,8 @@ ProcessUsage UsageReader::usage_of(std::span<const ProcessStatus> tree) {
     keep_fullest(usage[Resource::kDescriptors], count_descriptors(each.pid),
                  number_after(limits, "Max open files"));
     const Amount disk = disks_.disk_of(each.pid);
-    if (disk.share() > usage[Resource::kDisk].share()) usage[Resource::kDisk] = disk;
+    if (each.pid == root.pid || disk.share() > usage[Resource::kDisk].share())
+      usage[Resource::kDisk] = disk;
     threads_max = std::max(threads_max, number_after(limits, "Max processes"));
     resident_bytes += each.resident_bytes;
     usage.threads += static_cast<std::uint32_t>(each.threads);

@@ -323,6 +323,29 @@ TEST_F(Runs, NumbersThatNoAgentWouldSendAreHarmless) {
   }
 }
 
+TEST(Successors, AWaiterOnTheSameFullDiskIsNone) {
+  Predictor predictor({}, {});
+  std::array<ClientSample, 4>
+      samples;  // the holder; waiters on its disk, elsewhere, for another lock
+  for (int at = 1; at < 100; ++at) {
+    for (std::size_t i = 0; i < samples.size(); ++i) {
+      samples[i].session_id = i + 1;
+      samples[i].at_ns = at * kSecond;
+      RunSigns& run = samples[i].run;
+      run.lock = run.usage.kernel.process = i == 3 ? 2 : 1;
+      run.holds = i == 0 ? 1 : 0;
+      run.usage.kernel.set_age(at);
+      run.usage.kernel[Resource::kDisk] = {static_cast<float>(i == 2 ? 30 : at),
+                                           i == 0 ? 100.0F : -100.0F};
+    }
+    predictor.judge(samples);
+  }
+  for (std::size_t i = 0; i < samples.size(); ++i) {
+    EXPECT_EQ(predictor.scores()[i].is_failing, i == 0);
+    EXPECT_EQ(predictor.scores()[i].is_no_successor, i == 1);
+  }
+}
+
 TEST(RunMemory, RecordsMergeAlikeInAnyOrderAndStayBounded) {
   std::array<RunRecord, 3> records{
       {{.subject = 1, .run = 1, .noted_tai_ns = 3, .peak = 0.9F, .age_s = 50},
