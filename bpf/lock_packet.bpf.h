@@ -14,7 +14,8 @@
 
 // Set before loading, constants to the verifier.
 const volatile uint16_t udp_port = 4780;  // the first of the node's ports
-const volatile uint16_t udp_ports = 1;    // one for each of its lcores
+const volatile uint16_t udp_ports = 1;    // one for each of its lcores; 0: any port
+const volatile uint8_t is_bare_ip = 0;    // packets have no Ethernet header
 
 enum {
   ETHERNET_BYTES = 14,
@@ -134,6 +135,11 @@ static __always_inline uint16_t skip_tags(const uint8_t* data, const uint8_t* en
   return type;
 }
 
+static __always_inline uint16_t type_of_bare_ip(const uint8_t* data, const uint8_t* end) {
+  if (data + sizeof(struct ipv4_header) > end) return 0;
+  return *data >> 4 == 6 ? bpf_htons(ETHERNET_TYPE_IPV6) : bpf_htons(ETHERNET_TYPE_IPV4);
+}
+
 static __always_inline void describe_header(const struct udp_and_lock_header* header,
                                             struct lock_packet* packet) {
   packet->session_id = header->session_id;
@@ -157,7 +163,11 @@ static __always_inline enum lock_verdict describe_lock(const void* udp, int is_f
                                                        struct lock_packet* packet) {
   const struct udp_and_lock_header* header = udp;
   if ((const uint8_t*)header + UDP_BYTES > end) return LOCK_SHORT;
-  if (!is_node_port(header->destination_port) && !is_node_port(header->source_port)) {
+  if (!udp_ports) {  // the header alone tells a client's traffic from other datagrams
+    if (is_fragment) return LOCK_OTHER;
+    if ((const uint8_t*)(header + 1) > end) return LOCK_SHORT;
+    if (header->magic != WIRE_MAGIC || header->kind > WIRE_KIND_ERROR) return LOCK_OTHER;
+  } else if (!is_node_port(header->destination_port) && !is_node_port(header->source_port)) {
     return LOCK_OTHER;
   }
   if (is_fragment) return LOCK_FRAGMENT;
@@ -224,8 +234,8 @@ static __always_inline enum lock_verdict find_in_ipv6(const struct ipv6_header* 
 
 static __always_inline enum lock_verdict find_lock(const uint8_t* data, const uint8_t* end,
                                                    struct lock_packet* packet) {
-  uint32_t at;
-  const uint16_t type = skip_tags(data, end, &at);
+  uint32_t at = 0;
+  const uint16_t type = is_bare_ip ? type_of_bare_ip(data, end) : skip_tags(data, end, &at);
   const void* ip = data + at;
   if (type == bpf_htons(ETHERNET_TYPE_IPV4)) return find_in_ipv4(ip, end, packet);
   return type == bpf_htons(ETHERNET_TYPE_IPV6) ? find_in_ipv6(ip, end, packet) : LOCK_OTHER;

@@ -3,11 +3,12 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <net/if.h>
+#include <net/if_arp.h>
+#include <sys/ioctl.h>
 
 #include <algorithm>
 #include <bit>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <utility>
 
@@ -29,17 +30,13 @@ Error failed(const std::string& what, int error) {
   return Error{"probe: " + what + ": " + std::strerror(error) + advice};
 }
 
-constexpr int kEthernet = 1;    // ARPHRD_ETHER
-constexpr int kLoopback = 772;  // ARPHRD_LOOPBACK
-
+// An ARPHRD_ constant. open() reports an interface that does not exist.
 int type_of(const std::string& interface) {
-  const std::string path = "/sys/class/net/" + interface + "/type";
-  std::FILE* file = std::fopen(path.c_str(), "re");
-  if (file == nullptr) return kEthernet;  // no sysfs here; if it is none, nothing is found
-  int type = 0;
-  const bool read = std::fscanf(file, "%d", &type) == 1;
-  std::fclose(file);
-  return read ? type : kEthernet;
+  ifreq request{};
+  interface.copy(request.ifr_name, IFNAMSIZ - 1);
+  const Descriptor kernel(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  return ioctl(kernel.get(), SIOCGIFHWADDR, &request) == 0 ? request.ifr_hwaddr.sa_family
+                                                           : ARPHRD_ETHER;
 }
 
 }  // namespace
@@ -74,23 +71,24 @@ Result<std::unique_ptr<Probe>> Probe::open(const std::string& interface, ProbeHo
 Result<std::unique_ptr<Probe>> Probe::attach(const std::string& interface,
                                              const ProbeOptions& options) {
   const int type = type_of(interface);
-  if (type != kEthernet && type != kLoopback) {
-    return Error{"probe: '" + interface +
-                 "' has no Ethernet header; name the interface that carries it"};
+  const bool is_bare_ip = type == ARPHRD_NONE || type == ARPHRD_RAWIP;  // tun, WireGuard, modems
+  if (type != ARPHRD_ETHER && type != ARPHRD_LOOPBACK && !is_bare_ip) {
+    return Error{"probe: '" + interface + "' carries neither Ethernet frames nor bare IP packets"};
   }
-  if (type == kLoopback && options.hook == ProbeHook::kXdp) {
-    return Error{"probe: loopback has no XDP; use tc"};
+  if (type != ARPHRD_ETHER && options.hook == ProbeHook::kXdp) {
+    return Error{"probe: " + (is_bare_ip ? interface : "loopback") + " has no XDP; use tc"};
   }
   Result<std::unique_ptr<Probe>> opened = open(interface, options.hook);
   if (!opened.ok()) return opened;
   std::unique_ptr<Probe> probe = std::move(opened).value();
+  probe->skeleton_->rodata->is_bare_ip = is_bare_ip;
   if (Status loaded = probe->load(options); !loaded) return loaded.error();
   if (options.hook == ProbeHook::kXdp) {
     if (Status in = probe->attach_xdp(probe->skeleton_->progs.lock_xdp); !in) return in.error();
   }
-  auto tc =
-      TcHook::attach(probe->interface_index_, bpf_program__fd(probe->skeleton_->progs.lock_probe),
-                     options.hook == ProbeHook::kTc && type != kLoopback);
+  auto tc = TcHook::attach(
+      probe->interface_index_, bpf_program__fd(probe->skeleton_->progs.lock_probe),
+      options.hook == ProbeHook::kTc && type != ARPHRD_LOOPBACK, options.prefers_tcx);
   if (!tc.ok()) return Error{"probe: attaching to '" + interface + "': " + tc.error().message};
   probe->tc_ = std::move(tc).value();
   return probe;

@@ -31,11 +31,12 @@ const char* to_string(ProbeHook hook);
 struct ProbeOptions {
   ProbeHook hook = ProbeHook::kTc;  // or kXdp
   std::uint16_t udp_port = 4780;
-  std::uint16_t udp_ports = 1;       // from udp_port up
+  std::uint16_t udp_ports = 1;       // from udp_port up; 0: any port
   std::uint32_t clients_max = 4096;  // about 1.9 KB of kernel memory each
   std::uint32_t flights_max =
       16384;                        // requests without an answer yet; rounded up to a power of two
   std::uint32_t sample_every = 64;  // one event per this many replies, per processor; 0 = none
+  bool prefers_tcx = false;         // see TcHook::attach()
 };
 
 // What the kernel says a packet costs. Counted only if kernel.bpf_stats_enabled is 1, and with the

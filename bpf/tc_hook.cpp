@@ -58,10 +58,12 @@ TcHook::TcHook(int interface_index, int program, bool ingress)
   if (ingress) ways_.push_back(true);
 }
 
-Result<std::unique_ptr<TcHook>> TcHook::attach(int interface_index, int program, bool ingress) {
+Result<std::unique_ptr<TcHook>> TcHook::attach(int interface_index, int program, bool ingress,
+                                               bool prefers_tcx) {
   for (const TcFilter& left : abandoned_probe_filters(interface_index))
     set_filter(interface_index, left.ingress, left.handle);
   std::unique_ptr<TcHook> hook(new TcHook(interface_index, program, ingress));
+  if (prefers_tcx && hook->link_to_tcx()) return hook;
   while (!hook->claim_.is_open() && hook->handle_ < kProbesMax)
     hook->claim_ = claim_filter_handle(interface_index, ++hook->handle_);
   if (!hook->claim_.is_open())

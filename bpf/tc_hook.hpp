@@ -15,8 +15,10 @@ namespace driftlock {
 class TcHook {
  public:
   // Attaches to egress, and to ingress if `ingress`. Removes the filters of killed probes.
+  // `prefers_tcx`: goes to tcx at once if the kernel has it, which leaves the interface's queues
+  // alone.
   [[nodiscard]] static Result<std::unique_ptr<TcHook>> attach(int interface_index, int program,
-                                                              bool ingress);
+                                                              bool ingress, bool prefers_tcx);
   ~TcHook() { remove_filters(); }
   TcHook(const TcHook&) = delete;
   TcHook& operator=(const TcHook&) = delete;

@@ -204,13 +204,13 @@ Result<ProbeOptions> probe_options(const InterfaceSettings& settings) {
   const std::size_t dash = settings.ports.find('-');
   const int first = std::atoi(settings.ports.c_str());
   const int last = dash == std::string::npos ? first : std::atoi(settings.ports.c_str() + dash + 1);
-  if (first < 1 || last < first || last > 65535) {
+  if (!settings.ports.empty() && (first < 1 || last < first || last > 65535)) {
     return Error{"--ports " + settings.ports + ": FIRST or FIRST-LAST, of 1 to 65535"};
   }
   ProbeOptions options;
   options.hook = settings.hook == "xdp" ? ProbeHook::kXdp : ProbeHook::kTc;
   options.udp_port = static_cast<std::uint16_t>(first);
-  options.udp_ports = static_cast<std::uint16_t>(last - first + 1);
+  options.udp_ports = static_cast<std::uint16_t>(settings.ports.empty() ? 0 : last - first + 1);
   options.sample_every = 0;
   return options;
 }
@@ -241,7 +241,7 @@ void add_probe_command(CommandSyntax& parent) {
   auto& own = line.runs_with(probe_command);
   line.option("--interface,-i", own.interface, "where to watch").required();
   line.option("--hook", own.hook, "tc, or xdp for what comes in [tc]").one_of({"tc", "xdp"});
-  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
+  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [any]");
   line.duration("--interval", own.interval_ns, "from one report to the next [1s]");
   line.option("--rounds", own.rounds, "how many intervals [without end]");
   line.flag("--watch-only", own.watch_only, "print, and report to nobody");

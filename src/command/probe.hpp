@@ -9,7 +9,7 @@ namespace driftlock::cli {
 struct InterfaceSettings : Settings {
   std::string interface;
   std::string hook = "tc";
-  std::string ports = "4780";
+  std::string ports;  // empty: any
 };
 
 [[nodiscard]] Result<ProbeOptions> probe_options(const InterfaceSettings& settings);

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include "hw/client/agent_link.hpp"
 #include "hw/os/monotonic_time.hpp"
+#include "src/command/agent/path_watch.hpp"
 #include "src/command/agent/watched_clients.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/probe.hpp"
@@ -19,6 +20,7 @@ namespace {
 struct AgentSettings : InterfaceSettings {
   std::string socket;
   bool run_queue = true;
+  bool probes = true;
 };
 
 // Raises the limit of descriptors, and returns for how many clients they suffice.
@@ -33,11 +35,18 @@ std::size_t make_room_for_clients() {
   return std::min((std::max(limit.rlim_max, kOwn) - kOwn) / kPerClient, kClientsMax);
 }
 
-Result<std::unique_ptr<Probe>> attach_probe(const AgentSettings& settings) {
-  const Result<ProbeOptions> options = probe_options(settings);
+// Null with --no-probe.
+Result<std::unique_ptr<PathWatch>> watch_paths(const AgentSettings& settings) {
+  Result<ProbeOptions> options = probe_options(settings);
   if (!options.ok()) return options.error();
-  if (settings.interface.empty()) return std::unique_ptr<Probe>();
-  return Probe::attach(settings.interface, options.value());
+  if (settings.interface.empty()) {
+    options->prefers_tcx = true;
+    return settings.probes ? std::make_unique<PathWatch>(options.value(), nullptr) : nullptr;
+  }
+  if (!settings.probes) return Error{"--no-probe excludes --interface"};
+  Result<std::unique_ptr<Probe>> probe = Probe::attach(settings.interface, options.value());
+  if (!probe.ok()) return probe.error();
+  return std::make_unique<PathWatch>(options.value(), std::move(probe).value());
 }
 
 // Clients of earlier releases know only the former default path. One of the two is enough.
@@ -81,7 +90,11 @@ const char* explanation_of(BlindSpot spot) {
          "Linux 6.2, its descriptors; that needs CAP_SYS_PTRACE and CAP_DAC_READ_SEARCH";
 }
 
-void serve(WatchedClients& clients, HostReader& host, Signals& signals, const Report& report) {
+void serve(WatchedClients& clients, HostReader& host, PathWatch* paths, Signals& signals,
+           const Report& report) {
+  const Witness::PathOf path_of = [paths](const Endpoint& node, std::uint64_t session_id) {
+    return paths != nullptr ? paths->path_of(node, session_id) : PathSigns{};
+  };
   bool is_reporting = false;
   bool has_warned = false;
   std::set<BlindSpot> explained;
@@ -91,10 +104,13 @@ void serve(WatchedClients& clients, HostReader& host, Signals& signals, const Re
     if (!is_reporting && now_ns >= round_ns) {
       round_ns = now_ns + kSecond;
       host.begin_round(now_ns);
+      for (const std::string& text :
+           paths != nullptr ? paths->begin_round() : std::vector<std::string>())
+        report.result({{"cannot_see", text}}, text);
       clients.begin_round();
       is_reporting = true;
     }
-    is_reporting = is_reporting && clients.report_some(host);
+    is_reporting = is_reporting && clients.report_some(host, path_of);
     if (clients.refused() != 0 && !std::exchange(has_warned, true))
       report.note("too many clients: further ones are not watched; raise `ulimit -Hn`");
     for (const BlindSpot spot : host.blind_spots()) {
@@ -115,8 +131,8 @@ int agent_command(const AgentSettings& settings, const Report& report) {
   if (!open_pidfd(getpid()).is_open())
     return report.fail(kExitUsage, "kernel",
                        "the agent needs pidfd_open(2), of Linux 5.3 or later");
-  Result<std::unique_ptr<Probe>> probe = attach_probe(settings);
-  if (!probe.ok()) return report.fail(kExitUsage, "probe", probe.error().message);
+  const Result<std::unique_ptr<PathWatch>> paths = watch_paths(settings);
+  if (!paths.ok()) return report.fail(kExitUsage, "probe", paths.error().message);
   const auto sockets = listen_at_all(settings);
   if (!sockets.ok()) return report.fail(kExitUsage, "socket", sockets.error().message);
   const std::string& path = sockets->front()->path();
@@ -127,14 +143,14 @@ int agent_command(const AgentSettings& settings, const Report& report) {
   const bool times_waits = run_queue.ok();
   if (!times_waits)
     report.note("waits for a processor are not measured: " + run_queue.error().message);
-  HostReader host(times_waits ? std::move(run_queue).value() : nullptr, std::move(probe).value());
+  HostReader host(times_waits ? std::move(run_queue).value() : nullptr);
   const std::size_t clients_max = make_room_for_clients();
   WatchedClients clients(listeners, clients_max, std::bind_front(log_death, report),
                          std::bind_front(&HostReader::take_report, &host));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
                 "driftlock agent ready at " + printable(path) + ", for up to " +
                     std::to_string(clients_max) + " clients");
-  serve(clients, host, signals, report);
+  serve(clients, host, paths->get(), signals, report);
   return kExitOk;
 }
 
@@ -144,8 +160,11 @@ void add_agent_command(CommandSyntax& parent) {
   auto& own = line.runs_with(agent_command);
   line.option("--socket", own.socket,
               "where to listen [DRIFTLOCK_AGENT, else /run/driftlock-agent/agent.sock]");
-  line.option("--interface,-i", own.interface, "also time the clients' requests there, by eBPF");
-  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [4780]");
+  line.option("--interface,-i", own.interface,
+              "time requests only there [on each interface that leads to a node]");
+  line.option("--ports", own.ports, "the nodes' UDP ports, FIRST or FIRST-LAST [any]");
+  line.flag(
+      "--no-probe", [&own] { own.probes = false; }, "attach no eBPF program to an interface");
   line.flag(
       "--no-run-queue", [&own] { own.run_queue = false; },
       "attach no eBPF program to the scheduler");

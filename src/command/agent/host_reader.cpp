@@ -36,21 +36,6 @@ void HostReader::begin_round(Nanoseconds now_ns) {
   if (!watched_.empty()) processes_.refresh();
   usage_.begin_round();
   groups_.begin_round(now_ns, usage_.swap_bytes());
-  read_paths();
-}
-
-void HostReader::read_paths() {
-  paths_.clear();
-  if (!probe_) return;
-  for (const ProbeClient& client : probe_->read_clients()) {
-    const auto& counts = client.recent_counts;
-    if (counts.requests + counts.losses() == 0) continue;
-    const PathSigns path{
-        static_cast<std::uint32_t>(counts.requests + counts.losses()),
-        static_cast<std::uint32_t>(counts.replies),
-        static_cast<std::uint32_t>(client.recent.quantile_ns(0.99) / kMicrosecond)};
-    paths_.insert({client.session_id, {client.node(), path}});
-  }
 }
 
 const HostReader::Reading& HostReader::read(pid_t process) {
@@ -98,13 +83,6 @@ ProgramReport::Answer HostReader::take_report(pid_t watched, const ProgramReport
       found->second.reports.take_inner_progress(report, monotonic_ns());
   }
   return program.reports.take(report, monotonic_ns());
-}
-
-PathSigns HostReader::path_of(const Endpoint& node, std::uint64_t session_id) const {
-  for (auto [each, end] = paths_.equal_range(session_id); each != end; ++each) {
-    if (each->second.first == node) return each->second.second;
-  }
-  return {};
 }
 
 }  // namespace driftlock::cli

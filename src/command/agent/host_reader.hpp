@@ -8,7 +8,6 @@
 #include <memory>
 #include <set>
 
-#include "bpf/probe.hpp"
 #include "bpf/run_queue.hpp"
 #include "src/agent/self_reports.hpp"
 #include "src/command/agent/control_groups.hpp"
@@ -29,15 +28,14 @@ class HostReader {
     Usage usage;
   };
 
-  // Either may be null.
-  HostReader(std::unique_ptr<RunQueueWatch> run_queue, std::unique_ptr<Probe> probe)
-      : run_queue_(std::move(run_queue)), probe_(std::move(probe)) {}
+  // `run_queue` may be null.
+  explicit HostReader(std::unique_ptr<RunQueueWatch> run_queue)
+      : run_queue_(std::move(run_queue)) {}
 
   // Signs cover the time from one round to the next.
   void begin_round(Nanoseconds now_ns);
   // Covers the process's descendants too.
   [[nodiscard]] const Reading& read(pid_t process);
-  [[nodiscard]] PathSigns path_of(const Endpoint& node, std::uint64_t session_id) const;
   [[nodiscard]] ProgramReport::Answer take_report(pid_t watched, const ProgramReport& report);
   [[nodiscard]] const std::set<BlindSpot>& blind_spots() const { return blind_spots_; }
 
@@ -49,15 +47,12 @@ class HostReader {
     std::uint64_t used_round = 0;
   };
   [[nodiscard]] Reading read_kernel(pid_t process);
-  void read_paths();
 
   ControlGroups groups_{visible_group_mounts()};
   ProcessTable processes_;
   UsageReader usage_;
   std::unique_ptr<RunQueueWatch> run_queue_;
-  std::unique_ptr<Probe> probe_;
   std::map<pid_t, Watched> watched_;
-  std::multimap<std::uint64_t, std::pair<Endpoint, PathSigns>> paths_;  // by session
   std::set<BlindSpot> blind_spots_;
   std::uint64_t round_ = 0;
 };

@@ -186,7 +186,7 @@ void WatchedClients::check_death(Number number) {
   on_death_(client.witness->will(), client.pid);
 }
 
-bool WatchedClients::report_some(HostReader& host) {
+bool WatchedClients::report_some(HostReader& host, const Witness::PathOf& path_of) {
   constexpr int kWardsPerTurn = 8;
   for (int count = 0; count < kWardsPerTurn; ++count) {
     const auto next = clients_.upper_bound(cursor_);
@@ -203,9 +203,7 @@ bool WatchedClients::report_some(HostReader& host) {
     client.receive();
     const HostReader::Reading& reading = host.read(client.pid);
     if (is_readable(client.process.get())) continue;  // the pid may be another process's by now
-    client.witness->report(reading.host, reading.usage,
-                           std::bind_front(&HostReader::path_of, &host), monotonic_ns(),
-                           client.sender());
+    client.witness->report(reading.host, reading.usage, path_of, monotonic_ns(), client.sender());
   }
   return true;
 }

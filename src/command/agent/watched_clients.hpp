@@ -32,7 +32,7 @@ class WatchedClients {
   // Starts a round of signs. report_some() is true while the round goes on; it does little at a
   // time, so that no death waits long.
   void begin_round() { cursor_ = 0; }
-  bool report_some(HostReader& host);
+  bool report_some(HostReader& host, const Witness::PathOf& path_of);
   [[nodiscard]] std::uint64_t refused() const { return refused_; }
 
  private:

@@ -18,6 +18,21 @@ std::vector<ClientScore> worst_of(const std::vector<ClientScore>& scores) {
   return worst;
 }
 
+// Answers of a DPDK port pass no hook of the kernel, but the lcores stamp receipt and answer.
+ProbeHistogram stamped_latency(const Lcores& lcores) {
+  ProbeHistogram all;
+  for (const auto& lcore : lcores) {
+    const LatencyHistogram& residence = lcore->counters.residence;
+    for (int i = 0; i <= LatencyHistogram::kBuckets; ++i) {
+      all.buckets[probe_bucket_of(LatencyHistogram::bound_ns(i) - 1)] +=
+          static_cast<std::uint32_t>(residence.count(i));
+      all.count += residence.count(i);
+    }
+    all.sum_ns += static_cast<double>(residence.sum_ns());
+  }
+  return all;
+}
+
 GrantsAgain grants_again_in(PredictionMode mode) {
   return mode == PredictionMode::kAct ? GrantsAgain::kSticky : GrantsAgain::kNone;
 }
@@ -143,6 +158,7 @@ void PredictorThread::score() {
     const std::vector<ProbeClient> clients = probe_->read_clients();
     paths = paths_of(clients);
     for (const ProbeClient& client : clients) found.probe_latency.add(client.recent);
+    if (!probe_->sees_replies()) found.probe_latency = stamped_latency(lcores_);
     found.probe = probe_->read_totals();
     found.probe_cost = probe_->read_cost();
     probe_->take_events([](const probe_event& event) {

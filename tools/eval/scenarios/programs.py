@@ -141,7 +141,7 @@ def run(stage: Stage, length_s: float, seed: int) -> str:
     started: list[Candidate] = []
     with stage.processes(), open(stage.folder / "findings.jsonl", "w", encoding="utf-8") as told:
         server = stage.node(0, f"predict.recording={stage.folder / 'samples'}")
-        stage.agent(probes=False)
+        stage.agent()
         due_s = time.monotonic()
         while (now_s := time.monotonic()) < due_s + length_s:
             if waiting and now_s >= due_s:

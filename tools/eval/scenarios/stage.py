@@ -147,12 +147,11 @@ class Stage(contextlib.ExitStack):
     def findings(self, number: int) -> list[dict[str, Any]]:
         return [each for client in self.ask(number, "clients")["clients"] for each in client.get("findings", [])]
 
-    def agent(self, probes: bool = True) -> subprocess.Popen[bytes]:
-        """Starts an agent for the clients that start from now on. Its probe is at their interface."""
+    def agent(self) -> subprocess.Popen[bytes]:
+        """Starts an agent for the clients that start from now on."""
         path = self.memory / "agent.sock"
         os.environ["DRIFTLOCK_AGENT"] = str(path)
-        agent = self.start("clients", [self.build / "tools/driftlock/driftlock", "agent",
-                                       *(["--interface", "eth0"] if probes else [])], subprocess.DEVNULL)
+        agent = self.start("clients", [self.build / "tools/driftlock/driftlock", "agent"], subprocess.DEVNULL)
         while not path.exists():
             if agent.poll() is not None:
                 raise SystemExit("the agent does not start; its own message says why")

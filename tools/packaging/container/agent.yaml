@@ -1,5 +1,5 @@
 # One agent on each host. A client's pod mounts the hostPath /run/driftlock-agent at the same place, with readOnly: true.
-# With Docker or Podman: --pid=host --cgroupns=host -v /sys/fs/cgroup:/sys/fs/cgroup:ro
+# With Docker or Podman: --pid=host --network=host --cgroupns=host -v /sys/fs/cgroup:/sys/fs/cgroup:ro
 # -v /run/driftlock-agent:/run/driftlock-agent for the agent, and
 # -v /run/driftlock-agent:/run/driftlock-agent:ro for clients. Do not give clients /run/driftlock: a node's admin socket is there.
 apiVersion: apps/v1
@@ -20,6 +20,8 @@ spec:
       # Deaths are reported without hostPID and privileges. Warnings need both, to see other pods' control groups.
       # The end of a whole container in which `driftlock run` is not process 1 is seen only with hostPID.
       hostPID: true
+      # The probe times requests on the host's interfaces.
+      hostNetwork: true
       containers:
         - name: agent
           image: driftlock:0.2.0
