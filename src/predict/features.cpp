@@ -43,6 +43,7 @@ constexpr std::array<Scale, kFeatures> kScales{{
     {"reported", 1.0F, 0.0F},
     {"progress", 1.0F, 0.0F},
     {"peers", 1.0F, 0.0F},
+    {"mix", 1.0F, 0.0F},
 }};
 
 float share(std::uint32_t part, std::uint32_t whole) {

@@ -41,9 +41,10 @@ enum class Feature : std::uint8_t {
   kReported,  // a resource that the program reports itself
   kProgress,  // the program no longer reports progress
   kPeers,     // PeerModels find it unlike the other runs of its program
+  kMix,       // LockMix finds that it asks for other locks, or for none
 };
 inline constexpr std::size_t kTrendFeatures = 12;
-inline constexpr std::size_t kFeatures = 20;
+inline constexpr std::size_t kFeatures = 21;
 using FeatureSet = std::bitset<kFeatures>;
 
 const char* to_string(Feature feature);

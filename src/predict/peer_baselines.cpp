@@ -9,6 +9,7 @@ namespace {
 constexpr double kComparedFromSeconds = 20.0;
 constexpr int kMatureBand = 15;  // an hour; living runs of any greater age are peers
 constexpr std::size_t kEntriesPerCohort = 16;
+constexpr std::size_t kEarlierRunsMin = 4;
 constexpr std::size_t kCohortsMax = 4096;
 
 Cohort among_living(const Cohort& cohort) {
@@ -27,6 +28,9 @@ PeerBaseline baseline_of(const std::vector<const Traits*>& peers) {
     baseline.middle[i] = NAN;
     if (values.size() < PeerBaselines::kPeersMin) continue;
     std::ranges::sort(values);
+    if (values.size() == 3)
+      values.erase(values[1] - values[0] > values[2] - values[1] ? values.begin()
+                                                                 : values.end() - 1);
     const float low = values[values.size() / 4];
     const float high = values[values.size() - 1 - values.size() / 4];
     baseline.middle[i] = (low + high) / 2.0F;
@@ -80,7 +84,7 @@ std::vector<const Traits*> PeerBaselines::peers_of(const Cohort& cohort) const {
   peers.clear();
   for (const int entered : {cohort.age_band, cohort.age_band + 1}) {
     const auto entries = entries_.find({cohort.program, entered});
-    if (entries == entries_.end() || entries->second.traits.size() < kPeersMin - 1) return {};
+    if (entries == entries_.end() || entries->second.traits.size() < kEarlierRunsMin) return {};
     for (const Traits& each : entries->second.traits) peers.push_back(&each);
   }
   return peers;

@@ -2,7 +2,8 @@
 //
 // The peers of a run are the runs of its program that are about as old. If too few of those are
 // alive, the traits that other runs had at that age are added. The baseline of a trait is the
-// range between the quartiles, which a quarter of the peers cannot move.
+// range between the quartiles, which a quarter of the peers cannot move. Of three peers, the two
+// nearest take the place of the quartiles.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +35,7 @@ struct PeerBaseline {
 
 class PeerBaselines {
  public:
-  static constexpr std::size_t kPeersMin = 5;  // the judged run among them
+  static constexpr std::size_t kPeersMin = 3;  // the judged run among them
 
   // Forgets which runs are alive.
   void begin_step();

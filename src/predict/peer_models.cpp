@@ -17,6 +17,20 @@ constexpr double kSvmThreshold = 1.4;  // -ln of the similarity to the boundary
 constexpr double kForestOrdinary = 0.5;
 constexpr double kForestThreshold = 0.76;
 
+// Unrelated programs may share a name, so the peers must be of about one size.
+bool is_too_large(std::span<const double> deviations, const PeerBaseline& baseline) {
+  constexpr float kClearSpreads = 3.0F;
+  const auto at = [](const auto& values, Trait trait) {
+    return values[static_cast<std::size_t>(trait)];
+  };
+  const auto outgrows = [&](Trait level) { return at(deviations, level) > kClearSpreads; };
+  const bool works_more = std::max({at(deviations, Trait::kPace), at(deviations, Trait::kHold),
+                                    at(deviations, Trait::kProcessor)}) > kClearSpreads;
+  return at(baseline.spread, Trait::kMemory) < kClearSpreads * natural_spread(Trait::kMemory) &&
+         !works_more &&
+         (outgrows(Trait::kMemory) || outgrows(Trait::kDescriptors) || outgrows(Trait::kThreads));
+}
+
 }  // namespace
 
 PeerModels::Models::Models(std::uint64_t seed)
@@ -27,7 +41,7 @@ PeerModels::PeerModels(std::uint64_t seed)
     : sets_{Models(seed), Models(seed + 1)}, random_(seed + 2) {}
 
 bool PeerModels::is_ready() const {
-  return std::min(sets_[0].learnt, sets_[1].learnt) >= kLessonsMin;
+  return std::max(sets_[0].learnt, sets_[1].learnt) >= kLessonsMin;
 }
 
 std::optional<Difference> PeerModels::judge(std::uint64_t number, const Traits& traits,
@@ -40,11 +54,11 @@ std::optional<Difference> PeerModels::judge(std::uint64_t number, const Traits& 
   const auto most = static_cast<std::size_t>(
       std::ranges::max_element(row, {}, [](double each) { return std::abs(each); }) - row.begin());
   Models& taught = sets_[number % 2];
-  if (!is_ready()) {
+  const Models& judges = sets_[(number + 1) % 2];
+  if (judges.learnt < kLessonsMin) {
     if (std::abs(row[most]) < kKernelWidth) offer(taught, row);
     return std::nullopt;
   }
-  const Models& judges = sets_[(number + 1) % 2];
   // The forest knows no scale: among nearly equal peers it isolates the smallest difference.
   const bool is_within_spread = std::abs(row[most]) < 1.0;
   const double isolation = is_within_spread ? 0.0
@@ -55,7 +69,8 @@ std::optional<Difference> PeerModels::judge(std::uint64_t number, const Traits& 
                          .by_svm = static_cast<float>(distance / kSvmThreshold),
                          .trait = static_cast<Trait>(most),
                          .value = traits[most],
-                         .usual = baseline.middle[most]};
+                         .usual = baseline.middle[most],
+                         .is_too_large = is_too_large(row, baseline)};
   // One faulty run must not hide the same fault in another.
   if (found.by_svm < 0.5F) offer(taught, row);
   return found;

@@ -25,6 +25,7 @@ struct Difference {
   Trait trait = Trait::kMemory;
   float value = 0.0F;
   float usual = 0.0F;
+  bool is_too_large = false;  // it uses more than peers that are alike, without more work
 };
 
 class PeerModels {

@@ -7,9 +7,6 @@
 namespace driftlock {
 namespace {
 
-// Evidence that makes a false alarm e times rarer, as measured on recordings of healthy clients.
-constexpr float kEvidencePerNat = 1.5F;
-
 // `relative` is 1 at the threshold.
 float score_at(float relative) {
   return 1.0F - std::pow(0.1F, relative);
@@ -138,7 +135,11 @@ ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_
           .hold = mean_octaves(now.hold_octaves - before.hold_octaves, now.holds - before.holds),
           .probe_latency = mean_octaves(now.path_octaves - before.path_octaves, replies),
           .conduct = {},
-          .host = now.host_ms != before.host_ms ? profile.host() : HostSigns{}};
+          .host = now.host_ms != before.host_ms ? profile.host() : HostSigns{},
+          .node_us = profile.node_us,
+          .acquires = now.acquires - before.acquires,
+          .mix = std::bit_cast<decltype(ClientSample::mix)>(
+              std::array{now.mix[0] - before.mix[0], now.mix[1] - before.mix[1]})};
 }
 
 const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) {
@@ -181,6 +182,7 @@ void Predictor::take(const ClientSample& sample, Past& past) {
   if (past.trends.of(Feature::kProbeUnanswered).samples > 0) ++summary_.with_path;
   follow_run(sample, past);
   past.traits.add(sample);
+  past.delays.add(sample);
   // Without an agent, the peers of a session are the other sessions of its key.
   Cohort cohort = Cohort::of(sample.client_id, seconds_between(past.first_ns, sample.at_ns));
   if (past.run) {
@@ -248,9 +250,14 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
                      .index = sample.index,
                      .warming = past.trends.warming(),
                      .conduct = sample.conduct,
-                     .host = past.trends.host()};
-  sum_trends(past.trends, result);
+                     .host = past.trends.host(),
+                     .delays = past.delays};
+  sum_trends(past.trends, options_.features, result);
+  result.opinions[0] = score_at(result.strangeness / threshold());
+  if (result.strangeness >= threshold()) ++summary_.alarms[0];
   compare_with_peers(past, result);
+  if (options_.detector == Detector::kAuto)
+    past.evidence.decide(sample, past.trends, options_.features, threshold(), result);
   past.suspect = is_alarming(result.strangeness, threshold(), past.suspect);
   result.suspect = past.suspect;
   if (past.run) result.warning = past.run->warning();
@@ -272,21 +279,6 @@ ClientScore Predictor::score_of(const ClientSample& sample, Past& past) {
   result.warming = result.warming && !result.suspect;
   result.score = result.warming ? 0.0F : score_at(relative);
   return result;
-}
-
-void Predictor::sum_trends(const ClientTrends& trends, ClientScore& score) {
-  float evidence = 0.0F;
-  for (std::size_t i = 1; i < kTrendFeatures; ++i) {
-    const Trend& trend = trends.of(static_cast<Feature>(i));
-    if (!options_.features[i]) continue;
-    evidence += trend.evidence;
-    if (trend.evidence <= score.trend.evidence) continue;
-    score.cause = static_cast<Feature>(i);
-    score.trend = trend;
-  }
-  score.strangeness = evidence / kEvidencePerNat;
-  score.opinions[0] = score_at(score.strangeness / threshold());
-  if (score.strangeness >= threshold()) ++summary_.alarms[0];
 }
 
 // Both models give their opinion. If one of them is the chosen detector, it replaces the sum.

@@ -13,6 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "src/predict/best_evidence.hpp"
 #include "src/predict/peer_models.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/score.hpp"
@@ -20,8 +21,8 @@
 namespace driftlock {
 
 struct PredictorOptions {
-  // The default detector decides about a client that has too few peers for a model.
-  Detector detector = Detector::kTrend;
+  // With kForest or kSvm, the sum decides about a client that has too few peers.
+  Detector detector = Detector::kAuto;
   FeatureSet features = FeatureSet().set();
   double alarm_rate = 1e-5;  // false alarms per scoring of an ordinary client
   std::uint64_t seed = 1;
@@ -93,6 +94,8 @@ class Predictor {
   struct Past {
     ClientTrends trends;
     RunTraits traits;
+    BestEvidence evidence;
+    Delays delays;
     std::unique_ptr<RunWatch> run;  // null without an agent
     ProfileTotals totals;           // at the last step
     Cohort cohort;
@@ -110,7 +113,6 @@ class Predictor {
   void end_runs();
   void rule_out_successors();
   [[nodiscard]] ClientScore score_of(const ClientSample& sample, Past& past);
-  void sum_trends(const ClientTrends& trends, ClientScore& score);
   void compare_with_peers(Past& past, ClientScore& score);
   [[nodiscard]] float threshold() const;
   void count(const ClientScore& score);

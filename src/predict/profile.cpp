@@ -38,6 +38,11 @@ void ProfileFields::begin(const Activity& activity) {
 void ProfileFields::update_datagram(const Activity& activity) {
   const Nanoseconds late_ns = activity.received_tai_ns - last_tai_ns - renewal_due_after(term_ns);
   if (late_ns > 0 && term_ns > 0) add(totals.late_us, whole_us(late_ns));
+  constexpr int kSecondBits = 30;
+  const Nanoseconds seconds =
+      (activity.received_tai_ns >> kSecondBits) - (last_tai_ns >> kSecondBits);
+  node_us = std::max(node_us >> std::min<Nanoseconds>(seconds, 31),
+                     whole_us(std::max<Nanoseconds>(activity.waited_ns, 0)));
   last_tai_ns = activity.received_tai_ns;
   const Nanoseconds transit_ns = activity.transit_ns;
   const std::uint32_t n = transit_samples;
@@ -66,6 +71,12 @@ void ProfileFields::update(const Activity& activity) {
   if (activity.term_ns > 0 && activity.lease_end_ns > 0) {
     lease_end_ns = activity.lease_end_ns;
     term_ns = activity.term_ns;
+  }
+  if (activity.op == wire::Op::kAcquire) {
+    constexpr std::uint64_t kLowBits = 0x0001'0001'0001'0001;
+    add(totals.acquires, 1);
+    totals.mix[0] = totals.mix[0] + (activity.key_hash & kLowBits);
+    totals.mix[1] = totals.mix[1] + (activity.key_hash >> 1U & kLowBits);
   }
   if (activity.status == wire::Status::kQueued) return;
   const std::uint64_t request = std::uint64_t{activity.sequence} << 8U | activity.slot;

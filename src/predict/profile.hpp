@@ -40,6 +40,8 @@ struct ProfileTotals {
   Cell<std::uint32_t> path_replies{0};
   Cell<std::uint32_t> path_octaves{0};  // each report's p99, once for each reply
   Cell<std::uint32_t> host_ms{0};       // of the agent's last report; 0: there was none
+  Cell<std::uint32_t> acquires{0};
+  std::array<Cell<std::uint64_t>, 2> mix{};  // eight counts of 16 bits; see LockMix
 };
 
 struct OverlongHold {
@@ -59,6 +61,7 @@ struct ProfileFields {
   Cell<Nanoseconds> transit_floor_next_ns{0};  // least of this window alone
   Cell<std::uint64_t> answered{0};             // request slot and sequence of the last final answer
   Cell<std::uint32_t> transit_samples{0};
+  Cell<std::uint32_t> node_us{0};  // the longest wait in the node; it halves every second
   ProfileTotals totals;
   OverlongHold overlong;  // the last
   using HostWords = std::array<std::uint64_t, 2>;

@@ -21,6 +21,8 @@ struct Conduct {
   std::uint32_t asked_to_step_down = 0;
 };
 
+inline constexpr std::size_t kMixBits = 8;
+
 // Means are of log2 ns, and 0 if there were no values.
 struct ClientSample {
   std::uint64_t session_id = 0;
@@ -38,13 +40,18 @@ struct ClientSample {
   float hold = 0.0F;
   float probe_latency = 0.0F;
   Conduct conduct;
-  HostSigns host{};  // kUnknown if no agent has reported in this step
-  RunSigns run{};    // likewise all 0
+  HostSigns host{};           // kUnknown if no agent has reported in this step
+  RunSigns run{};             // likewise all 0
+  std::uint32_t node_us = 0;  // the longest recent wait of a request in the node
+  std::uint32_t acquires = 0;
+  std::array<std::uint16_t, kMixBits> mix{};  // see LockMix
 };
-static_assert(sizeof(ClientSample) == 304 && std::is_trivially_copyable_v<ClientSample>);
+static_assert(sizeof(ClientSample) == 328 && std::is_trivially_copyable_v<ClientSample>);
 
 // A recording is these bytes, then samples in the byte order of its node.
-inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '3', '\n'};
+inline constexpr std::array<char, 8> kSamplesMagic{'d', 'l', 's', 'a', 'm', 'p', '4', '\n'};
+// In version 3, a sample ends before `node_us`.
+inline constexpr std::array<char, 8> kSamplesMagic3{'d', 'l', 's', 'a', 'm', 'p', '3', '\n'};
 // In version 2, a sample ends before `run`.
 inline constexpr std::array<char, 8> kSamplesMagic2{'d', 'l', 's', 'a', 'm', 'p', '2', '\n'};
 // In version 1, a sample ends before `host`.

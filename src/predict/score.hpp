@@ -5,16 +5,24 @@
 #include <optional>
 #include <tuple>
 
+#include "src/predict/delays.hpp"
 #include "src/predict/features.hpp"
 #include "src/predict/peer_models.hpp"
 #include "src/predict/run_watch.hpp"
 
 namespace driftlock {
 
-enum class Detector : std::uint8_t { kTrend, kForest, kSvm };
+// kAuto is BestEvidence, which decides by the opinions of the other three.
+enum class Detector : std::uint8_t { kTrend, kForest, kSvm, kAuto };
 inline constexpr std::array kDetectorNames{"trend", "forest", "svm"};
 template <typename T>
 using ByDetector = std::array<T, kDetectorNames.size()>;
+
+struct WorkloadChange {
+  Feature cause = Feature::kMix;
+  Trend trend{};
+  bool has_stopped = false;  // the client no longer asks for locks
+};
 
 struct ClientScore {
   std::uint64_t session_id = 0;
@@ -34,10 +42,12 @@ struct ClientScore {
   std::optional<Warning> warning{};
   std::optional<Difference> difference{};  // if a model finds it unlike its peers
   Nanoseconds differs_ns = 0;              // since when
+  std::optional<WorkloadChange> workload{};
+  Delays delays{};
 
   // Whether an operator is told something of it.
   [[nodiscard]] bool is_noted() const {
-    return suspect || difference || (warning && warning->backs_off);
+    return suspect || difference || workload || (warning && warning->backs_off);
   }
 };
 
@@ -47,8 +57,8 @@ struct ClientScore {
 }
 
 [[nodiscard]] inline bool is_worse(const ClientScore& a, const ClientScore& b) {
-  return std::tuple(a.suspect, a.is_noted(), a.score) >
-         std::tuple(b.suspect, b.is_noted(), b.score);
+  return std::tuple(a.suspect, a.is_noted(), a.delays.slow_place() != nullptr, a.score) >
+         std::tuple(b.suspect, b.is_noted(), b.delays.slow_place() != nullptr, b.score);
 }
 
 }  // namespace driftlock

@@ -136,7 +136,8 @@ class Replay {
  private:
   static PredictorOptions options() {
     PredictorOptions chosen;
-    chosen.features.reset(static_cast<std::size_t>(Feature::kPeers));  // they raise no alert
+    chosen.features.reset(
+        static_cast<std::size_t>(Feature::kPeers));  // a trace has none of their traits
     return chosen;
   }
 

@@ -86,6 +86,7 @@ class WarningTally {
     const bool faulty = fault != nullptr && sample.at_ns >= fault->began_ns;
     if (!faulty) healthy_ns_ += step_ns;
     Alarms& alarms = alarms_[sample.session_id];
+    count_reports(sample, score, faulty ? fault : nullptr, alarms);
     // Silence and forecasts have no threshold.
     const bool silent = score.suspect && (score.cause == Feature::kSilence ||
                                           (score.warning && score.warning->is_suspect));
@@ -111,6 +112,8 @@ class WarningTally {
             {"client_days", days},
             {"false_alarms_per_client_day", days > 0.0 ? count / days : 0.0},
             {"false_alarms", false_alarms_[threshold]},
+            {"reported", threshold == 0 ? ordered_json(reported_) : ordered_json()},
+            {"alerted", threshold == 0 ? ordered_json(alerted_) : ordered_json()},
             {"kinds", kinds(threshold)}};
   }
 
@@ -118,7 +121,21 @@ class WarningTally {
   struct Alarms {
     std::bitset<64> by_trend;  // by threshold
     bool silent = false;
+    Nanoseconds suspect_from_ns = kNever;
   };
+
+  // What an operator is told at the default threshold. `fault` is null until it has begun.
+  void count_reports(const ClientSample& sample, const ClientScore& score, const Fault* fault,
+                     Alarms& alarms) {
+    constexpr Nanoseconds kAlertAfterNs =
+        15 * kSecond;  // `for` of the alert DriftlockClientSuspect
+    alarms.suspect_from_ns =
+        score.suspect ? std::min(alarms.suspect_from_ns, sample.at_ns) : kNever;
+    const std::string kind = fault != nullptr ? fault->kind : "healthy";
+    if (score.is_noted()) reported_[kind].insert(sample.session_id);
+    if (score.suspect && sample.at_ns - alarms.suspect_from_ns >= kAlertAfterNs)
+      alerted_[kind].insert(sample.session_id);
+  }
 
   // Warnings are negative if they came after the failure; null: there was none.
   [[nodiscard]] ordered_json kinds(std::size_t threshold) const {
@@ -140,11 +157,14 @@ class WarningTally {
   Faults faults_;
   std::unordered_map<std::uint64_t, Alarms> alarms_;
   std::vector<std::map<std::string, unsigned>> false_alarms_{thresholds_.size()};
+  std::map<std::string, std::set<std::uint64_t>> reported_;  // sessions, by the kind of fault
+  std::map<std::string, std::set<std::uint64_t>> alerted_;
   Nanoseconds healthy_ns_ = 0;
 };
 
 PredictorOptions predictor_options(const WarningOptions& options) {
   PredictorOptions chosen;
+  if (options.detector == "trend") chosen.detector = Detector::kTrend;
   if (options.detector == "forest") chosen.detector = Detector::kForest;
   if (options.detector == "svm") chosen.detector = Detector::kSvm;
   if (options.features.empty()) return chosen;
@@ -161,10 +181,12 @@ void replay(const WarningOptions& options) {
   std::ifstream file(options.recording, std::ios::binary);
   std::array<char, kSamplesMagic.size()> magic{};
   if (!file.read(magic.data(), magic.size()) ||
-      (magic != kSamplesMagic && magic != kSamplesMagic2 && magic != kSamplesMagic1)) {
+      (magic != kSamplesMagic && magic != kSamplesMagic3 && magic != kSamplesMagic2 &&
+       magic != kSamplesMagic1)) {
     refuse_replay(options.recording + ": not a file that predict.recording has written");
   }
   std::streamsize bytes = sizeof(ClientSample);
+  if (magic == kSamplesMagic3) bytes = offsetof(ClientSample, node_us);
   if (magic == kSamplesMagic2) bytes = offsetof(ClientSample, run);
   if (magic == kSamplesMagic1) bytes = offsetof(ClientSample, host);
   Predictor predictor({}, predictor_options(options));
@@ -203,7 +225,7 @@ void add_warnings(CLI::App& app) {
   command->add_option("--faults", options->faults, "lines of SESSION TAI_NS KIND sudden|gradual")
       ->check(CLI::ExistingFile);
   command->add_option("--detector", options->detector)
-      ->check(CLI::IsMember({"trend", "forest", "svm"}))
+      ->check(CLI::IsMember({"auto", "trend", "forest", "svm"}))
       ->capture_default_str();
   std::vector<std::string> names;
   for (std::size_t i = 0; i < kFeatures; ++i)

@@ -161,6 +161,14 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
     const std::optional<float>& opinion = line.worst.opinions[i];
     answer["detectors"][kDetectorNames[i]] = opinion ? json(*opinion) : json();
   }
+  const Delays& delays = line.worst.delays;
+  for (const auto& [name, delay_ns] : {std::pair("host_ns", delays.host_ns),
+                                       {"path_ns", delays.path_ns},
+                                       {"node_ns", delays.node_ns}}) {
+    if (delay_ns > 0.0F) answer["delays"][name] = std::llround(delay_ns);
+  }
+  if (delays.slow_place() != nullptr)
+    answer["slow"] = {{"where", delays.slow_place()}, {"by_ns", std::llround(delays.longest_ns())}};
   if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
   if (line.worst.suspect || line.worst.trend.evidence > 0.0F)
     answer["cause"] = to_string(line.worst.cause);

@@ -287,13 +287,16 @@ std::vector<OptionRow> predict_rows() {
        "kept ahead, and clients that take early grants get them. No mode shortens a lease. "
        "`driftlock predict` changes it at run time."},
       {"predict.detector",
-       Choice{DRIFTLOCK_FIELD(std::string, predict.detector), "trend", {"trend", "forest", "svm"}},
+       Choice{DRIFTLOCK_FIELD(std::string, predict.detector),
+              "auto",
+              {"auto", "trend", "forest", "svm"}},
        "What decides that a client is suspect: the sum of its trends, or an Isolation Forest or a "
-       "One-Class SVM that compares it with its peers."},
+       "One-Class SVM that compares it with its peers. `auto` uses all three, and only reports a "
+       "change of workload."},
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
-       "A file for what clients are judged by, for `driftlock-eval warnings`: 304 bytes for each "
+       "A file for what clients are judged by, for `driftlock-eval warnings`: 328 bytes for each "
        "session and scoring, 1 GiB at most. Replaced at each start."},
       {"predict.interval_ms", DRIFTLOCK_NUMBER(predict.interval_ms, 1000, 10, 60'000),
        "Time between two scorings."},

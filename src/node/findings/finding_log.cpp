@@ -22,6 +22,8 @@ void log_begin(const ClientFinding& finding) {
     case ClientFinding::Kind::kRepeat:
       return log_line(LogLevel::kInfo, "a client repeats what an earlier run stepped down for",
                       {text, client, session, {"cause", finding.cause}});
+    case ClientFinding::Kind::kWorkload:
+      return log_line(LogLevel::kInfo, "a client's workload has changed", {text, client, session});
     case ClientFinding::Kind::kPeers:
       return log_line(LogLevel::kInfo, "a client differs from its peers", {text, client, session});
   }

@@ -85,11 +85,24 @@ ClientFinding peers_finding(const SessionFacts& facts, const Difference& differe
   return finding;
 }
 
+ClientFinding workload_finding(const SessionFacts& facts, const WorkloadChange& change) {
+  ClientFinding finding = about(facts, ClientFinding::Kind::kWorkload, to_string(change.cause));
+  if (change.cause == Feature::kMix) {
+    finding.what =
+        change.has_stopped ? "has stopped asking for locks" : "asks for other locks than usual";
+  } else {
+    finding.for_ns = std::max<Nanoseconds>(facts.now_ns - change.trend.since_ns, 0);
+    finding.what = cause_words({.cause = change.cause, .trend = change.trend}, finding.for_ns);
+  }
+  return finding;
+}
+
 void add_score_findings(const SessionFacts& facts, const ClientScore& score, PredictionMode mode,
                         std::vector<ClientFinding>& findings) {
   if (score.suspect) findings.push_back(suspect_finding(facts, score, mode));
   if (score.warning && score.warning->backs_off && !score.warning->is_suspect)
     findings.push_back(repeat_finding(facts, *score.warning));
+  if (score.workload) findings.push_back(workload_finding(facts, *score.workload));
   if (score.difference && !(score.suspect && score.cause == Feature::kPeers))
     findings.push_back(peers_finding(facts, *score.difference, score.differs_ns));
 }

@@ -21,6 +21,7 @@ struct ClientFinding {
     kOverlongHold,
     kRepeat,  // it grows as an earlier run did, which stepped down
     kPeers,   // it differs from the other runs of its program
+    kWorkload,
   };
 
   Kind kind = Kind::kSuspect;

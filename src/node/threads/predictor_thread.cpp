@@ -289,6 +289,7 @@ PredictorThread::Settings predictor_settings(const Options::Predict& options) {
   PredictorThread::Settings settings;
   settings.interval_ns = options.interval_ms * kMillisecond;
   settings.predictor.alarm_rate = 1.0 / static_cast<double>(options.alarm_one_in);
+  if (options.detector == "trend") settings.predictor.detector = Detector::kTrend;
   if (options.detector == "forest") settings.predictor.detector = Detector::kForest;
   if (options.detector == "svm") settings.predictor.detector = Detector::kSvm;
   RenewalOptions& renewal = settings.renewal;

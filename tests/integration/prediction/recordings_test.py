@@ -16,13 +16,14 @@ def replay(version, hold=lambda _: 20, host=lambda _: (0, 0, 0), descriptors=lam
     for step in range(1, STEPS + 1):
         data += struct.pack("=QQq9Iff12x", 5, 1, step * 10**9, 0, 5000, 0, 4, 4, 0, 0, 0, 0, hold(step), 0)
         data += struct.pack("=4H8x", 1, *host(step)) if version >= 2 else b""
-        data += struct.pack("=24x3I32x2f132x", 1, step, 0, descriptors(step), 1000) if version == 3 else b""
+        data += struct.pack("=24x3I32x2f132x", 1, step, 0, descriptors(step), 1000) if version >= 3 else b""
+        data += bytes(24) if version >= 4 else b""
     found = json.loads(subprocess.check_output([sys.argv[1], "warnings", "/dev/stdin"], input=data).splitlines()[0])
     assert STEPS - 2 < found["client_days"] * 86400 < STEPS + 1, found
     return found["false_alarms"] or {}
 
 
-for each in 1, 2, 3:
+for each in 1, 2, 3, 4:
     assert replay(each, hold=lambda step: 20 if step < STEPS - 10 else 30) == {"hold": 1}
 assert replay(2, host=lambda step: (500 + 47 * step, 0, 0)) == {"memory": 1}
 assert replay(2, host=lambda step: (6000 + 199 * step // 10, 0, 0)) == {"memory": 1}

@@ -88,9 +88,24 @@ TEST(Replicas, BothModelsNameTheOddOneOfTenWithinMinutesAndNoOther) {
       const Difference found = odd.difference.value_or(Difference{});
       EXPECT_GE(std::min(found.by_forest, found.by_svm), 1.0F) << seed;
       EXPECT_TRUE(traits.contains(found.trait));
-      EXPECT_FALSE(odd.suspect) << "by default the models raise no alert";
+      EXPECT_EQ(odd.suspect, !traits.contains(Trait::kProcessor)) << "only a leak alerts";
       EXPECT_EQ(fleet.named(), 1);
     }
+  }
+}
+
+TEST(Replicas, ALeakAmongThreeAlertsButABatchOrOneAllocationDoesNot) {
+  const Change batch = [](int at, ClientSample& each) {
+    leak(at, each);
+    each.operations *= 10;
+  };
+  const Change allocates = [](int, ClientSample& each) { leak(300, each); };
+  for (const auto& [change, alerts] :
+       {std::pair(Change(leak), true), {batch, false}, {allocates, false}}) {
+    Replicas fleet(3, 1);
+    fleet.pass(90);
+    EXPECT_EQ(fleet.pass(200, change).suspect, alerts);
+    EXPECT_EQ(fleet.named(), 1);
   }
 }
 

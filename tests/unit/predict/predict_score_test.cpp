@@ -56,6 +56,8 @@ TEST_F(Scoring, AnOrdinaryClientIsNotSuspectNorAfterOneOutlier) {
 }
 
 TEST_F(Scoring, ALastingChangeIsNamedWithItsCauseAndItsBeginningAndIsOverSoonAfterIt) {
+  predictor_.emplace(std::vector<const ProfileTable*>{},
+                     PredictorOptions{.detector = Detector::kTrend});
   const std::vector<std::pair<Feature, Change>> changes = {
       {Feature::kHold, [](ClientSample& each) { each.hold += 5.0F; }},
       {Feature::kPauses, [](ClientSample& each) { each.late_us = 700'000; }},
@@ -89,10 +91,55 @@ TEST_F(Scoring, SlowAnswersAreNoEvidenceIfManyClientsGetThem) {
 }
 
 TEST_F(Scoring, ANewHabitBecomesUsual) {
+  predictor_.emplace(std::vector<const ProfileTable*>{},
+                     PredictorOptions{.detector = Detector::kTrend});
   pass(600);
   const Change slower = [](ClientSample& each) { each.hold += 5.0F; };
   EXPECT_TRUE(pass(20, slower).suspect);
   EXPECT_FALSE(pass(600, slower).suspect);
+}
+
+TEST_F(Scoring, ByDefaultAChangeOfWorkloadIsReportedAndOnlyPoorHealthIsSuspect) {
+  pass(600);
+  EXPECT_EQ(pass(20, [](ClientSample& each) { each.hold += 5.0F; }).workload.value().cause,
+            Feature::kHold);
+  EXPECT_FALSE(pass(600).workload);
+  EXPECT_EQ(pass(20, [](ClientSample& each) { each.operations = 20'000; }).workload.value().cause,
+            Feature::kPace);
+  EXPECT_EQ(suspect_steps_, 0);
+  EXPECT_TRUE(pass(15, [](ClientSample& each) { each.late_us = 700'000; }).suspect);
+}
+
+TEST_F(Scoring, OtherLocksAndNoLocksAreReported) {
+  const auto asks_for = [this](std::uint64_t first, std::uint64_t count) {
+    return [=, this](ClientSample& each) {
+      for (; each.acquires < 3; ++each.acquires) {
+        const std::uint64_t hash = Random(first + random_.below(count)).next();
+        for (std::size_t i = 0; i < kMixBits; ++i)
+          each.mix[i] += static_cast<std::uint16_t>(hash >> i & 1U);
+      }
+    };
+  };
+  for (int step = 0; step < 2000; ++step) ASSERT_FALSE(pass(1, asks_for(1, 5)).workload) << step;
+  EXPECT_EQ(pass(20, asks_for(9, 1)).workload.value().cause, Feature::kMix);
+  EXPECT_FALSE(pass(600, asks_for(9, 1)).workload);
+  EXPECT_TRUE(pass(20).workload.value().has_stopped);
+  EXPECT_EQ(suspect_steps_, 0);
+}
+
+TEST_F(Scoring, TheLongestDelayNamesThePlace) {
+  const auto place = [this](std::uint16_t host_ms, int round_trip_ms, std::uint32_t node_ms) {
+    const Change delayed = [=](ClientSample& each) {
+      each.host = {.state = HostSigns::kRuns, .run_queue_ms = host_ms};
+      each.probe_latency = rough_log2(round_trip_ms * kMillisecond);
+      each.node_us = 1000 * node_ms;
+    };
+    return pass(20, delayed).delays.slow_place();
+  };
+  EXPECT_EQ(place(1, 2, 1), nullptr);
+  EXPECT_STREQ(place(1, 21, 1), "on the path");
+  EXPECT_STREQ(place(1, 21, 20), "at the node");
+  EXPECT_STREQ(place(20, 2, 1), "in its host");
 }
 
 TEST_F(Scoring, SilenceNeedsNoPastButARenewalThatWasDue) {

@@ -1,4 +1,4 @@
-"""Fleets of ten equal replicas without limits. In most fleets, one replica develops a fault."""
+"""Fleets of equal replicas without limits. In most fleets, one replica develops a fault."""
 
 import math
 import pathlib
@@ -13,7 +13,6 @@ import tables
 from stage import Stage, tai_ns
 
 REPLICA = pathlib.Path(__file__).parent / "workloads/replica.py"
-FLEET = 10
 FAULTS = ["memory", "descriptors", "threads", "processor", "slow"]
 HEALTHY_S = 90  # before the first fault
 
@@ -27,8 +26,8 @@ def session_of(stage: Stage, lock: str) -> int:
         time.sleep(0.005)
 
 
-def record(stage: Stage, each: int, length_s: float, seed: int) -> None:
-    """`each` fleets have each fault, and as many have none. Leaves `samples` and `faults.txt` in the stage's folder."""
+def record(stage: Stage, each: int, size: int, length_s: float, seed: int) -> None:
+    """`each` fleets have each fault, and as many have only a batch. Leaves `samples` and `faults.txt`."""
     chance, lines = random.Random(seed), []
     with stage.processes():
         server = stage.node(0, f"predict.recording={stage.folder / 'samples'}")
@@ -38,15 +37,14 @@ def record(stage: Stage, each: int, length_s: float, seed: int) -> None:
                        f"DRIFTLOCK_KEY_FILE={stage.keys}"]
         faulty: list[tuple[float, str, int, subprocess.Popen[bytes]]] = []
         began_s = time.monotonic()
-        for fleet, fault in enumerate([*FAULTS, "none"] * each):
-            for number in range(FLEET):
+        for fleet, fault in enumerate([*FAULTS, "batch"] * each):
+            for number in range(size):
                 lock = f"fleet-{fleet}-{number}."
                 process = stage.start("clients", [*environment, sys.executable, REPLICA, f"fleet-{fleet}", lock, fault,
                                                   chance.getrandbits(32)], subprocess.DEVNULL)
                 time.sleep(0.1)
-            if fault != "none":
-                faulty.append((time.monotonic() + HEALTHY_S + chance.uniform(0, 30), fault, session_of(stage, lock),
-                               process))
+            faulty.append((time.monotonic() + HEALTHY_S + chance.uniform(0, 30), fault, session_of(stage, lock),
+                           process))
         for at_s, fault, session, process in sorted(faulty):
             time.sleep(max(at_s - time.monotonic(), 0))
             lines.append(f"{session} {tai_ns()} {fault} sudden\n")
@@ -68,5 +66,9 @@ def report(program: pathlib.Path, folder: pathlib.Path) -> str:
     rows = [f"| | false alarms | {' | '.join(FAULTS)} |", "|---" * (2 + len(FAULTS)) + "|"]
     rows += [row(f"{title}, lowest threshold", tables.at_one_a_day(lines)) for title, lines in curves.items()]
     rows += [row(f"{title}, default threshold", lines[0]) for title, lines in curves.items()]
+    default, kinds = tables.replay(program, folder, "--detector", "auto")[0], ["healthy", "batch", *FAULTS]
+    rows += ["", f"| clients, by default | {' | '.join(kinds)} |", "|---" * (1 + len(kinds)) + "|"]
+    rows += [f"| {told} | {' | '.join(str(len(default[told].get(kind, []))) for kind in kinds)} |"
+             for told in ("reported", "alerted")]
     return (f"{24 * curves['sum'][0]['client_days']:.1f} healthy client-hours. Faults that were named, and the median "
             "time from the beginning of the fault.\n\n" + "\n".join(rows))

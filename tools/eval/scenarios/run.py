@@ -2,7 +2,7 @@
 """Real processes that fail, beside healthy ones. docs/prediction-measurements.md has the figures.
 
 programs: Redis, memcached, sort, a JVM, Node, Go and others under `lead`: who is named, and who is stopped.
-replicas: fleets of ten with one odd replica: the sum, the forest and the SVM at equal false alarms.
+replicas: fleets with one odd replica: the sum, the forest and the SVM at equal false alarms.
 warnings: a large fleet of clients that die in seven ways: how long before their failure they are named.
 takeover: prediction against fixed leases: time to the next grant, and wrong revocations.
 
@@ -34,6 +34,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--replay", action="store_true", help="replicas, warnings: use the recording that is in FOLDER")
     parser.add_argument("--clients", type=int, default=1800, help="warnings: healthy ones [%(default)s]")
     parser.add_argument("--each", type=int, help="faults of each kind [replicas: 2, warnings: 12]")
+    parser.add_argument("--fleet", type=int, default=10, help="replicas: in each fleet [%(default)s]")
     parser.add_argument("--minutes", type=float, help="4 at least [programs: 10, replicas: 5, warnings: 25]")
     parser.add_argument("--rounds", type=int, default=4, help="takeover: of 80 s each [%(default)s]")
     parser.add_argument("--seed", type=int, default=1)
@@ -42,8 +43,8 @@ def parse() -> argparse.Namespace:
         given.what, given.replay = "warnings", True
     given.minutes = MINUTES[given.what] if given.minutes is None else given.minutes
     given.each = (2 if given.what == "replicas" else 12) if given.each is None else given.each
-    if given.minutes < 4 or min(given.clients, given.each, given.rounds) < 1:
-        parser.error("--minutes is 4 at least; --clients, --each and --rounds are 1 at least")
+    if given.minutes < 4 or min(given.clients, given.each, given.fleet, given.rounds) < 1:
+        parser.error("--minutes is 4 at least; --clients, --each, --fleet and --rounds are 1 at least")
     if not (given.build / "tools/eval/driftlock-eval").exists():
         parser.error(f"{given.build} has no tools/eval/driftlock-eval: build it with -Dstudies=true")
     if given.replay:
@@ -71,7 +72,7 @@ def main() -> None:
             if given.what == "programs":
                 return print(programs.run(stage, length_s, given.seed))
             if given.what == "replicas":
-                replicas.record(stage, given.each, length_s, given.seed)
+                replicas.record(stage, given.each, given.fleet, length_s, given.seed)
             else:
                 fleet.record(stage, given.clients, given.each, length_s, given.seed)
     report = replicas.report if given.what == "replicas" else tables.report

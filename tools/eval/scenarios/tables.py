@@ -52,7 +52,7 @@ def named_after(line: Line, kind: str) -> str:
 
 def report(program: pathlib.Path, folder: pathlib.Path) -> str:
     lines = replay(program, folder)
-    default = lines[0]
+    default = replay(program, folder, "--detector", "auto")[0]
     lasted = [statistics.median(default["kinds"].get(kind, {}).get("fault_s", [0])) for kind in KINDS]
     rows = [["", "false alarms a client and day", "named before", *KINDS], ["---"] * (3 + len(KINDS)),
             ["from the fault to the failure, s", "", "", *(f"{each:.0f}" for each in lasted)],

@@ -27,7 +27,7 @@ def main() -> None:
     with driftlock.Client(description=lock) as client:
         while True:
             active = fault if begun.is_set() else ""
-            with client.lock(lock, wait=10):
+            with client.lock(lock + "batch" * (active == "batch"), wait=10):
                 work_s, wait_s = (0.001 * chance.lognormvariate(0, 0.4) * each for each in (1, 30))
                 compute(work_s + (0.02 if active == "processor" else 0))
                 time.sleep(wait_s * (20 if active == "slow" else 0.3 if active == "processor" else 1))
@@ -37,7 +37,7 @@ def main() -> None:
                 kept.append(os.open(os.devnull, os.O_RDONLY))
             elif active == "threads" and chance.random() < 0.2:
                 threading.Thread(target=threading.Event().wait, daemon=True).start()
-            time.sleep(chance.expovariate(1 / think_s))
+            time.sleep(chance.expovariate((20 if active == "batch" else 1) / think_s))
 
 
 if __name__ == "__main__":
