@@ -17,6 +17,7 @@ constexpr float kDoubtfulShare = 0.8F;
 // The kernel kills a little below a memory limit: it charges the group for more than the agent
 // sees.
 constexpr float kBrinkShare = 0.99F;
+constexpr float kDeadlyShare = 0.97F;  // a growing run that fails above it has run out
 constexpr float kExhaustedShare = 0.9999F;
 constexpr float kSuspectProbability = 0.5F;
 constexpr float kFailingProbability = 0.6F;
@@ -35,8 +36,10 @@ Feature cause_of(std::size_t resource) {
 }
 
 // A program reports the use that it cannot free, and such a resource fails below its limit.
-double leak_odds_of(std::size_t resource) {
-  return resource < kKernelResources ? 0.045 : 0.1;
+// A memory limit also covers page tables, and the code that a process needs to run.
+ResourcePrior prior_of(std::size_t resource) {
+  if (resource >= kKernelResources) return {.leak_odds = 0.1, .unusable = 0.02};
+  return {.leak_odds = 0.045, .unusable = cause_of(resource) == Feature::kMemory ? 0.005 : 0.0};
 }
 
 auto gravity_of(const std::optional<Warning>& warning) {
@@ -180,8 +183,8 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
     if (followed.warned_s == 0.0) return std::nullopt;  // it was full from the start, or by design
     forecast.probability = 1.0F;
   } else if (const std::optional<Growth> growth = followed.trend.growth()) {
-    forecast = forecast_of(*growth, followed.trend.peak(), leak_odds_of(resource),
-                           experience.forecasts.width());
+    forecast = forecast_of(*growth, followed.trend.peak(), prior_of(resource),
+                           experience.forecasts.width(scale_of(*growth)));
   } else {
     return std::nullopt;
   }
@@ -202,6 +205,8 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
                        (forecast.latest_s <= kFailingSeconds || is_at_brink);
   back_off(warning, experience.runs.precedents(for_any_resource(expected, last_.program, lock_)));
   warning.is_suspect = !warning.backs_off || warning.amount.share() >= kExhaustedShare;
+  // Last, since the failures of other programs must neither alert nor stop this one.
+  forecast.probability = experience.forecasts.calibrated(forecast);
   return warning;
 }
 
@@ -274,9 +279,11 @@ void RunWatch::end(bool has_failed, Nanoseconds now_tai_ns, Experience& experien
     const Followed& followed = followed_[resource];
     const float share = last_.usage.amount(resource).share();
     const bool is_at_limit = share >= kExhaustedShare;
-    const bool is_exhausted = followed.exhausted_s != 0.0
-                                  ? has_failed || is_at_limit
-                                  : has_failed && (followed.is_near || is_at_limit);
+    const bool is_exhausted =
+        followed.exhausted_s != 0.0
+            ? has_failed || is_at_limit
+            : has_failed && (followed.is_near || is_at_limit ||
+                             (followed.warned_s != 0.0 && share >= kDeadlyShare));
     const bool is_averted = was_asked_ && followed.is_near;
     if (is_exhausted) {
       experience.forecasts.add_failure(followed.stated,

@@ -118,6 +118,7 @@ std::optional<Growth> UsageTrend::growth_in(double window_s) const {
   const double unevenness = std::log(most / least) - (has_steps ? 3.0 * pause_s / window_s : 0.0);
   const double wander = 0.5 * std::max(unevenness, 0.0) * std::sqrt(1.0 + left_s / window_s);
   return Growth{.left_s = left_s,
+                .whole_s = 1.0 / rate,
                 .spread = std::hypot(kSpreadMin, wander),
                 .step_s = has_steps ? pause_s : 0.0,
                 .paused_s = now_s - rose_s};

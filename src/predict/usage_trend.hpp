@@ -17,6 +17,7 @@ namespace driftlock {
 
 struct Growth {
   double left_s = 0.0;    // from the last rise to the limit, at the mean rate
+  double whole_s = 0.0;   // to fill the whole limit at that rate
   double spread = 0.0;    // standard deviation of ln(left_s)
   double step_s = 0.0;    // time between two steps; 0 if the growth is smooth
   double paused_s = 0.0;  // since the last rise

@@ -17,6 +17,7 @@ void add_fusion(CLI::App& app);
 void add_gossip(CLI::App& app);
 void add_failures(CLI::App& app);
 void add_warnings(CLI::App& app);
+void add_leaks(CLI::App& app);
 void add_memory(CLI::App& app);
 void add_worker(CLI::App& app);
 

@@ -15,6 +15,7 @@ int main(int argc, char** argv) {
   driftlock::eval::add_gossip(app);
   driftlock::eval::add_failures(app);
   driftlock::eval::add_warnings(app);
+  driftlock::eval::add_leaks(app);
   driftlock::eval::add_memory(app);
   driftlock::eval::add_worker(app);
   CLI11_PARSE(app, argc, argv);

@@ -182,6 +182,14 @@ TEST_F(Runs, ASlowLeakOfMemoryStepsDownBeforeTheKernelKillsJustBelowTheLimit) {
   EXPECT_NEAR(lead(1000, uses([](int at) { return 0.98 + at / 43'200.0; })).stepped_down, 432, 5);
 }
 
+TEST_F(Runs, AnEvenLeakOfTwelveHoursAlertsAnHourAhead) {
+  const Story story =
+      lead(44'000, uses([](int at) { return at < 43'000 ? at / 43'200.0 : 2.0; }), false);
+  EXPECT_GT(story.alerted, 0);
+  EXPECT_GT(story.failed - story.alerted, 3600);
+  EXPECT_GT(tally().count(ForecastOutcome::kWithin), 2 * tally().count(ForecastOutcome::kEarlier));
+}
+
 TEST_F(Runs, ALeakInStepsOrUnderASawtoothIsNamed) {
   Random random(5);
   for (const int period : {7, 60, 900}) {
