@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 MIB = 1 << 20
 LIMIT = 256 * MIB
+COLLECTORS = ["G1GC", "SerialGC -Xmn20m", "ParallelGC", "ZGC", "ShenandoahGC"]
 
 
 class Program(NamedTuple):
@@ -58,8 +59,8 @@ def healthy(chance: random.Random) -> list[Program]:
         Program("Go with its default collector", f"exec $GO_HEAP {mib() // 2 - 4} {slow()}"),
         Program("JVM with G1", f"exec java -XX:+UseG1GC -Xmx360m $JAVA_HEAP 0.6 {quick()}", jvm),
         Program("JVM with the serial collector", f"exec java -XX:+UseSerialGC -Xmx380m $JAVA_HEAP 0.5 {slow()}", jvm),
-        Program("JVM that reports its heap",
-                f'exec java -XX:+UseG1GC -Xmx300m $JAVA_HEAP 0.6 {slow()} "$DRIFTLOCK"', jvm),
+        *(Program(f"JVM that reports its heap, `{each}`",
+                  f"exec java -XX:+Use{each} -Xmx200m $JAVA_HEAP 0.5 {quick()} reports", jvm) for each in COLLECTORS),
         Program("Node with a cache", f"exec node --max-old-space-size=170 $NODE_HEAP 100 {quick()}"),
         Program("Node that reports its heap",
                 f'exec node --max-old-space-size=256 $NODE_HEAP 100 {slow()} "$DRIFTLOCK" 256', jvm),
@@ -78,6 +79,10 @@ def healthy(chance: random.Random) -> list[Program]:
         Program("reserves address space", f"exec $GROW address_space {4 * LIMIT} {share()} {quick()}"),
         Program("logs that are rotated", f"exec $GROW disk {64 * MIB} {share()} {slow()} --tooth 0.1", disk=64 * MIB),
         Program("script with uneven progress", "echo serves; " + reports_progress(9999, "$((i * i % 7 + 1))")),
+        Program("one slow item among quick ones",
+                f"echo serves; {reports_progress(20, '1')}; sleep 45; {reports_progress(9999, '1')}"),
+        Program("progress within an inner `run`", 'echo serves; "$DRIFTLOCK" report progress --within 9s; '
+                f""""$DRIFTLOCK" run inner-$$ -- sh -c '{reports_progress(9999, "2")}'"""),
     ]
 
 
@@ -94,8 +99,8 @@ def failing(chance: random.Random) -> list[Program]:
         Program("memcached with too large a bound", memcached(512, 330, seconds())),
         Program("`sort -S` above its limit", f"$FEED lines {400 * MIB} {seconds()} | sort -T . -S 1G >/dev/null"),
         Program("Go leaks", f"exec $GO_HEAP 330 {seconds()}"),
-        Program("JVM leaks, and reports its heap",
-                f'exec java -XX:+UseG1GC -Xmx256m $JAVA_HEAP 1.3 {seconds()} "$DRIFTLOCK"', jvm),
+        *(Program(f"JVM leaks, and reports its heap, `{each}`",
+                  f"exec java -XX:+Use{each} -Xmx200m $JAVA_HEAP 1.3 {seconds()} reports", jvm) for each in COLLECTORS),
         Program("JVM with a heap above its limit", f"exec java -XX:+UseG1GC -Xmx1g $JAVA_HEAP 0.6 {seconds()}", jvm),
         Program("Node leaks, and reports its heap",
                 f'exec node --max-old-space-size=200 $NODE_HEAP 260 {seconds()} "$DRIFTLOCK" 200', jvm),

@@ -83,11 +83,13 @@ class Candidate:
 
 def prepare(stage: Stage) -> dict[str, str]:
     """Compiles the workloads. Returns the variables that the catalogue's scripts use."""
-    subprocess.run(["javac", "-d", stage.folder, WORKLOADS / "Heap.java"], check=True)
+    subprocess.run(["javac", "-encoding", "UTF-8", "-d", stage.folder, WORKLOADS / "Heap.java",
+                    *WORKLOADS.parents[2].glob("java/src/main/java/driftlock/*.java")], check=True)
     subprocess.run(["go", "build", "-o", stage.folder / "heap", WORKLOADS / "heap.go"], check=True,
                    env={**os.environ, "GOCACHE": str(stage.folder / "go")})
     return {"GROW": f"{sys.executable} -S {WORKLOADS}/grow.py", "FEED": f"{sys.executable} -S {WORKLOADS}/feed.py",
-            "JAVA_HEAP": f"-cp {stage.folder} Heap", "NODE_HEAP": f"{WORKLOADS}/heap.js",
+            "JAVA_HEAP": f"-Ddriftlock.native={stage.build}/tools/portable -cp {stage.folder} Heap",
+            "NODE_HEAP": f"{WORKLOADS}/heap.js",
             "GO_HEAP": str(stage.folder / "heap"), "DRIFTLOCK": str(stage.build / "tools/driftlock/driftlock")}
 
 
@@ -142,6 +144,7 @@ def run(stage: Stage, length_s: float, seed: int) -> str:
     with stage.processes(), open(stage.folder / "findings.jsonl", "w", encoding="utf-8") as told:
         server = stage.node(0, f"predict.recording={stage.folder / 'samples'}")
         stage.agent()
+        environment |= {"DRIFTLOCK_SERVER": server, "DRIFTLOCK_KEY_FILE": str(stage.keys)}
         due_s = time.monotonic()
         while (now_s := time.monotonic()) < due_s + length_s:
             if waiting and now_s >= due_s:

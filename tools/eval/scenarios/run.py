@@ -53,6 +53,8 @@ def parse() -> argparse.Namespace:
         return given
     if os.geteuid() != 0:
         parser.error("network namespaces and control groups need root")
+    if given.what == "programs" and not (given.build / "tools/portable/libdriftlock_jni.so").exists():
+        parser.error(f"the JVM client is not built: run `ninja -C {given.build} portable`")
     workloads = ["redis-server", "memcached", "javac", "node", "go"] if given.what == "programs" else []
     for program in ["ip", "nft", *workloads]:
         if not shutil.which(program):
