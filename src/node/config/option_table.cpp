@@ -176,6 +176,11 @@ std::vector<OptionRow> cluster_rows() {
        "`driftlock keygen` writes. It signs what nodes say to each other, and the tickets by which "
        "clients reclaim. Further lines: keys that are good, too, while it is changed. Nobody but "
        "its owner may read it."},
+  };
+}
+
+std::vector<OptionRow> connection_rows() {
+  return {
       {"cluster.etcd_endpoints",
        DRIFTLOCK_TEXT(cluster.etcd_endpoints, "http://127.0.0.1:2379",
                       "http:// or https:// URLs, separated by commas", is_endpoints),
@@ -420,8 +425,8 @@ std::vector<OptionRow> all_rows() {
   std::vector<OptionRow> rows;
   for (auto part : {node_rows(), port_rows(), port_tuning_rows(), table_rows(), namespace_rows(),
                     clock_source_rows(), clock_bound_rows(), time_service_rows(),
-                    clock_output_rows(), gossip_rows(), cluster_rows(), ownership_rows(),
-                    auth_rows(), probe_rows(), predict_rows(), operator_rows()}) {
+                    clock_output_rows(), gossip_rows(), cluster_rows(), connection_rows(),
+                    ownership_rows(), auth_rows(), probe_rows(), predict_rows(), operator_rows()}) {
     rows.insert(rows.end(), part.begin(), part.end());
   }
   return rows;
