@@ -38,7 +38,7 @@ std::string describe_client(const json& client) {
   if (const Nanoseconds off_ns = number(client, "clock_off_ns"); off_ns != 0) {
     line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
   }
-  if (const json slow = member(client, "slow"); slow.is_object())
+  if (const json slow = member(client, "slow"); !slow.empty())
     line += "  slow " + shown(slow, "where") + " (" + format_duration(number(slow, "by_ns")) + ")";
   if (client.contains("cause")) {
     line += "  score " + formatted("%.3g", client.value("score", 0.0)) + " for " +

@@ -98,7 +98,7 @@ def case_without_the_right_to_probe(service: Service) -> None:
     agent.wait_for("requests on far are not timed.*CAP_BPF")
     tunnel.delay_s = 0.02
     worker.wait_for(f"turn {worker.output.count('turn') + 250}", 120)
-    assert timed_sessions() == 0 and "path" not in clients(service)
+    assert timed_sessions() == 0 and not any(each in clients(service) for each in ("path", "slow -"))
     print(clients(service))
 
 
