@@ -82,18 +82,17 @@ def case_group(service):
     client.lock_all([first, driftlock.name_beside(second, first)], wait=10).release()
 
 
-def case_a_group_waits_through_an_outage(service):
-    names = names_at_two_nodes(service, cluster__ownership_ms=4000)
-    client, rival = service.client(term=60), service.client(term=60)
-    owner_of_last = service.nodes[1 + names.index(max(names))]
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        with rival.lock(min(names), wait=10):
-            waiting = pool.submit(client.lock_all, names, wait=120)
-            until("the group waits for its first lock", lambda: rival.query(min(names)).waiters)
-            owner_of_last.send_signal(signal.SIGSTOP)
-        time.sleep(2.5)
-        owner_of_last.send_signal(signal.SIGCONT)
-        waiting.result().release()
+def case_a_group_waits_through_a_long_move(service):
+    service.start()
+    client, moves = service.client(), [driftlock.Refused("b", driftlock.wire.Status.MOVING)]
+
+    def take(name, _mode, wait):
+        if name == "b" and moves:
+            time.sleep(wait)
+            raise moves.pop()
+        return client.lock(name, wait=wait, reentrant=False)
+    with driftlock.split_group.take_in_order(take, dict.fromkeys("ab"), False, time.monotonic() + 120) as group:
+        assert [lock.still_held() for lock in group] == [True, True] and not moves
 
 
 def case_a_detached_lock_has_its_term_or_fails(service):
