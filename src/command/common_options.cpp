@@ -99,6 +99,8 @@ int check_common_options(const TypedLine& line, const Settings& settings, const 
   if (use.reach == Reach::kQuestion && !use.uses_namespace &&
       std::ranges::count(line.options, "--namespace") != 0)
     report.note("this answer is not limited to a namespace");
+  if (line.command == "key" && line.action == "add" && settings.has_namespace)
+    report.note("your own namespace does not limit the new key: --write does");
   if (!names_service_otherwise(use.reach, settings)) return kExitOk;
   AdminLink link;
   const Status opened = link.open(settings);

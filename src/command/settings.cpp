@@ -17,6 +17,7 @@ Status load_settings(const std::string& path, bool required, Settings& settings)
   if (!file->admin.empty()) settings.admin_origin = Origin::kFile;
   if (file->client_id != 0) settings.client_id = file->client_id;
   settings.namespace_id = file->namespace_id;
+  settings.has_chosen_file = required;
   settings.tell = file->tell;
   settings.description = file->description;
   return done();

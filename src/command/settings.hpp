@@ -41,7 +41,8 @@ struct Settings {
   std::string admin = "/run/driftlock/admin.sock";
   Origin server_origin = Origin::kDefault;
   Origin admin_origin = Origin::kDefault;
-  bool timeout_behind = false;  // --timeout follows the subcommand
+  bool has_chosen_file = false;  // by --config or DRIFTLOCK_CONFIG
+  bool timeout_behind = false;   // --timeout follows the subcommand
   bool json = false;
 
   std::string tell;  // what nodes are told of this program: see hw/client/process_description.hpp

@@ -52,7 +52,8 @@ void add_held(const SearchSettings& named, std::uint64_t token, const json& answ
 int refuse_ambiguous(const SearchSettings& settings, const std::vector<NamedLock>& found,
                      const Report& report) {
   std::string message = "nothing was released: " + printable(settings.key) +
-                        " does not say which lock is meant; give its namespace with -n";
+                        " does not say which lock is meant; give its namespace with -n" +
+                        (found.size() > 1 ? ", or its --token" : "");
   for (const NamedLock& each : found) {
     message += "\n  -n " + std::to_string(each.namespace_id) + " " + printable(each.key) +
                "  is held by " + each.holders;

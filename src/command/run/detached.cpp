@@ -21,6 +21,7 @@
 #include "src/base/text_hash.hpp"
 #include "src/command/report.hpp"
 #include "src/command/shell_word.hpp"
+#include "src/command/words.hpp"
 #include "src/wire/long_name.hpp"
 
 namespace driftlock::cli {
@@ -254,8 +255,13 @@ void forget_detached(const DetachedLock& lock) {
 }
 
 std::string unlock_line(std::uint16_t namespace_id, const std::string& key) {
+  std::string escaped = "$'";
+  for (const unsigned char byte : key)
+    escaped += std::isalnum(byte) != 0 ? std::string(1, static_cast<char>(byte))
+                                       : formatted("\\x%02x", byte);
+  const std::string word = printable(key) == key ? shell_word(key) : escaped + "'";
   return "`driftlock " + (namespace_id == 0 ? "" : "-n " + std::to_string(namespace_id) + " ") +
-         "unlock " + (key.starts_with('-') ? "-- " : "") + shell_word(printable(key)) + "`";
+         "unlock " + (key.starts_with('-') ? "-- " : "") + word + "`";
 }
 
 }  // namespace driftlock::cli

@@ -30,8 +30,8 @@ int fail(const Report& report, const Taken& failure) {
 
 // A server that the user has named for this command must be one of the service that has the lock.
 Status check_server(const DetachedLock& lock, const Settings& settings) {
-  if (settings.server_origin < Origin::kEnvironment || lock.server == settings.server)
-    return done();
+  const Origin least = settings.has_chosen_file ? Origin::kFile : Origin::kEnvironment;
+  if (settings.server_origin < least || lock.server == settings.server) return done();
   const Result<ServerNames> named = ServerNames::resolve(settings.server);
   const Result<ServerNames> saved = ServerNames::resolve(lock.server);
   if (!named.ok() || !saved.ok()) return (named.ok() ? saved : named).error();
@@ -77,17 +77,19 @@ Result<wire::Reply> ask_about(const DetachedLock& lock, HoldSettings settings, i
   return ask(*connection.client, handle.value());
 }
 
-// Another hold of that name may have been detached here since.
-void forget_if_same(const DetachedLock& lock) {
+// Another hold of that name may have been detached here since, and another service knows nothing of
+// this one.
+void forget_if_same(const DetachedLock& lock, bool was_released) {
   const Result<DetachedLock> here = load_detached(lock.namespace_id, lock.key, lock.server);
-  if (here.ok() && here->handle == lock.handle) forget_detached(here.value());
+  if (here.ok() && here->handle == lock.handle && (was_released || here->server == lock.server))
+    forget_detached(here.value());
 }
 
 int has_ended(const DetachedLock& lock, const Report& report) {
-  forget_if_same(lock);
-  return report.fail(
-      kExitRefused, "not_held",
-      printable(lock.key) + " is not kept any more: its time is over, or it was released");
+  forget_if_same(lock, false);
+  return report.fail(kExitRefused, "not_held",
+                     printable(lock.key) + " is not kept any more at " + lock.server +
+                         ": its time is over, it was released, or it is another service's");
 }
 
 int unlock_command(const KeptSettings& settings, const Report& report) {
@@ -100,7 +102,7 @@ int unlock_command(const KeptSettings& settings, const Report& report) {
   if (has_status(answer, wire::Status::kNotHeld)) return has_ended(lock.value(), report);
   if (!is_stored(answer))
     return fail(report, not_stored(printable(lock->key) + " may still be kept", answer));
-  forget_if_same(lock.value());
+  forget_if_same(lock.value(), true);
   report.result({{"unlocked", lock->key}, {"token", lock->token}},
                 "unlocked " + printable(lock->key) + "  token " + std::to_string(lock->token));
   return kExitOk;
