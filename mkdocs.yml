@@ -18,49 +18,44 @@ nav:
       - Overview: README.md
       - Tutorial: tutorial.md
       - Installing: install.md
-  - Concepts:
       - Leases, tokens and clocks: concepts.md
-      - Prediction: prediction.md
-  - Guides:
+  - Use locks:
+      - Run a command under a lock: run.md
+      - Run a job once: kept-locks.md
+      - Elect a leader, guard a resource: leader.md
+      - Survive deaths and hangs: agent.md
       - Clients: clients.md
       - Python client: tools/python/README.md
       - JVM client: java.md
       - Node.js client: node.md
-      - Running a command under a lock: run.md
-      - Kept locks and values: kept-locks.md
-      - Deaths, step-downs and hangs: agent.md
-      - Operations: operations.md
-      - Running a cluster: cluster.md
-      - Three nodes on Kubernetes: kubernetes.md
+  - Run the service:
+      - Run a node, answer an alert: operations.md
+      - Run a cluster: cluster.md
+      - Run it on Kubernetes: kubernetes.md
+      - Add teams and operators: operators.md
+      - Back up and restore: backup.md
+      - Find who held a lock: history.md
+      - Security in short: SECURITY.md
+      - Security: security.md
+  - Build the appliance:
       - Networks and ports: network.md
       - Network cards: nics.md
-      - Security in short: SECURITY.md
-      - Teams and operators: operators.md
-      - Backup and restore: backup.md
-      - Security: security.md
+      - Timekeeping: timekeeping.md
+      - Clock tools: clock-tools.md
+      - Prediction: prediction.md
   - Reference:
-      - Glossary: glossary.md
       - Configuration: configuration.md
       - Metrics: metrics.md
       - Health: health.md
-      - History of locks: history.md
-      - Files of a new cluster: cluster-init.md
-      - Admin socket: admin.md
       - Failures in a cluster: failures.md
-      - Clock tools: clock-tools.md
       - Protocol: protocol.md
       - Compatibility: compatibility.md
       - Releases: releases.md
       - Performance: performance.md
-      - Measurements of clusters: cluster-measurements.md
-      - Measurements of clocks: clock-measurements.md
+      - Measurements: measurements.md
       - Measurements of prediction: prediction-measurements.md
-      - Other measurements: other-measurements.md
   - Internals:
       - Architecture: architecture.md
       - Who owns a slot: ownership.md
-      - Timekeeping: timekeeping.md
-      - Security design: security-design.md
-      - The simulator: simulator.md
       - Decisions: decisions.md
       - Contributing: CONTRIBUTING.md

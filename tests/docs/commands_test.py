@@ -28,7 +28,7 @@ FENCE = re.compile(r"^( *)```(\S*)\n(.*?)^\1```$", re.M | re.S)
 UNTESTED = re.compile(r"<!-- untested ([\d ]+): (.*) -->")
 LANGUAGES = {"sh", "text", "toml", "python", "cpp", "c", "sql", "json", "js", "java"}
 # On these the daemon is not installed yet.
-FROM_SOURCE = {"README.md", "CONTRIBUTING.md"}
+FROM_SOURCE = {"README.md", "CONTRIBUTING.md", "docs/tutorial.md"}
 PAGE_SECONDS = 900
 FINDS_SOMETHING = re.compile(r"driftlock (doctor|setup)")
 
@@ -153,8 +153,6 @@ def run_page(top, build, page, steps):
         for interface in "eth0", "eth1":
             run(["ip", "link", "set", interface, "up"], namespace)
         prepare = [] if page in FROM_SOURCE else ["install_driftlock", "configure_driftlock"]
-        if page == "README.md":
-            prepare = ["install_driftlock"]
         script.write("\n".join([SHELL, *prepare, *steps, "interrupt_all", ""]))
         script.flush()
         # A page that hangs is ended from within, so that it can still be read.

@@ -1,6 +1,6 @@
 // ClusterKeyring: the keys under which this node talks to the others. They are those of
 // cluster.key_file, until a rotation replaces the file's key with keys in the state directory. Any
-// control thread. docs/security-design.md, "Rotating the cluster's key".
+// control thread. docs/security.md, "Rotating the cluster's key".
 //
 // Invariant: every node accepts the key with which any node signs. A node signs with a new key only
 // after all have accepted it, and forgets the other keys only after all sign with it. Of two

@@ -1,4 +1,4 @@
-// The admin commands `keys` and `namespaces`: docs/admin.md.
+// The admin commands `keys` and `namespaces`: docs/operators.md.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -4,7 +4,7 @@ the locks that sessions hold, and how long it takes.
 usage: cluster_test.py DRIFTLOCKD DRIFTLOCK CLUSTER_STORM [--sessions N] [--locks N] [--term-ms N]
                        [--ownership-ms N] [--cases a,b,...] [--beside] [--busy] [--dying N]
 
-Without options a small one, as CI runs it. The table of docs/cluster-measurements.md, beside etcd's own locks:
+Without options a small one, as CI runs it. The table of docs/measurements.md, beside etcd's own locks:
 
     sudo tests/integration/failover/cluster_test.py build/src/node/driftlockd build/tools/driftlock/driftlock
         build/tests/integration/cluster_storm --sessions 1000 --locks 50 --beside --cases all
