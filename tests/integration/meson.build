@@ -278,7 +278,9 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'c
     depends: [cluster_storm, hold_many, slow_log], kwargs: long_test, timeout: 600)
 endforeach
 
-test('paths', python, args: [files('prediction/paths_test.py'), driftlockd, driftlock_exe], suite: 'variants', timeout: 600)
+foreach name : ['paths', 'shared_disk']
+  test(name, python, args: [files('prediction' / name + '_test.py'), driftlockd, driftlock_exe], suite: 'variants', timeout: 600)
+endforeach
 test('own_etcd', python, args: [files('cluster/own_etcd_test.py'), driftlockd, driftlock_exe],
   suite: 'variants', timeout: 1200)
 

@@ -99,6 +99,7 @@ def check_steered(site):
     assert metric(text, seen % "reply") == metric(text, seen % "unmatched") == 0, text
     assert metric(text, "driftlock_probe_clients ") >= 2, text  # of `run` and of `ping`
     assert metric(text, "driftlock_probe_evictions_total") == 0, text
+    assert metric(text, "driftlock_probe_latency_seconds_count") >= 4, text  # from the stamps
 
 
 if __name__ == "__main__":
