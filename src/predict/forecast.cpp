@@ -46,17 +46,20 @@ float with_precedents(float probability, const Precedents& precedents) {
 void ForecastTally::add_failure(std::span<const StatedForecast> stated, double failed_s) {
   constexpr double kLearningRate = 0.5;  // for each run: its forecasts err together
   double misses = 0.0;
+  double weights = 0.0;
   for (const auto& [at_s, forecast] : stated) {
     ForecastOutcome outcome = ForecastOutcome::kWithin;
     if (failed_s < at_s + forecast.earliest_s) outcome = ForecastOutcome::kEarlier;
     if (failed_s > at_s + forecast.latest_s) outcome = ForecastOutcome::kLater;
     add(outcome, forecast);
-    if (outcome != ForecastOutcome::kWithin) ++misses;
+    const double weight = std::max(failed_s - at_s, 1.0);  // an early forecast stands for longer
+    weights += weight;
+    if (outcome != ForecastOutcome::kWithin) misses += weight;
   }
   if (stated.empty()) return;
-  const double excess = misses / static_cast<double>(stated.size()) - (1.0 - Forecast::kConfidence);
+  const double excess = misses / weights - (1.0 - Forecast::kConfidence);
   double& width = learnt_[static_cast<std::size_t>(stated.front().forecast.scale)].width;
-  width = std::clamp(width * std::exp(kLearningRate * excess), 0.25, 4.0);
+  width = std::clamp(width * std::exp(kLearningRate * excess), 0.1, 4.0);
 }
 
 void ForecastTally::add(ForecastOutcome outcome, const Forecast& forecast) {

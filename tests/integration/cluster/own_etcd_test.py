@@ -114,7 +114,8 @@ def keep_locks(machine: Machine) -> None:
 
 
 def tokens(machine: Machine) -> dict[str, list[int]]:
-    return {lock["key"]: [each["token"] for each in lock["holders"]] for lock in machine.ask("holders")["locks"]}
+    answer = until("all nodes answer", lambda: "incomplete" not in (said := machine.ask("holders")) and said)
+    return {lock["key"]: [each["token"] for each in lock["holders"]] for lock in answer["locks"]}
 
 
 def case_the_leaders_machine_is_replaced(service: Service) -> None:
@@ -122,6 +123,7 @@ def case_the_leaders_machine_is_replaced(service: Service) -> None:
     client = service.client(",".join(f"{each.address}:4780" for each in machines), key="made/client/client.key")
     held = [client.lock(f"held{number}", wait=60) for number in range(60)]
     keep_locks(machines[0])
+    before = tokens(machines[0])
     [dead] = [each for each in machines if each.leads()]
     machines.remove(dead)
     run(["ip", "link", "set", f"to{dead.number}", "down"])
@@ -131,7 +133,8 @@ def case_the_leaders_machine_is_replaced(service: Service) -> None:
     machines.append(Machine(service, 4))
     machines[0].add(machines[2], "--id", dead.number)
     settle(machines)
-    assert all(each.still_held() for each in held) and len(tokens(machines[2])) == 72
+    assert all(each.still_held() for each in held)
+    assert tokens(machines[2]).keys() == before.keys() and len(before) == 72, machines[2].ask("holders")
     said = machines[0].run("driftlock", "doctor", "--only=etcd")
     assert "10.78.0.4:4790 is healthy" in said and "expires in 3649 days" in said, said
     print(f"etcd's leader, node {dead.number}, was replaced: 60 held and 12 kept locks, none lost\n{said}")
