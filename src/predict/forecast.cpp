@@ -23,15 +23,11 @@ Forecast forecast_of(const Growth& growth, float peak, const ResourcePrior& prio
   const double factor =
       std::exp(std::min(kDeviations * kErrorPerSpread * width * growth.spread, 3.0));
   // A run that is still alive fails within the room that is left, however small that is.
-  const auto usable_s = [&](double unusable) {
-    return growth.left_s * std::exp(-unusable * growth.whole_s / std::max(growth.left_s, 1e-3));
-  };
-  const double unusable_factor = std::pow(2.5, std::sqrt(width));
+  const double unusable_s = prior.unusable * std::pow(2.5, std::sqrt(width)) * growth.whole_s;
+  const double usable_s = growth.left_s * std::exp(-unusable_s / std::max(growth.left_s, 1e-3));
   // The step that crosses the limit comes up to one period after the mean line does.
-  const double earliest_s = usable_s(prior.unusable * unusable_factor) / factor +
-                            0.1 * growth.step_s - kReportSeconds * width;
-  const double latest_s = usable_s(prior.unusable / unusable_factor) * factor +
-                          0.9 * growth.step_s + kReportSeconds * width;
+  const double earliest_s = usable_s / factor + 0.1 * growth.step_s - kReportSeconds * width;
+  const double latest_s = growth.left_s * factor + 0.9 * growth.step_s + kReportSeconds * width;
   return {.probability = static_cast<float>(weighted_odds / (weighted_odds + (1.0 - peak))),
           .earliest_s = static_cast<float>(std::max(earliest_s - growth.paused_s, 0.0)),
           .latest_s = static_cast<float>(std::max(latest_s - growth.paused_s, 1.0)),
@@ -52,7 +48,8 @@ void ForecastTally::add_failure(std::span<const StatedForecast> stated, double f
     if (failed_s < at_s + forecast.earliest_s) outcome = ForecastOutcome::kEarlier;
     if (failed_s > at_s + forecast.latest_s) outcome = ForecastOutcome::kLater;
     add(outcome, forecast);
-    const double weight = std::max(failed_s - at_s, 1.0);  // an early forecast stands for longer
+    const double weight =
+        std::sqrt(std::max(failed_s - at_s, 1.0));  // an early forecast stands for longer
     weights += weight;
     if (outcome != ForecastOutcome::kWithin) misses += weight;
   }

@@ -25,6 +25,7 @@ def is_whole(guest: Guest) -> bool:
 
 
 def check_units(guest: Guest) -> None:
+    must(guest, "systemctl start etcd || { journalctl -u etcd -n 20; false; }")
     other = must(guest, "systemctl is-active etcd; systemctl show -P MainPID etcd")
     must(guest, "cd /tmp; tar xf node1.tar; node1/install")
     until("etcd has three members", lambda: is_whole(guest), 300)
@@ -59,7 +60,8 @@ def main() -> None:
             "node", "10.0.0.1", wire=wire, more=["-m", "1536", *drives], boot=debian_guest.BOOT)
         guest.wait_until_up()
         must(guest, """cd /tmp; tar xf /dev/vdb; udevadm settle; ip address add 10.0.0.1/24 dev eth0
-            ip link set eth0 up; dpkg -i driftlock_*.deb driftlockd_*.deb etcd.deb""")
+            ip link set eth0 up; echo 127.0.0.1 localhost >>/etc/hosts
+            dpkg -i driftlock_*.deb driftlockd_*.deb etcd.deb""")
         for config in (f"{folder}/host/node{number}/driftlockd.toml" for number in (2, 3)):
             stack.enter_context(Process([command, "cluster", "etcd", "--node-config", config], wire))
             stack.enter_context(Process([f"{build}/src/node/driftlockd", "--config", config], wire))

@@ -295,9 +295,7 @@ std::vector<OptionRow> predict_rows() {
        Choice{DRIFTLOCK_FIELD(std::string, predict.detector),
               "auto",
               {"auto", "trend", "forest", "svm"}},
-       "What decides that a client is suspect: the sum of its trends, or an Isolation Forest or a "
-       "One-Class SVM that compares it with its peers. `auto` uses all three, and only reports a "
-       "change of workload."},
+       "What decides who is suspect: the best evidence, the sum of trends, or one peer model."},
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
