@@ -100,7 +100,7 @@ def case_an_overlong_hold_is_told_while_it_lasts_and_after(service):
     assert finding["what"].startswith("held a lock for") and not finding["suspect"], finding
 
 
-def case_holds_that_grow_make_their_client_suspect(service):
+def case_holds_that_grow_are_reported(service):
     service.start(predict__interval_ms=20)
     client = service.client()
 
@@ -110,7 +110,7 @@ def case_holds_that_grow_make_their_client_suspect(service):
         return findings(service, "hold")
     for _ in range(60):
         hold_for(0.005)
-    assert "keeps locks for" in until("it is suspect", lambda: hold_for(0.4))[0]["what"]
+    assert "keeps locks for" in until("it is reported", lambda: hold_for(0.4))[0]["what"]
 
 
 if __name__ == "__main__":
