@@ -10,26 +10,26 @@ void Admission::consider_join(const ClockReading& now) {
   if (requests_.pending().waits_for(Purpose::kJoin) ||
       requests_.pending().waits_for(Purpose::kRead))
     return;
-  const bool due = now.tai.middle() >= state_.due.request_ns;
+  const bool due = now.tai.middle() >= context_.due.request_ns;
   if (const auto other = peer_with_another_key(peers_, self_, now)) {
-    state_.notes.kept_out(
+    context_.notes.kept_out(
         "the key in cluster.key_file is not that of node " + std::to_string(*other) +
             ": this node does not join. Copy the file from there, and restart. If "
             "that node's state directory has the file cluster-keys, copy that too",
         true);
-    if (now.tai.middle() >= saturating_add(state_.due.request_ns, kSecond))
+    if (now.tai.middle() >= saturating_add(context_.due.request_ns, kSecond))
       requests_.begin_read(now);
     return;
   }
   if (why_kept_out_) {
-    if (why_kept_out_->trouble) state_.notes.kept_out(why_kept_out_->text, true);
-    if (now.tai.middle() >= saturating_add(state_.due.request_ns, kSecond))
+    if (why_kept_out_->trouble) context_.notes.kept_out(why_kept_out_->text, true);
+    if (now.tai.middle() >= saturating_add(context_.due.request_ns, kSecond))
       requests_.begin_read(now);
     return;
   }
   if (past_.is_ahead_of(map_.version)) {
     DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", true);
-    if (state_.notes.is_answered() || due) requests_.begin_read(now);
+    if (context_.notes.is_answered() || due) requests_.begin_read(now);
     return;
   }
   // A peer that does not renew its record may live in a state that the coordinator has forgotten.
@@ -55,13 +55,13 @@ void Admission::consider_join(const ClockReading& now) {
             "the past (node.new_service says that there are none)"
           : "another machine may serve as node " + std::to_string(self_.id) +
                 " yet: this node waits until that cannot be";
-  state_.notes.kept_out(why, false);
-  state_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
+  context_.notes.kept_out(why, false);
+  context_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
   if (due) requests_.begin_read(now);  // to see whether the record is renewed
 }
 
 void Admission::begin_join(const ClockReading& now) {
-  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kJoining && tenure_.serve_until() == kLongAgo);
+  DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kJoining && tenure_.serve_until() == kLongAgo);
   const bool has_map = view_.revisions().map != 0;
   self_.incarnation = std::max(self_.incarnation, joining_.incarnation());
   tenure_.want_horizon(now);
@@ -86,18 +86,18 @@ void Admission::begin_join(const ClockReading& now) {
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = tenure_.write_record(Purpose::kJoin, now);
-  request.puts.push_back({state_.keys.identity(self_.id), encode(state_.identity), 0});
+  request.puts.push_back({context_.keys.identity(self_.id), encode(context_.identity), 0});
   if (joining_.announced(self_.id, 0))
-    request.deletes.push_back(state_.keys.announcement(self_.id));
+    request.deletes.push_back(context_.keys.announcement(self_.id));
   if (map) requests_.put_map(*map, request);
 }
 
 // The peers that this node waits for may be waiting too, and may all have new addresses.
 void Admission::look_for_peers(const ClockReading& now) {
   CoordinatorRequest& request = requests_.begin_read(now);
-  request.then.push_back(state_.keys.announcements());
+  request.then.push_back(context_.keys.announcements());
   if (!joining_.must_announce(view_.revisions().self)) return;
-  request.puts.push_back({state_.keys.announcement(self_.id),
+  request.puts.push_back({context_.keys.announcement(self_.id),
                           encode(Announcement{self_.id, self_.peer_endpoint()}), 0});
 }
 
@@ -119,10 +119,10 @@ std::optional<Nanoseconds> Admission::outlast_vouching(const ClockReading& now) 
     if (replaces) tenure_.vouching().inherit(verdict.horizon_ns, now);
     return verdict.horizon_ns;
   }
-  if (now.tai.middle() >= state_.due.vote_ns) promises_.ask_voters(now);
+  if (now.tai.middle() >= context_.due.vote_ns) promises_.ask_voters(now);
   if (now.tai.earliest > saturating_add(doubt.since_ns, 2 * doubt.grace_ns))
-    state_.notes.kept_out("this node does not join: " + describe_awaited(verdict.unclear, self_.id),
-                          true);
+    context_.notes.kept_out(
+        "this node does not join: " + describe_awaited(verdict.unclear, self_.id), true);
   return std::nullopt;
 }
 
@@ -143,13 +143,13 @@ void Admission::consider_resuming(const ClockReading& now) {
     Unheard given = resumption_.unheard();
     given.raise({0, lease_.horizon()});
     if (const auto map = renumbered(map_, self_.id, given, past_.highest_epoch)) {
-      if (!requests_.pending().waits_for_a_map() && state_.notes.is_answered())
+      if (!requests_.pending().waits_for_a_map() && context_.notes.is_answered())
         requests_.begin_map_change(Purpose::kKeep, *map, now);
       return;
     }
   }
   if (now.tai.latest >= lease_.end()) return;  // the next renewal has a longer term
-  state_.notes.joined();
+  context_.notes.joined();
   lease_.resume();
   tenure_.check_lease(now);
 }
@@ -167,14 +167,14 @@ std::optional<Unheard> Admission::find_unheard(const ClockReading& now) const {
 // them.
 bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockReading& now) {
   if (requests_.was_away(now)) return false;
-  if (now.tai.middle() >= state_.due.vote_ns) promises_.ask_voters(now);
+  if (now.tai.middle() >= context_.due.vote_ns) promises_.ask_voters(now);
   if (quorum_.listens(options_.ownership_ns, now)) return false;
   if (quorum_.may_propose()) {
     if (past_.skips_epochs && past_.highest_epoch < kEpochEnd / 2)
       past_.highest_epoch += kEpochsLeftOut;
     if (unheard) resumption_.allow_for(*unheard);
     if (unheard && map_.count_of(self_.id) != 0) {
-      state_.notes.add(
+      context_.notes.add(
           "a node that may have had this one's slots is not heard: they get new epochs, and grant "
           "nothing fresh for one lease term");
     }
@@ -183,9 +183,9 @@ bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockR
     promises_.ask_voters(now);
   }
   if (quorum_.accepts(past_.highest_epoch)) return true;
-  DRIFTLOCK_MARK("no-majority-for-a-gap", state_.counters.put_backs > 1 && !quorum_.accepts(0));
+  DRIFTLOCK_MARK("no-majority-for-a-gap", context_.counters.put_backs > 1 && !quorum_.accepts(0));
   if (const std::string ids = quorum_.silent(); !ids.empty() && !quorum_.accepts(0)) {
-    state_.notes.kept_out(
+    context_.notes.kept_out(
         "etcd may have been restored meanwhile, so this node waits for a majority of its cluster. "
         "Silent nodes: " +
             ids +
@@ -205,11 +205,11 @@ void Admission::wait_for_old_leases(const ClockReading& now) {
   if (tenure_.may_serve()) lease_.raise_horizon();
   promises_.ask_peers(now);
   if (now.tai.earliest > rejoin_ns) begin_anew();
-  state_.wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
+  context_.wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
 }
 
 void Admission::begin_anew() {
-  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kPutBack);
+  DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kPutBack);
   past_.skips_epochs = true;
   quorum_.begin_round();
   past_.map_version = view_.newest_version();
@@ -225,9 +225,9 @@ void Admission::begin_anew() {
   self_.confirmed_revision = 0;
   lease_.forget();
   moves_.abandon();
-  state_.yielding = Yielding::kNo;
-  state_.phase = MemberPhase::kReading;
-  state_.due.request_ns = kLongAgo;
+  context_.yielding = Yielding::kNo;
+  context_.phase = MemberPhase::kReading;
+  context_.due.request_ns = kLongAgo;
 }
 
 }  // namespace driftlock::cluster

@@ -13,9 +13,9 @@ namespace driftlock::cluster {
 
 class Admission {
  public:
-  Admission(MemberState& state, StoreView& view, StoreRequests& requests, Tenure& tenure,
+  Admission(MemberContext& context, StoreView& view, StoreRequests& requests, Tenure& tenure,
             Moves& moves, Promises& promises)
-      : state_(state),
+      : context_(context),
         view_(view),
         requests_(requests),
         tenure_(tenure),
@@ -35,15 +35,15 @@ class Admission {
   [[nodiscard]] std::optional<Nanoseconds> outlast_vouching(const ClockReading& now);
   void begin_anew();
 
-  MemberState& state_;
+  MemberContext& context_;
   StoreView& view_;
   StoreRequests& requests_;
   Tenure& tenure_;
   Moves& moves_;
   Promises& promises_;
-  const MemberOptions& options_ = state_.options;
-  NodeRecord& self_ = state_.self;
-  KnownPast& past_ = state_.past;
+  const MemberOptions& options_ = context_.options;
+  NodeRecord& self_ = context_.self;
+  KnownPast& past_ = context_.past;
   const SlotMap& map_ = view_.map();
   Peers& peers_ = view_.peers();
   OwnershipLease& lease_ = tenure_.lease();

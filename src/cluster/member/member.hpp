@@ -27,9 +27,9 @@ class Member {
   // `uptime`: a clock that never steps.
   Member(const MemberOptions& options, const Incarnation& self, Clock clock,
          std::function<Nanoseconds()> uptime)
-      : state_(options, self, std::move(clock), std::move(uptime)),
-        view_(state_, self),
-        tenure_(state_, view_, requests_, self) {}
+      : context_(options, self, std::move(clock), std::move(uptime)),
+        view_(context_, self),
+        tenure_(context_, view_, requests_, self) {}
 
   // Time has passed. lease_end_wanted: the latest lease end any client has asked for.
   void step(Nanoseconds lease_end_wanted_tai_ns);
@@ -37,9 +37,9 @@ class Member {
   void received(const PeerMessage& message) { promises_.received(message); }
   [[nodiscard]] bool next_request(CoordinatorRequest& request) { return requests_.next(request); }
   [[nodiscard]] bool next_message(PeerMessage& message) { return promises_.next(message); }
-  [[nodiscard]] bool next_note(Note& note) { return state_.notes.next(note); }
+  [[nodiscard]] bool next_note(Note& note) { return context_.notes.next(note); }
   // TAI (`middle`) at which step() is wanted at the latest.
-  [[nodiscard]] Nanoseconds wake_at() const { return state_.due.step_ns; }
+  [[nodiscard]] Nanoseconds wake_at() const { return context_.due.step_ns; }
 
   // Engines serve what map() gives to this node, except moving(), while `latest` is before
   // serve_until(), and promise no lease past horizon().
@@ -48,32 +48,32 @@ class Member {
   [[nodiscard]] Nanoseconds serve_until() const { return tenure_.serve_until(); }
   [[nodiscard]] Nanoseconds horizon() const { return tenure_.lease().horizon(); }
   // The highest epoch that the node has heard of. It belongs on the disk.
-  [[nodiscard]] std::uint32_t highest_epoch() const { return state_.past.highest_epoch; }
+  [[nodiscard]] std::uint32_t highest_epoch() const { return context_.past.highest_epoch; }
 
   // While there is a reason, the node does not join. A reason that is no trouble is not reported.
   void keep_out(std::optional<Note> why) { admission_.keep_out(std::move(why)); }
   // The fingerprints for NodeRecord::keys. The next renewal writes them.
-  void set_keys(std::vector<std::uint32_t> keys) { state_.self.keys = std::move(keys); }
+  void set_keys(std::vector<std::uint32_t> keys) { context_.self.keys = std::move(keys); }
   // The gossip's verdict on this node's clock.
   void judge_clock(bool may_take_over, bool hands_over);
   void leave();  // after a drain: deletes this node's record
   // Takes that node's vote away, and deletes its record if it is silent and owns nothing.
   void remove(NodeId node);
 
-  [[nodiscard]] ClockReading now() const { return state_.now(); }
-  [[nodiscard]] const SteadyTime& time() const { return state_.time; }
-  [[nodiscard]] const MemberOptions& options() const { return state_.options; }
-  [[nodiscard]] MemberPhase phase() const { return state_.phase; }
-  [[nodiscard]] bool is_member() const { return state_.is_member(); }
-  [[nodiscard]] const NodeRecord& self() const { return state_.self; }
+  [[nodiscard]] ClockReading now() const { return context_.now(); }
+  [[nodiscard]] const SteadyTime& time() const { return context_.time; }
+  [[nodiscard]] const MemberOptions& options() const { return context_.options; }
+  [[nodiscard]] MemberPhase phase() const { return context_.phase; }
+  [[nodiscard]] bool is_member() const { return context_.is_member(); }
+  [[nodiscard]] const NodeRecord& self() const { return context_.self; }
   // The clients' address for this node id. After this node's service it may be a successor's.
   [[nodiscard]] const NodeRecord& in_service() const {
-    return phase() == MemberPhase::kOusted ? state_.successor : state_.self;
+    return phase() == MemberPhase::kOusted ? context_.successor : context_.self;
   }
   [[nodiscard]] const Peers& peers() const { return view_.peers(); }
-  [[nodiscard]] const Counters& counters() const { return state_.counters; }
+  [[nodiscard]] const Counters& counters() const { return context_.counters; }
   // Why this node is no member, or the coordinator does not answer; empty if all is well.
-  [[nodiscard]] const std::string& trouble() const { return state_.notes.trouble(); }
+  [[nodiscard]] const std::string& trouble() const { return context_.notes.trouble(); }
 
   [[nodiscard]] StoreView& view() { return view_; }
   [[nodiscard]] const StoreView& view() const { return view_; }
@@ -95,14 +95,14 @@ class Member {
               const ClockReading& now);
   void applied(const PendingRequest& asked, std::int64_t revision, const ClockReading& now);
 
-  MemberState state_;
+  MemberContext context_;
   StoreView view_;
-  StoreRequests requests_{state_, view_};
+  StoreRequests requests_{context_, view_};
   Tenure tenure_;
-  TakeOver take_over_{state_, view_, requests_, tenure_};
-  SlotGiver giver_{state_, view_, requests_, tenure_};
-  Promises promises_{state_, view_, requests_, tenure_, giver_};
-  Admission admission_{state_, view_, requests_, tenure_, giver_.moves(), promises_};
+  TakeOver take_over_{context_, view_, requests_, tenure_};
+  SlotGiver giver_{context_, view_, requests_, tenure_};
+  Promises promises_{context_, view_, requests_, tenure_, giver_};
+  Admission admission_{context_, view_, requests_, tenure_, giver_.moves(), promises_};
   NodeId removed_ = 0;  // the node whose record is to be deleted
 };
 

@@ -4,7 +4,7 @@ member_sources = files(
   'epoch_quorum.cpp',
   'joining.cpp',
   'member.cpp',
-  'member_state.cpp',
+  'member_context.cpp',
   'moves.cpp',
   'ownership_lease.cpp',
   'peers.cpp',

@@ -30,7 +30,7 @@ bool Promises::is_stuck(const ClockReading& now) const {
 // An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
 // lapse makes this node allow for those (absence.hpp), or a take-over from a peer that has retired.
 bool Promises::may_be_vouched_for() const {
-  if (!state_.is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release())
+  if (!context_.is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release())
     return false;
   std::uint32_t slots = map_.count_of(self_.id);
   for (const auto& [id, peer] : peers_)
@@ -41,8 +41,8 @@ bool Promises::may_be_vouched_for() const {
 // A node that asks for no promise still reports its map, epochs and horizon: the coordinator may
 // have forgotten them.
 void Promises::ask_peers(const ClockReading& now) {
-  if (now.tai.middle() < state_.due.question_ns) return;
-  state_.due.question_ns = now.tai.middle() + options_.renew_ns;
+  if (now.tai.middle() < context_.due.question_ns) return;
+  context_.due.question_ns = now.tai.middle() + options_.renew_ns;
   const bool may_count = lease_.is_in_force(now) || view_.newest_version() == map_.version;
   const OwnershipLease::Question question =
       lease_.ask(tenure_.may_serve() && may_count && !is_stuck(now), now);
@@ -50,7 +50,7 @@ void Promises::ask_peers(const ClockReading& now) {
       question.lease_end_ns != kLongAgo && lease_.misses_coordinator(now) && may_be_vouched_for();
   for (const auto& [id, peer] : peers_) {
     messages_.push_back(
-        {.op = state_.phase == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
+        {.op = context_.phase == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
          .from = self_.id,
          .to = id,
          .incarnation = self_.incarnation,
@@ -66,7 +66,7 @@ void Promises::ask_peers(const ClockReading& now) {
 }
 
 std::optional<PeerMessage> Promises::news_for(const PeerMessage& message) const {
-  const bool knows = state_.is_member() || state_.phase == MemberPhase::kPutBack;
+  const bool knows = context_.is_member() || context_.phase == MemberPhase::kPutBack;
   if (message.op != PeerOp::kEnquire || !knows) return std::nullopt;
   return news_to(message.from);
 }
@@ -78,12 +78,12 @@ PeerMessage Promises::news_to(NodeId node) const {
           .map_version = view_.newest_version(),
           .highest_epoch = past_.highest_epoch,
           .horizon_tai_ns = std::max(lease_.horizon(), self_.horizon_tai_ns),
-          .vouched = vouching_.statement(state_.now())};
+          .vouched = vouching_.statement(context_.now())};
 }
 
 // The news carry the proposal, and the answer to the enquiry confirms it.
 void Promises::ask_voters(const ClockReading& now) {
-  state_.due.vote_ns = now.tai.middle() + options_.renew_ns / 4;
+  context_.due.vote_ns = now.tai.middle() + options_.renew_ns / 4;
   for (const auto& [id, address] : quorum_.voters()) {
     messages_.push_back(news_to(id));
     messages_.push_back({.op = PeerOp::kEnquire, .from = self_.id, .to = id});
@@ -94,7 +94,7 @@ std::optional<Endpoint> Promises::address_of(NodeId node) const {
   const auto peer = peers_.find(node);
   const auto announced =
       view_.joining().announced(node, peer == peers_.end() ? 0 : peer->second.mod_revision);
-  if (announced && state_.phase == MemberPhase::kJoining) return announced;
+  if (announced && context_.phase == MemberPhase::kJoining) return announced;
   if (peer != peers_.end() && peer->second.record.id != 0)
     return peer->second.record.peer_endpoint();
   const auto voter = quorum_.voters().find(node);
@@ -103,7 +103,7 @@ std::optional<Endpoint> Promises::address_of(NodeId node) const {
 
 void Promises::received(const PeerMessage& message) {
   if (message.op == PeerOp::kEnquire) return;
-  const ClockReading now = state_.now();
+  const ClockReading now = context_.now();
   tenure_.check_lease(now);
   requests_.heard_of_map(message.map_version);
   past_.map_version = std::max(past_.map_version, message.map_version);
@@ -156,17 +156,17 @@ void Promises::promise(const PeerMessage& message, const ClockReading& now) {
   if (message.lease_end_tai_ns > reasonable_ns) return;
   peer.promised_end_ns = std::max(peer.promised_end_ns, message.lease_end_tai_ns);
   peer.promised_horizon_ns = std::max(peer.promised_horizon_ns, message.horizon_tai_ns);
-  ++state_.counters.promises;
+  ++context_.counters.promises;
   PeerMessage answer = message;
   answer.op = PeerOp::kPromise;
   answer.from = self_.id;
   answer.to = message.from;
   answer.map_version = view_.newest_version();
   answer.highest_epoch = past_.highest_epoch;
-  answer.vouches = message.vouches && state_.is_member() && !lease_.lapsed() &&
+  answer.vouches = message.vouches && context_.is_member() && !lease_.lapsed() &&
                    vouching_.vouch(message.horizon_tai_ns, now);
   answer.vouched = vouching_.statement(now);
-  answer.retires = state_.retires;
+  answer.retires = context_.retires;
   answer.renewed_at_ns = tenure_.confirmed_at();
   messages_.push_back(answer);
 }
@@ -179,7 +179,7 @@ void Promises::report_unreachable(NodeId node, std::uint64_t reporter) {
                        .incarnation = self_.incarnation,
                        .sequence = reporter,
                        .map_version = map_.version,
-                       .vouched = vouching_.statement(state_.now())});
+                       .vouched = vouching_.statement(context_.now())});
 }
 
 }  // namespace driftlock::cluster

@@ -15,9 +15,9 @@ namespace driftlock::cluster {
 
 class Promises {
  public:
-  Promises(MemberState& state, StoreView& view, StoreRequests& requests, Tenure& tenure,
+  Promises(MemberContext& context, StoreView& view, StoreRequests& requests, Tenure& tenure,
            const SlotGiver& giver)
-      : state_(state), view_(view), requests_(requests), tenure_(tenure), giver_(giver) {}
+      : context_(context), view_(view), requests_(requests), tenure_(tenure), giver_(giver) {}
 
   // Does nothing until a round of questions is due.
   void ask_peers(const ClockReading& now);
@@ -40,14 +40,14 @@ class Promises {
   [[nodiscard]] PeerMessage news_to(NodeId node) const;
   void promise(const PeerMessage& message, const ClockReading& now);
 
-  MemberState& state_;
+  MemberContext& context_;
   StoreView& view_;
   StoreRequests& requests_;
   Tenure& tenure_;
   const SlotGiver& giver_;
-  const MemberOptions& options_ = state_.options;
-  const NodeRecord& self_ = state_.self;
-  KnownPast& past_ = state_.past;
+  const MemberOptions& options_ = context_.options;
+  const NodeRecord& self_ = context_.self;
+  KnownPast& past_ = context_.past;
   const SlotMap& map_ = view_.map();
   Peers& peers_ = view_.peers();
   OwnershipLease& lease_ = tenure_.lease();

@@ -19,8 +19,8 @@ void SlotGiver::set_unfit(Unfit reason, bool holds) {
   unfit_[reason] = holds;
   const NodeState state = unfit_.any() ? NodeState::kDraining : NodeState::kUp;
   if (std::exchange(self_.state, state) == state) return;
-  state_.due.renewal = true;
-  state_.due.request_ns = kLongAgo;
+  context_.due.renewal = true;
+  context_.due.request_ns = kLongAgo;
 }
 
 void SlotGiver::drain(bool draining) {
@@ -32,38 +32,38 @@ void SlotGiver::drain(bool draining) {
 // that says that it drains.
 bool SlotGiver::must_yield() const {
   return unfit_[kIsUnreached] && view_.recorded_state() == NodeState::kDraining &&
-         state_.phase == MemberPhase::kMember && state_.yielding == Yielding::kNo &&
+         context_.phase == MemberPhase::kMember && context_.yielding == Yielding::kNo &&
          map_.count_of(self_.id) != 0;
 }
 
 void SlotGiver::yield() {
-  if (state_.phase != MemberPhase::kMember || state_.yielding != Yielding::kNo) return;
+  if (context_.phase != MemberPhase::kMember || context_.yielding != Yielding::kNo) return;
   if (map_.count_of(self_.id) == 0) return;
-  state_.notes.add("clients do not reach this node, or do not hear it: its slots are given away",
-                   true);
+  context_.notes.add("clients do not reach this node, or do not hear it: its slots are given away",
+                     true);
   moves_.abandon();
-  state_.yielding = Yielding::kEnginesRun;
+  context_.yielding = Yielding::kEnginesRun;
   set_unfit(kIsUnreached, true);
 }
 
 void SlotGiver::yielded() {
-  if (state_.yielding == Yielding::kEnginesRun) state_.yielding = Yielding::kEnginesStopped;
+  if (context_.yielding == Yielding::kEnginesRun) context_.yielding = Yielding::kEnginesStopped;
 }
 
 void SlotGiver::begin_yield(const ClockReading& now) {
-  if (state_.yielding != Yielding::kEnginesStopped || open_.waits_for_a_map()) return;
+  if (context_.yielding != Yielding::kEnginesStopped || open_.waits_for_a_map()) return;
   if (now.tai.latest >= lease_.end()) return;
   const std::vector<OwnerEndpoint> others = living(peers_, self_, false, now);
   if (map_.count_of(self_.id) == 0) {
-    state_.yielding = Yielding::kNo;
+    context_.yielding = Yielding::kNo;
   } else if (!others.empty()) {
     DRIFTLOCK_ASSERT(tenure_.serve_until() == kLongAgo);
-    const Unheard given{state_.past.highest_epoch, lease_.horizon()};
+    const Unheard given{context_.past.highest_epoch, lease_.horizon()};
     requests_.begin_map_change(Purpose::kYield, failed_over(map_, self_.id, others, given), now);
   } else if (open_.may_change_map()) {
     requests_.begin_map_change(Purpose::kKeep, next_version_of(map_), now);  // voids the open swaps
   } else {
-    state_.yielding =
+    context_.yielding =
         Yielding::kNo;  // no node can take the slots: some clients may still reach this one
     end_yield();
   }
@@ -73,12 +73,12 @@ void SlotGiver::consider_move(const ClockReading& now) {
   moves_.see_members(living(peers_, self_, tenure_.may_serve(), now), now);
   if (!tenure_.may_serve() || open_.waits_for_a_map()) return;
   if (moves_.stage() != MoveStage::kNone) return carry_on_move(now);
-  if (state_.phase == MemberPhase::kLeaving && map_.count_of(self_.id) == 0) {
+  if (context_.phase == MemberPhase::kLeaving && map_.count_of(self_.id) == 0) {
     if (open_.waits_for(Purpose::kLeave) || open_.waits_for(Purpose::kRenew)) return;
     // Its identity stays: it keeps late requests of this incarnation from being applied.
     CoordinatorRequest& request = requests_.ask(Purpose::kLeave, now);
-    request.expected.push_back({state_.keys.node(self_.id), view_.revisions().self});
-    request.deletes = {state_.keys.node(self_.id)};
+    request.expected.push_back({context_.keys.node(self_.id), view_.revisions().self});
+    request.deletes = {context_.keys.node(self_.id)};
     return;
   }
   const Nanoseconds slowness_ns = requests_.slowness(now);
@@ -119,21 +119,21 @@ void SlotGiver::carry_on_move(const ClockReading& now) {
   }
   moves_.advance(MoveEvent::kAsk, now);
   DRIFTLOCK_ASSERT(moving() != nullptr);
-  NewEpochs epochs(map_, state_.past.highest_epoch);
+  NewEpochs epochs(map_, context_.past.highest_epoch);
   moves_.write_to(map, epochs, lease_.cap_horizon());
   requests_.begin_map_change(Purpose::kMove, map, now);
 }
 
 bool SlotGiver::next_move(MoveOrder& order) {
   if (moves_.stage() != MoveStage::kChosen) return false;
-  moves_.advance(MoveEvent::kOffer, state_.now());
+  moves_.advance(MoveEvent::kOffer, context_.now());
   order = moves_.order();
   return true;
 }
 
 bool SlotGiver::freeze(std::uint64_t move) {
   if (moves_.stage() != MoveStage::kOffered || moves_.order().id != move) return false;
-  const ClockReading now = state_.now();
+  const ClockReading now = context_.now();
   const bool lives = next_owner_lives(now);
   moves_.advance(lives ? MoveEvent::kStop : MoveEvent::kGiveUp, now);
   return lives;
@@ -141,9 +141,9 @@ bool SlotGiver::freeze(std::uint64_t move) {
 
 void SlotGiver::transferred(std::uint64_t move, HandOver how) {
   if (moves_.stage() != MoveStage::kStopped || moves_.order().id != move) return;
-  const ClockReading now = state_.now();
+  const ClockReading now = context_.now();
   moves_.give(how, now);
-  state_.wake(now.tai.middle());
+  context_.wake(now.tai.middle());
 }
 
 }  // namespace driftlock::cluster

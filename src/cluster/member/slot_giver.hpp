@@ -14,12 +14,12 @@ namespace driftlock::cluster {
 
 class SlotGiver {
  public:
-  SlotGiver(MemberState& state, StoreView& view, StoreRequests& requests, Tenure& tenure)
-      : state_(state),
+  SlotGiver(MemberContext& context, StoreView& view, StoreRequests& requests, Tenure& tenure)
+      : context_(context),
         view_(view),
         requests_(requests),
         tenure_(tenure),
-        moves_(options_, state.notes) {}
+        moves_(options_, context.notes) {}
 
   void consider_move(const ClockReading& now);
   void begin_yield(const ClockReading& now);
@@ -35,7 +35,7 @@ class SlotGiver {
   // While it is wanted, the member tries to write a map with SlotMap::has_kept.
   void want_kept(bool is_wanted) {
     if (!std::exchange(wants_kept_, is_wanted) && is_wanted && !map_.has_kept)
-      state_.wake(state_.now().tai.middle());
+      context_.wake(context_.now().tai.middle());
   }
 
   // The operator's order. To undrain ends a yield, too.
@@ -62,12 +62,12 @@ class SlotGiver {
   void carry_on_move(const ClockReading& now);
   [[nodiscard]] bool next_owner_lives(const ClockReading& now) const;
 
-  MemberState& state_;
+  MemberContext& context_;
   StoreView& view_;
   StoreRequests& requests_;
   Tenure& tenure_;
-  const MemberOptions& options_ = state_.options;
-  NodeRecord& self_ = state_.self;
+  const MemberOptions& options_ = context_.options;
+  NodeRecord& self_ = context_.self;
   const SlotMap& map_ = view_.map();
   Peers& peers_ = view_.peers();
   OwnershipLease& lease_ = tenure_.lease();

@@ -16,12 +16,12 @@ bool StoreRequests::next(CoordinatorRequest& request) {
 }
 
 void StoreRequests::note_answer(const PendingRequest& asked, const ClockReading& now) {
-  state_.notes.answered();
+  context_.notes.answered();
   unanswered_since_ns_ = kNever;
   if (now.state == ClockState::kLost) return;
   answered_at_ns_ = now.tai.earliest;
   round_trip_ns_ = std::clamp<Nanoseconds>(saturating_add(now.tai.latest, -asked.begun_latest_ns),
-                                           0, state_.options.grace_ns);
+                                           0, context_.options.grace_ns);
 }
 
 void StoreRequests::clear() {
@@ -44,45 +44,45 @@ CoordinatorRequest& StoreRequests::ask(Purpose purpose, const ClockReading& now)
                 {identity, revisions_.identity}};
   for (const auto& [id, peer] : view_.peers())
     open.known.push_back({keys_.node(id), peer.mod_revision});
-  open.map_version = state_.past.map_version;
-  open.outdated = state_.past.is_ahead_of(view_.map().version);
+  open.map_version = context_.past.map_version;
+  open.outdated = context_.past.is_ahead_of(view_.map().version);
   request.then = request.otherwise = {keys_.map(), keys_.map_written(), keys_.nodes(), identity};
   if (purpose == Purpose::kRead) return request;
-  DRIFTLOCK_ASSERT(state_.is_member() || state_.phase == MemberPhase::kJoining);
+  DRIFTLOCK_ASSERT(context_.is_member() || context_.phase == MemberPhase::kJoining);
   request.then = {keys_.nodes(), identity};  // the map is the old one, or this request's
   request.expected = {{keys_.map(), revisions_.map}, {identity, revisions_.identity}};
   return request;
 }
 
 CoordinatorRequest& StoreRequests::begin_read(const ClockReading& now) {
-  state_.due.request_ns = now.tai.middle() + state_.options.renew_ns;
+  context_.due.request_ns = now.tai.middle() + context_.options.renew_ns;
   return ask(Purpose::kRead, now);
 }
 
 CoordinatorRequest& StoreRequests::begin_map_change(Purpose purpose, const SlotMap& map,
                                                     const ClockReading& now) {
-  DRIFTLOCK_ASSERT(state_.is_member());
+  DRIFTLOCK_ASSERT(context_.is_member());
   CoordinatorRequest& request = ask(purpose, now);
   put_map(map, request);
   // Peers learn of the drain with the map, or they would give the slots back to balance it.
   if (self_.state == NodeState::kDraining && view_.recorded_state() != NodeState::kDraining) {
     request.expected.push_back({keys_.node(self_.id), revisions_.self});
-    request.puts.push_back({keys_.node(self_.id), encode(as_written(self_, state_.time)), 0});
+    request.puts.push_back({keys_.node(self_.id), encode(as_written(self_, context_.time)), 0});
   }
   return request;
 }
 
 void StoreRequests::put_map(const SlotMap& map, CoordinatorRequest& request) {
   DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, view_.map()));
-  request.puts.push_back({keys_.map(), encode(later_by(map, state_.time.shift_out())), 0});
+  request.puts.push_back({keys_.map(), encode(later_by(map, context_.time.shift_out())), 0});
   request.puts.push_back(
-      {keys_.map_written(), std::to_string(state_.time.stamp().tai.earliest), 0});
+      {keys_.map_written(), std::to_string(context_.time.stamp().tai.earliest), 0});
   open_.begin(request.id).map = map;
 }
 
 void StoreRequests::read_records() {
-  if (state_.phase != MemberPhase::kMember || open_.waits_for(Purpose::kRead)) return;
-  ask(Purpose::kRead, state_.now());
+  if (context_.phase != MemberPhase::kMember || open_.waits_for(Purpose::kRead)) return;
+  ask(Purpose::kRead, context_.now());
 }
 
 void StoreRequests::heard_of_map(std::uint64_t version) {

@@ -16,7 +16,7 @@ namespace driftlock::cluster {
 
 class StoreRequests {
  public:
-  StoreRequests(MemberState& state, const StoreView& view) : state_(state), view_(view) {}
+  StoreRequests(MemberContext& context, const StoreView& view) : context_(context), view_(view) {}
 
   // The caller completes the request before next() is called.
   CoordinatorRequest& ask(Purpose purpose, const ClockReading& now);
@@ -43,20 +43,20 @@ class StoreRequests {
   [[nodiscard]] Nanoseconds unanswered_since() const { return unanswered_since_ns_; }
   // Whether a change of the map would probably get no answer, and stop its slots meanwhile.
   [[nodiscard]] bool is_late(const ClockReading& now) const {
-    return !state_.notes.is_answered() ||
+    return !context_.notes.is_answered() ||
            now.tai.latest > saturating_add(unanswered_since_ns_,
-                                           state_.options.ownership_ns + 2 * round_trip_ns_);
+                                           context_.options.ownership_ns + 2 * round_trip_ns_);
   }
   // Whether the coordinator has been silent for as long as a restore takes.
   [[nodiscard]] bool was_away(const ClockReading& now) const {
-    return now.tai.earliest > saturating_add(answered_at_ns_, state_.options.absence_ns());
+    return now.tai.earliest > saturating_add(answered_at_ns_, context_.options.absence_ns());
   }
 
  private:
-  MemberState& state_;
+  MemberContext& context_;
   const StoreView& view_;
-  const StoreKeys& keys_ = state_.keys;
-  const NodeRecord& self_ = state_.self;
+  const StoreKeys& keys_ = context_.keys;
+  const NodeRecord& self_ = context_.self;
   const StoreView::Revisions& revisions_ = view_.revisions();
   std::uint64_t last_id_ = 0;
   std::deque<CoordinatorRequest> unsent_;

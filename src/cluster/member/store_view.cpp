@@ -82,7 +82,7 @@ void StoreView::note_written(std::int64_t revision, bool has_joined) {
 }
 
 void StoreView::forget_revisions() {
-  DRIFTLOCK_ASSERT(state_.phase == MemberPhase::kPutBack);
+  DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kPutBack);
   for (auto& [id, peer] : peers_) peer.mod_revision = 0;
   revisions_ = {};
   joining_.forget();
@@ -100,13 +100,13 @@ std::int64_t StoreView::revision_of(const std::string& key) const {
 void StoreView::read_map(const KeyValue& pair, const KeyValue* written, Nanoseconds horizon_ns) {
   if (pair.mod_revision < revisions_.map) return;
   Result<SlotMap> map = decode_slot_map(pair.value);
-  if (!map.ok()) return state_.notes.add(keys_.map() + ": " + map.error().message, true);
+  if (!map.ok()) return context_.notes.add(keys_.map() + ": " + map.error().message, true);
   if (pair.mod_revision ==
       revisions_.map) {  // the same, or one that an emptied coordinator counted so
-    if (map->version != map_.version || contradicts(*map, map_)) state_.was_put_back();
+    if (map->version != map_.version || contradicts(*map, map_)) context_.was_put_back();
     return;
   }
-  if (revisions_.map != 0 && contradicts(*map, map_)) return state_.was_put_back();
+  if (revisions_.map != 0 && contradicts(*map, map_)) return context_.was_put_back();
   // A slot counts as handed over only if its holders have arrived in this incarnation, whatever the
   // map says.
   for (std::size_t i = 0; i < kSlotCount; ++i) {
@@ -118,7 +118,7 @@ void StoreView::read_map(const KeyValue& pair, const KeyValue* written, Nanoseco
     known_holders_.reset(i);
   }
   const Nanoseconds shift_ns =
-      state_.time.shift_in(time_of_writing(pair, written), state_.time.arrival());
+      context_.time.shift_in(time_of_writing(pair, written), context_.time.arrival());
   take_map(later_by(*map, shift_ns), pair.mod_revision, horizon_ns);
 }
 
@@ -144,7 +144,7 @@ void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds 
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());
   // It counts on from all that was known. Until this node has joined, one of the same version may
   // be another map than its clients know by that.
-  if (map_.version >= past_.map_version + (state_.phase == MemberPhase::kMember ? 0 : 1))
+  if (map_.version >= past_.map_version + (context_.phase == MemberPhase::kMember ? 0 : 1))
     past_.restore_is_waited_out = false;
 }
 
@@ -153,19 +153,20 @@ void StoreView::absorb_nodes(const CoordinatorAnswer& answer) {
   if (all && answer.revision < revisions_.nodes) return;
   if (all) revisions_.nodes = answer.revision;
   absorb_identity(answer);
-  if (state_.phase == MemberPhase::kPutBack) return;
+  if (context_.phase == MemberPhase::kPutBack) return;
   std::vector<NodeId> seen;
   for (const KeyValue& pair : answer.read) {
     if (pair.key.rfind(keys_.nodes(), 0) != 0) continue;
     const Result<NodeRecord> record = decode_node_record(pair.value);
     if (!record.ok() || keys_.node(record.value().id) != pair.key) {
-      state_.notes.add(
+      context_.notes.add(
           pair.key + ": " + (record.ok() ? "another node's record" : record.error().message), true);
       continue;
     }
     seen.push_back(record.value().id);
     if (record.value().id == self_.id) {
-      absorb_self(as_read(record.value(), state_.time.arrival(), state_.time), pair.mod_revision);
+      absorb_self(as_read(record.value(), context_.time.arrival(), context_.time),
+                  pair.mod_revision);
       continue;
     }
     PeerState& peer = peers_[record.value().id];
@@ -174,16 +175,16 @@ void StoreView::absorb_nodes(const CoordinatorAnswer& answer) {
       peer.promised_end_ns = peer.promised_horizon_ns = kLongAgo;
     }
     if (peer.mod_revision != 0 && pair.mod_revision > peer.mod_revision) peer.seen_to_renew = true;
-    take_record(record.value(), pair.mod_revision, state_.time, peer);
+    take_record(record.value(), pair.mod_revision, context_.time, peer);
   }
   if (!all) return;
   if (std::find(seen.begin(), seen.end(), self_.id) == seen.end()) {
     // The record is gone: this incarnation has left, or a late request of the previous one was
     // applied. Its leases still count, but the next write must not expect a record.
-    if (state_.phase == MemberPhase::kLeaving) state_.phase = MemberPhase::kLeft;
+    if (context_.phase == MemberPhase::kLeaving) context_.phase = MemberPhase::kLeft;
     revisions_.self = 0;
   }
-  joining_.found_all(state_.now());
+  joining_.found_all(context_.now());
   for (auto it = peers_.begin(); it != peers_.end();) {
     const bool there = std::find(seen.begin(), seen.end(), it->first) != seen.end();
     // An owner whose record is gone still owns, until somebody takes over.
@@ -197,11 +198,11 @@ void StoreView::absorb_self(const NodeRecord& record, std::int64_t revision) {
   if (revision >= revisions_.self) recorded_state_ = record.state;
   revisions_.self = std::max(revisions_.self, revision);
   if (!newer) return;
-  if (state_.phase == MemberPhase::kReading || state_.phase == MemberPhase::kJoining) {
+  if (context_.phase == MemberPhase::kReading || context_.phase == MemberPhase::kJoining) {
     if (!joining_.found_record(record))
-      state_.end_service(record, place_of(record) + " is running, and renews its record");
-  } else if (state_.phase == MemberPhase::kMember && !same_machine(record, self_)) {
-    state_.end_service(record, place_of(record) + " has taken its place");
+      context_.end_service(record, place_of(record) + " is running, and renews its record");
+  } else if (context_.phase == MemberPhase::kMember && !same_machine(record, self_)) {
+    context_.end_service(record, place_of(record) + " has taken its place");
   }
 }
 
@@ -213,23 +214,23 @@ void StoreView::absorb_identity(const CoordinatorAnswer& answer) {
     revisions_.identity = 0;
     joining_.found_identity({});
     // Nobody removes it but with all the rest.
-    if (state_.phase == MemberPhase::kMember || state_.phase == MemberPhase::kLeaving)
-      state_.was_put_back();
+    if (context_.phase == MemberPhase::kMember || context_.phase == MemberPhase::kLeaving)
+      context_.was_put_back();
     return;
   }
   if (pair->mod_revision <= revisions_.identity) return;
   const Result<Identity> identity = decode_identity(pair->value);
-  if (!identity.ok()) state_.notes.add(key + ": " + identity.error().message, true);
+  if (!identity.ok()) context_.notes.add(key + ": " + identity.error().message, true);
   revisions_.identity = pair->mod_revision;
   const Identity found = identity.ok() ? identity.value() : Identity{};
   joining_.found_identity(found);
-  if (state_.phase == MemberPhase::kReading || state_.phase == MemberPhase::kJoining) return;
-  if (found == state_.identity) return;
+  if (context_.phase == MemberPhase::kReading || context_.phase == MemberPhase::kJoining) return;
+  if (found == context_.identity) return;
   const KeyValue* node = find(answer, keys_.node(self_.id));
   const Result<NodeRecord> record = decode_node_record(node == nullptr ? "" : node->value);
-  state_.end_service(record.ok() ? record.value() : NodeRecord{},
-                     (record.ok() ? place_of(record.value()) : std::string("another machine")) +
-                         " has taken its place");
+  context_.end_service(record.ok() ? record.value() : NodeRecord{},
+                       (record.ok() ? place_of(record.value()) : std::string("another machine")) +
+                           " has taken its place");
 }
 
 }  // namespace driftlock::cluster

@@ -8,7 +8,7 @@
 
 #include "src/cluster/coordinator.hpp"
 #include "src/cluster/member/joining.hpp"
-#include "src/cluster/member/member_state.hpp"
+#include "src/cluster/member/member_context.hpp"
 
 namespace driftlock::cluster {
 
@@ -23,8 +23,8 @@ class StoreView {
     std::int64_t nodes = 0;
   };
 
-  StoreView(MemberState& state, const Incarnation& self)
-      : state_(state), joining_(state.options, self) {}
+  StoreView(MemberContext& context, const Incarnation& self)
+      : context_(context), joining_(context.options, self) {}
 
   // `horizon_ns`: this node has promised no lease past it.
   void absorb_map(const CoordinatorAnswer& answer, Nanoseconds horizon_ns);
@@ -61,10 +61,10 @@ class StoreView {
   void absorb_self(const NodeRecord& record, std::int64_t revision);
   void absorb_identity(const CoordinatorAnswer& answer);
 
-  MemberState& state_;
-  const StoreKeys& keys_ = state_.keys;
-  const NodeRecord& self_ = state_.self;
-  KnownPast& past_ = state_.past;
+  MemberContext& context_;
+  const StoreKeys& keys_ = context_.keys;
+  const NodeRecord& self_ = context_.self;
+  KnownPast& past_ = context_.past;
   Revisions revisions_;
   SlotMap map_;
   std::uint64_t map_changes_ = 0;

@@ -51,8 +51,8 @@ DoubtVerdict TakeOver::judge_owner(NodeId node, const ClockReading& now) const {
 
 // By its record as it was read, and by what this node has promised it.
 Nanoseconds TakeOver::stops_at(NodeId node, const ClockReading& now) const {
-  const bool may = state_.phase == MemberPhase::kMember && tenure_.may_serve() && may_take_over_ &&
-                   !state_.retires;
+  const bool may = context_.phase == MemberPhase::kMember && tenure_.may_serve() &&
+                   may_take_over_ && !context_.retires;
   if (!may || !lease_.has_standing(now) || !judge_owner(node, now).have_lapsed) return kNever;
   const auto found = peers_.find(node);
   const bool known = found != peers_.end();
@@ -97,12 +97,12 @@ void TakeOver::consider(const std::vector<NodeId>& owners, const ClockReading& n
     }
     const Nanoseconds from_ns = saturating_add(takes_over_at(id, now), rank * options_.stagger_ns);
     if (now.tai.earliest > from_ns) return begin(id, now);
-    state_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
+    context_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
   }
 }
 
 void TakeOver::begin(NodeId gone, const ClockReading& now) {
-  DRIFTLOCK_ASSERT(gone != self_.id && state_.phase == MemberPhase::kMember);
+  DRIFTLOCK_ASSERT(gone != self_.id && context_.phase == MemberPhase::kMember);
   DRIFTLOCK_ASSERT_IN_TESTS(now.tai.earliest > stops_at(gone, now));
   std::vector<OwnerEndpoint> survivors = living(peers_, self_, tenure_.may_serve(), now);
   if (survivors.empty()) survivors = endpoints_of(self_);
@@ -117,7 +117,7 @@ void TakeOver::begin(NodeId gone, const ClockReading& now) {
   past_.highest_epoch = given.epoch;
   const SlotMap map = failed_over(map_, gone, survivors, given);
   CoordinatorRequest& request = requests_.begin_map_change(Purpose::kTakeOver, map, now);
-  request.expected.push_back({state_.keys.node(gone), peer.mod_revision});
+  request.expected.push_back({context_.keys.node(gone), peer.mod_revision});
   PendingRequest& open = requests_.pending().begin(request.id);
   open.gone = gone;
   open.taken = map.count_of(self_.id) - map_.count_of(self_.id);

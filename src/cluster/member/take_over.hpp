@@ -18,8 +18,8 @@ namespace driftlock::cluster {
 
 class TakeOver {
  public:
-  TakeOver(MemberState& state, StoreView& view, StoreRequests& requests, Tenure& tenure)
-      : state_(state), view_(view), requests_(requests), tenure_(tenure) {}
+  TakeOver(MemberContext& context, StoreView& view, StoreRequests& requests, Tenure& tenure)
+      : context_(context), view_(view), requests_(requests), tenure_(tenure) {}
 
   // `owners`: the nodes that have slots in the map.
   void consider(const std::vector<NodeId>& owners, const ClockReading& now);
@@ -32,21 +32,21 @@ class TakeOver {
   void allow(bool may) { may_take_over_ = may; }
   // For a node that must end without the coordinator. It takes nothing over from now on and tells
   // its peers so, which then need its promises no longer.
-  void retire() { state_.retires = true; }
-  [[nodiscard]] bool retires() const { return state_.retires; }
+  void retire() { context_.retires = true; }
+  [[nodiscard]] bool retires() const { return context_.retires; }
 
  private:
   [[nodiscard]] DoubtVerdict judge_owner(NodeId node, const ClockReading& now) const;
   [[nodiscard]] Nanoseconds takes_over_at(NodeId node, const ClockReading& now) const;
   void begin(NodeId gone, const ClockReading& now);
 
-  MemberState& state_;
+  MemberContext& context_;
   StoreView& view_;
   StoreRequests& requests_;
   Tenure& tenure_;
-  const MemberOptions& options_ = state_.options;
-  const NodeRecord& self_ = state_.self;
-  KnownPast& past_ = state_.past;
+  const MemberOptions& options_ = context_.options;
+  const NodeRecord& self_ = context_.self;
+  KnownPast& past_ = context_.past;
   const SlotMap& map_ = view_.map();
   Peers& peers_ = view_.peers();
   OwnershipLease& lease_ = tenure_.lease();

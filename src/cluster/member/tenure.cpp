@@ -7,7 +7,7 @@
 namespace driftlock::cluster {
 
 Nanoseconds Tenure::serve_until() const {
-  const bool may = (state_.is_member() || state_.phase == MemberPhase::kPutBack) && may_serve();
+  const bool may = (context_.is_member() || context_.phase == MemberPhase::kPutBack) && may_serve();
   return may ? lease_.end() : kLongAgo;
 }
 
@@ -15,26 +15,26 @@ Nanoseconds Tenure::serve_until() const {
 void Tenure::check_lease(const ClockReading& now) {
   const bool has_stalled = now.tai.middle() > saturating_add(due_.step_ns, options_.renew_ns);
   if (has_stalled || now.tai.latest < running_since_ns_) running_since_ns_ = now.tai.latest;
-  if (const Nanoseconds error_ns = state_.time.take_error(); error_ns != 0) {
-    lease_.follow_step(state_.time.jumped(), error_ns);
+  if (const Nanoseconds error_ns = context_.time.take_error(); error_ns != 0) {
+    lease_.follow_step(context_.time.jumped(), error_ns);
     requests_.pending().follow_step(error_ns);
     due_ = {.renewal = true};
   }
   if (lease_.check_lapse(now)) {
-    ++state_.counters.absences;
+    ++context_.counters.absences;
     quorum_.begin_round();
     resumption_.begin_absence({.since_ns = confirmed_at(),
-                               .epoch = state_.past.highest_epoch,
+                               .epoch = context_.past.highest_epoch,
                                .is_last_of_two = lease_.majority() == kLastOfTwo});
   }
   vouching_.turn(lease_.misses_coordinator(now), now);
   const OwnershipLease::Change change = lease_.check(now);
-  if (change == OwnershipLease::Change::kEnded) ++state_.counters.lapses;
-  if (state_.counters.lapses == 0 || change == OwnershipLease::Change::kNone) return;
+  if (change == OwnershipLease::Change::kEnded) ++context_.counters.lapses;
+  if (context_.counters.lapses == 0 || change == OwnershipLease::Change::kNone) return;
   if (change == OwnershipLease::Change::kRestored) {
-    state_.notes.add("the ownership lease is renewed again");
+    context_.notes.add("the ownership lease is renewed again");
   } else if (view_.map().count_of(self_.id) != 0) {
-    state_.notes.add(
+    context_.notes.add(
         "the ownership lease has ended and is not renewed: nothing is served until it is", true);
   }
 }
@@ -46,14 +46,14 @@ void Tenure::consider_renewal(const ClockReading& now) {
   const Nanoseconds due_ns =
       is_urgent ? due_.request_ns : std::max(due_.request_ns, lease_.renewal_due(now));
   if (now.tai.middle() < due_ns) {
-    state_.wake(due_ns);
+    context_.wake(due_ns);
   } else if (!requests_.pending().waits_for_a_renewal(view_.revisions().map)) {
     write_record(Purpose::kRenew, now);
   }
 }
 
 void Tenure::renew_soon() {
-  if (!std::exchange(due_.renewal, true)) state_.wake(due_.request_ns);
+  if (!std::exchange(due_.renewal, true)) context_.wake(due_.request_ns);
 }
 
 // A peer that was stopped in order has no record. It may come back to a node that has died.
@@ -63,7 +63,7 @@ std::uint16_t Tenure::majority_to_record(const ClockReading& now) const {
     return quorum_.voters().contains(each.first) && peer.record.majority != 0 &&
            now.tai.earliest > std::max(peer.record.stands_until(), peer.promised_end_ns);
   };
-  const bool is_last = state_.is_member() && quorum_.voters().size() == 1 &&
+  const bool is_last = context_.is_member() && quorum_.voters().size() == 1 &&
                        view_.peers().size() == 1 && has_died(*view_.peers().begin()) &&
                        view_.map().count_of(self_.id) == kSlotCount;
   return is_last ? kLastOfTwo : std::max<std::uint16_t>(majority_of(quorum_.voters()), 2);
@@ -74,8 +74,8 @@ CoordinatorRequest& Tenure::write_record(Purpose purpose, const ClockReading& no
   if (self_.majority != kLastOfTwo) resumption_.expect_rival();
   lease_.extend(self_, requests_.round_trip(), now);
   CoordinatorRequest& request = requests_.ask(purpose, now);
-  request.expected.push_back({state_.keys.node(self_.id), view_.revisions().self});
-  request.puts = {{state_.keys.node(self_.id), encode(as_written(self_, state_.time)), 0}};
+  request.expected.push_back({context_.keys.node(self_.id), view_.revisions().self});
+  request.puts = {{context_.keys.node(self_.id), encode(as_written(self_, context_.time)), 0}};
   PendingRequest& open = requests_.pending().begin(request.id);
   open.lease_end_ns = self_.lease_end_tai_ns;
   open.stands_until_ns = self_.stands_until();
@@ -87,7 +87,7 @@ CoordinatorRequest& Tenure::write_record(Purpose purpose, const ClockReading& no
 
 void Tenure::record_was_written(const PendingRequest& asked, std::int64_t revision,
                                 const ClockReading& now) {
-  ++state_.counters.renewals;
+  ++context_.counters.renewals;
   if (lease_.lapsed()) resumption_.renewed(confirmed_at(), options_, view_.peers(), now);
   lease_.confirm({asked.begun_earliest_ns, asked.lease_end_ns, asked.stands_until_ns,
                   asked.horizon_ns, revision},

@@ -13,8 +13,8 @@ namespace driftlock::cluster {
 
 class Tenure {
  public:
-  Tenure(MemberState& state, StoreView& view, StoreRequests& requests, const Incarnation& self)
-      : state_(state),
+  Tenure(MemberContext& context, StoreView& view, StoreRequests& requests, const Incarnation& self)
+      : context_(context),
         view_(view),
         requests_(requests),
         lease_(options_, view.peers()),
@@ -23,7 +23,7 @@ class Tenure {
         vouching_(options_, self) {}
 
   [[nodiscard]] bool may_serve() const {
-    return !lease_.lapsed() && state_.yielding == Yielding::kNo;
+    return !lease_.lapsed() && context_.yielding == Yielding::kNo;
   }
   [[nodiscard]] Nanoseconds serve_until() const;
   [[nodiscard]] Nanoseconds confirmed_at() const { return lease_.written().asked_at_ns; }
@@ -51,12 +51,12 @@ class Tenure {
  private:
   [[nodiscard]] std::uint16_t majority_to_record(const ClockReading& now) const;
 
-  MemberState& state_;
+  MemberContext& context_;
   StoreView& view_;
   StoreRequests& requests_;
-  const MemberOptions& options_ = state_.options;
-  NodeRecord& self_ = state_.self;
-  MemberState::Due& due_ = state_.due;
+  const MemberOptions& options_ = context_.options;
+  NodeRecord& self_ = context_.self;
+  MemberContext::Due& due_ = context_.due;
   OwnershipLease lease_;
   Resumption resumption_;
   EpochQuorum quorum_;

@@ -70,8 +70,8 @@ CLUSTER_MUTATIONS = [
          "  if (!MUTANT || purpose != Purpose::kRenew) {\n"
          "    request.expected.push_back({keys_.map(), revisions_.map});\n  }")]),
     ("takes-over-whoever-renews", "a taker does not look whether the owner has renewed meanwhile", [
-        (MAP, "  request.expected.push_back({state_.keys.node(gone), peer.mod_revision});",
-         "  if (!MUTANT) request.expected.push_back({state_.keys.node(gone), peer.mod_revision});")]),
+        (MAP, "  request.expected.push_back({context_.keys.node(gone), peer.mod_revision});",
+         "  if (!MUTANT) request.expected.push_back({context_.keys.node(gone), peer.mod_revision});")]),
     ("swap-forgotten", "a node serves again what it has asked to give away, and may yet", [
         ("src/cluster/member/moves.cpp", "  const std::optional<MoveStage> next",
          "  if (MUTANT && event == MoveEvent::kGiveUp && stage_ == MoveStage::kAsked) stage_ = MoveStage::kGiven;\n"

@@ -1,5 +1,5 @@
-// MemberState: what all parts of a Member share: who the node is, its phase, its clock, and when it
-// must act next. Owned by the Member.
+// MemberContext: what all parts of a Member share: who the node is, its phase, its clock, and when
+// it must act next. Owned by the Member.
 #pragma once
 
 #include <functional>
@@ -38,7 +38,7 @@ struct MemberCounters {
   std::uint64_t absences = 0;   // times that it was silent for `grace`
 };
 
-struct MemberState {
+struct MemberContext {
   struct Due {
     Nanoseconds step_ns = kLongAgo;
     Nanoseconds request_ns = kLongAgo;   // the next renewal, read or join, at the earliest
@@ -47,10 +47,10 @@ struct MemberState {
     bool renewal = false;                // although promises carry the lease
   };
 
-  MemberState(MemberOptions its_options, const Incarnation& incarnation,
-              std::function<ClockReading()> clock, std::function<Nanoseconds()> uptime);
-  MemberState(const MemberState&) = delete;
-  MemberState& operator=(const MemberState&) = delete;
+  MemberContext(MemberOptions its_options, const Incarnation& incarnation,
+                std::function<ClockReading()> clock, std::function<Nanoseconds()> uptime);
+  MemberContext(const MemberContext&) = delete;
+  MemberContext& operator=(const MemberContext&) = delete;
 
   [[nodiscard]] bool is_member() const {
     return phase == MemberPhase::kMember || phase == MemberPhase::kLeaving;

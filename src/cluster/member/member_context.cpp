@@ -1,4 +1,4 @@
-#include "src/cluster/member/member_state.hpp"
+#include "src/cluster/member/member_context.hpp"
 
 #include <algorithm>
 
@@ -6,8 +6,9 @@
 
 namespace driftlock::cluster {
 
-MemberState::MemberState(MemberOptions its_options, const Incarnation& incarnation,
-                         std::function<ClockReading()> clock, std::function<Nanoseconds()> uptime)
+MemberContext::MemberContext(MemberOptions its_options, const Incarnation& incarnation,
+                             std::function<ClockReading()> clock,
+                             std::function<Nanoseconds()> uptime)
     : options(std::move(its_options)),
       keys{options.prefix},
       time(incarnation.steps),
@@ -27,7 +28,7 @@ MemberState::MemberState(MemberOptions its_options, const Incarnation& incarnati
 
 // Every node may serve by the lost state until the ownership leases of that state are over. Nobody
 // can renew one.
-void MemberState::was_put_back() {
+void MemberContext::was_put_back() {
   if (phase == MemberPhase::kLeft || phase == MemberPhase::kOusted) return;
   DRIFTLOCK_MARK("restored-while-the-clock-is-lost", now().state == ClockState::kLost);
   past.restored_by_ns = kNever;
@@ -42,7 +43,7 @@ void MemberState::was_put_back() {
 
 // Two machines cannot be one node. The one that comes second, or wakes up to find itself replaced,
 // gives way for good.
-void MemberState::end_service(const NodeRecord& other, const std::string& why) {
+void MemberContext::end_service(const NodeRecord& other, const std::string& why) {
   if (phase == MemberPhase::kOusted) return;
   successor = other;
   phase = MemberPhase::kOusted;
