@@ -328,6 +328,11 @@ std::vector<OptionRow> predict_rows() {
       {"predict.self_suspect_percent", DRIFTLOCK_NUMBER(predict.self_suspect_percent, 50, 1, 100),
        "With so many of at least 8 clients suspect at once the node suspects itself, and does "
        "nothing."},
+  };
+}
+
+std::vector<OptionRow> contention_rows() {
+  return {
       {"predict.contention", DRIFTLOCK_FLAG(predict.contention, true),
        "Learn how long locks with waiters are held, and tell waiters their expected wait."},
       {"predict.long_wait_ms", DRIFTLOCK_NUMBER(predict.long_wait_ms, 10'000, 100, 3'600'000),
@@ -421,10 +426,11 @@ std::vector<OptionRow> gossip_rows() {
 
 std::vector<OptionRow> all_rows() {
   std::vector<OptionRow> rows;
-  for (auto part : {node_rows(), port_rows(), port_tuning_rows(), table_rows(), namespace_rows(),
-                    clock_source_rows(), clock_bound_rows(), time_service_rows(),
-                    clock_output_rows(), gossip_rows(), cluster_rows(), connection_rows(),
-                    ownership_rows(), auth_rows(), probe_rows(), predict_rows(), operator_rows()}) {
+  for (auto part :
+       {node_rows(), port_rows(), port_tuning_rows(), table_rows(), namespace_rows(),
+        clock_source_rows(), clock_bound_rows(), time_service_rows(), clock_output_rows(),
+        gossip_rows(), cluster_rows(), connection_rows(), ownership_rows(), auth_rows(),
+        probe_rows(), predict_rows(), contention_rows(), operator_rows()}) {
     rows.insert(rows.end(), part.begin(), part.end());
   }
   return rows;
