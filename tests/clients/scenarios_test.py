@@ -219,8 +219,8 @@ def namespace_in_code_wins(cell):
 # The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
 ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
           (revoked_leader_competes_again, wait_ends_by_its_limit, leader_closes_its_client,
-           close_ends_a_wait_in_an_outage, wait_covers_a_full_table, wait_covers_a_silent_node,
-           wait_covers_a_lost_lease),
+           close_ends_a_wait_in_an_outage),
+          (wait_covers_a_full_table, wait_covers_a_silent_node, wait_covers_a_lost_lease),
           (cut_off_leader_stops_in_time, cut_off_leader_gets_its_grace, leader_outlasts_an_outage,
            close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
 
