@@ -52,7 +52,7 @@ void Member::act_as_member(const ClockReading& now) {
   if (context_.yielding != Yielding::kNo) giver_.begin_yield(now);
   take_over_.consider(giver_.moves().owners(view_.map()), now);
   giver_.consider_move(now);
-  consider_removal(now);
+  std::erase_if(removed_, [&](NodeId node) { return try_removal(node, now); });
 }
 
 void Member::answered(const CoordinatorAnswer& answer) {
@@ -178,21 +178,20 @@ void Member::leave() {
 }
 
 void Member::remove(NodeId node) {
-  removed_ = node;
+  removed_.insert(node);
   tenure_.quorum().remove(node);
 }
 
-// Not while that node has standing: it would no longer be asked for promises.
-void Member::consider_removal(const ClockReading& now) {
-  const auto peer = view_.peers().find(removed_);
-  if (peer == view_.peers().end() || seems_alive(peer->second, now)) {
-    removed_ = 0;
-  } else if (view_.map().count_of(removed_) == 0 &&
-             now.tai.earliest > peer->second.record.stands_until()) {
-    CoordinatorRequest& request = requests_.ask(Purpose::kRemove, now);
-    request.expected.push_back({context_.keys.node(removed_), peer->second.mod_revision});
-    request.deletes = {context_.keys.node(std::exchange(removed_, 0))};
-  }
+// False while that node has slots or standing: it would no longer be asked for promises.
+bool Member::try_removal(NodeId node, const ClockReading& now) {
+  const auto peer = view_.peers().find(node);
+  if (peer == view_.peers().end() || seems_alive(peer->second, now)) return true;
+  if (view_.map().count_of(node) != 0 || now.tai.earliest <= peer->second.record.stands_until())
+    return false;
+  CoordinatorRequest& request = requests_.ask(Purpose::kRemove, now);
+  request.expected.push_back({context_.keys.node(node), peer->second.mod_revision});
+  request.deletes = {context_.keys.node(node)};
+  return true;
 }
 
 }  // namespace driftlock::cluster

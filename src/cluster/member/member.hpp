@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -88,7 +89,7 @@ class Member {
 
  private:
   void act_as_member(const ClockReading& now);
-  void consider_removal(const ClockReading& now);
+  [[nodiscard]] bool try_removal(NodeId node, const ClockReading& now);
   void absorb(const CoordinatorAnswer& answer);
   void follow_map();
   void settle(const PendingRequest& asked, const CoordinatorAnswer& answer,
@@ -103,7 +104,7 @@ class Member {
   SlotGiver giver_{context_, view_, requests_, tenure_};
   Promises promises_{context_, view_, requests_, tenure_, giver_};
   Admission admission_{context_, view_, requests_, tenure_, giver_.moves(), promises_};
-  NodeId removed_ = 0;  // the node whose record is to be deleted
+  std::set<NodeId> removed_;  // the nodes whose records are to be deleted
 };
 
 }  // namespace driftlock::cluster

@@ -111,6 +111,16 @@ TEST(ClusterMember, NothingIsHandedToTheDead) {
   EXPECT_EQ(world.member(1).map().count_of(3), 0U);
 }
 
+TEST(ClusterMember, TwoDeadNodesAreRemovedAtOnce) {
+  ClusterWorld world(3);
+  settle(world);
+  world.node(1).running = world.node(2).running = false;
+  ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served(0) == kSlotCount; }));
+  world.member(0).remove(2);
+  world.member(0).remove(3);
+  EXPECT_TRUE(world.run(20 * kSecond, [&] { return world.member(0).peers().empty(); }));
+}
+
 TEST(ClusterMember, ADrainedNodeHandsOverAndLeaves) {
   ClusterWorld world(3);
   settle(world);
