@@ -134,7 +134,8 @@ test('cluster_moves_lcores', python,
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
 
-foreach name, plan : {'key_model': ['integration', {'SEED': '1', 'ROUNDS': '4'}], 'key_model_long': ['chaos', {}]}
+foreach name, plan : {'key_model': ['integration', {'SEED': '1', 'ROUNDS': '4'}], 'key_model_long': ['chaos', {}],
+                      'key_model_old_records': ['chaos', {'SEED': '3703294865', 'ROUNDS': '4'}]}
   test(name, python, args: [files('security/key_model_test.py'), driftlockd, driftlock_exe],
     env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
 endforeach

@@ -83,7 +83,10 @@ void StoreView::note_written(std::int64_t revision, bool has_joined) {
 
 void StoreView::forget_revisions() {
   DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kPutBack);
-  for (auto& [id, peer] : peers_) peer.mod_revision = 0;
+  for (auto& [id, peer] : peers_) {
+    peer.mod_revision = 0;
+    peer.seen_to_renew = false;  // a restored record may have a key that the peer has replaced
+  }
   revisions_ = {};
   joining_.forget();
 }
