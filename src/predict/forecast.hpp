@@ -32,7 +32,7 @@ struct Forecast {
   TimeScale scale = TimeScale::kSeconds;
 };
 
-// What is assumed of a kind of resource, before anything is known of a run.
+// The assumptions for a kind of resource, before anything is known of a run.
 struct ResourcePrior {
   double leak_odds = 0.0;  // of a leak to a healthy run
   double unusable = 0.0;   // the median share of the limit that is still free when a run fails

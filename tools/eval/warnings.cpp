@@ -124,7 +124,7 @@ class WarningTally {
     Nanoseconds suspect_from_ns = kNever;
   };
 
-  // What an operator is told at the default threshold. `fault` is null until it has begun.
+  // The reports at the default threshold. `fault` is null until the fault has begun.
   void count_reports(const ClientSample& sample, const ClientScore& score, const Fault* fault,
                      Alarms& alarms) {
     constexpr Nanoseconds kAlertAfterNs =
