@@ -65,6 +65,9 @@ RUNS = [
     *(Run("agent", guard, False) for guard in ("NO_PIDFD", "NO_DRAINING", "NO_DELAY", "NO_LIFE")),
     Run("restores"),
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
+    Run("resuming"),
+    *(Run("resuming", guard, False) for guard in (
+        "NO_STORED_END", "NO_PROOF", "NO_LOADING", "NO_DEADLINE", "NO_DOUBT", "NO_GAP", "NO_SESSION_ORDER")),
     Run("retiring"),
     *(Run("retiring", guard, False) for guard in ("NO_RETIRING", "NO_OPEN_SWAP", "NO_START", "NO_GAP")),
     Run("steps"),
