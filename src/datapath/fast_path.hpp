@@ -95,6 +95,8 @@ class FastPath {
     std::array<std::uint32_t, wire::kOpsMax> likely_locks{};
   };
 
+  [[nodiscard]] Nanoseconds unread_ns(std::size_t received, std::uint64_t polled_ticks,
+                                      std::uint64_t now_ticks) const;
   void parse(std::size_t index);
   void authenticate(std::size_t received);
   // Null for an agent's report. Null, with the reject reason set, if there is no key.

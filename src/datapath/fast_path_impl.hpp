@@ -17,12 +17,14 @@ FastPath<P, C, O>::FastPath(P& port, const C& clock, Engine& engine, O& observer
 
 template <Port P, Clock C, Observer O>
 std::size_t FastPath<P, C, O>::poll() {
+  const std::uint64_t polled_ticks = engine_.judges_by_arrival() ? clock_.ticks() : 0;
   const std::size_t received = port_.receive(burst_);
   for (std::size_t i = 0; i < received; ++i) prefetch(burst_[i].payload, burst_[i].length);
   const std::uint64_t now_ticks = clock_.ticks();
   const auto view = clock_.view();
   const ClockReading now = view.at(now_ticks);
-  engine_.advance(now, received == kBurst);
+  engine_.advance(now, received == kBurst,
+                  polled_ticks == 0 ? 0 : unread_ns(received, polled_ticks, now_ticks));
 
   // Each stage runs over the whole burst, so that one datagram's cache misses hide behind another's
   // work.
@@ -45,6 +47,14 @@ std::size_t FastPath<P, C, O>::poll() {
   counters_.polls.add();
   if (received == 0) counters_.polls_idle.add();
   return received;
+}
+
+// A port hands renewals out in the order of their arrival, and none arrived before an empty poll.
+template <Port P, Clock C, Observer O>
+Nanoseconds FastPath<P, C, O>::unread_ns(std::size_t received, std::uint64_t polled_ticks,
+                                         std::uint64_t now_ticks) const {
+  const std::uint64_t oldest = received == 0 ? polled_ticks : burst_[0].stamp.ticks;
+  return clock_.nanoseconds(now_ticks - std::min(oldest, now_ticks));
 }
 
 template <Port P, Clock C, Observer O>

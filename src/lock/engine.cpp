@@ -49,6 +49,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       sessions_(ledger_, out_, authority_, claims_, queues_, memory),
       transfers_(ledger_, authority_, claims_, queues_, sessions_, memory),
       kept_(ledger_, out_, authority_, claims_, queues_, sessions_),
+      suspensions_(ledger_, out_, authority_, queues_, kept_, memory),
       rights_(ledger_, out_, claims_, queues_, sessions_),
       locking_(ledger_, out_, authority_, claims_, queues_, suspects_, transfers_),
       kept_requests_(ledger_, authority_, claims_, queues_, rights_, kept_),
@@ -59,7 +60,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
                    options.term_default_ns <= options.term_max_ns);
 }
 
-void Engine::advance(const ClockReading& reading, bool saturated) {
+void Engine::advance(const ClockReading& reading, bool saturated, Nanoseconds unread_ns) {
   // A lost bound may cover a step that is not counted yet, so no timer goes by it.
   static constexpr ClockReading kNoTime;
   const ClockReading& now = reading.state == ClockState::kLost ? kNoTime : reading;
@@ -72,18 +73,19 @@ void Engine::advance(const ClockReading& reading, bool saturated) {
     claims_.early.clock_was_set(set_by_ns);
     kept_.clock_was_set(set_by_ns);
   }
-  sessions_.turn(now, kTimersPerTurn);
+  if (ledger_.resumes.is_in_use()) suspensions_.turn(now);
+  sessions_.turn(now, unread_ns, kTimersPerTurn);
   claims_.waits.turn(now, kTimersPerTurn, [&](std::uint32_t claim) {
     queues_.end(claim, Status::kTimeout, true);
     queues_.serve(now);
   });
   claims_.early.turn(now, kTimersPerTurn);
-  if (ledger_.kept.any()) kept_.turn(now);
   authority_.leases.survey(now, saturated, [&](LeaseHorizon& needed) {
     authority_.ownership.add_leases_before(now, needed);
   });
   queues_.serve(now);
   sessions_.give_back_claims(now);
+  if (ledger_.kept.any()) kept_.turn(now, [&](KeptHold& hold) { suspensions_.check(hold, now); });
   queues_.resume(now);
   authority_.roster.turn(
       now, [&](std::uint16_t slot) { return authority_.ownership.is_settled(now, slot); });
@@ -209,7 +211,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     const auto& group = wire::as<wire::AcquireGroupRequest>(request);
     const bool fits = more.size() >= wire::more_records(group.lock_count);
     if (request.op == Op::kReclaim) {
-      reclaim_many(session, {names.data(), names_bytes}, slot, context.now);
+      reclaim_many(session, request.flags, {names.data(), names_bytes}, slot, context.now);
     } else if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
       acquire_group(session, group, {members.data(), group.lock_count}, slot, context.now);
       queues_.serve(context.now);
@@ -227,12 +229,14 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
 
 // Stops at the first refusal. The answer is the number of reclaimed holds, or that refusal if there
 // is none.
-void Engine::reclaim_many(std::uint32_t session, std::span<const std::uint8_t> entries,
-                          RequestSlot& slot, const ClockReading& now) {
+void Engine::reclaim_many(std::uint32_t session, std::uint8_t flags,
+                          std::span<const std::uint8_t> entries, RequestSlot& slot,
+                          const ClockReading& now) {
   std::uint64_t count = 0;
   slot.status = Status::kBadRequest;
   for (wire::ReclaimRequest each; wire::next_reclaim(entries, each); ++count) {
     const LockKey name = lock_named_by(each);
+    each.flags = flags;
     slot.status = Status::kDenied;
     if (rights_.may(session, wire::as<Request>(each)) &&
         authority_.ownership.serves(name, now, slot)) {
@@ -270,6 +274,8 @@ void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupReques
 bool Engine::admit(std::uint32_t session_index, const Request& request, std::uint32_t digest,
                    const RequestContext& context, Reply& reply) {
   const Session& session = ledger_.sessions.at(session_index);
+  if (ledger_.resumes.is_in_use()) [[unlikely]]
+    suspensions_.hear(session_index, context.now);
   if (request.slot >= session.slot_count) {
     // A session that has ended may have been wide.
     reply.status =
@@ -288,7 +294,9 @@ bool Engine::admit(std::uint32_t session_index, const Request& request, std::uin
     return false;
   }
   // A lease that has run out is ended by its timer; nothing may come in between.
-  if (session.state != SessionState::kActive || session.lease_end_ns < context.now.tai.earliest) {
+  if (session.state != SessionState::kActive ||
+      sessions_.has_expired(session_index, context.now.tai.earliest,
+                            context.received.tai.earliest)) {
     reply.status = Status::kNoSession;
     return false;
   }

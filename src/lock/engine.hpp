@@ -18,9 +18,9 @@
 //
 // The parts, each depending on those before it: Ledger (who holds, who waits), Roster,
 // ReclaimWindows, Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served
-// next), Suspects, Sessions, Transfers, KeptLocks, Rights, LockOperations. A part that frees a lock
-// notes it in Vacancies; Queues::serve() serves all of these before the engine answers or does
-// anything else.
+// next), Suspects, Sessions, Transfers, KeptLocks, Suspensions, Rights, LockOperations. A part that
+// frees a lock notes it in Vacancies; Queues::serve() serves all of these before the engine answers
+// or does anything else.
 #pragma once
 
 #include <bitset>
@@ -33,6 +33,7 @@
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/engine_io.hpp"
 #include "src/lock/engine_options.hpp"
+#include "src/lock/kept/suspensions.hpp"
 #include "src/lock/ops/answers.hpp"
 #include "src/lock/ops/lock_operations.hpp"
 #include "src/lock/ops/path_reports.hpp"
@@ -47,7 +48,10 @@ class Engine {
 
   // Cleans up: ended sessions' claims, expired leases, passed deadlines. Bounded work per call; to
   // be called every turn of the loop. `saturated`: requests wait behind this turn's.
-  void advance(const ClockReading& reading, bool saturated = false);
+  // `unread_ns`: the age of the oldest request that may have arrived and is not handled yet. It is
+  // needed only if judges_by_arrival().
+  void advance(const ClockReading& reading, bool saturated = false, Nanoseconds unread_ns = 0);
+  [[nodiscard]] bool judges_by_arrival() const { return ledger_.resumes.is_in_use(); }
 
   // Sessions, for the caller to authenticate with.
   [[nodiscard]] const SessionTable& sessions() const { return ledger_.sessions; }
@@ -273,7 +277,8 @@ class Engine {
   void acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,
                      std::span<const GroupLock> members, RequestSlot& slot,
                      const ClockReading& now);
-  void reclaim_many(std::uint32_t session, std::span<const std::uint8_t> entries, RequestSlot& slot,
+  void reclaim_many(std::uint32_t session, std::uint8_t flags,
+                    std::span<const std::uint8_t> entries, RequestSlot& slot,
                     const ClockReading& now);
   void update_gauges(const ClockReading& now);
 
@@ -288,6 +293,7 @@ class Engine {
   Sessions sessions_;
   Transfers transfers_;
   KeptLocks kept_;
+  Suspensions suspensions_;
   Rights rights_;
   LockOperations locking_;
   KeptRequests kept_requests_;

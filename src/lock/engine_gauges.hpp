@@ -27,6 +27,9 @@ struct EngineGauges {
   Counter answers_arrived;
   Counter grants_pushed;       // total: grants to waiters
   Counter reclaims;            // total: locks reclaimed after a restart
+  Counter holds_resumed;       // total: after a suspension
+  Counter holds_not_resumed;   // total: suspended holds that yielded or ran out of time
+  Counter holds_unresumable;   // total: see ResumeTable::unresumable()
   Counter holds_repaired;      // total: holds on which a client and this node disagreed
   Counter take_overs;          // total: locks taken from their holders under the policy `fence`
   Counter revocations;         // of these, by the predictor's order

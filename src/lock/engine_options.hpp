@@ -45,6 +45,8 @@ struct EngineOptions {
   Nanoseconds term_min_ns = 50 * kMillisecond;
   Nanoseconds term_default_ns = 5 * kSecond;
   Nanoseconds term_max_ns = 3600 * kSecond;
+  // After an outage, the holder of a suspended hold has this time to return before it yields.
+  Nanoseconds return_ns = 1500 * kMillisecond;
   // Until `earliest` is past it, leases of the previous incarnation may run and nothing fresh is
   // granted.
   Nanoseconds ready_after_tai_ns = kLongAgo;

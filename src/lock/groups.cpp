@@ -73,7 +73,9 @@ Status Groups::check(std::uint32_t session, const GroupLock& member, bool may_wa
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
   if (free || may_wait) return Status::kOk;
-  early_.want_back(lock, now);  // so that the next try finds it free
+  // Both let the next try find the lock free.
+  early_.want_back(lock, now);
+  ledger_.want_suspended(lock);
   return Status::kBusy;
 }
 

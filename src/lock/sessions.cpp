@@ -78,7 +78,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.lease_end_ns = session.lease_end_ns;
   reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
                    wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany |
-                   wire::kHearsAgents | wire::kKeepsLocks;
+                   wire::kHearsAgents | wire::kKeepsLocks | wire::kResumesHolds;
   if (ledger_.options.sessions.wide_sessions_max != 0) reply.features |= wire::kAddsSlots;
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
@@ -104,6 +104,7 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
   session.slot_count = static_cast<std::uint8_t>(
       std::clamp<std::uint32_t>(request.slots, 1, ledger_.sessions.slots_per_session()));
   session.peer = context.peer;
+  ledger_.resumes.session_began(index, request.resume_root);
   claims_.early.note_session(index, (request.flags & wire::kTakesAdvances) != 0);
   out_.losses.begin(index, (request.flags & wire::kHearsLosses) != 0);
   session.key = derive_session_key(client_key, request.client_nonce,
@@ -187,22 +188,23 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
   authority_.leases.extend(session, now, session.term_us);
 }
 
-void Sessions::turn(const ClockReading& now, std::uint32_t budget) {
+void Sessions::turn(const ClockReading& now, Nanoseconds unread_ns, std::uint32_t budget) {
   timers_.advance(authority_.leases.steady(now.tai.earliest), budget, [&](std::uint32_t session) {
-    lease_passed(session, now);
+    lease_passed(session, now, unread_ns);
     queues_.serve(now);
   });
 }
 
 // The session's lease timer has fired. The lease was renewed meanwhile, has ended, or has ended
 // along with its lock delay.
-void Sessions::lease_passed(std::uint32_t index, const ClockReading& now) {
+void Sessions::lease_passed(std::uint32_t index, const ClockReading& now, Nanoseconds unread_ns) {
   Session& session = ledger_.sessions.at(index);
   const Nanoseconds delay_ns = Nanoseconds{session.lock_delay_ms} * kMillisecond;
   const Nanoseconds end_ns = saturating_add(session.lease_end_ns, delay_ns);
   if (session.state == SessionState::kActive) {
-    if (session.lease_end_ns >= now.tai.earliest) {
-      timers_.schedule(index, authority_.leases.steady(session.lease_end_ns));
+    const Nanoseconds now_ns = now.tai.earliest;
+    if (!has_expired(index, now_ns, saturating_add(now_ns, -unread_ns))) {
+      timers_.schedule(index, authority_.leases.steady(std::max(session.lease_end_ns, now_ns)));
       return;
     }
     out_.gauges.sessions_expired.add();
@@ -286,6 +288,7 @@ void Sessions::give_back_claims(const ClockReading& now) {
     }
     ending_ = session.next;
     forget_groups(index);
+    ledger_.resumes.session_ended(index);
     ledger_.sessions.linger(index);
   }
 }

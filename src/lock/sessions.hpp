@@ -34,8 +34,15 @@ class Sessions {
   // Acts on an agent's verified report. Returns the client's newest active session, or kNil.
   std::uint32_t witness(std::uint64_t client_id, std::uint64_t client_life, wire::Fate fate);
 
-  // Ends what is due.
-  void turn(const ClockReading& now, std::uint32_t budget);
+  // Ends what is due. For `unread_ns`, see Engine::advance().
+  void turn(const ClockReading& now, Nanoseconds unread_ns, std::uint32_t budget);
+  // Whether the lease is over for a request that has arrived at `arrived_ns`. The arrival counts
+  // only if the client may resume. Any other client has given its locks up before a late answer.
+  [[nodiscard]] bool has_expired(std::uint32_t session, Nanoseconds now_ns,
+                                 Nanoseconds arrived_ns) const {
+    const Nanoseconds end_ns = ledger_.sessions.at(session).lease_end_ns;
+    return end_ns < now_ns && (end_ns < arrived_ns || !ledger_.resumes.may_resume(session));
+  }
   // Frees some more claims of ended sessions.
   void give_back_claims(const ClockReading& now);
 
@@ -62,7 +69,7 @@ class Sessions {
   [[nodiscard]] SecretKey nobodys_key(const Session& session) const;
   [[nodiscard]] wire::Bytes16 node_nonce(const Session& session,
                                          const wire::Bytes16& client_nonce) const;
-  void lease_passed(std::uint32_t session, const ClockReading& now);
+  void lease_passed(std::uint32_t session, const ClockReading& now, Nanoseconds unread_ns);
   void forget_groups(std::uint32_t session);
 
   Ledger& ledger_;

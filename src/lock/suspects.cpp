@@ -184,7 +184,8 @@ std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
   for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
-    if (holder.depth != 0 && !holder.granted_early() && ledger_.suspects.contains(holder.session)) {
+    if (holder.depth != 0 && !holder.granted_early() && ledger_.suspects.contains(holder.session) &&
+        !ledger_.kept.is_resumable(holder.token)) {
       take(i, AuditEvent::Kind::kRevoked);
       out_.gauges.revocations.add();
       ++taken;
@@ -200,9 +201,9 @@ void Suspects::take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_
   claims_.holds.take_from(claim);
 }
 
-// A take-over spares the session's own holds, kept locks, holds of incomplete groups, and early
-// grants not known to be used. Such a grant may be taken until its end, and its token would then be
-// lower than earlier holders'.
+// A take-over spares the session's own holds, kept and resumable ones, holds of incomplete groups,
+// and early grants not known to be used. Such a grant may be taken until its end, and its token
+// would then be lower than earlier holders'.
 bool Suspects::may_take_over(std::uint32_t lock, std::uint32_t by_session,
                              std::uint16_t wanted) const {
   const LockTable& locks = ledger_.locks;
@@ -210,7 +211,7 @@ bool Suspects::may_take_over(std::uint32_t lock, std::uint32_t by_session,
   for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
     const Claim& holder = locks.claim(i);
     const bool promised =
-        holder.depth == 0 || holder.granted_early() || ledger_.kept.is_kept(holder.token);
+        holder.depth == 0 || holder.granted_early() || ledger_.kept.outlives_session(holder.token);
     if (holder.session == by_session || promised) left += holder.permits;
   }
   return left <= locks.lock(lock).permits_max;
@@ -221,7 +222,8 @@ void Suspects::take_over(std::uint32_t lock, std::uint32_t by_session) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
     // Early grants were ruled out.
-    if (holder.session != by_session && holder.depth != 0 && !ledger_.kept.is_kept(holder.token)) {
+    if (holder.session != by_session && holder.depth != 0 &&
+        !ledger_.kept.outlives_session(holder.token)) {
       take(i, AuditEvent::Kind::kTakenOver, ledger_.sessions.at(by_session).client_id);
     }
     i = next;

@@ -33,6 +33,7 @@ EngineOptions Node::engine_options() const {
     engine.lock_events_max = kEventsMax;
   engine.long_wait_ns = options_.predict.long_wait_ms * kMillisecond;
   engine.time_source = time_source_of(options_.clock);
+  engine.return_ns = options_.lease.return_ms * kMillisecond;
   engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
   engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;
   engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;

@@ -37,7 +37,10 @@ void ProfileFields::begin(const Activity& activity) {
 
 void ProfileFields::update_datagram(const Activity& activity) {
   const Nanoseconds late_ns = activity.received_tai_ns - last_tai_ns - renewal_due_after(term_ns);
-  if (late_ns > 0 && term_ns > 0) add(totals.late_us, whole_us(late_ns));
+  if (late_ns + activity.waited_ns > 0 && term_ns > 0) {
+    if (late_ns > 0) add(totals.late_us, whole_us(late_ns));
+    delay_max_us = std::max<std::uint32_t>(delay_max_us, whole_us(late_ns + activity.waited_ns));
+  }
   constexpr int kSecondBits = 30;
   const Nanoseconds seconds =
       (activity.received_tai_ns >> kSecondBits) - (last_tai_ns >> kSecondBits);

@@ -21,6 +21,12 @@ namespace driftlock {
   return term_ns / 30 * 11;
 }
 
+// The term at which a renewal with this delay is read before work is told to stop, a third of the
+// term before the lease ends.
+[[nodiscard]] constexpr Nanoseconds shortest_term_for(Nanoseconds delay_ns) {
+  return delay_ns * 10 / 3;
+}
+
 // Whether a hold has exceeded its prediction enough to be reported.
 [[nodiscard]] constexpr bool is_overlong(Nanoseconds held_ns, Nanoseconds predicted_ns) {
   return held_ns >= 100 * kMillisecond && predicted_ns > 0 && held_ns / 10 >= predicted_ns;
@@ -61,7 +67,8 @@ struct ProfileFields {
   Cell<Nanoseconds> transit_floor_next_ns{0};  // least of this window alone
   Cell<std::uint64_t> answered{0};             // request slot and sequence of the last final answer
   Cell<std::uint32_t> transit_samples{0};
-  Cell<std::uint32_t> node_us{0};  // the longest wait in the node; it halves every second
+  Cell<std::uint32_t> node_us{0};       // the longest wait in the node; it halves every second
+  Cell<std::uint32_t> delay_max_us{0};  // the most by which a renewal was read after it was due
   ProfileTotals totals;
   OverlongHold overlong;  // the last
   using HostWords = std::array<std::uint64_t, 2>;
@@ -105,6 +112,7 @@ struct ProfileTally {
   std::uint64_t client_id = 0;
   Nanoseconds last_tai_ns = 0;
   std::uint32_t operations = 0;
+  std::uint32_t delay_max_us = 0;
 };
 
 // The profiles of one lcore's sessions, by session index. Allocated once.
@@ -143,7 +151,7 @@ class ProfileTable {
   }
   bool tally(std::size_t index, ProfileTally& out) const {
     return attempt(index, [&out](const ClientProfile& live) {
-      out = {live.client_id, live.last_tai_ns, live.totals.operations};
+      out = {live.client_id, live.last_tai_ns, live.totals.operations, live.delay_max_us};
       return [] {};
     });
   }

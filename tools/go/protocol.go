@@ -17,6 +17,8 @@ const (
 	descriptionBytesMax  = 240
 	valueBytesMax        = 1024
 	keptSMax             = 2592000
+	resumeSMax           = 3600
+	resumeUnitMs         = 100
 	slotsMax             = 255
 	waitSlotsMax         = 64
 	noSlot               = 0xFF
@@ -138,6 +140,7 @@ const (
 	featureTakesSegments = 1 << 10
 	featureAddsSlots     = 1 << 11
 	featureKeepsLocks    = 1 << 12
+	featureResumesHolds  = 1 << 13
 )
 
 // The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
@@ -157,6 +160,11 @@ const (
 	flagUsedInAdvance = 1 << 1
 	flagHeldNoMore    = 1 << 2
 	flagGrantAgain    = 1 << 6
+)
+
+// The flags of a reclaim.
+const (
+	flagResumes = 1 << 0
 )
 
 // The flags of a query.
@@ -280,6 +288,7 @@ type openRequest struct {
 	op          uint8
 	flags       uint8
 	slots       uint8
+	resumeRoot  uint8
 	lockDelayMs uint32
 	clientNonce [16]byte
 	cookie      [16]byte
@@ -295,6 +304,7 @@ func (r openRequest) put(out []byte) {
 	out[0] = r.op
 	out[1] = r.flags
 	out[2] = r.slots
+	out[3] = r.resumeRoot
 	le.PutUint32(out[4:], r.lockDelayMs)
 	copy(out[8:], r.clientNonce[:])
 	copy(out[24:], r.cookie[:])
@@ -310,6 +320,7 @@ func decodeOpenRequest(in []byte) (r openRequest) {
 	r.op = in[0]
 	r.flags = in[1]
 	r.slots = in[2]
+	r.resumeRoot = in[3]
 	r.lockDelayMs = le.Uint32(in[4:])
 	copy(r.clientNonce[:], in[8:])
 	copy(r.cookie[:], in[24:])

@@ -23,9 +23,10 @@ KeptWriter::KeptWriter(Member& member, const Engines& engines, std::span<const s
       changes_seen_(engines.all().size()),
       has_brought_(!brought.empty()) {
   for (const std::string& record : brought) {
-    const StoredHold hold = decode_stored_hold(record).value();
+    StoredHold hold = decode_stored_hold(record).value();
+    hold.resume_ns = 0;  // the cluster may have granted the lock meanwhile
     unwritten_[{hold.namespace_id, hold.token}] = {.slot = slot_of(hold.name()),
-                                                   .record = record,
+                                                   .record = encode(hold),
                                                    .receipt = {hold.token, 0, hold.until_ns},
                                                    .is_brought = true};
   }

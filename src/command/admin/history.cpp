@@ -140,6 +140,7 @@ class HistoryText {
     const json ended = member(hold, "ended");
     std::string reason = hold.contains("reason") ? " (" + shown(hold, "reason") + ")" : "";
     std::ranges::replace(reason, '_', ' ');
+    if (hold.contains("suspensions")) reason += ", suspended " + text(hold, "suspensions") + "x";
     const std::string state = text(hold, "state") + reason;
     const Nanoseconds length_ns =
         std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);

@@ -34,9 +34,12 @@ std::string describe_holder(const json& holder) {
   std::string line = "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") +
                      "  token " + text(holder, "token") +
                      (holder.contains("may_be_older") ? "  held at least " : "  held ") +
-                     format_duration(number(holder, "since_ms") * kMillisecond) +
-                     (holder.contains("kept_until_ns") ? "  kept for " : "  lease ends in ") +
-                     format_duration(number(holder, "remaining_ms") * kMillisecond);
+                     format_duration(number(holder, "since_ms") * kMillisecond);
+  const bool is_suspended = text(holder, "kept_for") == "suspended holder";
+  if (is_suspended) line += "  suspended";
+  if (is_suspended && !holder.contains("kept_until_ns")) return line;
+  line += (holder.contains("kept_until_ns") ? "  kept for " : "  lease ends in ") +
+          format_duration(number(holder, "remaining_ms") * kMillisecond);
   if (text(holder, "kept_for") == "group") line += "  kept for a group that waits for other locks";
   if (text(holder, "kept_for") == "early grant") line += "  granted early, not known to be used";
   return line;

@@ -10,6 +10,8 @@ namespace {
 
 // How often the node checks whether the holder of a value can still reclaim its lock.
 constexpr Nanoseconds kReclaimCheckNs = 200 * kMillisecond;
+// Nodes skip at least so many epochs if the store may have lost changes: docs/ownership.md.
+constexpr std::uint32_t kEpochGapMin = 256;
 
 }  // namespace
 
@@ -28,12 +30,18 @@ bool KeptLocks::has_room(std::uint16_t namespace_id) const {
          kept.count() + kept.count_in(namespace_id) < KeptTable::with_reserve(share);
 }
 
+bool KeptLocks::is_within_quota(std::uint16_t namespace_id) const {
+  return is_below_share(ledger_.kept.count_in(namespace_id),
+                        ledger_.namespaces.options(namespace_id).total_kept_max, ledger_.own_slots);
+}
+
 KeptHold* KeptLocks::add(const StoredHold& stored) {
   KeptTable& kept = ledger_.kept;
   if (kept.keeper() == kNil) kept.set_keeper(sessions_.open_keeper());
   KeptHold* const hold = kept.keeper() == kNil ? nullptr : kept.add(stored);
   if (hold == nullptr) return nullptr;
   hold->keep_until(0);
+  hold->stored.resume_ns = 0;
   hold->owner.id = ledger_.sessions.at(kept.keeper()).id;
   hold->owner.client_id = stored.client_id;
   hold->account = ledger_.clients.account_of(stored.client_id);
@@ -68,7 +76,7 @@ KeptHold* KeptLocks::add(std::uint32_t claim) {
 
 void KeptLocks::end(KeptHold& hold, HoldStep how, const ClockReading& now) {
   ledger_.kept.stop_keeping(hold);
-  if (hold.claim != kNil) {
+  if (hold.claim != kNil && !hold.is_resumable()) {
     const std::uint32_t lock = ledger_.locks.lock_of(hold.claim);
     ledger_.remove_holder(hold.claim, how);
     ledger_.vacancies.add(lock);
@@ -77,18 +85,14 @@ void KeptLocks::end(KeptHold& hold, HoldStep how, const ClockReading& now) {
   check(hold, now);
 }
 
-void KeptLocks::turn(const ClockReading& now) {
-  if (now.state == ClockState::kLost) return;
-  ledger_.kept.visit_due(now.tai.earliest, [&](KeptHold& hold) { check(hold, now); });
-}
-
-// A record lasts while it is kept, or has a value and may have a holder.
+// A record lasts while it is kept or may be resumed, or has a value and may have a holder.
 void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
   const Nanoseconds now_ns = now.tai.earliest;
   if (hold.is_kept()) {
     if (hold.stored.until_ns < now_ns) return end(hold, HoldStep::kExpired, now);
     return ledger_.kept.set_due(hold, hold.stored.until_ns);
   }
+  if (hold.is_resumable()) return;
   if (!hold.stored.value.empty()) {
     const std::uint32_t lock = find_lock(hold.stored.name());
     if (lock != kNil && ledger_.holder_under(lock, hold.stored.token) != kNil) return;
@@ -102,10 +106,9 @@ void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
 // would end the lock early.
 void KeptLocks::clock_was_set(Nanoseconds by_ns) {
   const bool is_alone = !ledger_.options.horizon_only_rises;
-  if (!is_alone && !shifts_kept_in_cluster(by_ns)) return;
   ledger_.kept.visit([&](KeptHold& hold) {
     ledger_.kept.set_due(hold, kLongAgo);
-    if (!hold.is_kept()) return;
+    if (!hold.is_kept() || (!is_alone && !shifts_kept_in_cluster(by_ns))) return;
     DRIFTLOCK_MARK("kept-over-a-clock-step", true);
     hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)));
     hold.stored_until_ns = std::min(hold.stored_until_ns, hold.stored.until_ns);
@@ -113,13 +116,28 @@ void KeptLocks::clock_was_set(Nanoseconds by_ns) {
   });
 }
 
+// A restore of the store can bring back the record of a hold that has yielded.
+bool KeptLocks::is_proof(const StoredHold& stored) const {
+  return stored.resume_ns != 0 &&
+         authority_.ownership.duty_of(stored.name()).epoch < stored.highest_epoch + kEpochGapMin;
+}
+
+// Epochs also rise in other slots. That must not look like a gap to the next owner.
+void KeptLocks::refresh_proof(KeptHold& hold) {
+  if (hold.is_resumable() && highest_epoch_ > hold.stored.highest_epoch + kEpochGapMin / 4)
+    ledger_.kept.note_change(hold);
+}
+
 void KeptLocks::follow_duties() {
+  highest_epoch_ =
+      std::ranges::max(authority_.ownership.duties()->slots, {}, &SlotDuty::epoch).epoch;
   ledger_.kept.visit([&](KeptHold& hold) {
     const SlotDuty& duty = authority_.ownership.duty_of(hold.stored.name());
-    if (duty.state != DutyState::kForeign && duty.epoch == hold.epoch) return;
+    if (duty.state != DutyState::kForeign && duty.epoch == hold.epoch) return refresh_proof(hold);
     if (hold.claim != kNil) {
       const std::uint32_t lock = ledger_.locks.lock_of(hold.claim);
       hold.keep_until(0);  // here only: the store keeps it
+      hold.stored.resume_ns = 0;
       ledger_.remove_holder(hold.claim, HoldStep::kMoved);
       ledger_.forget_if_idle(lock);
     }
@@ -189,6 +207,7 @@ bool KeptLocks::occupy(KeptHold& hold, const ClockReading& now) {
 bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_corrected) {
   DRIFTLOCK_ASSERT(now.state != ClockState::kLost);
   KeptHold* hold = ledger_.kept.find(stored.token);
+  const bool is_resumable = hold == nullptr && is_proof(stored);
   if (hold != nullptr) {
     // The store was restored, or an earlier load was interrupted.
     if (hold->stored.key.view() != stored.key.view()) return true;
@@ -201,8 +220,9 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_
   // The clock may have been set back since, by any amount.
   const Nanoseconds until_ns =
       std::min(stored.until_ns, saturating_add(now.tai.latest, stored.length_ns));
-  if (until_ns <= hold->stored.until_ns || until_ns < now.tai.earliest) return true;
-  if (!hold->is_kept()) {
+  const bool is_kept = until_ns > hold->stored.until_ns && until_ns >= now.tai.earliest;
+  if (!is_kept && !is_resumable) return true;
+  if (!hold->outlives_session()) {
     if (!make_way(stored, now)) return true;
     if (!occupy(*hold, now)) {
       ledger_.kept.erase(*hold);
@@ -210,13 +230,22 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_
       return false;
     }
   }
-  DRIFTLOCK_MARK("kept-lock-loaded", true);
-  hold->keep_until(until_ns);
-  hold->stored_until_ns = until_ns;
-  hold->stored.length_ns = stored.length_ns;
-  if (is_corrected) ledger_.kept.note_change(*hold);
-  hold->stored.secret = stored.secret;
-  hold->is_confirmed = true;
+  if (is_resumable) {
+    ledger_.resumes.begin_use();
+    hold->stored.resume_ns = stored.resume_ns;
+    hold->suspension.return_by_ns =
+        authority_.leases.steady(now.tai.middle()) + ledger_.options.return_ns;
+    refresh_proof(*hold);
+  }
+  if (is_kept) {
+    DRIFTLOCK_MARK("kept-lock-loaded", true);
+    hold->keep_until(until_ns);
+    hold->stored_until_ns = until_ns;
+    hold->stored.length_ns = stored.length_ns;
+    if (is_corrected) ledger_.kept.note_change(*hold);
+    hold->stored.secret = stored.secret;
+    hold->is_confirmed = true;
+  }
   hold->is_deleted = false;
   queues_.serve(now);
   return true;
@@ -225,13 +254,16 @@ bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_
 bool KeptLocks::take_change(KeptChange& change, const ClockReading& now) {
   KeptHold* const hold = ledger_.kept.take_changed();
   if (hold == nullptr) return false;
+  hold->stored.highest_epoch = highest_epoch_;
   change.hold = hold->stored;
   if (now.state != ClockState::kLost) {
     change.hold.length_ns = std::clamp<Nanoseconds>(
         saturating_add(change.hold.until_ns, -now.tai.earliest), 0, change.hold.length_ns);
   }
   if (hold->is_ending) change.hold.until_ns = 0;
-  change.is_deleted = hold->is_deleted || (change.hold.until_ns == 0 && change.hold.value.empty());
+  const bool is_empty =
+      change.hold.until_ns == 0 && change.hold.resume_ns == 0 && change.hold.value.empty();
+  change.is_deleted = hold->is_deleted || is_empty || hold->suspension.yield_version != 0;
   change.is_first = std::exchange(hold->is_new, false);
   change.is_last = hold->is_deleted;
   change.epoch = hold->epoch;

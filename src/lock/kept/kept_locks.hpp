@@ -33,11 +33,20 @@ class KeptLocks {
 
   // A record for a session's hold that has none; null if there is no room.
   [[nodiscard]] KeptHold* add(std::uint32_t claim);
-  // The hold is no longer kept. Its lock is free, unless a session holds it.
+  [[nodiscard]] bool is_within_quota(std::uint16_t namespace_id) const;
+  // The hold is no longer kept. Its lock is free, unless a session holds it or may resume it.
   void end(KeptHold& hold, HoldStep how, const ClockReading& now);
 
   // Ends the kept locks whose time is over, and forgets the values of holds that have ended.
-  void turn(const ClockReading& now);
+  // Calls check_suspended(KeptHold&) for the suspended holds that are due.
+  template <typename Check>
+  void turn(const ClockReading& now, const Check& check_suspended) {
+    if (now.state == ClockState::kLost) return;
+    ledger_.kept.visit_due(now.tai.earliest, [&](KeptHold& hold) {
+      check(hold, now);
+      if (hold.is_suspended()) check_suspended(hold);
+    });
+  }
   // `by_ns` is negative for a step back.
   void clock_was_set(Nanoseconds by_ns);
   // Forgets the records in slots that have another owner or epoch now.
@@ -67,6 +76,8 @@ class KeptLocks {
   [[nodiscard]] std::uint32_t share_of_table() const;
   [[nodiscard]] bool has_room(std::uint16_t namespace_id) const;
   void check(KeptHold& hold, const ClockReading& now);
+  [[nodiscard]] bool is_proof(const StoredHold& stored) const;
+  void refresh_proof(KeptHold& hold);
   [[nodiscard]] bool make_way(const StoredHold& stored, const ClockReading& now);
   [[nodiscard]] bool occupy(KeptHold& hold, const ClockReading& now);
   [[nodiscard]] std::uint32_t find_lock(const LockKey& name) const {
@@ -79,6 +90,7 @@ class KeptLocks {
   Claims& claims_;
   Queues& queues_;
   Sessions& sessions_;
+  std::uint32_t highest_epoch_ = ledger_.options.epoch;  // of any slot
   std::atomic<wire::Obstacle> obstacle_{wire::Obstacle::kNone};
 };
 

@@ -94,7 +94,8 @@ Status KeptRequests::check_handle(const Subject& subject, std::uint64_t secret) 
 // For the holder. It may have no record yet.
 Status KeptRequests::open_record(Subject& subject, const ClockReading& now) {
   if (subject.claim == kNil) {
-    const bool may_come = authority_.ownership.may_be_reclaimed(now, print_of(subject.name));
+    const bool may_come = authority_.ownership.may_be_reclaimed(now, print_of(subject.name)) ||
+                          (subject.hold != nullptr && subject.hold->is_suspended());
     return may_come ? Status::kMoving : Status::kNotHeld;
   }
   const Claim& holder = ledger_.locks.claim(subject.claim);
@@ -106,10 +107,7 @@ Status KeptRequests::open_record(Subject& subject, const ClockReading& now) {
   }
   if (subject.hold == nullptr) {
     if (ledger_.kept.find(holder.token) != nullptr) return Status::kStaleToken;
-    const std::uint16_t space = subject.name.namespace_id;
-    if (!is_below_share(ledger_.kept.count_in(space),
-                        ledger_.namespaces.options(space).total_kept_max, ledger_.own_slots))
-      return Status::kQuota;
+    if (!kept_.is_within_quota(subject.name.namespace_id)) return Status::kQuota;
     subject.hold = kept_.add(subject.claim);
     if (subject.hold == nullptr) return Status::kFull;
   }

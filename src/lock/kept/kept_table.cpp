@@ -37,6 +37,11 @@ bool KeptTable::is_kept(std::uint64_t token) const {
   return hold != nullptr && hold->is_kept();
 }
 
+bool KeptTable::is_resumable(std::uint64_t token) const {
+  const KeptHold* const hold = find(token);
+  return hold != nullptr && hold->is_resumable();
+}
+
 const Session& KeptTable::owner_of(std::uint64_t token) const {
   const KeptHold* const hold = find(token);
   DRIFTLOCK_ASSERT(hold != nullptr);
@@ -82,6 +87,18 @@ void KeptTable::stop_keeping(KeptHold& hold) {
 
 void KeptTable::stop_keeping(std::uint64_t token) {
   if (KeptHold* const hold = find(token)) stop_keeping(*hold);
+}
+
+void KeptTable::stop_resuming(KeptHold& hold) {
+  if (std::exchange(hold.stored.resume_ns, 0) == 0) return;
+  hold.suspension = {};
+  note_change(hold);
+  set_due(hold, kLongAgo);
+}
+
+void KeptTable::stop_yielding(KeptHold& hold) {
+  hold.suspension.was_tried = false;
+  if (std::exchange(hold.suspension.yield_version, 0) != 0) note_change(hold);
 }
 
 void KeptTable::note_change(KeptHold& hold) {

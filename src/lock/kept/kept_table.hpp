@@ -1,6 +1,6 @@
-// KeptTable: the holds that are kept or have a value, by token. It notes which of them have changed
-// and must be stored, and when each is due to be checked. Owned by one lcore. Its memory is
-// reserved at construction, and is touched only as records are used.
+// KeptTable: the holds that are kept, have a value or may be resumed, by token. It notes which of
+// them have changed and must be stored, and when each is due to be checked. Owned by one lcore. Its
+// memory is reserved at construction, and is touched only as records are used.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +16,17 @@
 
 namespace driftlock {
 
+// The state of a hold while it is suspended: see Suspensions.
+struct Suspension {
+  Nanoseconds term_ns = 0;        // of the session that had it; 0: not known
+  Nanoseconds since_ns = kNever;  // steady time after the end of its lease; kNever: not dated yet
+  Nanoseconds return_by_ns = kLongAgo;  // steady time before which it does not yield
+  Nanoseconds asked_ns = kLongAgo;      // TAI at which its waiters were last asked to renew
+  std::uint64_t yield_version = 0;  // of the change that deletes its record; 0: it does not yield
+  std::uint32_t since_us = 0;       // see wrapped_us()
+  bool was_tried = false;           // a try has found the lock taken by it
+};
+
 struct KeptHold {
   Session owner;               // stands for the holder's session in answers: see Ledger::owner_of()
   std::uint32_t claim = kNil;  // the keeper's; kNil while a session holds the lock, or nobody does
@@ -29,9 +40,13 @@ struct KeptHold {
   bool is_confirmed = false;  // a client may have been told that it is kept
   bool is_ending = false;     // released by its handle. It stays taken until that is stored
   bool is_deleted = false;    // it goes as soon as the store has been told
-  StoredHold stored;          // as it is to be stored
+  Suspension suspension;
+  StoredHold stored;  // as it is to be stored
 
   [[nodiscard]] bool is_kept() const { return stored.until_ns != 0; }
+  [[nodiscard]] bool is_resumable() const { return stored.resume_ns != 0; }
+  [[nodiscard]] bool is_suspended() const { return is_resumable() && claim != kNil; }
+  [[nodiscard]] bool outlives_session() const { return is_kept() || is_resumable(); }
   void keep_until(Nanoseconds until_ns) { owner.lease_end_ns = stored.until_ns = until_ns; }
 };
 
@@ -57,6 +72,10 @@ class KeptTable {
     return const_cast<KeptHold*>(std::as_const(*this).find(token));
   }
   [[nodiscard]] bool is_kept(std::uint64_t token) const;
+  [[nodiscard]] bool is_resumable(std::uint64_t token) const;
+  [[nodiscard]] bool outlives_session(std::uint64_t token) const {
+    return is_kept(token) || is_resumable(token);
+  }
   [[nodiscard]] const Session& owner_of(std::uint64_t token) const;
   // Null if the table is full.
   [[nodiscard]] KeptHold* add(const StoredHold& stored);
@@ -72,6 +91,10 @@ class KeptTable {
   // The hold is no longer kept. If the keeper has it, the caller removes that claim.
   void stop_keeping(KeptHold& hold);
   void stop_keeping(std::uint64_t token);
+  // The same for a hold that can no longer be resumed.
+  void stop_resuming(KeptHold& hold);
+  // The holder is back. If its hold yields, the record is stored again.
+  void stop_yielding(KeptHold& hold);
 
   // The record must be stored again.
   void note_change(KeptHold& hold);

@@ -1,4 +1,5 @@
 lock_kept_sources = files(
   'kept_locks.cpp',
   'kept_requests.cpp',
-  'kept_table.cpp')
+  'kept_table.cpp',
+  'suspensions.cpp')

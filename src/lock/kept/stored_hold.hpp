@@ -1,5 +1,5 @@
-// StoredHold: what a node stores of a hold that is kept or has a value, in its state directory or
-// in etcd. Plain values, which an lcore copies without allocating.
+// StoredHold: what a node stores of a hold that is kept, has a value or may be resumed, in its
+// state directory or in etcd. Plain values, which an lcore copies without allocating.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,11 @@ struct StoredHold {
   std::uint64_t token = 0;
   std::uint64_t client_id = 0;
   std::uint64_t secret = 0;   // the part of its handle that no query tells
-  Nanoseconds until_ns = 0;   // TAI; 0: it is not kept, and only has a value
+  Nanoseconds until_ns = 0;   // TAI; 0: it is not kept
   Nanoseconds length_ns = 0;  // at least the time left, which no clock step changes
   std::uint64_t value_serial = 0;
+  Nanoseconds resume_ns = 0;        // its client's term and time to resume; 0: it cannot be resumed
+  std::uint32_t highest_epoch = 0;  // of any slot when the record was written
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   std::uint16_t namespace_id = 0;

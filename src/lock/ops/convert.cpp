@@ -52,8 +52,8 @@ void LockOperations::change_mode(std::uint32_t claim, std::uint16_t wanted,
   const std::uint32_t lock = locks.lock_of(claim);
   const Claim& holder = locks.claim(claim);
   const std::uint32_t head = locks.first_waiter(lock);
-  if (ledger_.kept.is_kept(holder.token)) {
-    // A kept lock has its token and its permits until its time, also after a downgrade.
+  if (ledger_.kept.is_kept(holder.token) || ledger_.resumes.may_resume(holder.session)) {
+    // A stored hold keeps its token and its permits, also after a downgrade.
     if (wanted > holder.permits) slot.status = Status::kModeConflict;
   } else if (wanted <= holder.permits) {
     locks.change_permits(claim, wanted);

@@ -74,6 +74,7 @@ class LockOperations {
               const ClockReading& now);
   void take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                   const ClockReading& now);
+  [[nodiscard]] bool may_be_unused(std::uint32_t lock);
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,
                     const ClockReading& now);
   void wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot, const ClockReading& now);
@@ -100,10 +101,15 @@ class LockOperations {
   [[nodiscard]] wire::Status may_reclaim(const wire::ReclaimRequest& request,
                                          std::uint64_t key_hash, std::uint64_t held_as,
                                          const ClockReading& now) const;
+  [[nodiscard]] wire::Status may_resume(std::uint32_t session, const wire::ReclaimRequest& request,
+                                        std::uint64_t key_hash, const ClockReading& now);
+  [[nodiscard]] bool is_superseded(std::uint32_t session, std::uint32_t by_session) const;
   void make_room(std::uint32_t lock, std::uint64_t token, std::uint16_t wanted);
   void end_waits_of_another_mode(std::uint64_t key_hash, const LockKey& name, std::uint16_t size,
                                  const ClockReading& now);
-
+  // release.cpp
+  [[nodiscard]] std::uint32_t find_left_behind(std::uint32_t lock, std::uint64_t token,
+                                               std::uint64_t client_id);
   [[nodiscard]] std::uint32_t hold_named(std::uint32_t session, const wire::Request& request,
                                          std::uint64_t key_hash) const;
   void extend_lease(std::uint32_t session, const ClockReading& now) {

@@ -1,4 +1,4 @@
-// LockOperations: a client reclaims a lock by its ticket, after a restart or a move.
+// LockOperations: a client reclaims a lock by its ticket, after a restart, a move or a suspension.
 #include <algorithm>
 
 #include "src/lock/failover/ticket.hpp"
@@ -52,6 +52,45 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
   return over || released ? Status::kNotHeld : Status::kOk;
 }
 
+// Whether the client has opened `by_session` after `session`.
+bool LockOperations::is_superseded(std::uint32_t session, std::uint32_t by_session) const {
+  const Session& own = ledger_.sessions.at(session);
+  std::uint32_t newer = session;
+  ledger_.sessions.visit_incarnation(own.client_id, ledger_.sessions.origin(own).client_life,
+                                     [&](std::uint32_t each) {
+                                       if (each == session || each == by_session) newer = each;
+                                     });
+  return newer != session;
+}
+
+// may_reclaim() for a client that may resume. A hold has never ended if it has a record, or if it
+// has been in this table since its grant.
+Status LockOperations::may_resume(std::uint32_t session, const wire::ReclaimRequest& request,
+                                  std::uint64_t key_hash, const ClockReading& now) {
+  constexpr Nanoseconds kRetryNs = 100 * kMillisecond;
+  if (now.state == ClockState::kLost) return Status::kClockLost;
+  const LockKey name = lock_named_by(request);
+  const std::uint64_t token = request.token;
+  const std::uint32_t lock = ledger_.locks.find(key_hash, name);
+  const std::uint32_t own = lock == kNil ? kNil : ledger_.holder_under(lock, token);
+  // A late request must not move the hold to a session that the client no longer renews.
+  if (own != kNil && is_superseded(session, ledger_.locks.claim(own).session))
+    return Status::kMoving;
+  if (KeptHold* const hold = ledger_.kept.find(token); hold != nullptr && hold->is_resumable()) {
+    DRIFTLOCK_MARK("resumed-while-yielding", hold->suspension.yield_version != 0);
+    ledger_.kept.stop_yielding(*hold);
+    // The reclaim may still be put off until its lease is covered.
+    hold->suspension.return_by_ns = std::max(hold->suspension.return_by_ns,
+                                             authority_.leases.steady(now.tai.middle()) + kRetryNs);
+    return Status::kOk;
+  }
+  const SlotDuty& duty = authority_.ownership.duty_of(name);
+  if (own != kNil && token >> kTokenCounterBits == duty.epoch) return Status::kOk;
+  const bool has_lease = (request.flags & wire::kResumes) == 0;
+  if (has_lease && may_reclaim(request, key_hash, token, now) == Status::kOk) return Status::kOk;
+  return duty.awaits_kept ? Status::kMoving : Status::kNotHeld;
+}
+
 // Makes room for a reclaim under this token.
 void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uint16_t wanted) {
   const LockTable& locks = ledger_.locks;
@@ -100,7 +139,10 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint64_t client_id = ledger_.sessions.at(session_index).client_id;
   const std::uint16_t proven = proven_permits(request, permits, client_id, key_hash);
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
-  slot.status = proven == 0 ? Status::kDenied : may_reclaim(request, key_hash, held_as, now);
+  slot.status = proven == 0 ? Status::kDenied
+                : ledger_.resumes.may_resume(session_index)
+                    ? may_resume(session_index, request, key_hash, now)
+                    : may_reclaim(request, key_hash, held_as, now);
   // The slot has been away since the hold was revoked. The client is about to hear of its loss, and
   // would then leave the reclaimed hold behind.
   if (slot.status == Status::kOk && out_.losses.has(session_index, token))
@@ -137,8 +179,9 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
-  ledger_.begin_use(claim, HoldStep::kResumed);
-  out_.gauges.reclaims.add();
+  const bool resumes = (request.flags & wire::kResumes) != 0;
+  ledger_.begin_use(claim, resumes ? HoldStep::kAfterSuspension : HoldStep::kResumed);
+  (resumes ? out_.gauges.holds_resumed : out_.gauges.reclaims).add();
   queues_.end_try(lock);
   slot.granted = {token,
                   make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, proven)};

@@ -16,6 +16,20 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   return lock == kNil ? kNil : ledger_.holder_of(lock, session, wire::token_of(request));
 }
 
+// The client's hold that no session of the client has: it was handed over, or is suspended. The
+// client will not resume it.
+[[gnu::noinline]] std::uint32_t LockOperations::find_left_behind(std::uint32_t lock,
+                                                                 std::uint64_t token,
+                                                                 std::uint64_t client_id) {
+  KeptHold* const hold = ledger_.kept.find(token);
+  if (hold != nullptr && hold->is_resumable() && hold->stored.client_id == client_id &&
+      ledger_.locks.hash(hold->stored.name()) == ledger_.locks.hash_of(lock)) {
+    ledger_.kept.stop_resuming(*hold);
+    if (hold->claim != kNil && !hold->is_kept()) return hold->claim;
+  }
+  return transfers_.find(lock, token, client_id);
+}
+
 [[gnu::flatten]] void LockOperations::release(std::uint32_t session_index,
                                               const wire::ReleaseRequest& request,
                                               std::uint64_t key_hash, RequestSlot& slot,
@@ -28,7 +42,7 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   const std::uint32_t lock = ledger_.locks.find(key_hash, lock_named_by(request));
   std::uint32_t claim = lock == kNil ? kNil : ledger_.holder_of(lock, session_index, request.token);
   if (claim == kNil && lock != kNil && (request.flags & wire::kHeldNoMore) != 0) {
-    claim = transfers_.find(lock, request.token, session.client_id);
+    claim = find_left_behind(lock, request.token, session.client_id);
   }
   if (claim == kNil || ledger_.locks.claim(claim).depth == 0) {
     const bool under_another_token =

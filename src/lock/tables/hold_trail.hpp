@@ -35,12 +35,14 @@ enum class HoldStep : std::uint8_t {
   kOverlong = 11,     // released at the end of its longest hold
   kWithdrawn = 12,    // expired because its key was no longer accepted
   kNotServed = 13,    // expired at a node that could not renew leases
-  // No end, and only in the trail: its reader turns the next release into kSteppedDown.
-  kAskedToStepDown = 255,
+  kNotResumed = 14,   // expired, and was suspended until now
+  // No ends, and only in the trail.
+  kAfterSuspension = 254,  // its reader counts a suspension, and records kResumed
+  kAskedToStepDown = 255,  // its reader turns the next release into kSteppedDown
 };
 
 [[nodiscard]] constexpr bool is_end(HoldStep step) {
-  return step >= HoldStep::kUnknown && step != HoldStep::kAskedToStepDown;
+  return step >= HoldStep::kUnknown && step < HoldStep::kAfterSuspension;
 }
 
 struct HoldEvent {

@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace driftlock {
+namespace {
+
+// Whether a hold leaves its session although its client may still want it.
+bool is_interruption(HoldStep how) {
+  using enum HoldStep;
+  return how == kExpired || how == kNotServed || how == kWithdrawn || how == kMoved;
+}
+
+}  // namespace
 
 // Earlier grants with different sizes show that the semaphore was resized.
 [[gnu::noinline]] bool Ledger::accepts_size(std::uint32_t lock, std::uint16_t size,
@@ -27,13 +36,23 @@ std::uint32_t Ledger::add_earlier_holder(std::uint32_t lock, std::uint32_t sessi
   KeptHold* const hold = kept.any() ? kept.find(token) : nullptr;
   if (hold != nullptr && hold->claim != kNil && locks.lock_of(hold->claim) == lock) {
     permits = locks.claim(hold->claim).permits;  // a kept lock is not downgraded
+    kept.stop_yielding(*hold);
+    if (sessions.at(session).has_client()) hold->suspension = {};
     clients.charge(kept.keeper(), hold->account);
     --holders_;
     remove(std::exchange(hold->claim, kNil));
   } else if (locks.lock(lock).permits_used + permits >
              std::max(size, locks.lock(lock).permits_max)) {
-    why_not = wire::Status::kStaleToken;
-    return kNil;
+    // The record of a released hold may have outlasted its owner, and its permits were granted
+    // again.
+    int used = locks.lock(lock).permits_used + permits;
+    const bool may_overfill = size != kRwPermits && used < kRwPermits;
+    visit_suspended(lock, [&](const KeptHold& each) { used -= each.stored.permits; });
+    if (!may_overfill || used > size) {
+      why_not = wire::Status::kStaleToken;
+      return kNil;
+    }
+    resize(lock, locks.lock(lock).permits_max);
   }
   const std::uint32_t claim = add_holder(lock, session, permits, token);
   if (claim == kNil) why_not = wire::Status::kFull;
@@ -46,20 +65,31 @@ bool Ledger::add_keeper(std::uint32_t lock, KeptHold& hold) {
   return hold.claim != kNil;
 }
 
+[[gnu::noinline]] bool Ledger::want_suspended(std::uint32_t lock) {
+  bool is_alone = false;
+  visit_suspended(lock, [&](KeptHold& hold) {
+    if (hold.is_kept()) return;
+    hold.suspension.was_tried = true;
+    is_alone = hold.stored.permits == locks.lock(lock).permits_used;
+  });
+  return is_alone;
+}
+
 // The hold goes on, so neither the history nor a watcher is told.
-[[gnu::noinline]] bool Ledger::passes_to_keeper(std::uint32_t claim) {
+[[gnu::noinline]] bool Ledger::passes_to_keeper(std::uint32_t claim, HoldStep how) {
   const Claim holder = locks.claim(claim);
   KeptHold* const hold = kept.find(holder.token);
   if (hold == nullptr) return false;
+  if (hold->claim == claim || !is_interruption(how)) kept.stop_resuming(*hold);
   if (hold->claim == claim) {
     clients.charge(kept.keeper(), hold->account);
     hold->claim = kNil;
     kept.stop_keeping(*hold);
   }
-  if (!hold->is_kept()) {
-    kept.set_due(*hold, kLongAgo);
-    return false;
-  }
+  kept.set_due(*hold, kLongAgo);
+  if (!hold->outlives_session()) return false;
+  hold->suspension = {.term_ns = sessions.at(holder.session).term_ns(),
+                      .return_by_ns = hold->suspension.return_by_ns};
   const std::uint32_t lock = locks.lock_of(claim);
   sessions.at(holder.session).holds -= digest_of_hold(holder.token);
   --holders_;

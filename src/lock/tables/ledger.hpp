@@ -9,6 +9,7 @@
 
 #include "src/lock/engine_options.hpp"
 #include "src/lock/kept/kept_table.hpp"
+#include "src/lock/kept/resume_table.hpp"
 #include "src/lock/namespaces.hpp"
 #include "src/lock/tables/change_log.hpp"
 #include "src/lock/tables/client_use.hpp"
@@ -50,6 +51,7 @@ class Ledger {
                      options.locks.locks_max, memory),
         groups(options.groups_max, memory),
         kept(KeptTable::with_reserve(options.kept_max), memory),
+        resumes(options.sessions.sessions_max, KeptTable::with_reserve(options.kept_max), memory),
         suspects(options.sessions.sessions_max, memory),
         vacancies(options.locks, memory),
         trail(options.has_trail, memory),
@@ -66,6 +68,7 @@ class Ledger {
   Descriptions descriptions;
   GroupTable groups;
   KeptTable kept;
+  ResumeTable resumes;
   SuspectSet suspects;
   Vacancies vacancies;
   HoldTrail trail;
@@ -126,7 +129,10 @@ class Ledger {
   void begin_use(std::uint32_t claim, HoldStep how = HoldStep::kGranted,
                  std::uint32_t waited_us = 0) {
     note_step(claim, how, waited_us);
-    sessions.at(locks.claim(claim).session).holds += digest_of_hold(locks.claim(claim).token);
+    const Claim& holder = locks.claim(claim);
+    sessions.at(holder.session).holds += digest_of_hold(holder.token);
+    if (resumes.may_resume(holder.session)) [[unlikely]]
+      resumes.add_unrecorded({holder.token, locks.lock_of(claim), holder.session});
     if (changes.any()) log_change(locks.lock_of(claim), true);
   }
   void change_token(std::uint32_t claim, std::uint64_t token, std::uint32_t waited_us) {
@@ -140,10 +146,10 @@ class Ledger {
   void note_step(std::uint32_t claim, HoldStep step, std::uint32_t waited_us = 0) {
     trail.note(step, locks, claim, owner_of(locks.claim(claim)), waited_us);
   }
-  // A hold that is kept passes to the keeper. The lock stays in the table even if it becomes idle;
-  // see forget_if_idle().
+  // A hold that is kept, or may be resumed, passes to the keeper. The lock stays in the table even
+  // if it becomes idle; see forget_if_idle().
   void remove_holder(std::uint32_t claim, HoldStep how = HoldStep::kReleased) {
-    if (kept.any() && passes_to_keeper(claim)) [[unlikely]]
+    if (kept.any() && passes_to_keeper(claim, how)) [[unlikely]]
       return;
     Claim& holder = locks.claim(claim);
     DRIFTLOCK_ASSERT(holder.holds());
@@ -174,6 +180,20 @@ class Ledger {
   // The hold with this token in any session but the keeper's, or kNil.
   [[nodiscard]] std::uint32_t holder_under(std::uint32_t lock, std::uint64_t token) const;
   [[nodiscard]] bool is_keepers(const Claim& claim) const { return claim.session == kept.keeper(); }
+  // Calls visit(KeptHold&) for the suspended holds among the lock's first holders.
+  template <typename Visit>
+  void visit_suspended(std::uint32_t lock, const Visit& visit) {
+    std::uint32_t claim = resumes.is_in_use() ? locks.first_holder(lock) : kNil;
+    for (std::uint32_t left = kHoldersCounted / 16; claim != kNil && left > 0; --left) {
+      const Claim& holder = locks.claim(claim);
+      KeptHold* const hold = is_keepers(holder) ? kept.find(holder.token) : nullptr;
+      if (hold != nullptr && hold->is_resumable()) visit(*hold);
+      claim = locks.next_holder(claim);
+    }
+  }
+  // A try has found the lock taken, so its suspended holds are to yield. True if one of them is the
+  // lock's only hold.
+  bool want_suspended(std::uint32_t lock);
   // Whose claim it is, for answers and records: the keeper acts for a client.
   [[nodiscard]] const Session& owner_of(const Claim& claim) const {
     return is_keepers(claim) ? kept.owner_of(claim.token) : sessions.at(claim.session);
@@ -241,7 +261,7 @@ class Ledger {
     clients.unclaimed(session);
   }
   [[nodiscard]] bool accepts_size(std::uint32_t lock, std::uint16_t size, LockRight right);
-  [[nodiscard]] bool passes_to_keeper(std::uint32_t claim);
+  [[nodiscard]] bool passes_to_keeper(std::uint32_t claim, HoldStep how);
 
   std::uint32_t holders_ = 0;
   std::uint32_t waiters_ = 0;

@@ -20,6 +20,7 @@ constexpr std::int64_t kShownDefault = 100;
 constexpr std::int64_t kShownMax = 10'000;
 
 struct ClientLine {
+  std::uint32_t delay_max_us = 0;
   std::uint64_t client_id = 0;
   std::uint32_t sessions = 0;
   std::uint64_t operations = 0;  // of the sessions open now
@@ -127,6 +128,7 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
     line.client_id = tally.client_id;
     ++line.sessions;
     line.operations += tally.operations;
+    line.delay_max_us = std::max(line.delay_max_us, tally.delay_max_us);
     line.heard_tai_ns = std::max(line.heard_tai_ns, tally.last_tai_ns);
   }
 }
@@ -154,6 +156,8 @@ json line_answer(const ClientLine& line, const ClockReading& now) {
   json answer{{"client_id", line.client_id},   {"sessions", line.sessions},
               {"operations", line.operations}, {"holding", line.holding},
               {"score", line.worst.score},     {"suspect", line.worst.suspect}};
+  answer["shortest_term_ns"] =
+      std::max(shortest_term_for(line.delay_max_us * kMicrosecond), 10 * kMillisecond);
   for (const ClientFinding* finding : line.findings) {
     answer["findings"].push_back(finding_answer(*finding));
   }

@@ -68,6 +68,7 @@ json holder_answer(const HoldsView& view, const LockLook& look, const LockLook::
   if (is_recorded && !hold.has_grant) answer["may_be_older"] = true;
   if (holder.kind == wire::ClaimantKind::kKeptForGroup) answer["kept_for"] = "group";
   if (holder.kind == wire::ClaimantKind::kGrantedEarly) answer["kept_for"] = "early grant";
+  if (holder.is_suspended) answer["kept_for"] = "suspended holder";
   if (holder.kept_until_ns != 0) answer["kept_until_ns"] = holder.kept_until_ns;
   if (now.state != ClockState::kLost) {
     // As the grantor counts: until `earliest` is past the lease's end.

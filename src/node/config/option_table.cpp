@@ -119,6 +119,9 @@ std::vector<OptionRow> table_rows() {
        "Shortest term granted."},
       {"lease.term_max_ms", DRIFTLOCK_NUMBER(lease.term_max_ms, 60'000, 50, 3'600'000),
        "Longest term granted. After a crash its lock is not granted to another until it is over."},
+      {"lease.return_ms", DRIFTLOCK_NUMBER(lease.return_ms, 1500, 0, 60'000),
+       "After a failover, a restart or an outage, a suspended holder has this time to come back "
+       "before its lock goes to a waiter."},
   };
 }
 

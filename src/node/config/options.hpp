@@ -59,6 +59,7 @@ struct Options {
   struct Lease {
     std::int64_t term_default_ms = 0;
     std::int64_t term_min_ms = 0;
+    std::int64_t return_ms = 0;
     std::int64_t term_max_ms = 0;
     std::int64_t unknown_past_ms = 0;
   } lease;

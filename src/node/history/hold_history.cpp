@@ -118,6 +118,10 @@ void HoldHistory::read_trails() {
             hold.step == HoldStep::kResumed ? copy.book.find(hold) : nullptr;
         if (earlier != nullptr) hold.inherit(*earlier);
       }
+      if (events[i].step == HoldStep::kAfterSuspension) {
+        if (const HoldRecord* const before = own_.find(hold)) hold.inherit(*before);
+        ++hold.suspensions;
+      }
       own_.note(hold);
       if (setup_.log) setup_.log(hold);
     }

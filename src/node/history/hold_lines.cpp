@@ -16,9 +16,9 @@ using nlohmann::json;
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 5> kLineKinds{"begin", "hold", "gap", "mark", "end"};
 constexpr std::array<std::string_view, 3> kHoldModes{"exclusive", "shared", "semaphore"};
-constexpr std::array<std::string_view, 14> kHoldSteps{
-    "granted", "resumed", "reissued", "unknown",  "moved",    "released", "died",
-    "expired", "forced",  "upgraded", "released", "released", "expired",  "expired"};
+constexpr std::array<std::string_view, 15> kHoldSteps{
+    "granted", "resumed",  "reissued", "unknown",  "moved",   "released", "died",   "expired",
+    "forced",  "upgraded", "released", "released", "expired", "expired",  "expired"};
 constexpr std::array<std::string_view, 6> kGapCauses{
     "start", "silent", "overload", "short_holds_dropped", "holds_dropped", "not_written"};
 
@@ -71,6 +71,7 @@ void write_hold(const HoldRecord& hold, JsonText& object) {
   if (!reason_of(hold.step).empty()) object.add("reason", reason_of(hold.step));
   if (is_end(hold.step)) object.add_list("ended", bounds_of(hold.ended));
   if (hold.has_grant) object.add("waited_us", hold.waited_us);
+  if (hold.suspensions != 0) object.add("suspensions", hold.suspensions);
   if (hold.count > 1)
     object.add("count", hold.count).add("last_token", std::to_string(hold.last_token));
   if (owner.address.udp_port != 0) object.add("address", address_text(owner.address));
@@ -88,8 +89,8 @@ HoldRecord read_hold(const json& object) {
     throw std::invalid_argument("no key");
   hold.mode = value_for<wire::Mode>(kHoldModes, object.at("mode"));
   hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
-  for (const HoldStep step :
-       {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn, HoldStep::kNotServed}) {
+  for (const HoldStep step : {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn,
+                              HoldStep::kNotServed, HoldStep::kNotResumed}) {
     if (object.value("reason", "") == reason_of(step)) hold.step = step;
   }
   hold.token = id_in(object.at("token"));
@@ -99,6 +100,7 @@ HoldRecord read_hold(const json& object) {
   if (is_end(hold.step)) hold.ended = interval_in(object.at("ended"));
   hold.arrived_ns = object.at("arrived_ns");
   hold.has_grant = object.contains("waited_us");
+  hold.suspensions = object.value("suspensions", 0U);
   hold.waited_us = object.value("waited_us", 0U);
   hold.owner = std::make_shared<HoldOwner>(
       HoldOwner{id_in(object.at("client")), id_in(object.at("session")), object.at("who"), {}});

@@ -30,6 +30,14 @@ void visit_excerpts(Io& io, Excerpts& excerpts) {
   });
 }
 
+// These follow the excerpts only if a hold was suspended, because earlier releases read no more.
+template <typename Excerpts, typename Visit>
+void visit_suspensions(Excerpts& excerpts, const Visit& visit) {
+  for (auto& excerpt : excerpts) {
+    for (auto& hold : excerpt.holds) visit(hold.suspensions);
+  }
+}
+
 template <typename T>
 using StoredAs = std::conditional_t<sizeof(T) == 1, std::uint8_t, T>;
 
@@ -75,6 +83,7 @@ bool HoldRecord::has_travelled() const {
 
 void HoldRecord::inherit(const HoldRecord& other) {
   if (owner->description.empty() && other.owner->address.udp_port != 0) owner = other.owner;
+  suspensions = std::max(suspensions, other.suspensions);
   if (has_grant || (!other.has_grant && other.began.latest >= began.latest)) return;
   has_grant = other.has_grant;
   began = other.began;
@@ -87,7 +96,7 @@ HoldRecord record_of(const HoldEvent& event, std::shared_ptr<HoldOwner> owner) {
   hold.key.assign(event.key().begin(), event.key().end());
   hold.token = hold.last_token = event.token;
   hold.mode = mode_of(event.permits, event.permits_max);
-  hold.step = event.step;
+  hold.step = event.step == HoldStep::kAfterSuspension ? HoldStep::kResumed : event.step;
   hold.has_grant = event.step == HoldStep::kGranted || event.step == HoldStep::kReissued;
   hold.began = event.at;
   if (event.since_us != 0 && event.step != HoldStep::kReissued && event.at.latest != kNever) {
@@ -115,7 +124,7 @@ Nanoseconds instant_of(const Interval& time) {
 const char* to_string(HoldStep step) {
   constexpr std::array kNames{"held",     "held",     "held",    "unknown", "moved",
                               "released", "died",     "expired", "forced",  "upgraded",
-                              "released", "released", "expired", "expired"};
+                              "released", "released", "expired", "expired", "expired"};
   const auto index = static_cast<std::size_t>(step);
   return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -130,6 +139,8 @@ std::string_view reason_of(HoldStep step) {
       return "key_revoked";
     case HoldStep::kNotServed:
       return "node_stopped_serving";
+    case HoldStep::kNotResumed:
+      return "not_resumed";
     default:
       return "";
   }
@@ -139,6 +150,10 @@ std::string encode(const std::vector<HoldExcerpt>& excerpts) {
   ExcerptWriter writer;
   writer.bytes.put(kExcerptsMagic);
   visit_excerpts(writer, excerpts);
+  bool has_suspensions = false;
+  visit_suspensions(excerpts, [&](std::uint32_t count) { has_suspensions |= count != 0; });
+  if (has_suspensions)
+    visit_suspensions(excerpts, [&](std::uint32_t count) { writer.field(count); });
   return writer.bytes.take();
 }
 
@@ -146,6 +161,8 @@ std::vector<HoldExcerpt> decode_excerpts(std::string_view bytes) {
   ExcerptReader reader{cluster::Reader(bytes)};
   std::vector<HoldExcerpt> excerpts;
   if (reader.bytes.get<std::uint32_t>() == kExcerptsMagic) visit_excerpts(reader, excerpts);
+  if (reader.bytes.left() != 0)
+    visit_suspensions(excerpts, [&](std::uint32_t& count) { reader.field(count); });
   if (!reader.bytes.complete()) excerpts.clear();
   return excerpts;
 }

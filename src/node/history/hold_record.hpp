@@ -31,8 +31,9 @@ struct HoldRecord {
   bool has_grant = true;  // false: the hold may be older than `began`, and its wait is not known
   Interval began;
   Interval ended{kNever, kNever};
-  std::uint32_t waited_us = 0;  // of a run: the longest
-  Nanoseconds arrived_ns = 0;   // at this node
+  std::uint32_t waited_us = 0;    // of a run: the longest
+  std::uint32_t suspensions = 0;  // after which the hold was resumed
+  Nanoseconds arrived_ns = 0;     // at this node
   std::shared_ptr<HoldOwner> owner;
 
   // Takes over what another record of the same hold knows about its beginning.

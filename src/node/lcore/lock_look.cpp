@@ -137,7 +137,8 @@ void LockLook::copy_holders(const Engine& engine, std::uint32_t lock_index, std:
                         .kind = kind_of(claim),
                         .address = session.peer,
                         .description = keep(engine.ledger().description_of(claim)),
-                        .kept_until_ns = stored != nullptr ? stored->stored.until_ns : 0});
+                        .kept_until_ns = stored != nullptr ? stored->stored.until_ns : 0,
+                        .is_suspended = stored != nullptr && stored->is_suspended()});
   }
   entry.holder_count = holders_.size() - entry.holder_first;
 }

@@ -44,6 +44,7 @@ class LockLook final : public EngineTask {
     Endpoint address;
     Text description;
     Nanoseconds kept_until_ns = 0;  // 0: it is not kept
+    bool is_suspended = false;
   };
   struct Waiter {
     std::uint64_t client_id = 0;

@@ -135,7 +135,11 @@ class Restorer {
       }
     }
     cluster::KeptContent merged;
-    for (auto& [token, record] : by_token) merged.records.push_back(std::move(record));
+    for (const auto& [token, record] : by_token) {
+      StoredHold hold = cluster::decode_stored_hold(record).value();
+      hold.resume_ns = 0;  // the lock may have had other holders since the backup
+      merged.records.push_back(cluster::encode(hold));
+    }
     return write_kept_file(directory_, cluster::encode(merged));
   }
 

@@ -133,6 +133,15 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               sum_of(lcores, &EngineGauges::grants_pushed));
   out.counter("driftlock_reclaims_total", "Locks taken up again by their holders after a restart.",
               sum_of(lcores, &EngineGauges::reclaims));
+  out.counter("driftlock_holds_resumed_total",
+              "Holds that their clients resumed after a suspension.",
+              sum_of(lcores, &EngineGauges::holds_resumed));
+  out.counter("driftlock_holds_not_resumed_total",
+              "Suspended holds that went to another client, or whose time to resume ran out.",
+              sum_of(lcores, &EngineGauges::holds_not_resumed));
+  out.counter("driftlock_holds_unresumable_total",
+              "Holds that cannot be resumed, because the table or quota of kept locks was full.",
+              sum_of(lcores, &EngineGauges::holds_unresumable));
   out.counter("driftlock_holds_repaired_total",
               "Holds on which client and node disagreed until a renewal. Each is a bug.",
               sum_of(lcores, &EngineGauges::holds_repaired));

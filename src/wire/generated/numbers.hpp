@@ -31,6 +31,10 @@ inline constexpr std::size_t kDescriptionBytesMax = 240;
 inline constexpr std::size_t kValueBytesMax = 1024;
 // The longest time for which a lock is kept: 30 days.
 inline constexpr std::uint32_t kKeptSMax = 2592000;
+// The longest time within which a client may resume a hold.
+inline constexpr std::uint32_t kResumeSMax = 3600;
+// The unit of the square of `resume_root`.
+inline constexpr std::uint32_t kResumeUnitMs = 100;
 // The most request slots of a session.
 inline constexpr std::size_t kSlotsMax = 255;
 // Waits use only the request slots below this number.
@@ -256,6 +260,8 @@ inline constexpr std::uint32_t kTakesSegments = 1U << 10;
 inline constexpr std::uint32_t kAddsSlots = 1U << 11;
 // the node accepts the operations from `keep_for` to `list`, and the flag `resizes`
 inline constexpr std::uint32_t kKeepsLocks = 1U << 12;
+// the node accepts `resume_root`, and the flag `resumes`
+inline constexpr std::uint32_t kResumesHolds = 1U << 13;
 
 // The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
 // take the lock from its holders at once. The namespace's policy must be `fence`
@@ -283,6 +289,10 @@ inline constexpr std::uint8_t kUsedInAdvance = 1U << 1;
 inline constexpr std::uint8_t kHeldNoMore = 1U << 2;
 // the client accepts an early grant of this lock in the answer
 inline constexpr std::uint8_t kGrantAgain = 1U << 6;
+
+// The flags of a reclaim.
+// the hold's lease has run out, so its ticket alone does not prove it
+inline constexpr std::uint8_t kResumes = 1U << 0;
 
 // The flags of a query.
 // ask for the state after the change that follows `after_change`

@@ -77,7 +77,8 @@ struct [[gnu::packed, gnu::may_alias]] OpenRequest {
   std::uint8_t flags = 0;
   // the request slots wanted, 1 to 255
   std::uint8_t slots = 1;
-  std::array<std::uint8_t, 1> reserved_3{};
+  // the client may resume its holds for the square of this number, times 100 ms, after their lease
+  std::uint8_t resume_root = 0;
   // extra time for which the locks stay taken if the lease expires; at most 60000
   std::uint32_t lock_delay_ms = 0;
   // random, and the same in every repeat of one open

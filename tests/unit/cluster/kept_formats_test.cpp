@@ -33,6 +33,19 @@ TEST(KeptFormats, ARecordOfTheFirstVersionOpens) {
   EXPECT_TRUE(decode_stored_hold(kRecord + "a later field").ok());
 }
 
+TEST(KeptFormats, ToTheFirstVersionAResumableHoldIsKeptForItsTimeToResume) {
+  StoredHold hold = decode_stored_hold(kRecord).value();
+  hold.resume_ns = 9;
+  hold.highest_epoch = 3;
+  std::string record = encode(hold);
+  EXPECT_EQ(record.substr(29, 16), "\0\0\0\0\0\0\0\x60\x9\0\0\0\0\0\0\0"s);
+  const StoredHold read = decode_stored_hold(record).value();
+  EXPECT_EQ(std::tie(read.until_ns, read.length_ns, read.resume_ns, read.highest_epoch),
+            std::tuple(4, 5, 9, 3U));
+  mark_as_brought(record);
+  EXPECT_EQ(decode_stored_hold(record)->resume_ns, 0);
+}
+
 TEST(KeptFormats, ARecordThatIsCutIsRefused) {
   for (std::size_t length = 0; length < kRecord.size(); ++length)
     EXPECT_FALSE(decode_stored_hold(kRecord.substr(0, length)).ok()) << length;

@@ -16,6 +16,8 @@ GROUP_KEYS_MAX = 16
 DESCRIPTION_BYTES_MAX = 240
 VALUE_BYTES_MAX = 1024
 KEPT_S_MAX = 2592000
+RESUME_S_MAX = 3600
+RESUME_UNIT_MS = 100
 SLOTS_MAX = 255
 WAIT_SLOTS_MAX = 64
 NO_SLOT = 0xFF
@@ -50,6 +52,7 @@ USES_AES_GCM = 1 << 9
 TAKES_SEGMENTS = 1 << 10
 ADDS_SLOTS = 1 << 11
 KEEPS_LOCKS = 1 << 12
+RESUMES_HOLDS = 1 << 13
 
 # The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
 TAKE_OVER = 1 << 0
@@ -65,6 +68,9 @@ OVERLONG = 1 << 0
 USED_IN_ADVANCE = 1 << 1
 HELD_NO_MORE = 1 << 2
 GRANT_AGAIN = 1 << 6
+
+# The flags of a reclaim.
+RESUMES = 1 << 0
 
 # The flags of a query.
 NEXT_CHANGE = 1 << 0
@@ -240,7 +246,7 @@ class More(NamedTuple):
         return cls._make(values)
 
 
-OPEN_REQUEST_LAYOUT = struct.Struct("<BBB1xI16s16sq32sHHIq")
+OPEN_REQUEST_LAYOUT = struct.Struct("<BBBBI16s16sq32sHHIq")
 
 
 class OpenRequest(NamedTuple):
@@ -248,6 +254,7 @@ class OpenRequest(NamedTuple):
     op: int = Op.OPEN
     flags: int = 0
     slots: int = 1
+    resume_root: int = 0
     lock_delay_ms: int = 0
     client_nonce: bytes = b""
     cookie: bytes = b""

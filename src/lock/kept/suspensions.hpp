@@ -1,0 +1,63 @@
+// Suspensions: holds that their clients may resume after the lease has run out. Owned by one lcore.
+//
+// Such a hold gets a record in the store of kept locks. If its session expires, or a new owner
+// loads the record, the keeper has the hold: it is suspended. A reclaim then takes it back. If
+// another client wants the lock, the hold yields: its record is deleted, and after that the lock is
+// free.
+//
+// Invariant: while the store may have the record, and the client may still resume, no conflicting
+// grant is made. So the record proves to any later owner that none was. See resuming.pml.
+#pragma once
+
+#include <memory_resource>
+#include <vector>
+
+#include "src/lock/kept/kept_locks.hpp"
+
+namespace driftlock {
+
+class Suspensions {
+ public:
+  Suspensions(Ledger& ledger, Outputs& out, Authority& authority, Queues& queues, KeptLocks& kept,
+              std::pmr::memory_resource* memory)
+      : ledger_(ledger),
+        out_(out),
+        authority_(authority),
+        queues_(queues),
+        kept_(kept),
+        heard_us_(ledger.options.sessions.sessions_max, memory) {}
+
+  // A request of the session has arrived.
+  void hear(std::uint32_t session, const ClockReading& now);
+  // Gives new holds their records.
+  void turn(const ClockReading& now);
+  // Takes the next step for a suspended hold that is due.
+  void check(KeptHold& hold, const ClockReading& now);
+
+ private:
+  // A time in which this lcore heard no client. Steady times.
+  struct Silence {
+    Nanoseconds ended_ns = kLongAgo;
+    Nanoseconds length_ns = 0;
+  };
+
+  [[nodiscard]] bool record(UnrecordedHold& fresh, const ClockReading& now);
+  [[nodiscard]] Nanoseconds return_by(const Silence& silence, Nanoseconds term_ns) const;
+  [[nodiscard]] bool has_living_waiter(KeptHold& hold, const ClockReading& now);
+  [[nodiscard]] bool is_needed(std::uint32_t lock) const;
+  void end(KeptHold& hold, const ClockReading& now);
+  [[nodiscard]] Nanoseconds steady(Nanoseconds tai_ns) const {
+    return authority_.leases.steady(tai_ns);
+  }
+
+  Ledger& ledger_;
+  Outputs& out_;
+  Authority& authority_;
+  Queues& queues_;
+  KeptLocks& kept_;
+  std::pmr::vector<std::uint32_t> heard_us_;  // by session: its last request; see wrapped_us()
+  Nanoseconds heard_ns_ = kNever;             // the last request of any session; steady time
+  Silence silence_;                           // the one that gives holders the most time
+};
+
+}  // namespace driftlock
