@@ -3,6 +3,7 @@
 #include <chrono>
 #include <thread>
 
+#include "hw/os/monotonic_time.hpp"
 #include "src/base/printable.hpp"
 #include "src/client/blocking/answer_pages.hpp"
 #include "src/client/refusal.hpp"
@@ -21,12 +22,15 @@ bool is_final(wire::Status status) {
          status == wire::Status::kTooLong;
 }
 
-// Returns whether the work has ended by itself.
+// Returns whether the work has ended by itself. After a suspension it is called again.
 bool serve_term(const Lock& lock, const std::function<void(const Lock&)>& lead,
                 const std::stop_token& stop) {
   const std::stop_callback resign(stop, [&lock] { lock.tell_work_to_stop(); });
-  lead(lock);
-  return lock.still_held();
+  do {
+    lead(lock);
+    if (lock.still_held()) return true;
+  } while (await_resume(lock, kNever) == client::Standing::kHeld);
+  return false;
 }
 
 Result<LockClaims> claims_of(Client& client, std::string_view key,
@@ -69,6 +73,16 @@ class ChangeFilter {
 };
 
 }  // namespace
+
+client::Standing await_resume(const Lock& lock, Nanoseconds wait_ns, const std::stop_token& stop) {
+  constexpr Nanoseconds kPollNs = 2 * kMillisecond;
+  for (const Nanoseconds end_ns = saturating_add(monotonic_ns(), wait_ns);; pause(kPollNs)) {
+    const client::Standing standing = lock.try_resume();
+    if (standing != client::Standing::kSuspended || stop.stop_requested() ||
+        monotonic_ns() >= end_ns)
+      return standing;
+  }
+}
 
 Status lead(Client& client, std::string_view key, const std::function<void(const Lock&)>& lead,
             LockOptions options, Nanoseconds grace_ns) {

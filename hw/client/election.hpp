@@ -9,6 +9,10 @@
 
 namespace driftlock {
 
+// Waits while the lock is suspended. Returns kSuspended if the wait ends first.
+[[nodiscard]] client::Standing await_resume(const Lock& lock, Nanoseconds wait_ns,
+                                            const std::stop_token& stop = {});
+
 // Waits until this client leads, then calls lead(lock) on this thread. lead() must return when
 // lock.still_held() is false or its work is done. In the first case the client competes again; in
 // the second, this function returns. An Error means that this client may not have the lock, or is

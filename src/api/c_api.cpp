@@ -50,6 +50,10 @@ int event_number(client::EventKind kind) {
       return DRIFTLOCK_EVENT_DEADLOCK;
     case client::EventKind::kStepDown:
       return DRIFTLOCK_EVENT_STEP_DOWN;
+    case client::EventKind::kSuspended:
+      return DRIFTLOCK_EVENT_SUSPENDED;
+    case client::EventKind::kResumed:
+      return DRIFTLOCK_EVENT_RESUMED;
     default:
       return -1;  // of no use to a C program
   }
@@ -235,6 +239,8 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
     return fail(DRIFTLOCK_INVALID, spelt.error().message);
   if (options.slots == 1 || options.slots > wire::kSlotsMax)
     return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
+  if (const auto fits = driftlock::check_resume_within(options.resume_within_ns); !fits.ok())
+    return fail(DRIFTLOCK_INVALID, fits.error().message);
   std::optional<std::uint64_t> id;
   if (options.client_id != 0) id = options.client_id;
   const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);
@@ -251,6 +257,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   client_options.session.slots = static_cast<std::uint8_t>(options.slots);
   client_options.session.term_ns = options.term_ns;
   client_options.session.lock_delay_ms = options.lock_delay_ms;
+  client_options.session.resume_within_ns = options.resume_within_ns;
   client_options.session.take_advances = options.early_grants != 0;
   client_options.namespace_id = options.namespace_id;
   const std::string text = options.description != nullptr ? options.description : "";
@@ -415,7 +422,18 @@ int driftlock_still_held(const driftlock_lock* lock) {
 }
 
 int driftlock_state(const driftlock_lock* lock) {
-  return static_cast<int>(lock->get().state());
+  const client::HolderState state = lock->get().state();
+  const bool is_suspended =
+      state == client::HolderState::kLost && lock->get().standing() != client::Standing::kLost;
+  return is_suspended ? DRIFTLOCK_SUSPENDED : static_cast<int>(state);
+}
+
+int driftlock_await_resume(const driftlock_lock* lock, int64_t wait_ns) {
+  if (lock == nullptr) return DRIFTLOCK_NOT_HELD;
+  if (wait_ns > 0 && !may_block(*lock->owner)) return DRIFTLOCK_INVALID;
+  const client::Standing standing = driftlock::await_resume(lock->get(), wait_ns, stop_of_thread());
+  if (standing == client::Standing::kSuspended) return DRIFTLOCK_TIMEOUT;
+  return standing == client::Standing::kHeld ? DRIFTLOCK_OK : DRIFTLOCK_NOT_HELD;
 }
 
 int64_t driftlock_remaining_ns(const driftlock_lock* lock) {

@@ -42,11 +42,16 @@ class held_lock {
   ~held_lock() { driftlock_release(lock_); }
 
   explicit operator bool() const noexcept { return lock_ != nullptr; }
-  // True until the node might grant the lock to another. Once false, never true again.
+  // True until the node might grant the lock to another. Once false, only a resumption makes it
+  // true.
   [[nodiscard]] bool held() const noexcept { return lock_ && driftlock_still_held(lock_) != 0; }
   [[nodiscard]] std::uint64_t token() const noexcept { return lock_ ? driftlock_token(lock_) : 0; }
   [[nodiscard]] std::chrono::nanoseconds remaining() const noexcept {
     return std::chrono::nanoseconds(lock_ ? driftlock_remaining_ns(lock_) : 0);
+  }
+  // Waits while the lock is suspended. True if it is held, with the same token.
+  [[nodiscard]] bool await_resume(wait_time wait = forever) const noexcept {
+    return driftlock_await_resume(lock_, wait.ns) == DRIFTLOCK_OK;
   }
   // Starts the longest hold anew, without a request. False if the lock is lost.
   bool extend() const noexcept { return lock_ && driftlock_extend(lock_) != 0; }
@@ -359,6 +364,7 @@ class connection {
   options.early_grants = given.early_grants;
   options.slots = given.slots;
   options.lazy = given.lazy;
+  options.resume_within_ns = given.resume_within.count();
   options.user = on_event.get();
   options.on_event = [](void* user, int event) noexcept {
     if (const handler& tell = *static_cast<handler*>(user)) tell(static_cast<session_event>(event));

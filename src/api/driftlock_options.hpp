@@ -62,7 +62,9 @@ enum class session_event {
   reclaimed,
   revoked,
   deadlock,
-  step_down
+  step_down,
+  suspended,
+  resumed
 };
 
 // How long to wait: any duration, or a time point of any clock, which is read at once.
@@ -97,6 +99,7 @@ struct connect_options {
   std::function<void(session_event)> on_event{};  // on the library's thread
   std::size_t slots = 0;
   bool lazy = false;  // connect() succeeds while no node answers; later calls wait for one
+  std::chrono::nanoseconds resume_within{};  // see held_lock::await_resume()
 };
 
 struct lock_options {

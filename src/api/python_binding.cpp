@@ -188,7 +188,9 @@ void read_question(const Question& asked, const PythonConnection& connection,
 extern "C" {
 
 // Null if it fails; `failure` says why.
-PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
+PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* settings,
+                                                     std::int64_t resume_within_ns,
+                                                     Handle* failure) {
   auto connection = std::make_unique<PythonConnection>();
   ClientKey key;
   key.id = settings->client_id;
@@ -199,6 +201,7 @@ PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Hand
   options.session.take_advances = settings->early_grants;
   options.session.term_ns = settings->term_ns;
   options.session.lock_delay_ms = settings->lock_delay_ms;
+  options.session.resume_within_ns = resume_within_ns;
   options.session.description = settings->description;
   options.namespace_id = settings->namespace_id;
   options.patience_ns = connection->patience_ns = settings->patience_ns;
@@ -213,6 +216,11 @@ PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Hand
   }
   connection->client = std::move(client).value();
   return connection.release();
+}
+
+// For earlier packages.
+PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
+  return driftlock_python1_connect_resuming(settings, 0, failure);
 }
 
 // Blocks until a pending call has its answer; 0 after driftlock_python1_end().
@@ -332,6 +340,15 @@ std::int64_t driftlock_python1_left_ns(const Handle* handle, int index) {
   if (hold.given_up || hold.view->state(now_ns) == client::HolderState::kLost) return 0;
   if (hold.work != nullptr) return hold.work->left_ns(now_ns);
   return std::max<Nanoseconds>(hold.view->safe_until_ns() - now_ns, 0);
+}
+
+// The package itself remembers that work was suspended.
+bool driftlock_python1_may_resume(const Handle* handle, int index) {
+  const Hold& hold = (*handle->call)->holds[index];
+  if (hold.given_up || !hold.view->may_resume()) return false;
+  const Nanoseconds now_ns = SystemClock().local_ns();
+  return (hold.work != nullptr ? hold.work->resume(now_ns) : hold.view->standing(now_ns)) !=
+         client::Standing::kLost;
 }
 
 bool driftlock_python1_begin_work(const Handle* handle, int index, std::int64_t grace_ns) {

@@ -35,8 +35,16 @@ constexpr const char* to_string(HolderState state) {
   return "?";
 }
 
+// A lock is suspended if its lease has run out and it may still be resumed. Its HolderState is
+// kLost meanwhile.
+enum class Standing : std::uint8_t { kHeld, kSuspended, kLost };
+
 class LeaseView {
  public:
+  // `resume_ns`: the local time after the lease's end within which its locks may be resumed.
+  explicit LeaseView(Nanoseconds resume_ns = 0) : resume_ns_(resume_ns) {}
+
+  [[nodiscard]] Nanoseconds resume_ns() const { return resume_ns_; }
   [[nodiscard]] HolderState state(Nanoseconds local_ns) {
     if (lost_.load(std::memory_order_acquire)) return HolderState::kLost;
     if (local_ns >= safe_until_ns_.load(std::memory_order_acquire)) {
@@ -62,6 +70,7 @@ class LeaseView {
   void lose() { lost_.store(true, std::memory_order_release); }
 
  private:
+  const Nanoseconds resume_ns_;
   std::atomic<Nanoseconds> safe_until_ns_{kLongAgo};
   std::atomic<Nanoseconds> jeopardy_from_ns_{kLongAgo};
   std::atomic<bool> lost_{false};
@@ -101,10 +110,18 @@ class LockView {
   [[nodiscard]] HolderState state(Nanoseconds local_ns) {
     if (lost_.load(std::memory_order_acquire)) return HolderState::kLost;
     if (early_end_.has_passed(local_ns) || limit_.has_passed(local_ns)) return HolderState::kLost;
-    const HolderState state = lease().state(local_ns);
-    if (state == HolderState::kLost) lose();  // final: no other lease restores it
+    LeaseView& own = lease();
+    const HolderState state = own.state(local_ns);
+    if (state != HolderState::kLost) return state;
+    if (own.resume_ns() == 0 || local_ns >= saturating_add(own.safe_until_ns(), own.resume_ns()))
+      lose();  // final: no other lease restores it
     return state;
   }
+  [[nodiscard]] Standing standing(Nanoseconds local_ns) {
+    if (state(local_ns) != HolderState::kLost) return Standing::kHeld;
+    return lost() ? Standing::kLost : Standing::kSuspended;
+  }
+  [[nodiscard]] bool may_resume() const { return lease().resume_ns() != 0; }
   [[nodiscard]] Nanoseconds safe_until_ns() const {
     return std::min(granted_until_ns(), limit_.at_ns());
   }
@@ -119,7 +136,7 @@ class LockView {
   [[nodiscard]] bool keep() { return early_end_.move_to(kNever); }
   [[nodiscard]] bool lost() const {
     return lost_.load(std::memory_order_acquire) || early_end_.was_seen_passed() ||
-           limit_.was_seen_passed() || lease().lost();
+           limit_.was_seen_passed() || (lease().lost() && !may_resume());
   }
   void lose() { lost_.store(true, std::memory_order_release); }
 
@@ -136,7 +153,7 @@ class LockView {
   [[nodiscard]] const FinalDeadline& limit() const { return limit_; }
   // Starts the longest hold anew. False if the lock is lost.
   [[nodiscard]] bool extend(Nanoseconds local_ns) {
-    return state(local_ns) != HolderState::kLost &&
+    return standing(local_ns) != Standing::kLost &&
            limit_.move_to(saturating_add(local_ns, hold_max_ns_));
   }
 
@@ -177,7 +194,7 @@ class LockView {
   [[nodiscard]] const std::string& name() const { return name_; }
   // Stops renewals from extending the lock. It keeps its current end, capped at `local_ns`.
   void detach(Nanoseconds local_ns = kNever) {
-    auto own = std::make_shared<LeaseView>();
+    auto own = std::make_shared<LeaseView>(lease().resume_ns());
     own->extend(std::min(granted_until_ns(), local_ns), kLongAgo);
     attach(std::move(own));
   }

@@ -181,7 +181,9 @@ enum class EventKind : std::uint8_t {
   // One of this client's waits is in a cycle of clients that wait for each other. It goes on; if it
   // ends as kTimeout, its WaitReply has `is_deadlocked`.
   kDeadlock,
-  kStepDown,  // this program seems about to fail, and should release the lock with this `token`
+  kStepDown,   // this program seems about to fail, and should release the lock with this `token`
+  kSuspended,  // the lease of the lock with this `token` has run out; kResumed or kRevoked follows
+  kResumed,
 };
 
 struct Event {

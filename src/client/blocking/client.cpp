@@ -32,6 +32,11 @@ Status check_lock_name(std::string_view name) {
                std::to_string(name.size())};
 }
 
+Status check_resume_within(Nanoseconds within_ns) {
+  if (within_ns >= 0 && within_ns <= wire::kResumeMaxNs) return done();
+  return Error{"the time to resume is one hour at most, and is not negative"};
+}
+
 Client::Client(ClientOptions options, std::unique_ptr<client::Transport> transport,
                std::unique_ptr<client::LocalClock> clock)
     : options_(std::move(options)),
@@ -43,6 +48,8 @@ Result<std::unique_ptr<Client>> Client::connect(ClientOptions options,
                                                 std::unique_ptr<client::Transport> transport,
                                                 std::unique_ptr<client::LocalClock> clock) {
   options.session.namespace_id = options.namespace_id;
+  if (const Status fits = check_resume_within(options.session.resume_within_ns); !fits.ok())
+    return fits.error();
   std::unique_ptr<Client> client(
       new Client(std::move(options), std::move(transport), std::move(clock)));
   client->core_.open(client->clock_->read());
@@ -108,6 +115,8 @@ Status Client::wait_until_open() {
       return Error{who +
                    " refuses a session: bad_request; is its limits.slots_per_session below 2?"};
     }
+    if (refusal == wire::Status::kBadVersion && options_.session.may_resume())
+      return Error{who + " cannot resume locks: this client needs a newer node"};
     if (refusal == wire::Status::kBadVersion) return Error{who + " is too old to encrypt"};
     return Error{who + " refuses a session: " + wire::to_string(*refusal)};
   }
@@ -125,6 +134,8 @@ Error Client::unanswered(const Completion& completion) const {
     return Error{"the session with " + options_.node_name +
                  " was lost; all its locks are to be taken as gone"};
   }
+  if (options_.session.may_resume() && core_.is_refused_with(wire::Status::kBadVersion))
+    return Error{"a node cannot resume locks: this client needs a newer node"};
   const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;
   return Error{reason + " from " + options_.node_name + " for " + seconds(completion.took_ns) +
                "; whether it has acted on the " + wire::to_string(completion.op) + " is not known" +
@@ -277,6 +288,11 @@ Lock Client::adopt(Held& /*held*/, const Operation& operation, const Completion&
 
 Result<wire::Status> Client::unlock(Lock& lock) {
   if (lock.client_ == nullptr) return wire::Status::kNotHeld;
+  if (options_.session.may_resume() &&
+      lock.view_->standing(local_ns()) != client::Standing::kHeld) {
+    unlock_nowait(lock);  // its node may be out of reach
+    return wire::Status::kNoSession;
+  }
   lock.leave_held();
   if (lock.view_->lost()) return wire::Status::kNoSession;
   return unlock(lock.key(), lock.token_);

@@ -87,9 +87,12 @@ class Lock {
   // Rises with every grant: pass it to the resource, which refuses a lower one than it has seen.
   [[nodiscard]] std::uint64_t token() const { return token_; }
   [[nodiscard]] Nanoseconds lease_end_ns() const { return lease_end_ns_; }  // TAI, at the grant
-  // One clock read, no system call. Once false, never true again.
+  // One clock read, no system call. Once false, it is true again only if the lock is resumed.
   [[nodiscard]] bool still_held() const { return state() != client::HolderState::kLost; }
   [[nodiscard]] client::HolderState state() const;
+  [[nodiscard]] client::Standing standing() const;
+  // Like standing(), but suspended work goes on if it can.
+  [[nodiscard]] client::Standing try_resume() const;
   // How long the lock is sure to be held without another renewal; 0 when it is lost.
   [[nodiscard]] Nanoseconds remaining_ns() const;
   // Starts the longest hold anew, without a request. False if the lock is lost.
@@ -151,6 +154,7 @@ struct OwnLock {
 
 // The name of a lock: 1 to kNameBytesMax bytes.
 [[nodiscard]] Status check_lock_name(std::string_view name);
+[[nodiscard]] Status check_resume_within(Nanoseconds within_ns);
 
 // Somebody who holds a lock, or waits for it.
 struct Claimant {

@@ -38,6 +38,19 @@ client::HolderState Lock::state() const {
   return view_->state(client_->clock_->local_ns());
 }
 
+client::Standing Lock::standing() const {
+  if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down()))
+    return client::Standing::kLost;
+  const Nanoseconds now_ns = client_->local_ns();
+  return work_ != nullptr ? work_->standing(now_ns) : view_->standing(now_ns);
+}
+
+client::Standing Lock::try_resume() const {
+  const client::Standing found = standing();
+  const bool is_waiting_work = found == client::Standing::kSuspended && work_ != nullptr;
+  return is_waiting_work ? work_->resume(client_->local_ns()) : found;
+}
+
 Nanoseconds Lock::remaining_ns() const {
   if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down())) return 0;
   const Nanoseconds now = client_->clock_->local_ns();
@@ -57,8 +70,9 @@ bool Lock::begin_work(const client::WorkTerms& terms) {
 }
 
 bool Lock::is_granted() const {
-  return still_held() || (work_ != nullptr && client_ != nullptr && client_->is_ours() &&
-                          !view_->lost() && !view_->is_overlong());
+  return still_held() ||
+         (work_ != nullptr && client_ != nullptr && client_->is_ours() &&
+          view_->standing(client_->local_ns()) == client::Standing::kHeld && !view_->is_overlong());
 }
 
 void Lock::leave_held() {

@@ -1,14 +1,16 @@
 #include "src/client/blocking/work.hpp"
 
+#include "src/client/session/session_lease.hpp"
+
 namespace driftlock::client {
 
 Work::Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns)
     : view_(std::move(view)),
       terms_(terms),
       notice_ns_(notice_of(terms.grace_ns, term_ns)),
-      renewal_gap_ns_(notice_ns_ == 0
-                          ? kNever
-                          : std::max({term_ns / 3 - notice_ns_, term_ns / 20, 20 * kMillisecond})) {
+      renewal_gap_ns_(notice_ns_ == 0 ? kNever
+                                      : std::max({term_ns / 3 - notice_ns_, term_ns / 20,
+                                                  least_renewal_gap(term_ns)})) {
   const Nanoseconds limit_ns = view_->limit().at_ns();
   if (limit_ns == kNever || terms.grace_ns == 0 || view_->lost()) return;
   const Nanoseconds hold_max_ns = view_->lift_limit();
@@ -16,15 +18,28 @@ Work::Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds t
 }
 
 Nanoseconds Work::left_ns(Nanoseconds now_ns) {
-  if (view_->state(now_ns) == HolderState::kLost || is_told_) return 0;
+  if (view_->standing(now_ns) == Standing::kLost || is_told_) return 0;
   const Nanoseconds limit_ns = view_->limit().at_ns();
   const Nanoseconds hold_end_ns =
       limit_ns == kNever ? kNever : saturating_add(limit_ns, -terms_.grace_ns);
   const Nanoseconds end_ns =
       std::min(hold_end_ns, saturating_add(view_->granted_until_ns(), -notice_ns_));
   if (now_ns >= hold_end_ns) view_->mark_overlong();
-  if (now_ns >= end_ns || (terms_.steps_down && view_->should_step_down())) tell_to_stop();
-  return is_told_ ? 0 : end_ns - now_ns;
+  if (now_ns >= end_ns || view_->state(now_ns) == HolderState::kLost) is_suspended_ = true;
+  if (now_ns >= hold_end_ns || (is_suspended_ && !view_->may_resume()) ||
+      (terms_.steps_down && view_->should_step_down()))
+    tell_to_stop();
+  return is_told_ || is_suspended_ ? 0 : std::max<Nanoseconds>(end_ns - now_ns, 0);
+}
+
+Standing Work::standing(Nanoseconds now_ns) {
+  if (left_ns(now_ns) != 0) return Standing::kHeld;
+  return is_told_ || view_->lost() ? Standing::kLost : Standing::kSuspended;
+}
+
+Standing Work::resume(Nanoseconds now_ns) {
+  is_suspended_ = false;
+  return standing(now_ns);
 }
 
 bool RunningWork::runs_on(std::thread::id thread) const {

@@ -41,8 +41,12 @@ class Work {
   // Adds the grace to the lock's longest hold.
   Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns);
 
-  // The time until the work must stop, without another renewal. Once 0, always 0.
+  // The time until the work must stop, without another renewal. Once 0, it stays 0 unless resume()
+  // succeeds.
   [[nodiscard]] Nanoseconds left_ns(Nanoseconds now_ns);
+  [[nodiscard]] Standing standing(Nanoseconds now_ns);
+  // Lets suspended work go on, if its lease is healthy again.
+  [[nodiscard]] Standing resume(Nanoseconds now_ns);
   void tell_to_stop() { is_told_ = true; }
   [[nodiscard]] const WorkTerms& terms() const { return terms_; }
   [[nodiscard]] LockView& view() const { return *view_; }
@@ -55,6 +59,8 @@ class Work {
   const Nanoseconds notice_ns_;
   const Nanoseconds renewal_gap_ns_;
   std::atomic<bool> is_told_{false};
+  // So that an election does not take work that has returned for this reason to be done.
+  std::atomic<bool> is_suspended_{false};
 };
 
 // The running work of one client, whose mutex guards it.

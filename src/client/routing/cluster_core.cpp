@@ -6,8 +6,13 @@
 namespace driftlock::client {
 namespace {
 
-// So that a node sees which sessions belong together: who waits in one may hold a lock in another.
-SessionOptions with_life(SessionOptions options, const SecretKey& seed) {
+SessionOptions completed(SessionOptions options, const SecretKey& seed) {
+  if (options.may_resume())
+    options.take_advances = false;  // a node records only holds that it knows
+  if (options.term_ns > 0)
+    options.retry_min_ns = std::min(options.retry_min_ns, least_renewal_gap(options.term_ns));
+  // So that a node sees which sessions belong together: who waits in one may hold a lock in
+  // another.
   constexpr std::array<std::uint8_t, 4> kLabel{'l', 'i', 'f', 'e'};
   options.life = wire::load<std::uint64_t>(compute_mac(seed, kLabel).data());
   return options;
@@ -17,7 +22,7 @@ SessionOptions with_life(SessionOptions options, const SecretKey& seed) {
 
 ClusterCore::ClusterCore(const SessionOptions& options, const SecretKey& seed,
                          std::vector<Endpoint> servers)
-    : options_(with_life(options, seed)), router_(options_, seed, std::move(servers), memory_) {}
+    : options_(completed(options, seed)), router_(options_, seed, std::move(servers), memory_) {}
 
 void ClusterCore::open(const LocalTime& now) {
   told_open_ = told_closed_ = false;
@@ -58,8 +63,8 @@ Nanoseconds ClusterCore::wake_at() const {
   Nanoseconds at = kNever;
   for (const auto& link : router_.links()) at = std::min(at, link->wake_at());
   if (router_.is_closing()) return at;  // nothing else is looked after any more
-  return std::min({at, router_.next_server_at(), reclaims_.homeless().due_ns(),
-                   operations_.wake_at(), router_.fetch().wake_at()});
+  return std::min({at, router_.next_server_at(), reclaims_.wake_at(), operations_.wake_at(),
+                   router_.fetch().wake_at()});
 }
 
 std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out,
@@ -119,7 +124,8 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
   while (link.drain().next_event(event)) {
     if (event.kind == EventKind::kRevoked || event.locks != 0) reclaims_.note_loss();
     if (event.kind == EventKind::kReclaimed && reclaims_.postpones_reclaimed()) continue;
-    const bool alone = router_.links().size() == 1;
+    if (event.kind == EventKind::kResumed) reclaims_.note_resumed(event.token);
+    const bool alone = router_.links().size() == 1 && !options_.may_resume();
     if (event.kind == EventKind::kOpened && std::exchange(told_open_, true) && !alone) continue;
     // A session that held nothing any more is no loss to the client.
     if (event.kind == EventKind::kLost && !alone && event.locks == 0) continue;

@@ -85,6 +85,12 @@ class ClusterCore {
     return router_.fetch().lacks_map();
   }  // a node uses a newer map
   [[nodiscard]] std::size_t locks_held() const;
+  // Whether any node has answered its last open with this status.
+  [[nodiscard]] bool is_refused_with(wire::Status status) const {
+    return std::ranges::any_of(router_.links(), [status](const auto& link) {
+      return link->core().open_refusal() == status;
+    });
+  }
   [[nodiscard]] std::size_t locks_moving() const {
     return reclaims_.locks_moving();
   }  // being reclaimed from a new owner

@@ -41,7 +41,7 @@ std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_d
   due_ns_ = kNever;
   ending_ = 0;
   for (LimitedHold& hold : std::exchange(holds_, {})) {
-    if (!hold.is_over && hold.view->state(now_ns) == HolderState::kLost) {
+    if (!hold.is_over && hold.view->standing(now_ns) == Standing::kLost) {
       if (!hold.view->limit().was_seen_passed()) continue;  // it has ended in another way
       hold.release_ns = now_ns + lock_delay_ns;
       hold.is_over = true;

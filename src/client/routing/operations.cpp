@@ -174,6 +174,7 @@ Link* Operations::owner_of(const Operation& operation, const LocalTime& now) {
 void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
+  if (options_.may_resume()) reclaims_.collect_suspended(now);
   if (routed->operation().op == wire::Op::kRelease && release_homeless(routed)) return;
   const bool homeless_lock = routed->operation().op == wire::Op::kConvert &&
                              reclaims_.homeless().contains(routed->operation().token);

@@ -6,6 +6,8 @@
 namespace driftlock::client {
 namespace {
 
+constexpr Nanoseconds kCheckSuspendedNs = 50 * kMillisecond;
+
 bool is_among(std::span<const Endpoint> endpoints, const Endpoint& endpoint) {
   return std::ranges::find(endpoints, endpoint) != endpoints.end();
 }
@@ -16,6 +18,7 @@ void Reclaims::turn(const LocalTime& now) {
   if (now.local_ns >= homeless_.due_ns()) {
     for (const MovingLock& lock : homeless_.take_all()) rehome(lock, now);
   }
+  if (now.local_ns >= check_at_ns_) check_suspended(now);
   if (!undecided_.empty() && locks_moving() == 0) {
     for (const MovingLock& lock : std::exchange(undecided_, {})) abandon_hold(lock, now);
   }
@@ -24,6 +27,42 @@ void Reclaims::turn(const LocalTime& now) {
     moved_ = false;
     events_.push_back({.kind = EventKind::kReclaimed,
                        .safe_until_ns = router_.primary().lease()->safe_until_ns()});
+  }
+}
+
+// A lock whose node does not answer waits in a session that is not open. Meanwhile its lease or its
+// time to resume may end, and its slot may get another owner.
+void Reclaims::check_suspended(const LocalTime& now) {
+  check_at_ns_ = locks_moving() == 0 ? kNever : now.local_ns + kCheckSuspendedNs;
+  if (check_at_ns_ == kNever) return suspended_.clear();
+  if (router_.map().version() != 0) router_.fetch().want_by(now.local_ns);
+  for (std::size_t i = 0; i < router_.links().size(); ++i) {
+    Link& link = *router_.links()[i];
+    if (link.core().adopting() == 0) continue;
+    const auto is_lost = [&](const wire::AcquireRequest&, std::uint64_t token) {
+      const HeldLock& held = *link.core().held().find(token);
+      const Standing standing = held.adopting ? held.view->standing(now.local_ns) : Standing::kHeld;
+      if (standing == Standing::kSuspended) tell_suspended(token);
+      return standing == Standing::kLost;
+    };
+    for (const MovingLock& lock : link.touch().take_out(is_lost, now)) rehome(lock, now);
+  }
+}
+
+void Reclaims::tell_suspended(std::uint64_t token) {
+  if (suspended_.insert(token).second)
+    events_.push_back({.kind = EventKind::kSuspended, .token = token});
+}
+
+void Reclaims::note_resumed(std::uint64_t token) {
+  tell_suspended(token);
+  suspended_.erase(token);
+}
+
+void Reclaims::collect_suspended(const LocalTime& now) {
+  for (std::size_t i = 0; i < router_.links().size(); ++i) {
+    router_.links()[i]->touch().observe(now);
+    collect_locks(*router_.links()[i], now);
   }
 }
 
@@ -119,16 +158,24 @@ void Reclaims::collect_locks(Link& link, const LocalTime& now) {
   while (link.drain().next_abandoned(released)) abandon_hold(released, now);
 }
 
+// Without a map: one node alone, which could not take the lock up yet.
+Endpoint Reclaims::owner_of(const MovingLock& lock) {
+  return router_.map().version() == 0 ? router_.open_link().endpoint
+                                      : router_.map().owner_of(name_in(lock.record));
+}
+
 void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
   if (router_.is_closing()) return lock.view->lose();
   moved_ = true;
-  if (lock.view->state(now.local_ns) == HolderState::kLost) {
+  const Standing standing = lock.view->standing(now.local_ns);
+  if (standing == Standing::kLost) {
+    if (options_.may_resume()) abandon_hold(lock, now);
     return tell_lost(lock.token);
   }
-  // Without a map: one node alone, which could not take it up yet.
-  const Endpoint owner = router_.map().version() == 0
-                             ? router_.open_link().endpoint
-                             : router_.map().owner_of(name_in(lock.record));
+  if (standing == Standing::kSuspended) tell_suspended(lock.token);
+  if (options_.may_resume())
+    check_at_ns_ = std::min(check_at_ns_, now.local_ns + kCheckSuspendedNs);
+  const Endpoint owner = owner_of(lock);
   if (owner.udp_port == 0) {
     homeless_.add(lock, now.local_ns + kMapAgainNs);
     router_.fetch().want_by(now.local_ns + kMapAgainNs);
@@ -142,7 +189,7 @@ void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
 
 // Where no owner is known nobody can be told: its lease's end is then the lock's.
 void Reclaims::abandon_hold(const MovingLock& lock, const LocalTime& now) {
-  const Endpoint owner = router_.map().owner_of(name_in(lock.record));
+  const Endpoint owner = owner_of(lock);
   if (router_.is_closing() || owner.udp_port == 0) return;
   // Taken once more, unheard, while it was held: the new owner counts it once.
   const bool held =

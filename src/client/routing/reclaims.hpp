@@ -1,5 +1,6 @@
-// Reclaims: brings the locks whose slots have a new owner to that owner. After a failure it tells
-// the successors when the last lock has arrived. Owned by the ClusterCore.
+// Reclaims: brings the locks whose slots have a new owner to that owner, and suspended locks to a
+// new session. After a failure it tells the successors when the last lock has arrived. Owned by the
+// ClusterCore.
 //
 // Invariants:
 //  - A lock is held under one lease at a time. If its slot gets another owner, it keeps the lease
@@ -8,6 +9,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 #include <vector>
 
 #include "src/client/routing/homeless_locks.hpp"
@@ -25,6 +27,7 @@ class Reclaims {
       : options_(options), router_(router), events_(events) {}
 
   void turn(const LocalTime& now);
+  [[nodiscard]] Nanoseconds wake_at() const { return std::min(homeless_.due_ns(), check_at_ns_); }
   // Gives up the locks that are on their way to another owner.
   void close();
 
@@ -35,6 +38,10 @@ class Reclaims {
                        const wire::Reply& reply, const LocalTime& now);
   // Takes over the locks that the link's session could not reclaim or release.
   void collect_locks(Link& link, const LocalTime& now);
+  // Ends the sessions whose leases have run out, and takes their locks over.
+  void collect_suspended(const LocalTime& now);
+  // Call before kResumed is told, so that kSuspended comes first.
+  void note_resumed(std::uint64_t token);
 
   [[nodiscard]] std::size_t locks_moving() const;
   [[nodiscard]] HomelessLocks& homeless() { return homeless_; }
@@ -49,6 +56,9 @@ class Reclaims {
   [[nodiscard]] bool are_over() const;
   void rehome(const MovingLock& lock, const LocalTime& now);
   void abandon_hold(const MovingLock& lock, const LocalTime& now);
+  void check_suspended(const LocalTime& now);
+  void tell_suspended(std::uint64_t token);
+  [[nodiscard]] Endpoint owner_of(const MovingLock& lock);
   void tell_successors(const LocalTime& now);
 
   const SessionOptions& options_;
@@ -57,6 +67,8 @@ class Reclaims {
   HomelessLocks homeless_;
   std::vector<MovingLock> undecided_;  // to be released unless they reach their owners
   std::vector<Endpoint> successors_;   // of a failed owner: to be told when all is reclaimed
+  std::set<std::uint64_t> suspended_;  // the tokens whose kSuspended was told
+  Nanoseconds check_at_ns_ = kNever;   // of the locks that wait for a session
   bool moved_ = false;                 // locks are being reclaimed; kReclaimed follows
   bool has_lost_locks_ = false;
 };

@@ -6,6 +6,7 @@
 
 #include "src/client/session/channel.hpp"
 #include "src/client/session/session_options.hpp"
+#include "src/wire/resume_time.hpp"
 
 namespace driftlock::client {
 
@@ -30,6 +31,7 @@ class Handshake {
     request.cookie = cookie_;
     request.term_ns = options.term_ns;
     request.lock_delay_ms = options.lock_delay_ms;
+    request.resume_root = wire::resume_root_of(options.resume_within_ns);
     if (share_) set_public_key(request, share_->public_key());
     // A session with a fixed term is resumed by another program, which may lack AES-GCM.
     if (share_ && options.offers_aes_gcm && !options.fixed_term && has_aes_gcm())

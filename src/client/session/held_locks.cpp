@@ -137,8 +137,12 @@ HeldLock& HeldLocks::add(const MovingLock& lock) {
   return held;
 }
 
-void HeldLocks::lose_all() {
+void HeldLocks::lose_views() {
   for (auto& [token, held] : held_) held.view->lose();
+}
+
+void HeldLocks::lose_all() {
+  lose_views();
   held_.clear();
   digest_ = 0;
   reissued_.clear();

@@ -104,6 +104,8 @@ class HeldLocks {
   void expect_again(std::uint64_t token);
   // The session is over: nothing is held any more.
   void lose_all();
+  // Only tells the program that nothing is held any more.
+  void lose_views();
 
   // The current token of what was granted under `token`.
   [[nodiscard]] std::uint64_t newest(std::uint64_t token) const {

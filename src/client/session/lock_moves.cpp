@@ -25,12 +25,15 @@ void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
     outcomes_.tell_revoked(lock.token);
     return;
   }
+  ask(lock.token, held_.add(lock), now);
+}
+
+void LockMoves::ask(std::uint64_t token, HeldLock& held, const LocalTime& now) {
   PendingOperation& reclaim = outbox_.add_own_last(wire::Op::kReclaim, now);
-  HeldLock& held = held_.add(lock);
   held.adopting = true;
   held.adopted_by = reclaim.id;
   reclaim.asker = Asker::kMove;
-  reclaim.ready = reclaim_record(lock);
+  reclaim.ready = reclaim_record(held_.moving(token, held));
   ++adopting_;
 }
 
@@ -50,14 +53,23 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
   DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
   --adopting_;
   HeldLock* held = held_.find(token);
-  const bool wanted =
-      held != nullptr && held->adopting && held->view->state(now.local_ns) != HolderState::kLost;
+  const Standing standing =
+      held != nullptr && held->adopting ? held->view->standing(now.local_ns) : Standing::kLost;
+  const bool wanted = standing != Standing::kLost;
+  // The node has gone by the ticket alone, which proves nothing after the lease.
+  if (taken_up && standing == Standing::kSuspended && (flight.record.flags & wire::kResumes) == 0) {
+    DRIFTLOCK_MARK("suspended-during-a-reclaim", true);
+    ask(token, *held, now);
+    return false;
+  }
   if (taken_up && wanted) {
     held->adopting = false;
     held->depth_here = held->depth - 1;
     held->ticket = reply.ticket;
     held->reclaimed_under = reply.map_version;
     held->view->attach(lease);
+    if (standing == Standing::kSuspended)
+      outcomes_.tell({.kind = EventKind::kResumed, .token = token});
     return true;
   }
   const bool again =
@@ -72,6 +84,8 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     held_.erase(token);
     return_or_release(token, std::move(moving), now);
   } else {
+    // An earlier reclaim may have succeeded too late.
+    if (held != nullptr && held->view->may_resume()) abandon_hold(held->record, token, false);
     held_.revoke(token);
   }
   return false;

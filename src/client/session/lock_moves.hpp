@@ -49,6 +49,7 @@ class LockMoves {
 
  private:
   [[nodiscard]] static bool take(std::deque<MovingLock>& from, MovingLock& lock);
+  void ask(std::uint64_t token, HeldLock& held, const LocalTime& now);
   void forget_adoption(std::uint64_t token, OperationId reclaim);
   void return_or_release(std::uint64_t token, HeldLock held, const LocalTime& now);
   [[nodiscard]] bool released_on_its_way(std::uint64_t token, HeldLock& held, const LocalTime& now);

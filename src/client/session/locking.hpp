@@ -63,6 +63,12 @@ class Locking {
     return out;
   }
 
+  // Before the session ends: its locks keep their lease, and are reclaimed in another session.
+  void return_all(const LocalTime& now) {
+    for (MovingLock& lock : take_out([](const auto&, auto) { return true; }, now))
+      moves_.give_back(std::move(lock));
+  }
+
   [[nodiscard]] bool is_reclaiming() const { return reclaiming_ > 0; }
   [[nodiscard]] HeldLocks& held() { return held_; }
   [[nodiscard]] const HeldLocks& held() const { return held_; }

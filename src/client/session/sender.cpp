@@ -10,10 +10,13 @@ namespace {
 
 // After a reclaim the node keeps the lock for one term, even if its answer is lost. The former
 // lease may be longer, because of that node's term or clock error, so it is capped.
-void bound_by_term(const HeldLock* moving, const SessionLease& lease, double drift_bound,
-                   const LocalTime& now) {
+void prepare_reclaim(const HeldLock* moving, const SessionContext& session, wire::Request& record,
+                     const LocalTime& now) {
   if (moving == nullptr || !moving->adopting) return;
-  const double term_ns = static_cast<double>(lease.term_ns()) / (1.0 + drift_bound);
+  if (moving->view->may_resume() && moving->view->standing(now.local_ns) != Standing::kHeld)
+    record.flags |= wire::kResumes;
+  const double term_ns =
+      static_cast<double>(session.lease.term_ns()) / (1.0 + session.options.drift_bound);
   const Nanoseconds until_ns = saturating_add(now.local_ns, static_cast<Nanoseconds>(term_ns));
   if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
 }
@@ -167,8 +170,7 @@ bool Sender::assign(const Submission& asked, const Operation& operation,
   }
   if (slot == Flights::kNoSlot || must_wait(asked, flight, operation)) return false;
   if (asked.asker == Asker::kMove) {
-    bound_by_term(held_.find(wire::token_of(flight.record)), lease_, session_.options.drift_bound,
-                  now);
+    prepare_reclaim(held_.find(wire::token_of(flight.record)), session_, flight.record, now);
   }
   flight.passed_release = operation.passes_release && flights_.must_end_before(operation);
   if (operation.op == wire::Op::kAcquire) shorten_wait(flight, now);

@@ -47,7 +47,7 @@ struct SessionContext {
       : options(std::move(wanted)),
         nonces(seed),
         outcomes(shared_memory != nullptr ? *shared_memory : memory),
-        lease(options.drift_bound) {}
+        lease(options.drift_bound, options.resume_within_ns) {}
 
   [[nodiscard]] bool is_open() const { return phase == Phase::kOpen; }
   // Whether the node has this session, as far as the client knows.
@@ -65,7 +65,15 @@ struct SessionContext {
       base = std::clamp(node.round_trip_ns() + 4 * node.deviation_ns(), options.retry_min_ns,
                         options.retry_max_ns);
     }
-    return jittered(std::min(base << std::min(tries, 16U), options.retry_max_ns));
+    const Nanoseconds delay_ns = std::min(base << std::min(tries, 16U), options.retry_max_ns);
+    return jittered(options.may_resume() && node.measured() ? std::max(base, hurried(delay_ns))
+                                                            : delay_ns);
+  }
+  // A suspended holder must be back soon after an outage, so its client backs off less.
+  [[nodiscard]] Nanoseconds hurried(Nanoseconds delay_ns) const {
+    if (!options.may_resume()) return delay_ns;
+    const Nanoseconds term_ns = lease.term_ns() != 0 ? lease.term_ns() : kNever;
+    return std::min({delay_ns, term_ns / 5, 100 * kMillisecond});
   }
 
   SessionOptions options;

@@ -87,6 +87,7 @@ void SessionCore::close(const LocalTime& now) {
   }
   session_.phase = Phase::kClosing;
   session_.lease.view()->lose();
+  locking_.held().lose_views();
   locking_.early().forget_all();
   for (const PendingOperation& pending : session_.outbox.pending()) {
     if (pending.asker != Asker::kProgram) continue;
@@ -295,6 +296,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   // passed.
   const bool reclaims = session_.is_open() && header.epoch > session_.epoch &&
                         !locking_.held().empty() && session_.options.reopen &&
+                        !session_.options.may_resume() &&
                         session_.lease.view()->state(now.local_ns) != HolderState::kLost;
   if (reclaims) {
     locking_.fail_everything(now);
@@ -358,6 +360,7 @@ void SessionCore::receive_hint(const wire::Header& header, const LocalTime& now)
 
 void SessionCore::lose(const LocalTime& now) {
   const bool closing = session_.phase == Phase::kClosing;
+  if (session_.options.may_resume() && !closing) locking_.return_all(now);
   const std::size_t locks = locking_.held().size();
   session_.phase = Phase::kIdle;
   unproven_ = false;

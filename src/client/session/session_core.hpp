@@ -129,6 +129,7 @@ class SessionCore {
   [[nodiscard]] bool holds(std::uint64_t token) const {
     return locking_.held().contains(locking_.held().newest(token));
   }
+  [[nodiscard]] const HeldLocks& held() const { return locking_.held(); }
   // Includes those that the session has not asked for yet.
   [[nodiscard]] std::size_t request_slots() const {
     return std::max<std::size_t>(session_.flights.slot_count(), session_.renewals.slots_on_offer());

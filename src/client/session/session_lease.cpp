@@ -13,9 +13,8 @@ void SessionLease::learn(const wire::Reply& reply) {
 }
 
 Nanoseconds SessionLease::renewal_gap(Nanoseconds since_ns, int part) const {
-  constexpr Nanoseconds kGapMin = 20 * kMillisecond;
   const Nanoseconds promised = saturating_add(view_->safe_until_ns(), -since_ns);
-  return std::max(std::min(term_ns_, promised) / part, kGapMin);
+  return std::max(std::min(term_ns_, promised) / part, least_renewal_gap(term_ns_));
 }
 
 void SessionLease::know_map(std::uint32_t version) {

@@ -2,6 +2,7 @@
 // checks its LeaseView; this class extends it. Owned by one thread.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -17,9 +18,18 @@ struct Moment {  // the time at which a request was sent
   Nanoseconds tai_ns = 0;
 };
 
+// The least time between two renewals.
+[[nodiscard]] constexpr Nanoseconds least_renewal_gap(Nanoseconds term_ns) {
+  return std::clamp(term_ns / 5, kMillisecond, 20 * kMillisecond);
+}
+
 class SessionLease {
  public:
-  explicit SessionLease(double drift_bound) : drift_bound_(drift_bound), node_clock_(drift_bound) {}
+  explicit SessionLease(double drift_bound, Nanoseconds resume_within_ns = 0)
+      : drift_bound_(drift_bound),
+        node_clock_(drift_bound),
+        view_(std::make_shared<LeaseView>(static_cast<Nanoseconds>(
+            static_cast<double>(resume_within_ns) / (1.0 + drift_bound)))) {}
 
   [[nodiscard]] const std::shared_ptr<LeaseView>& view() const { return view_; }
   [[nodiscard]] const NodeClock& node_clock() const { return node_clock_; }
@@ -33,7 +43,7 @@ class SessionLease {
     stepped_ns_ = kLongAgo;
   }
   void set_term(Nanoseconds term_ns) { term_ns_ = term_ns; }
-  void renew_view() { view_ = std::make_shared<LeaseView>(); }
+  void renew_view() { view_ = std::make_shared<LeaseView>(view_->resume_ns()); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
 
   // For a node that has restarted, and so has forgotten its steps.
@@ -90,7 +100,7 @@ class SessionLease {
 
   double drift_bound_;
   NodeClock node_clock_;
-  std::shared_ptr<LeaseView> view_ = std::make_shared<LeaseView>();
+  std::shared_ptr<LeaseView> view_;
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
   Nanoseconds stepped_ns_ = kLongAgo;  // local: when this session last saw a step

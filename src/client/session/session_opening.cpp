@@ -27,7 +27,7 @@ void Opening::start(const LocalTime& now) {
   tries_ = refusals_ = 0;
   is_active_ = true;
   begin_attempt(now);
-  next_send_ns_ = now.local_ns + session_.jittered(pace_.before_opening());
+  next_send_ns_ = now.local_ns + session_.jittered(session_.hurried(pace_.before_opening()));
   if (session_.phase == Phase::kIdle) session_.phase = Phase::kOpening;
 }
 
@@ -72,6 +72,8 @@ std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire
     refuse(wire::Status::kClockLost, now);
   } else if (reply.slots < 2 || reply.slots > wire::kSlotsMax || reply.term_ns <= 0) {
     refuse(wire::Status::kBadRequest, now);
+  } else if (options_.may_resume() && (reply.features & wire::kResumesHolds) == 0) {
+    refuse(wire::Status::kBadVersion, now);
   } else if (std::optional<Channel> channel = handshake_.finish(options_.client_key, reply)) {
     return channel;
   } else {
@@ -87,7 +89,8 @@ void Opening::refuse(wire::Status status, const LocalTime& now) {
   refusal_ = status;
   // A later answer may be another: a client can be given its key, a table can empty.
   begin_attempt(now);
-  const Nanoseconds pause = OpeningPace::after_refusal(status, refusals_++);
+  Nanoseconds pause = OpeningPace::after_refusal(status, refusals_++);
+  if (status == wire::Status::kNotReady) pause = session_.hurried(pause);
   next_send_ns_ = now.local_ns + session_.jittered(pause);
 }
 

@@ -36,7 +36,11 @@ struct SessionOptions {
   std::uint16_t namespace_id = 0;  // whose longest hold applies
   // AES-GCM is the faster cipher, but its library takes 0.3 ms to start.
   bool offers_aes_gcm = true;
+  // If a lease runs out, its locks are suspended for up to this time instead of lost. It needs
+  // `reopen`.
+  Nanoseconds resume_within_ns = 0;
 
+  [[nodiscard]] bool may_resume() const { return resume_within_ns != 0; }
   [[nodiscard]] std::uint8_t slots_at_open() const { return slots != 0 ? slots : 16; }
   [[nodiscard]] std::uint8_t slots_max() const { return slots != 0 ? slots : wire::kSlotsMax; }
 };
