@@ -95,6 +95,10 @@ test('chaos_together', python,
   env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
   suite: 'chaos', kwargs: alone, timeout: 900)
 
+test('resume', python, args: [files('failover/resume_test.py'), driftlockd, driftlock_exe],
+  env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
+  suite: 'integration', priority: 1, timeout: 600)
+
 test('kept_tenants', python, args: [files('restart/kept_tenants_test.py'), driftlockd, driftlock_exe],
   suite: 'integration', priority: 1, timeout: 600)
 

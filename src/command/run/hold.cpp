@@ -166,6 +166,7 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   options.session.term_ns = settings.detach && !settings.as_lease ? 0 : settings.term_ns;
   options.session.fixed_term = settings.as_lease;  // nobody stays to renew
   options.session.offers_aes_gcm = false;
+  options.session.resume_within_ns = settings.resume_within_ns;
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
   const ClientDescription description = describe_process({.what = settings.tell,
                                                           .text = settings.description,
@@ -331,20 +332,26 @@ namespace {
 
 int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   bool warned = false;
-  for (;;) {
+  for (bool was_suspended = false;;) {
     const Nanoseconds left = lock.remaining_ns();
     if (lock.hold_left_ns() <= 0)
       return report.fail(kExitLost, "lost",
                          printable(lock.key()) + " was held for the namespace's hold_max_ms");
-    if (left == 0) {
+    if (lock.standing() == client::Standing::kLost) {
       return report.fail(kExitLost, "lost", "the lease of " + printable(lock.key()) + " was lost");
+    }
+    if (const bool is_suspended = left == 0;
+        std::exchange(was_suspended, is_suspended) != is_suspended) {
+      const std::string word = is_suspended ? "suspended" : "resumed";
+      report.result({{word, lock.key()}, {"token", lock.token()}},
+                    word + " " + printable(lock.key()) + "  token " + std::to_string(lock.token()));
     }
     const bool jeopardy = lock.state() == client::HolderState::kJeopardy;
     if (jeopardy && !warned) {
       report.note("renewals are not answered; the lease ends in " + format_duration(left));
     }
     warned = jeopardy;
-    const auto signal = signals.wait(left);
+    const auto signal = signals.wait(was_suspended ? kSecond : left);
     if (signal && ends_program(signal->number)) break;
   }
   const std::string key = lock.key();

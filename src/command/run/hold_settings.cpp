@@ -21,6 +21,10 @@ void add_lock_options(CommandSyntax& line, HoldSettings& own) {
                 "ends or dies; 30d at most");
   line.option("--value", own.value, "the lock's value for `watch` and `value`, up to 1024 bytes");
   line.duration("--term", own.term_ns, "lease term wanted [the node's default]");
+  line.duration(
+      "--resume-within", own.resume_within_ns,
+      "if the lease runs out, pause for up to this time, and go on if nobody else has had "
+      "the lock; 1h at most [0]");
   line.duration("--lock-delay", own.lock_delay_ns,
                 "extra time for which the lock stays taken if the lease runs out, 60s at most [0]");
 }
@@ -40,6 +44,10 @@ Status check_lock_options(const HoldSettings& settings) {
     return Error{"with --detach, --term is 30d at most"};
   if (settings.detach && settings.hold_min_ns != 0)
     return Error{"--hold-min does not go with --detach, whose lock lasts for --term"};
+  if (!check_resume_within(settings.resume_within_ns).ok())
+    return Error{"--resume-within is 1h at most"};
+  if (settings.detach && settings.resume_within_ns != 0)
+    return Error{"--resume-within does not go with --detach, which leaves no program to resume"};
   if (settings.as_lease && !settings.detach) return Error{"--as-lease goes with --detach"};
   ClientDescription description;
   description.text = settings.description;

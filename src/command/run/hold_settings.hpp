@@ -14,6 +14,7 @@ struct HoldSettings : Settings {
   Nanoseconds wait_ns = kNever;
   Nanoseconds term_ns = 0;
   Nanoseconds lock_delay_ns = 0;
+  Nanoseconds resume_within_ns = 0;
   bool shared = false;
   std::uint16_t permits_max = 0;  // a semaphore of that size
   std::uint16_t permits = 1;

@@ -121,6 +121,16 @@ void JobGroup::kill_members() const {
   write_control(folder_.get(), "cgroup.kill", '1');
 }
 
+bool JobGroup::set_frozen(bool is_frozen) const {
+  return write_control(folder_.get(), "cgroup.freeze", is_frozen ? '1' : '0');
+}
+
+bool JobGroup::contains(pid_t pid) const {
+  std::string groups;
+  std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/cgroup"), groups, '\0');
+  return groups.find(path_.substr(path_.rfind('/'))) != std::string::npos;
+}
+
 // The guard is a shell in a session of its own. So whatever kills `run` by its name, its command
 // line, its file or its process group misses the guard.
 pid_t JobGroup::start_guard(int alive) const {

@@ -9,6 +9,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <set>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -58,6 +59,22 @@ void signal_process(const Descriptor& folder, pid_t pid, int signal) {
     kill(pid, signal);  // before Linux 5.1, or under a seccomp filter
 }
 
+// A process that shows as a zombie is signalled too: only its main thread may have ended.
+void signal_if(pid_t root, int signal,
+               const std::function<bool(pid_t, const StatFields&)>& is_meant) {
+  std::vector<Child> found;
+  add_children(root, found);
+  while (!found.empty()) {
+    const Child child = found.back();  // the newest first: it may be about to fork and end
+    found.pop_back();
+    const Descriptor folder(open(process_folder(child.pid).c_str(), O_RDONLY | O_CLOEXEC));
+    const StatFields status = read_stat_fields(child.pid);
+    if (!folder.is_open() || (status.parent != child.parent && status.parent != root)) continue;
+    add_children(child.pid, found);
+    if (is_meant(child.pid, status)) signal_process(folder, child.pid, signal);
+  }
+}
+
 }  // namespace
 
 Status check_process_tree() {
@@ -70,20 +87,27 @@ Status check_process_tree() {
   return done();
 }
 
-// A process that shows as a zombie is signalled too: only its main thread may have ended.
 void signal_descendants(pid_t root, int signal, pid_t group) {
-  std::vector<Child> found;
-  add_children(root, found);
-  while (!found.empty()) {
-    const Child child = found.back();  // the newest first: it may be about to fork and end
-    found.pop_back();
-    const Descriptor folder(open(process_folder(child.pid).c_str(), O_RDONLY | O_CLOEXEC));
-    const StatFields status = read_stat_fields(child.pid);
-    if (!folder.is_open() || (status.parent != child.parent && status.parent != root)) continue;
-    add_children(child.pid, found);
-    if (group == 0 || (group > 0 ? status.group == group : status.group != -group))
-      signal_process(folder, child.pid, signal);
+  signal_if(root, signal, [group](pid_t, const StatFields& status) {
+    return group == 0 || (group > 0 ? status.group == group : status.group != -group);
+  });
+}
+
+// A process that has a signal pending cannot fork. So a pass that finds no new process is the last.
+void stop_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared) {
+  constexpr int kPassesMax = 16;
+  std::set<pid_t> stopped;
+  for (int pass = 0; pass < kPassesMax; ++pass) {
+    const std::size_t before = stopped.size();
+    signal_if(root, SIGSTOP, [&](pid_t pid, const StatFields& status) {
+      return status.state != 'T' && !is_spared(pid) && stopped.insert(pid).second;
+    });
+    if (stopped.size() == before) return;
   }
+}
+
+void continue_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared) {
+  signal_if(root, SIGCONT, [&](pid_t pid, const StatFields&) { return !is_spared(pid); });
 }
 
 bool has_children() {

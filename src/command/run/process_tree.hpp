@@ -4,6 +4,8 @@
 
 #include <sys/types.h>
 
+#include <functional>
+
 #include "src/base/result.hpp"
 
 namespace driftlock::cli {
@@ -15,6 +17,9 @@ namespace driftlock::cli {
 // outside the group `-group`. One pass can miss a process that starts meanwhile, so a caller that
 // kills repeats it.
 void signal_descendants(pid_t root, int signal, pid_t group = 0);
+// Stops or continues all below `root` that are not spared.
+void stop_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared);
+void continue_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared);
 
 // Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.
 [[nodiscard]] bool has_children();

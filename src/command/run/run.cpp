@@ -103,7 +103,7 @@ int run_code(const Taken& taken) {
 // lease runs out instead, and the node adds the delay.
 void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signals& signals) {
   const Nanoseconds end_ns = local_now_ns() + delay_ns;
-  for (Nanoseconds left_ns = delay_ns; left_ns > 0 && lock.still_held();
+  for (Nanoseconds left_ns = delay_ns; left_ns > 0 && lock.standing() != client::Standing::kLost;
        left_ns = end_ns - local_now_ns()) {
     const auto signal = signals.wait(left_ns);
     if (!signal || signal->orphaned || !ends_program(signal->number)) continue;
@@ -140,7 +140,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
   if (is_failure(status) && !supervisor.stepped_down()) agent.report_failure();
-  const bool is_lost = lock.remaining_ns() == 0 || supervisor.lost_lease();
+  const bool is_lost = lock.standing() == client::Standing::kLost || supervisor.lost_lease();
   if (is_lost || supervisor.was_orphaned())
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);
   if (is_lost || !lock.valid()) {

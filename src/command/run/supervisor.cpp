@@ -17,6 +17,7 @@ constexpr Nanoseconds kKillAheadNs = 100 * kMillisecond;
 constexpr Nanoseconds kKillAgainNs = 2 * kMillisecond;
 // One request to stop can reach both processes of `run`, or reach the front twice.
 constexpr Nanoseconds kSameRequestNs = kSecond;
+constexpr Nanoseconds kFrozenCheckNs = 10 * kMillisecond;
 constexpr Nanoseconds kSendCheckNs = 20 * kMillisecond;
 constexpr Nanoseconds kSendPatienceNs = 10 * kSecond;
 
@@ -43,9 +44,10 @@ Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Na
                                                          : HoldSettings::Children::kWait)),
       step_down_signal_(settings.lead ? settings.step_down_signal
                                       : settings.step_down_signal.value_or(0)),
+      may_resume_(settings.resume_within_ns != 0),
       term_ns_(term_ns),
       grace_ns_(settings.grace_ns),
-      notice_ns_(client::notice_of(grace_ns_, term_ns)),
+      notice_ns_(may_resume_ ? 0 : client::notice_of(grace_ns_, term_ns)),
       kill_ahead_ns_(std::min(kKillAheadNs, term_ns / 3)),
       hold_ends_at_ns_(saturating_add(local_now_ns(), lock.hold_left_ns())),
       hold_max_ns_(lock.lift_longest_hold()),
@@ -91,6 +93,7 @@ bool Supervisor::is_over() {
   if (!has_children() || (children_ == HoldSettings::Children::kLeave && !made_to_end)) {
     if (is_sending()) return false;
     watchdog_.end_job();
+    watchdog_.thaw_job(getpid(), true);  // children that are left running
     return true;
   }
   if (made_to_end || children_ == HoldSettings::Children::kStop) {
@@ -130,9 +133,13 @@ void Supervisor::heed(const Signals::Arrived& signal) {
   if (waits_ && ends_program(signal.number) && status_ == 0) status_ = W_EXITCODE(0, signal.number);
   if (signal.by_process) pass_on(signal.number);  // the terminal signals the command directly
   if (unsent_bytes_ != 0 && ends_program(signal.number)) end_all();
+  // A frozen job cannot handle the signal.
+  if (watchdog_.is_job_frozen() && ends_program(signal.number) && signal.number != SIGHUP)
+    thaws_by_ns_ = std::min(thaws_by_ns_, saturating_add(local_now_ns(), grace_ns_));
 }
 
 void Supervisor::pass_on(int signal) {
+  if (signal == SIGCONT && watchdog_.is_job_frozen()) return;
   if (signal == SIGTERM) {
     if (ending_ || local_now_ns() < told_at_ns_ + kSameRequestNs) return;
     told_at_ns_ = local_now_ns();
@@ -146,7 +153,8 @@ void Supervisor::end_all() {
   if (std::exchange(ending_, true)) return;
   kill_at_ns_ = saturating_add(local_now_ns(), grace_ns_);
   signal_descendants(getpid(), SIGTERM, told_at_ns_ == kLongAgo ? 0 : -group_);
-  signal_descendants(getpid(), SIGCONT);  // a stopped process handles no signal
+  // A stopped process handles no signal.
+  if (!watchdog_.is_job_frozen()) signal_descendants(getpid(), SIGCONT);
 }
 
 void Supervisor::lose_lease(const std::string& why) {
@@ -192,10 +200,33 @@ void Supervisor::check_lease() {
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
     kill_at_ns_ = std::min(kill_at_ns_, saturating_add(local_now_ns(), hold_grace_ns_));
   }
+  if (may_resume_) return freeze_or_thaw();
   const Nanoseconds left_ns = lock_.remaining_ns();
   const bool is_safe = lock_.state() == client::HolderState::kSafe;
   if (lost_lease_ || (left_ns > kill_ahead_ns_ && (is_safe || left_ns > notice_ns_))) return;
   lose_lease("the lease of " + printable(lock_.key()) + " is being lost");
+}
+
+void Supervisor::freeze_or_thaw() {
+  const Nanoseconds now_ns = local_now_ns();
+  const std::string key = printable(lock_.key());
+  if (lock_.remaining_ns() > kill_ahead_ns_) {
+    watchdog_.move(deadlines());  // first, or the cut-off would drop the job's packets
+    watchdog_.thaw_job(getpid(), !suspended_ || ending_);
+    thaws_by_ns_ = kNever;
+    if (const Nanoseconds since_ns = std::exchange(frozen_at_ns_, kNever); since_ns != kNever)
+      note("resumed " + key + " after " + format_duration(now_ns - since_ns));
+    return;
+  }
+  watchdog_.freeze_job(getpid());
+  if (lost_lease_) return;
+  if (lock_.standing() == client::Standing::kLost || now_ns >= thaws_by_ns_) {
+    lose_lease(key + " is not resumed");
+    kill_at_ns_ = now_ns;
+  } else if (frozen_at_ns_ == kNever) {
+    frozen_at_ns_ = now_ns;
+    note("suspended " + key + ": renewals are not answered, so the command is frozen");
+  }
 }
 
 void Supervisor::kill_if_due() {
@@ -214,6 +245,7 @@ void Supervisor::kill_if_due() {
 Nanoseconds Supervisor::next_check_ns() const {
   const Nanoseconds now_ns = local_now_ns();
   if (now_ns >= kill_at_ns_) return out_of_reach_ ? kill_ahead_ns_ : kKillAgainNs;
+  if (frozen_at_ns_ != kNever) return kFrozenCheckNs;
   const Nanoseconds notice_ns = lost_lease_ ? 0 : notice_ns_;
   const Nanoseconds hold_left_ns =
       lost_lease_ ? kNever : hold_ends_at_ns_ - hold_grace_ns_ - now_ns;

@@ -38,6 +38,7 @@ class Supervisor {
   void lose_lease(const std::string& why);
   void check_front();
   void check_lease();
+  void freeze_or_thaw();
   void step_down_if_asked();
   void kill_if_due();
   void reap();
@@ -52,10 +53,11 @@ class Supervisor {
   const Report& report_;
   const HoldSettings::Children children_;
   const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
+  const bool may_resume_;
   const Nanoseconds term_ns_;
   const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL
   const Nanoseconds notice_ns_;      // between SIGTERM and the end of the lease
-  const Nanoseconds kill_ahead_ns_;  // between SIGKILL and the end of the lease
+  const Nanoseconds kill_ahead_ns_;  // between SIGKILL, or a freeze, and the end of the lease
   Nanoseconds hold_ends_at_ns_;      // local, as all times here
   const Nanoseconds hold_max_ns_;
   const Nanoseconds hold_grace_ns_;  // the part of the longest hold that follows SIGTERM
@@ -76,6 +78,8 @@ class Supervisor {
   std::uint64_t unsent_bytes_ = 0;     // of a job that has ended under --cut-off
   Nanoseconds sends_until_ns_ = kNever;
   Nanoseconds kill_at_ns_ = kNever;
+  Nanoseconds frozen_at_ns_ = kNever;
+  Nanoseconds thaws_by_ns_ = kNever;  // or else the frozen job, which was asked to end, is killed
   Nanoseconds front_stopped_at_ns_ = kNever;
 };
 

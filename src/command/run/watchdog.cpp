@@ -52,6 +52,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
   void* const page =
       mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (page == MAP_FAILED) return errno_error("mmap");
+  made->resume_within_ns_ = settings.resume_within_ns;
   made->shared_ = new (page) Shared();
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_) ||
@@ -91,6 +92,21 @@ void Watchdog::clean_up() const {
 void Watchdog::kill_job(pid_t root) const {
   if (group_) group_->kill_members();
   signal_descendants(root, SIGKILL);
+}
+
+void Watchdog::freeze_job(pid_t root) {
+  const bool has_frozen = group_ && group_->set_frozen(true);
+  stop_descendants(root, [&](pid_t pid) { return has_frozen && group_->contains(pid); });
+  shared_->is_frozen = true;  // last, so that the keeper undoes a freeze that crosses its thaw
+}
+
+// The command may have been stopped before it entered the group.
+void Watchdog::thaw_job(pid_t root, bool continues) {
+  if (!shared_->is_frozen.exchange(false)) return;
+  const bool has_thawed = group_ && group_->set_frozen(false);
+  if (!continues) return;
+  continue_descendants(
+      root, [&](pid_t pid) { return has_thawed && group_->contains(pid) && !is_stopped(pid); });
 }
 
 Status Watchdog::begin_job(const Deadlines& deadlines) {
@@ -148,7 +164,11 @@ bool Watchdog::enter_job() const {
     static_cast<void>(!write(STDERR_FILENO, kWhy.data(), kWhy.size()));
     return false;
   }
-  return local_now_ns() < shared_->front_kills_at_ns;
+  while (local_now_ns() >= shared_->front_kills_at_ns) {
+    if (resume_within_ns_ == 0) return false;
+    usleep(kRepeatNs / kMicrosecond);  // the keeper kills this process if the lock is lost
+  }
+  return true;
 }
 
 Nanoseconds Watchdog::check(pid_t keeper) {
@@ -158,6 +178,10 @@ Nanoseconds Watchdog::check(pid_t keeper) {
   const Nanoseconds now_ns = local_now_ns();
   const Nanoseconds at_ns = shared_->front_kills_at_ns;
   if (now_ns < at_ns) return at_ns == kNever ? -1 : at_ns - now_ns;
+  if (now_ns - at_ns < resume_within_ns_) {
+    freeze_job(keeper);
+    return kRepeatNs;
+  }
   shared_->has_front_killed = true;
   kill_job(keeper);
   return kRepeatNs;

@@ -7,6 +7,8 @@
 //   front stopped or killed      the keeper ends the job (Supervisor)
 //   both killed                  a guard kills the control group, the kernel the process group
 //   both frozen, or killed       with --cut-off, the kernel drops the job's packets
+//
+// With --resume-within, the front first freezes the job, and kills it after that time.
 #pragma once
 
 #include <sys/types.h>
@@ -37,6 +39,11 @@ class Watchdog {
 
   // Sends SIGKILL to the job's control group and to all below `root`.
   void kill_job(pid_t root) const;
+  // Freezes the job's control group, and stops the other processes below `root`.
+  void freeze_job(pid_t root);
+  // `continues`: false if the user has stopped the job, too.
+  void thaw_job(pid_t root, bool continues);
+  [[nodiscard]] bool is_job_frozen() const { return shared_->is_frozen; }
   [[nodiscard]] bool may_job_run() const { return shared_->front_kills_at_ns != kNever; }
   // Call it when the job is gone, before the lock may go to another.
   void end_job();
@@ -69,12 +76,14 @@ class Watchdog {
   struct Shared {
     std::atomic<Nanoseconds> front_kills_at_ns{kNever};  // writer: the keeper
     std::atomic<bool> has_front_killed{false};           // writer: the front
+    std::atomic<bool> is_frozen{false};                  // both set it, and the keeper clears it
   };
   using Pipe = std::array<Descriptor, 2>;
   Watchdog() = default;
   [[nodiscard]] Status make_group(bool cuts_off);
 
   const pid_t front_ = getpid();
+  Nanoseconds resume_within_ns_ = 0;
   Shared* shared_ = nullptr;  // a page that both processes map
   Descriptor news_;           // eventfd: the deadline is earlier than before
   Pipe keeper_alive_;         // only the keeper keeps the end for writing
