@@ -63,7 +63,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: bufferedRandom(),
-		namespace: config.Namespace, requestSlotsMax: waitSlotsMax,
+		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
 	})
 	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never }) }), never
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {

@@ -39,6 +39,8 @@ type Config struct {
 	Lazy bool
 	// Logf gets warnings of lost or forgotten locks and ignored settings; nil means log.Printf.
 	Logf func(format string, arguments ...any)
+	// ResumeWithin suspends locks for up to this time if their lease runs out; an hour at most. See Lock.AwaitResume.
+	ResumeWithin time.Duration
 }
 
 // firstOf returns the first value that is not zero.
@@ -68,6 +70,10 @@ func (c *Config) complete() (err error) {
 		return fmt.Errorf("out of range: Term %v, Timeout %v, LockDelay %v (a minute at most)",
 			c.Term, c.Timeout, c.LockDelay)
 	}
+	if c.ResumeWithin < 0 || c.ResumeWithin > resumeSMax*time.Second {
+		return fmt.Errorf("out of range: ResumeWithin %v (an hour at most)", c.ResumeWithin)
+	}
+	c.EarlyGrants = c.EarlyGrants && c.ResumeWithin == 0 // a node records only holds that it knows
 	if length := len(firstOf(c.Description, os.Getenv("DRIFTLOCK_DESCRIPTION"))); length > 200 {
 		return fmt.Errorf("a description has 200 bytes at most, this one %d; a lock's value may have 1024", length)
 	}

@@ -25,6 +25,7 @@ type datagram struct {
 // An environment is what all parts of a core share: its settings, the time, and its output.
 type environment struct {
 	termNs          int64
+	resumeWithinNs  int64
 	lockDelayMs     uint32
 	namespace       uint16
 	earlyGrants     bool
@@ -42,6 +43,23 @@ type environment struct {
 }
 
 func (e *environment) nonce() uint64 { return le.Uint64(e.random(8)) }
+
+func (e *environment) resumeRoot() uint8 {
+	return uint8(math.Ceil(math.Sqrt(float64(e.resumeWithinNs) / float64(resumeUnitMs*ms))))
+}
+
+// lostAtNs is the local time at which a hold with this deadline is lost.
+func (e *environment) lostAtNs(untilNs int64) int64 {
+	return untilNs + int64(float64(e.resumeWithinNs)/(1+e.drift))
+}
+
+// hurried shortens a delay if the client may resume: a suspended holder must be back soon after an outage.
+func (e *environment) hurried(delayNs int64) int64 {
+	if e.resumeWithinNs == 0 {
+		return delayNs
+	}
+	return least(delayNs, greater(firstOf(e.termNs, never)/5, 2*ms), 100*ms)
+}
 
 // A core is used in turns. Each starts with setTime and ends with step; then the caller sends env.datagrams.
 type core struct {

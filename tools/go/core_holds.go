@@ -22,6 +22,7 @@ type hold struct {
 	isOverlong bool        // its longest hold is over
 	hasEnded   bool
 	onStepDown func() // may be nil
+	onSuspend  func() // may be nil, and may be called more than once for one suspension
 	onEnd      func() // may be nil
 	onLoss     func() // called after onEnd if the hold was lost; may be nil
 }
@@ -54,7 +55,7 @@ func (a *attachment) remove(h *hold) {
 
 // holds are the locks that a client holds. An attached hold shares its session's deadline, and costs nothing. A hold
 // becomes loose if its session ends or its slot moves. It then keeps the deadline that it had, until the slot's owner
-// has answered its reclaim.
+// has answered its reclaim. A loose hold that is past its deadline is suspended, if the client may resume.
 //
 // Invariant: no answer extends a hold unless the client has a map at least as new, by which the hold has not moved.
 type holds struct {
@@ -141,7 +142,8 @@ func (s *holds) followLeases() {
 	for _, a := range s.attachments {
 		if a.untilNs = least(a.untilNs, a.session.lease.untilNs); a.untilNs <= s.env.nowNs {
 			for _, h := range a.holds.all() {
-				s.lose(h)
+				s.detach(h)
+				s.settle(h)
 			}
 		}
 		if a.session.mapVersion <= s.router.slots.version {
@@ -228,11 +230,19 @@ func (s *holds) attach(h *hold) {
 
 // settle takes the next step for a loose hold.
 func (s *holds) settle(h *hold) {
+	dueNs := h.looseNs
+	if dueNs <= s.env.nowNs {
+		if dueNs = s.env.lostAtNs(dueNs); dueNs <= s.env.nowNs {
+			s.lose(h)
+			return
+		}
+		// Only a reclaim resumes it, and a node may keep it without a session.
+		if h.wasShown = true; h.onSuspend != nil {
+			h.onSuspend()
+		}
+	}
 	var owner *link
 	switch {
-	case h.looseNs <= s.env.nowNs:
-		s.lose(h)
-		return
 	case !s.hasStayed(h):
 		owner = s.router.ownerOf(h.slot)
 	case h.place.session.mapVersion <= s.router.slots.version:
@@ -240,7 +250,7 @@ func (s *holds) settle(h *hold) {
 		s.attach(h)
 		return
 	}
-	if s.dueNs = least(s.dueNs, h.looseNs); h.reclaim == nil || h.reclaim.link != owner {
+	if s.dueNs = least(s.dueNs, dueNs); h.reclaim == nil || h.reclaim.link != owner {
 		if h.withdrawReclaim(); owner != nil {
 			s.reclaim(h, owner)
 		}

@@ -155,11 +155,15 @@ func (l *link) receive(h header, in []byte) {
 func (l *link) takeOpening(s *session, refusal error) {
 	switch nowNs := l.env.nowNs; {
 	case refusal != nil:
-		l.mayOpenNs = nowNs + least(refusedMinNs+(nowNs-l.openingSinceNs)/8, refusedMaxNs)
+		delayNs := least(refusedMinNs+(nowNs-l.openingSinceNs)/8, refusedMaxNs)
+		if refusal == ErrNotReady {
+			delayNs = l.env.hurried(delayNs)
+		}
+		l.mayOpenNs = nowNs + delayNs
 	case s == nil:
 		return
 	case l.session != nil && l.session.epoch == s.epoch:
-		l.mayOpenNs = nowNs + refusedMaxNs // no restart: an unsigned error must cost no lock
+		l.mayOpenNs = nowNs + l.env.hurried(refusedMaxNs) // no restart: an unsigned error must cost no lock
 	default:
 		if l.session != nil {
 			l.endSession()

@@ -25,7 +25,7 @@ type opening struct {
 func newOpening(env *environment, key clientKey) *opening {
 	o := &opening{env: env, key: key, sentNs: map[uint64]int64{}}
 	o.record = openRequest{op: opOpen, flags: flagHearsLosses, slots: env.requestSlots, lockDelayMs: env.lockDelayMs,
-		termNs: env.termNs, namespaceID: env.namespace}
+		termNs: env.termNs, namespaceID: env.namespace, resumeRoot: env.resumeRoot()}
 	copy(o.record.clientNonce[:], join(env.identity, env.random(8)))
 	if o.key.encrypt {
 		o.secret = env.random(32)
@@ -40,7 +40,7 @@ func newOpening(env *environment, key clientKey) *opening {
 
 func (o *opening) send(to netip.AddrPort) {
 	nonce := o.env.nonce()
-	o.sentNs[nonce], o.dueNs = o.env.nowNs, o.env.nowNs+openRetryNs
+	o.sentNs[nonce], o.dueNs = o.env.nowNs, o.env.nowNs+o.env.hurried(openRetryNs)
 	sealed := signer(o.key.secret).seal(frame(o.key.id, nonce, appendLayout(nil, recordBytes, o.record)))
 	o.env.datagrams = append(o.env.datagrams, datagram{to, sealed})
 }
@@ -91,6 +91,8 @@ func (o *opening) sealer(h header, answer openReply) (sealer, error) {
 		return nil, ErrClockLost
 	case features&featureSeparateHolds == 0 || (o.key.encrypt && features&featureEncrypts == 0):
 		return nil, errors.New("the node is too old for the Go client: upgrade it")
+	case o.env.resumeWithinNs != 0 && features&featureResumesHolds == 0:
+		return nil, errors.New("the node cannot resume locks: this client needs a newer node")
 	case answer.slots < 2:
 		return nil, errors.New("the node gives a session fewer than 2 request slots")
 	}

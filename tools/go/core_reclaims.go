@@ -13,6 +13,7 @@ type batch struct {
 	holds   []*hold // once it is sent: those that it lists
 	members int
 	room    int
+	flags   uint8
 	slots   *slotMap // under which it was sent
 }
 
@@ -61,13 +62,15 @@ func (s *holds) prepare(b *batch) *request {
 	b.holds, b.room, b.slots, s.dueNs = nil, 0, s.router.slots, least(s.dueNs, keptUntilNs)
 	for _, h := range added {
 		switch {
-		case h.reclaim != b || h.looseNs <= s.env.nowNs:
+		case h.reclaim != b || s.env.lostAtNs(h.looseNs) <= s.env.nowNs:
 		case b.holds != nil && b.link.session.features&featureReclaimsMany == 0:
 			h.withdrawReclaim()
 			s.newBatch(h, b.link)
 		default:
 			h.looseNs, h.wasShown, b.holds = least(h.looseNs, keptUntilNs), true, append(b.holds, h)
-			r.body = appendReclaimEntry(r.body, h)
+			if r.body = appendReclaimEntry(r.body, h); h.looseNs <= s.env.nowNs {
+				b.flags, r.flags = flagResumes, flagResumes
+			}
 		}
 	}
 	switch len(b.holds) {
@@ -75,7 +78,7 @@ func (s *holds) prepare(b *batch) *request {
 		return nil
 	case 1:
 		h := b.holds[0]
-		return &request{claim: h.claim, fields: []layout{holdRequest{token: h.token},
+		return &request{claim: h.claim, flags: b.flags, fields: []layout{holdRequest{token: h.token},
 			reclaimRequest{permits: h.claim.permits, permitsMax: h.claim.permitsMax, ticket: h.ticket}}}
 	}
 	return r
@@ -112,17 +115,18 @@ func (s *holds) answered(b *batch, answer reply) {
 			s.newBatch(h, b.link) // each gets an answer of its own
 		default:
 			h.reclaim = nil
-			s.takeReclaim(h, p, r)
+			s.takeReclaim(h, p, r, b.flags == flagResumes)
 		}
 	}
 }
 
-func (s *holds) takeReclaim(h *hold, p place, r reply) {
+func (s *holds) takeReclaim(h *hold, p place, r reply, resumes bool) {
 	if r.status != statusOK && !maySucceedLater(r.status) {
 		s.lose(h)
 		return
 	}
-	if r.status == statusOK && h.looseNs > s.env.nowNs {
+	isInTime := h.looseNs > s.env.nowNs || (resumes && s.env.lostAtNs(h.looseNs) > s.env.nowNs)
+	if r.status == statusOK && isInTime {
 		if h.ticket = r.ticket; !s.hasMoved(h.slot, p) {
 			h.place, h.wasShown, h.looseNs = p, false, p.session.lease.localTimeOf(r.leaseEndNs)
 			s.settle(h)

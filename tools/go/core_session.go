@@ -140,7 +140,7 @@ func (s *session) transmit(to netip.AddrPort, calls []*call) {
 	nowNs, nonce, records := s.env.nowNs, s.env.nonce(), make([]byte, 0, datagramMax)
 	for _, c := range calls {
 		records = append(records, c.records...)
-		c.dueNs = nowNs + least(c.retryNs, greater(s.termNs/10, pauseNs))*int64(384+nonce%256)/512
+		c.dueNs = nowNs + least(c.retryNs, greater(s.termNs/10, s.leastGapNs()))*int64(384+nonce%256)/512
 		c.retryNs = least(2*c.retryNs, lastRetryNs)
 	}
 	delete(s.sent, s.nonces[s.nextNonce])
@@ -205,7 +205,7 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 	case r.status == statusParked:
 		c.queuedNs = firstOf(c.queuedNs, nodeNs)
 	case c.op == opClose || r.status == statusNoSession || r.status == statusSessionEnded || outOfStep:
-		s.lease.untilNs = 0
+		s.lease.untilNs = least(s.lease.untilNs, s.env.nowNs)
 		return false
 	case r.status == statusOK && (c.op == opRenew || c.op == opReclaim || mayWait(c.op)):
 		s.lease.extend(r.leaseEndNs)
@@ -239,8 +239,11 @@ func (s *session) takeRenewal(r reply) {
 }
 
 func (s *session) nextRenewal(part int64) int64 {
-	return s.env.nowNs + greater(least(s.termNs, s.lease.untilNs-s.env.nowNs)/part, pauseNs)
+	return s.env.nowNs + greater(least(s.termNs, s.lease.untilNs-s.env.nowNs)/part, s.leastGapNs())
 }
+
+// leastGapNs is the least time between two renewals, or two repeats of a request.
+func (s *session) leastGapNs() int64 { return least(greater(s.termNs/5, ms), pauseNs) }
 
 func (s *session) renewNow() {
 	if s.renewNs = 0; s.slots[ownSlot] != nil {

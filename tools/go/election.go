@@ -17,6 +17,7 @@ type LeaderCallbacks struct {
 	// OnStartedLeading runs in a goroutine of its own. Its context is cancelled when this client must stop leading,
 	// a Grace before another can lead. The lock is not released before it returns. If it returns earlier, the client
 	// still leads. Pass the fencing token to whatever the leader writes to.
+	// With Config.ResumeWithin, a suspension ends a leadership, and a resumption begins one with the same token.
 	OnStartedLeading func(ctx context.Context, token uint64)
 	// OnStoppedLeading is called at the end of each leadership, after OnStartedLeading has returned.
 	// If that does not return, OnStoppedLeading is called at the end of the Grace, and should end the process.
@@ -68,6 +69,21 @@ func (c *Client) observe(ctx context.Context, name string, onNewLeader func(Clai
 }
 
 func (c *Client) lead(ctx context.Context, lock *Lock, callbacks LeaderCallbacks, grace time.Duration) {
+	w := c.serveTerm(ctx, lock, callbacks, grace)
+	if w == nil {
+		lock.decline()
+		sleep(ctx, retryPause)
+		return
+	}
+	for ctx.Err() == nil && !lock.shouldStepDown() && lock.mayResume() &&
+		lock.awaitRemaining(ctx, time.Duration(w.noticeNs)) == nil {
+		c.serveTerm(ctx, lock, callbacks, grace)
+	}
+	lock.Unlock() // after an error the lock is lost already, or is released in the background
+}
+
+// serveTerm runs the callbacks of one leadership, and returns its work; nil if that could not begin.
+func (c *Client) serveTerm(ctx context.Context, lock *Lock, callbacks LeaderCallbacks, grace time.Duration) *work {
 	leading, stop := context.WithCancel(ctx)
 	defer stop()
 	var w *work
@@ -75,9 +91,7 @@ func (c *Client) lead(ctx context.Context, lock *Lock, callbacks LeaderCallbacks
 		w = c.beginWork(lock, grace, stop)
 	}
 	if w == nil {
-		lock.decline()
-		sleep(ctx, retryPause)
-		return
+		return nil
 	}
 	returned := make(chan struct{})
 	go func() {
@@ -96,6 +110,7 @@ func (c *Client) lead(ctx context.Context, lock *Lock, callbacks LeaderCallbacks
 	}
 	<-returned
 	c.endWork(w)
+	return w
 }
 
 // awaitGrace waits until the work has returned, its grace is over, or its lock is about to end.

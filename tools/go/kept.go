@@ -186,7 +186,6 @@ func (l *Lock) keepLeast(duration time.Duration) error {
 
 // decline releases a grant under which no work has begun, in the background. Its least hold ends too.
 func (l *Lock) decline() {
-	l.cancel()
 	l.client.turn(func() {
 		if l.leastHold != nil {
 			l.client.core.submit(l.leastHold)

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+const resumePoll = 2 * time.Millisecond
+
 // A Lock is held until Unlock, or until it is lost. Any goroutine may use it.
 type Lock struct{ *heldLock }
 
@@ -14,13 +16,13 @@ type Lock struct{ *heldLock }
 type heldLock struct {
 	client    *Client
 	name      string
-	ctx       context.Context
-	cancel    func()
 	stepDown  chan struct{}
 	leastHold *operation // ends what HoldMin has stored; may be nil
 
 	// Guarded by Client.mu.
 	hold               *hold
+	ctx                context.Context // a resumed lock gets a new one
+	cancelCtx          func()
 	holdMaxNs, limitNs int64       // the longest hold, and the local time at which it ends
 	timer              *time.Timer // nil without a longest hold
 	graceNs            int64       // of work under this lock; it follows the longest hold
@@ -31,8 +33,8 @@ type heldLock struct {
 func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 	l := &heldLock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
 		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
-	h.onEnd, h.onStepDown = l.cancel, func() { close(l.stepDown) }
+	l.ctx, l.cancelCtx = context.WithCancel(context.Background())
+	h.onEnd, h.onSuspend, h.onStepDown = l.cancel, l.cancel, func() { close(l.stepDown) }
 	h.onLoss = func() { l.logLoss("its lease has ended, or it was revoked") }
 	if l.limitNs = after(c.core.env.nowNs, l.holdMaxNs); l.limitNs != never {
 		l.timer = time.AfterFunc(time.Duration(l.holdMaxNs), func() { c.turn(l.checkLimit) })
@@ -43,8 +45,11 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 	return given
 }
 
+// cancel needs Client.mu.
+func (l *heldLock) cancel() { l.cancelCtx() }
+
 func logIfForgotten(l *Lock) {
-	if l.ctx.Err() == nil {
+	if l.Context().Err() == nil {
 		go l.client.config.Logf("driftlock: the lock %q was forgotten without Unlock; it stays held until Close", l.name)
 	}
 }
@@ -89,6 +94,15 @@ func (l *Lock) Extend() error {
 // StepDown is closed if a node expects this program to fail soon, and another waits. Then finish, and call Unlock.
 func (l *Lock) StepDown() <-chan struct{} { return l.stepDown }
 
+func (l *Lock) shouldStepDown() bool {
+	select {
+	case <-l.stepDown:
+		return true
+	default:
+		return false
+	}
+}
+
 // Token is the fencing token, which rises with every grant. Pass it to the resource that the lock guards.
 func (l *Lock) Token() uint64 {
 	l.client.mu.Lock()
@@ -96,10 +110,41 @@ func (l *Lock) Token() uint64 {
 	return l.hold.token
 }
 
-// Context is cancelled when the lock is lost or released. A timer does that, which may be late; Held is exact.
-func (l *Lock) Context() context.Context { return l.ctx }
+// Context is cancelled when the lock is lost, suspended or released. A timer does that, which may be late; Held is exact.
+// A resumed lock has a new context.
+func (l *Lock) Context() context.Context {
+	l.client.mu.Lock()
+	defer l.client.mu.Unlock()
+	if l.ctx.Err() != nil && localNs() < least(l.hold.untilNs(), l.limitNs) {
+		l.ctx, l.cancelCtx = context.WithCancel(context.Background())
+	}
+	return l.ctx
+}
 
-// Held is true until a node might grant the lock to another client. Once false, it stays false.
+// AwaitResume waits while the lock is suspended. After nil it is held, with the same token.
+// Otherwise the error is ErrLost, or that of the context.
+func (l *Lock) AwaitResume(ctx context.Context) error { return l.awaitRemaining(ctx, 0) }
+
+// awaitRemaining waits until the lock is held for more than `needed`.
+func (l *Lock) awaitRemaining(ctx context.Context, needed time.Duration) error {
+	for l.Remaining() <= needed {
+		if !l.mayResume() {
+			return fmt.Errorf("driftlock: resume %q: %w", l.name, ErrLost)
+		}
+		if sleep(ctx, resumePoll); ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (l *Lock) mayResume() bool {
+	l.client.mu.Lock()
+	defer l.client.mu.Unlock()
+	return l.client.config.ResumeWithin != 0 && !l.hold.hasEnded && localNs() < l.limitNs && !l.client.isClosed.Load()
+}
+
+// Held is true until a node might grant the lock to another client. Once false, only a resumption makes it true.
 func (l *Lock) Held() bool { return l.Remaining() > 0 }
 
 // Remaining is how long the lock is sure to be held without another renewal.
@@ -120,6 +165,8 @@ func (l *Lock) Unlock() error {
 	err := ErrLost
 	if l.Held() {
 		err = l.client.run(context.Background(), &operation{op: opRelease, hold: l.hold}, nil)
+	} else if l.mayResume() {
+		l.client.turn(func() { l.client.core.submit(&operation{op: opRelease, hold: l.hold}) })
 	}
 	if err != nil {
 		return fmt.Errorf("driftlock: unlock %q: %w", l.name, err)

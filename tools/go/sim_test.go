@@ -52,12 +52,13 @@ func newProgram(secret string, n []int64) *program {
 	random, key := rand.New(rand.NewSource(n[1])), clientKey{id: uint64(n[0]), secret: must(hex.DecodeString(secret))}
 	env := &environment{requestSlots: uint8(n[2]), termNs: n[3], lockDelayMs: uint32(n[4]), earlyGrants: n[5] != 0,
 		drift: float64(n[6]) / 1e6, key: func() clientKey { return key }, requestSlotsMax: uint8(n[2] + n[1]&1*4)}
+	env.resumeWithinNs = n[7]
 	env.random = func(count int) []byte {
 		out := make([]byte, count)
 		random.Read(out)
 		return out
 	}
-	for _, word := range n[7:] {
+	for _, word := range n[8:] {
 		env.servers = append(env.servers, ownerAddress(uint64(word), make([]byte, 16), netip.Addr{}))
 	}
 	return &program{newCore(env), map[int64]*operation{}, map[uint64]*hold{}}

@@ -39,7 +39,7 @@ func (c *Client) beginWork(lock *Lock, grace time.Duration, tellToStop func()) (
 		w := &work{lock: lock, graceNs: int64(grace), noticeNs: least(int64(grace), session.termNs/3),
 			tellToStop: tellToStop, ended: make(chan struct{})}
 		// Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock.
-		w.renewalGapNs = greater(greater(session.termNs/3-w.noticeNs, session.termNs/20), pauseNs)
+		w.renewalGapNs = greater(greater(session.termNs/3-w.noticeNs, session.termNs/20), session.leastGapNs())
 		if !c.isClosed.Load() && c.core.env.nowNs < w.stopNs() {
 			begun, c.working, lock.graceNs, session.renewNs = w, append(c.working, w), w.graceNs, 0
 		}
@@ -72,7 +72,6 @@ func (w *work) timeLeft() time.Duration {
 	return time.Duration(least(w.lock.hold.untilNs(), after(w.lock.limitNs, w.graceNs)) - localNs())
 }
 
-// endWork releases the lock.
 func (c *Client) endWork(w *work) {
 	c.turn(func() {
 		c.working = without(c.working, w)
@@ -82,7 +81,6 @@ func (c *Client) endWork(w *work) {
 		}
 	})
 	close(w.ended)
-	w.lock.Unlock() // after an error the lock is lost already, or is released in the background
 }
 
 // stopWork tells all work to stop, and returns that work.

@@ -23,6 +23,7 @@ class Options(NamedTuple):
     lock_delay_ms: int
     early_grants: bool
     description: bytes
+    resume_within_ns: int = 0
 
 
 class Backend(Protocol):

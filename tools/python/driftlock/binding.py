@@ -40,7 +40,7 @@ class Call(ctypes.Structure):
 
 _CALL = POINTER(Call)
 _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
-    "connect": (c_void_p, POINTER(Settings), _CALL),
+    "connect_resuming": (c_void_p, POINTER(Settings), c_int64, _CALL),
     "next": (c_uint64, c_void_p),
     "end": (None, c_void_p),
     "close": (None, c_void_p),
@@ -53,6 +53,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "token": (c_uint64, _CALL, c_int),
     "left_ns": (c_int64, _CALL, c_int),
     "extend": (ctypes.c_bool, _CALL, c_int),
+    "may_resume": (ctypes.c_bool, _CALL, c_int),
     "begin_work": (ctypes.c_bool, _CALL, c_int, c_int64),
     "limit": (None, _CALL, c_int, c_int64),
     "should_step_down": (ctypes.c_bool, _CALL, c_int),
@@ -96,9 +97,9 @@ class Connection:
     pointer: int | None = None
     _library = library
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, resume_within_ns: int = 0) -> None:
         failure = Call()
-        self.pointer = library.connect(settings, failure)
+        self.pointer = library.connect_resuming(settings, resume_within_ns, failure)
         if self.pointer is None:
             outcome, why = library.outcome(failure), failure.text().decode(errors="replace")
             raise NodeSilent(why) if outcome == NO_ANSWER else Refused("a session", Status(outcome), why)

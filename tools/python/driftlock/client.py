@@ -11,7 +11,7 @@ import weakref
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
-from . import election, green, kept, least_hold, split_group, wire
+from . import election, green, kept, least_hold, protocol, split_group, wire
 from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
@@ -53,7 +53,8 @@ class Client:
     lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as in a key file.
     `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round trip; if the
     program dies, others wait for its lease as if it had held the lock. `lazy`: the first call connects, so the
-    client can be made while the service is down, or before a fork.
+    client can be made while the service is down, or before a fork. `resume_within`: seconds, 3600 at most, for which
+    locks are suspended instead of lost if their lease runs out; see Lock.await_resume().
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
     belongs to the process that connected it. `native` tells whether it works through libdriftlock."""
@@ -64,7 +65,7 @@ class Client:
                  name: str | None = None, client_id: int | None = None, key: bytes | None = None,
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
                  description: str = "", encrypt: bool = False, early_grants: bool = False,
-                 lazy: bool = False) -> None:
+                 lazy: bool = False, resume_within: float = 0.0) -> None:
         entry = None
         if servers is None:
             host = host_settings(namespace)
@@ -87,6 +88,9 @@ class Client:
         delay_ms = duration_ns(lock_delay, "lock_delay") // 1_000_000
         if delay_ms > _LOCK_DELAY_MS_MAX:
             raise DriftlockError(f"lock_delay is 60 s at most, not {lock_delay!r}")
+        resume_ns = duration_ns(resume_within, "resume_within")
+        if resume_ns > protocol.RESUME_S_MAX * 10**9:
+            raise DriftlockError(f"resume_within is {protocol.RESUME_S_MAX} s at most, not {resume_within!r}")
         self._process = 0  # the one that has connected
         self._closed = False
         self._connecting = threading.RLock()
@@ -94,7 +98,7 @@ class Client:
         self._leaders: set[election.Candidate] = set()
         self._options = Options(
             servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
-            delay_ms, bool(early_grants), b"")
+            delay_ms, bool(early_grants) and not resume_ns, b"", resume_ns)
         self._description = description
         describe_program(description)  # refuses one that is too long
         if not lazy:

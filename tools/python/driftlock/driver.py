@@ -29,7 +29,7 @@ _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
 _IDLE_NS = 1000 * MS
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
              Status.DENIED: "it requires encryption, which needs the Python package `cryptography`, or libdriftlock",
-             Status.BAD_VERSION: "it is too old to encrypt"}
+             Status.BAD_VERSION: "it is too old to encrypt, or to resume locks: this client needs a newer node"}
 
 
 class Share(weakref.ref[Any]):
@@ -54,6 +54,10 @@ class Share(weakref.ref[Any]):
             return 0
         until_ns = self.acquire.holds[self.index].deadline.until_ns - self.work.notice_ns
         return max(min(until_ns, self.limit_ns - self.work.grace_ns) - clocks.local_ns(), 0)
+
+    def may_resume(self) -> bool:
+        return (self.driver.core.context.settings.resume_within_ns > 0 and not self.is_over and
+                not self.acquire.holds[self.index].has_ended and clocks.local_ns() < self.limit_ns - self.work.grace_ns)
 
     def begin_work(self, grace_ns: int) -> bool:
         self.work = work_of(grace_ns, self.acquire.holds[self.index].place.session.term_ns)

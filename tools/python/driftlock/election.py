@@ -39,9 +39,10 @@ class Candidate:
                     if self._value:
                         lock.set_value(self._value)
                     self._begin(lock)
-                    yield lock
-                    if lock.still_held():
-                        return
+                    while lock.await_resume():
+                        yield lock
+                        if lock.still_held():
+                            return
                 time.sleep(self.end_term())
         finally:
             with contextlib.suppress(DriftlockError):  # lost, or the node is silent: its lease ends by itself
@@ -57,9 +58,10 @@ class Candidate:
                     if self._value:
                         await lock.set_value_async(self._value)
                     self._begin(lock)
-                    yield lock
-                    if lock.still_held():
-                        return
+                    while await lock.await_resume_async():
+                        yield lock
+                        if lock.still_held():
+                            return
                 await asyncio.sleep(self.end_term())
         finally:
             self.end_term()

@@ -23,6 +23,9 @@ class Held(Protocol):
     def left_ns(self) -> int:
         """For how long it is sure to be held."""
 
+    def may_resume(self) -> bool:
+        """Whether left_ns() may be above 0 again after it was 0."""
+
     def extend(self) -> None:
         """Starts the longest hold anew, unless it has ended."""
 
@@ -71,7 +74,7 @@ class Grants:
         grant = self._reentrant.get((name, runner))
         if grant is None or grant.asker is None or not grant.asker.is_calling(runner):
             return None
-        return grant if grant.hold.left_ns() > 0 else None
+        return grant if grant.hold.left_ns() > 0 or grant.hold.may_resume() else None
 
     def join(self, grant: Grant, lock: Any, mode: Mode) -> bool:
         """Adds a further Lock. False if the release of the grant has begun."""

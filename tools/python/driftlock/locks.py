@@ -1,8 +1,10 @@
 """Lock and Locks: what a program holds."""
 
+import asyncio
 import os
 import contextlib
 import logging
+import time
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
@@ -15,6 +17,7 @@ from .wire import Mode, Op
 # A program that has not configured logging prints nothing about its locks.
 _LOG = logging.getLogger("driftlock.locks")
 _LOG.addHandler(logging.NullHandler())
+_RESUME_POLL_S = 0.002
 
 
 class Residuals(NamedTuple):
@@ -30,6 +33,7 @@ class Lock:
     closed."""
 
     yields = False  # of a leader: a request to step down, or a close, makes still_held() false
+    _is_suspended = False  # a leader stays so until await_resume(), or its election would take it to be done
 
     def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
         self._client, self.key = client, key
@@ -45,22 +49,41 @@ class Lock:
 
     def _left_ns(self) -> int:
         grant = self._grant
-        left_ns = 0 if self._over or grant is None or grant.process != os.getpid() else grant.hold.left_ns()
-        if left_ns == 0 and not self._over and grant is not None and self._client._is_open():
-            _LOG.warning("the lock %r with token %d is lost", self.key, grant.hold.token)
-        if self.yields and (self.should_step_down() or not self._client._is_open()):
-            left_ns = 0
-        if left_ns == 0:
+        if self._over or grant is None or grant.process != os.getpid():
             self._over = True
-        return left_ns
+            return 0
+        left_ns = grant.hold.left_ns()
+        if left_ns == 0:
+            self._is_suspended = self.yields
+            self._over = not grant.hold.may_resume() or self._over
+            if self._over and self._client._is_open():
+                _LOG.warning("the lock %r with token %d is lost", self.key, grant.hold.token)
+        if self.yields and (self.should_step_down() or not self._client._is_open()):
+            self._over = True
+        return 0 if self._over or self._is_suspended else left_ns
 
     def _begin_work(self, grace_ns: int) -> bool:
         self.yields = True
         return self._grant is not None and self._grant.hold.begin_work(grace_ns) and self.still_held()
 
     def still_held(self) -> bool:
-        """Sure to be held now. Once false, never true again."""
+        """Sure to be held now. Once false, it is true again only if the lock is resumed."""
         return self._left_ns() > 0
+
+    def await_resume(self) -> bool:
+        """Waits while the lock is suspended. True if it is held, with the same token; false if it is lost."""
+        while self._stays_suspended():
+            time.sleep(_RESUME_POLL_S)
+        return not self._over
+
+    async def await_resume_async(self) -> bool:
+        while self._stays_suspended():
+            await asyncio.sleep(_RESUME_POLL_S)
+        return not self._over
+
+    def _stays_suspended(self) -> bool:
+        self._is_suspended = False
+        return not self.still_held() and not self._over
 
     def remaining(self) -> float:
         """Seconds for which it is sure to be held without another renewal."""

@@ -43,6 +43,9 @@ class _Hold:
     def left_ns(self) -> int:
         return library.left_ns(self.call, self.index) if self.call.call else 0
 
+    def may_resume(self) -> bool:
+        return library.may_resume(self.call, self.index) if self.call.call else False
+
     def extend(self) -> None:
         if self.call.call:
             library.extend(self.call, self.index)
@@ -105,7 +108,7 @@ class NativeBackend:
         self._connection = Connection(Settings(
             options.servers.encode(), bytes(key.key), os.fsencode(key.path or ""), options.description, key.client_id,
             options.term_ns, min(options.patience_ns, 1 << 62), options.lock_delay_ms, options.namespace, key.encrypt,
-            options.early_grants))
+            options.early_grants), options.resume_within_ns)
 
     def end(self) -> None:
         self._connection.end()

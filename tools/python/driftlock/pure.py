@@ -43,7 +43,7 @@ class PureBackend:
             KeyShare(bytes(32))  # raises here if the package `cryptography` is missing
         self._driver = Driver(options.servers, options.key, Settings(
             options.term_ns, options.lock_delay_ms, options.early_grants, options.description, drift=clocks.RATE_ERROR,
-            namespace=options.namespace))
+            namespace=options.namespace, resume_within_ns=options.resume_within_ns))
         try:
             if not self._driver.opened.wait(options.patience_ns / 1e9):
                 raise NodeSilent(f"{self._driver.trouble()} (waited {options.patience_ns / 1e9:g} s)")

@@ -171,10 +171,10 @@ def word_of(endpoint):
     return int.from_bytes(bytes(int(part) for part in endpoint[0].split(".")), "big") << 16 | endpoint[1]
 
 
-def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0, namespace=0):
+def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0, namespace=0, resume_root=0):
     return protocol.OpenRequest(flags=protocol.HEARS_LOSSES, slots=slots, lock_delay_ms=lock_delay_ms,
                                 client_nonce=client_nonce, cookie=cookie, term_ns=term_ns,
-                                namespace_id=namespace).pack()
+                                namespace_id=namespace, resume_root=resume_root).pack()
 
 
 def datagram(key, records, *, session_id, nonce, time_ns, epoch=0, stamp_source=0):

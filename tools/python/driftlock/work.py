@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from .core.context import MS, NEVER
+from .core.context import MS, NEVER, least_gap_ns
 
 _LAST_ANSWER_NS = 750 * MS  # a node may hold a grant back for 500 ms, until the lease is on disk
 
@@ -19,7 +19,7 @@ NO_WORK = Work()
 def work_of(grace_ns: int, term_ns: int) -> Work:
     """Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock."""
     notice_ns = min(grace_ns, term_ns // 3)
-    return Work(grace_ns, notice_ns, max(term_ns // 3 - notice_ns, term_ns // 20, 20 * MS))
+    return Work(grace_ns, notice_ns, max(term_ns // 3 - notice_ns, term_ns // 20, least_gap_ns(term_ns)))
 
 
 def patience_after(wait_ns: int, patience_ns: int) -> int:

@@ -1,14 +1,21 @@
 """What all parts of a core share: its settings, the time, and its output."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ..addresses import Endpoint
 from ..keys import ClientKey
+from ..protocol import RESUME_UNIT_MS
 
 MS = 1_000_000
 NEVER = (1 << 63) - 1
+
+
+def least_gap_ns(term_ns: int) -> int:
+    """The least time between two renewals, or two repeats of a request."""
+    return min(max(term_ns // 5, MS), 20 * MS)
 
 
 class Settings(NamedTuple):
@@ -19,6 +26,20 @@ class Settings(NamedTuple):
     request_slots: int = 16
     drift: float = 1e-3  # bounds the rate error of the local clock
     namespace: int = 0  # whose longest hold applies
+    resume_within_ns: int = 0
+
+    def resume_root(self) -> int:
+        return math.ceil(math.sqrt(self.resume_within_ns / (RESUME_UNIT_MS * MS)))
+
+    def lost_at_ns(self, until_ns: int) -> int:
+        """The local time at which a hold with this deadline is lost."""
+        return until_ns + int(self.resume_within_ns / (1 + self.drift))
+
+    def hurried(self, delay_ns: int) -> int:
+        """A suspended holder must be back soon after an outage, so its client backs off less."""
+        if not self.resume_within_ns:
+            return delay_ns
+        return min(delay_ns, max((self.term_ns or NEVER) // 5, 2 * MS), 100 * MS)
 
 
 @dataclass(slots=True)

@@ -1,7 +1,8 @@
 """Holds: the locks that a client holds, and the lease under which it holds each.
 
 An attached hold shares its session's deadline, and costs nothing. A hold becomes loose if its session ends or its slot
-moves. It then keeps the deadline that it had, until the slot's owner has answered its reclaim.
+moves. It then keeps the deadline that it had, until the slot's owner has answered its reclaim. A loose hold that is
+past its deadline is suspended, if the client may resume.
 
 Invariant: no answer extends a hold unless the client has a map at least as new, by which the hold has not moved."""
 
@@ -102,7 +103,8 @@ class Holds:
         deadline.until_ns = min(deadline.until_ns, session.lease.until_ns)
         if deadline.until_ns <= self._context.now_ns:
             for hold in list(holds):
-                self.lose(hold)
+                self._detach(hold)
+                self._settle(hold)
         if session.map_version <= self._router.map.version:
             deadline.until_ns = session.lease.until_ns
 
@@ -151,12 +153,15 @@ class Holds:
     def _settle(self, hold: Hold) -> None:
         """Takes the next step for a loose hold."""
         place, slot = hold.place, hold.claim.slot
-        if hold.deadline.until_ns <= self._context.now_ns:
+        lost_at_ns = self._context.settings.lost_at_ns(hold.deadline.until_ns)
+        if lost_at_ns <= self._context.now_ns:
             return self.lose(hold)
+        is_suspended = hold.deadline.until_ns <= self._context.now_ns
+        hold.was_shown |= is_suspended  # only a reclaim resumes it, and a node may keep it without a session
         has_stayed = self.has_stayed(hold)
         if has_stayed and place.session.map_version <= self._router.map.version:
             return self._attach(hold)
-        self.due_ns = min(self.due_ns, hold.deadline.until_ns)
+        self.due_ns = min(self.due_ns, lost_at_ns if is_suspended else hold.deadline.until_ns)
         self._reclaims.send_to(None if has_stayed else self._router.owner_of(slot), hold)
 
     # -- reclaims.Outcomes
@@ -164,10 +169,11 @@ class Holds:
     def check_by(self, at_ns: int) -> None:
         self.due_ns = min(self.due_ns, at_ns)
 
-    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline) -> None:
+    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline, resumes: bool) -> None:
+        until_ns = self._context.settings.lost_at_ns(hold.deadline.until_ns) if resumes else hold.deadline.until_ns
         if hold.has_ended:
             self._on_lost(hold, True)
-        elif hold.deadline.until_ns > self._context.now_ns and not self._has_moved(hold.claim.slot, place):
+        elif until_ns > self._context.now_ns and not self._has_moved(hold.claim.slot, place):
             hold.place, hold.was_shown, hold.deadline = place, False, deadline
             self._settle(hold)
         else:

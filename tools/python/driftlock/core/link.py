@@ -140,12 +140,13 @@ class Link:
         self.check_lease()
 
     def _take_opening(self, outcome: Opened | Status) -> None:
-        now_ns, self._opening = self._context.now_ns, None
+        now_ns, hurried, self._opening = self._context.now_ns, self._context.settings.hurried, None
         if isinstance(outcome, Status):
             self.refusal = outcome
-            self._may_open_ns = now_ns + min(_REFUSED_MIN_NS + (now_ns - self._opening_since_ns) // 8, _REFUSED_MAX_NS)
+            pause_ns = min(_REFUSED_MIN_NS + (now_ns - self._opening_since_ns) // 8, _REFUSED_MAX_NS)
+            self._may_open_ns = now_ns + (hurried(pause_ns) if outcome == Status.NOT_READY else pause_ns)
         elif self.session and self.session.epoch == outcome.epoch:
-            self._may_open_ns = now_ns + _REFUSED_MAX_NS  # no restart: an unsigned error must cost no lock
+            self._may_open_ns = now_ns + hurried(_REFUSED_MAX_NS)  # no restart: an unsigned error must cost no lock
         else:
             if self.session:
                 self._end(self.session)

@@ -38,13 +38,13 @@ class Opening:
     def send(self, address: Endpoint) -> None:
         context, settings, nonce = self._context, self._context.settings, self._context.nonce()
         record = wire.open_request(settings.request_slots, self._nonce, self._cookie, settings.term_ns,
-                                   settings.lock_delay_ms, settings.namespace)
+                                   settings.lock_delay_ms, settings.namespace, settings.resume_root())
         if self._share:
             record = wire.with_public_key(record, self._share.public_key, protocol.OFFERS_AES_GCM)
         context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
                                                          stamp_source=protocol.STEP_UNIT,
                                                          nonce=nonce, time_ns=context.tai_ns)))
-        self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + _RETRY_NS
+        self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + settings.hurried(_RETRY_NS)
 
     def receive(self, nonce: int, data: bytes) -> Opened | Status | None:
         """A Status is a refusal. None: the handshake goes on."""
@@ -84,4 +84,6 @@ class Opening:
             return Status.CLOCK_LOST
         if reply.slots < 2:  # one is kept for renewals
             return Status.BAD_REQUEST
+        if self._context.settings.resume_within_ns and not reply.features & protocol.RESUMES_HOLDS:
+            return Status.BAD_VERSION
         return Status.BAD_VERSION if self._share and not reply.features & protocol.ENCRYPTS else Status.OK

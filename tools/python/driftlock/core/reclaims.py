@@ -20,8 +20,8 @@ class Outcomes(Protocol):
     def check_by(self, at_ns: int) -> None:
         """The deadline of some holds was lowered."""
 
-    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline) -> None:
-        """A node has the hold, which may have ended meanwhile."""
+    def reclaimed(self, hold: Hold, place: Place, deadline: Deadline, resumes: bool) -> None:
+        """A node has the hold, which may have ended meanwhile. If it `resumes`, nobody else has had the lock."""
 
     def retry(self) -> None:
         """Some loose holds have no reclaim any more."""
@@ -36,6 +36,7 @@ class _Batch:
         self.holds: dict[Hold, None] = {}  # not withdrawn
         self.sent: list[Hold] = []
         self.room = _BATCH_BYTES
+        self.resumes = False
 
 
 class Reclaims:
@@ -84,7 +85,9 @@ class Reclaims:
         if len(batch.holds) > 1 and not session.features & protocol.RECLAIMS_MANY:
             self._split(batch)
             return None
-        batch.sent = [hold for hold in batch.holds if hold.deadline.until_ns > now_ns]
+        batch.sent = [hold for hold in batch.holds if self._context.settings.lost_at_ns(hold.deadline.until_ns) > now_ns]
+        batch.resumes = any(hold.deadline.until_ns <= now_ns for hold in batch.sent)
+        flags = protocol.RESUMES if batch.resumes else 0
         # If its answer is lost, the node keeps a hold for one term. The former lease may be longer.
         kept = Deadline(now_ns + int(session.term_ns / (1 + self._context.settings.drift)))
         self._outcomes.check_by(kept.until_ns)
@@ -95,8 +98,8 @@ class Reclaims:
         batch.call.on_answer = lambda _, reply: self._answered(batch, reply, slot_map)
         if len(batch.sent) == 1:
             hold = batch.sent[0]
-            return {**hold.claim.fields(), "token": hold.token, "ticket": hold.ticket}
-        return {"text": b"".join(map(_entry, batch.sent))} if batch.sent else None
+            return {**hold.claim.fields(), "token": hold.token, "ticket": hold.ticket, "flags": flags}
+        return {"flags": flags, "text": b"".join(map(_entry, batch.sent))} if batch.sent else None
 
     def _answered(self, batch: _Batch, reply: Reply, asked_under: SlotMap) -> None:
         is_single, session = len(batch.sent) == 1, batch.link.session
@@ -109,7 +112,8 @@ class Reclaims:
                     batch.holds.pop(hold, None)
                     hold.ticket = reply.ticket if is_single else hold.ticket
                     epoch = asked_under.epochs[hold.claim.slot] if reply.map_version >= asked_under.version else 0
-                    self._outcomes.reclaimed(hold, Place(batch.link, session, reply.map_version, epoch), deadline)
+                    place = Place(batch.link, session, reply.map_version, epoch)
+                    self._outcomes.reclaimed(hold, place, deadline, batch.resumes)
         if batch.holds and reply.status in _MAY_SUCCEED_LATER:
             self._outcomes.retry()
         elif is_single:

@@ -10,7 +10,7 @@ from .. import protocol, wire
 from ..addresses import Endpoint
 from ..wire import NO_SLOT, Kind, Op, Reply, Status
 from .call import MAY_WAIT, NEW_WORK, Call, Fields
-from .context import MS, NEVER, Context
+from .context import MS, NEVER, Context, least_gap_ns
 from .opening import Opened
 
 _OWN_SLOT = 0  # for renewals, cancels and the close, which must never wait for other calls
@@ -108,7 +108,7 @@ class Session:
     def _transmit(self, address: Endpoint, calls: list[Call]) -> None:
         calls.sort(key=lambda call: call.op in NEW_WORK)  # the node ranks an encrypted datagram by its first record
         context, nonce = self._context, self._context.nonce()
-        longest_ns = min(_LAST_RETRY_NS, max(self.term_ns // 10, _PAUSE_NS))
+        longest_ns = min(_LAST_RETRY_NS, max(self.term_ns // 10, least_gap_ns(self.term_ns)))
         for call in calls:
             call.due_ns = context.now_ns + min(call.retry_ns, longest_ns) * (384 + nonce % 256) // 512
             call.retry_ns = min(2 * call.retry_ns, _LAST_RETRY_NS)
@@ -160,7 +160,7 @@ class Session:
             return True
         if call.op == Op.CLOSE or status in (Status.NO_SESSION, Status.SESSION_ENDED) or (
                 status in _OUT_OF_STEP and call.op != Op.CANCEL):
-            self.lease.until_ns = 0
+            self.lease.until_ns = min(self.lease.until_ns, self._context.now_ns)
             return False
         if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, *MAY_WAIT):
             self.lease.extend(reply.lease_end_ns)
@@ -186,7 +186,7 @@ class Session:
 
     def _next_renewal(self, part: int) -> int:
         now_ns = self._context.now_ns
-        return now_ns + max(min(self.term_ns, self.lease.until_ns - now_ns) // part, _PAUSE_NS)
+        return now_ns + max(min(self.term_ns, self.lease.until_ns - now_ns) // part, least_gap_ns(self.term_ns))
 
     def _renew_now(self) -> None:
         self._renew_ns = 0
