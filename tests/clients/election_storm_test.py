@@ -34,7 +34,7 @@ class Storm:
         who = f"{LOCK}/{client}.{next(self.numbers)}"
         before = "setpriv", f"--regid={group_of(client)}", "--clear-groups"
         worker = self.workers[who] = Worker(self.service, self.journal, client, before)
-        worker.say("open", who, SERVERS, 0, 0)
+        worker.say("open", who, SERVERS, 0, 0, 0)
         self.journal.expect(who, "opened")
         worker.say("lead", who, LOCK, self.draw.choice([STEP_MS_MAX, self.draw.randrange(STEP_MS_MAX)]), 0, 0, 0)
 

@@ -66,8 +66,8 @@ class Cell:
     def use_own_process(self, *before):
         self.worker = Worker(self.service, self.journal, self.worker.client, before)
 
-    def open(self, term=0, timeout=60_000):
-        self.worker.say("open", self.who, self.path.address, term, timeout)
+    def open(self, term=0, timeout=60_000, resume_within=0):
+        self.worker.say("open", self.who, self.path.address, term, timeout, resume_within)
         self.expect("opened")
 
     def lead(self, step, grace=0, hold_max=0, closes=0):
@@ -114,6 +114,44 @@ def leader_outlasts_an_outage(cell):
     time.sleep(8)
     cell.path.is_cut = False
     assert not cell.journal.count(cell.who, "told"), "it was told to stop"
+
+
+def suspend_leader(cell):
+    """Returns its token. The command freezes its job; in a library the leader is told to stop."""
+    cell.open(term=3000, resume_within=LONG)
+    cell.lead(step=0)
+    token = cell.rival.query(cell.lock).token
+    cell.path.is_cut = True
+    until("it is suspended", lambda: not cell.rival.query(cell.lock).lease_end_ns)
+    if cell.worker.client == "command":
+        cell.journal.add(cell.who, "end")
+    cell.expect("end")
+    return token
+
+
+def suspended_leader_resumes(cell):
+    token = suspend_leader(cell)
+    cell.path.is_cut = False
+    until("it is resumed", lambda: cell.rival.query(cell.lock).lease_end_ns)
+    if cell.worker.client != "command":
+        cell.expect("begin", 2)
+    assert cell.rival.query(cell.lock).token == token
+
+
+def suspended_leader_is_replaced(cell):
+    token = suspend_leader(cell)
+    cell.succeed()
+    cell.path.is_cut = False
+    cell.expect("begin", 2)
+    assert cell.rival.query(cell.lock).token > token
+
+
+def close_ends_a_suspension(cell):
+    suspend_leader(cell)
+    cell.close()
+    cell.expect("over")
+    cell.expect("closed")
+    cell.succeed()
 
 
 def close_gives_the_whole_grace(cell):
@@ -226,11 +264,19 @@ ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
 
 
 def case_table(service):
+    play_rounds(service, ROUNDS, limits__kept_max=1)
+
+
+def case_resuming(service):
+    play_rounds(service, [(suspended_leader_resumes, suspended_leader_is_replaced, close_ends_a_suspension)])
+
+
+def play_rounds(service, rounds, **settings):
     clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
     for client in clients:
         program(client)
     # A predictor that acts would ask for renewals, and so hide a leader that renews too late.
-    service.start(lease__term_max_ms=LONG, limits__kept_max=1, predict__mode="shadow")
+    service.start(lease__term_max_ms=LONG, predict__mode="shadow", **settings)
     service.start_agent()
     os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
     journal, rival = Journal(service), service.client(term=60, patience=60)
@@ -247,7 +293,7 @@ def case_table(service):
 
     failures = []
     print(" " * 32, *(f"{client:6}" for client in clients))
-    for scenarios in ROUNDS:
+    for scenarios in rounds:
         if wait_covers_a_full_table in scenarios:
             rival.lock("filler", hold_min=7).release()
         with concurrent.futures.ThreadPoolExecutor(len(scenarios) * len(workers)) as pool:

@@ -2,7 +2,7 @@
 
 A program reads commands from its input. ID names one of its clients, and times are in milliseconds (0: the default).
 
-    open ID SERVER TERM TIMEOUT             connects with the server, the key and namespace 0 named in code: `opened`
+    open ID SERVER TERM TIMEOUT RESUME      connects with the server, the key and namespace 0 named in code: `opened`
     lead ID LOCK STEP GRACE HOLD_MAX CLOSES takes part in an election. A leader says `begin`, closes its client if
                                             CLOSES is 1, says `told` once it must stop, finishes its step, and says
                                             `end`. `over` is the end of the election

@@ -17,6 +17,8 @@ export interface ClientOptions {
   timeout?: number;
   /** How long locks stay taken after the lease has expired, up to 60,000. */
   lockDelay?: number;
+  /** If a lease runs out, its locks are suspended for up to this time, an hour at most. See `Lock.awaitResume`. */
+  resumeWithin?: number;
   /** Up to 200 bytes for people who ask who has a lock. */
   description?: string;
   earlyGrants?: boolean;
@@ -65,12 +67,14 @@ export interface Lock extends AsyncDisposable {
   readonly token: bigint;
   /** False from the moment at which a node might grant the lock to another client. */
   readonly held: boolean;
-  /** Aborts when the lock is lost or released, or when its callback must stop. */
+  /** Aborts when the lock is lost, suspended or released, or when its callback must stop. A resumed lock has a new one. */
   readonly signal: AbortSignal;
   /** How long the lock is sure to be held without another renewal. */
   readonly remaining: number;
   /** Whether a node expects this program to fail soon, and another client waits. */
   readonly shouldStepDown: boolean;
+  /** Waits while the lock is suspended. True if it is held, with the same token; false if it is lost. */
+  awaitResume(): Promise<boolean>;
   /** Starts `holdMax` anew. False if the lock is lost. */
   extend(): boolean;
   /** Keeps the lock taken for this time, whatever becomes of the program. Gives its handle. */

@@ -40,7 +40,7 @@ final class Worker {
 
   private void open() {
     CLIENTS.put(words[1], Client.builder().server(words[2]).keyFile(Path.of(System.getenv("DRIFTLOCK_KEY_FILE")))
-        .namespace(0).term(time(0)).timeout(time(1)).connect());
+        .namespace(0).term(time(0)).timeout(time(1)).resumeWithin(time(2)).connect());
     say("opened");
   }
 

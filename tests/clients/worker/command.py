@@ -41,7 +41,8 @@ def close(who):
 
 for verb, who, *rest in map(str.split, sys.stdin):
     if verb == "open":
-        options[who] = ["--server", rest[0], "--namespace", "0", *times(term=rest[1], timeout=rest[2])]
+        options[who] = ["--server", rest[0], "--namespace", "0",
+                        *times(term=rest[1], timeout=rest[2], resume_within=rest[3])]
         say(who, "opened")
     elif verb == "lead":
         lock, step, grace, hold_max, closes = rest

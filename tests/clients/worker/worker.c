@@ -59,7 +59,8 @@ static void obey(Command* command) {
                                        .server = command->text,
                                        .key_file = getenv("DRIFTLOCK_KEY_FILE"),
                                        .term_ns = command->numbers[0] * kMillisecondNs,
-                                       .timeout_ns = command->numbers[1] * kMillisecondNs};
+                                       .timeout_ns = command->numbers[1] * kMillisecondNs,
+                                       .resume_within_ns = command->numbers[2] * kMillisecondNs};
     if (driftlock_connect(&options, &command->client) == DRIFTLOCK_OK) say(command, "opened");
     known->data = command->client;
   } else if (strcmp(command->verb, "wait") == 0) {

@@ -51,7 +51,8 @@ int main() {
       services[command.who] = driftlock::connect({.server = command.text,
                                                   .key_file = std::getenv("DRIFTLOCK_KEY_FILE"),
                                                   .term = command.time(0),
-                                                  .timeout = command.time(1)},
+                                                  .timeout = command.time(1),
+                                                  .resume_within = command.time(2)},
                                                  error);
       if (!error) command.say("opened");
     } else if (command.verb == "wait") {

@@ -70,7 +70,8 @@ func main() {
 			continue
 		}
 		client, err := driftlock.Connect(context.Background(), driftlock.Config{
-			Servers: c.text, KeyFile: os.Getenv("DRIFTLOCK_KEY_FILE"), Term: c.times[0], Timeout: c.times[1]})
+			Servers: c.text, KeyFile: os.Getenv("DRIFTLOCK_KEY_FILE"), Term: c.times[0], Timeout: c.times[1],
+			ResumeWithin: c.times[2]})
 		if err != nil {
 			log.Fatal(err)
 		}

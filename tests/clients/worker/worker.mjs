@@ -7,8 +7,8 @@ import { LockManager } from "../../../tools/node/index.mjs";
 const managers = new Map();
 
 const commands = {
-  async open(who, server, term, timeout) {
-    managers.set(who, new LockManager({ server, keyFile: process.env.DRIFTLOCK_KEY_FILE, namespace: 0, term, timeout }));
+  async open(who, server, term, timeout, resumeWithin) {
+    managers.set(who, new LockManager({ server, keyFile: process.env.DRIFTLOCK_KEY_FILE, namespace: 0, term, timeout, resumeWithin }));
     await managers.get(who).state(who);
     console.log(who, "opened");
   },

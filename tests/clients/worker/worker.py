@@ -20,9 +20,9 @@ def given(**named):
     return {name: value for name, value in named.items() if value}
 
 
-def connect(who, server, term, timeout):
+def connect(who, server, term, timeout, resume_within):
     clients[who] = driftlock.Client(server, key_file=os.environ["DRIFTLOCK_KEY_FILE"],
-                                    **given(term=term, patience=timeout))
+                                    **given(term=term, patience=timeout, resume_within=resume_within))
     say(who, "opened")
 
 

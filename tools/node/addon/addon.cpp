@@ -89,6 +89,7 @@ napi_value connect(Arguments& given) {
   options.term_ns = given.take_duration_ns();
   options.timeout_ns = given.take_duration_ns();
   options.lock_delay_ms = given.take_integer<std::uint32_t>();
+  options.resume_within_ns = given.take_duration_ns();
   options.early_grants = given.take_integer<int>();
   return in_thread(given, [=]() mutable {
     options.server = null_if_empty(server);
@@ -213,6 +214,14 @@ napi_value token(Arguments& given) {
 
 napi_value is_held(Arguments& given) {
   return given.boolean(driftlock_still_held(take_lock(given)) != 0);
+}
+
+napi_value is_lost(Arguments& given) {
+  return given.boolean(driftlock_state(take_lock(given)) == DRIFTLOCK_LOST);
+}
+
+napi_value try_resume(Arguments& given) {
+  return given.boolean(driftlock_await_resume(take_lock(given), 0) == DRIFTLOCK_OK);
 }
 
 napi_value remaining_ms(Arguments& given) {
@@ -379,6 +388,8 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   add<release>(env, exports, "release");
   add<token>(env, exports, "token");
   add<is_held>(env, exports, "isHeld");
+  add<is_lost>(env, exports, "isLost");
+  add<try_resume>(env, exports, "tryResume");
   add<remaining_ms>(env, exports, "remainingMs");
   add<should_step_down>(env, exports, "shouldStepDown");
   add<extend>(env, exports, "extend");

@@ -7,7 +7,7 @@ export interface Addon {
   start(deliver: (call: number, outcome: string, result: unknown) => void): void;
   keepAlive(isNeeded: number): void;
   connect(call: number, server: string, keyFile: string, description: string, clientId: bigint, namespace: number,
-    term: number, timeout: number, lockDelay: number, earlyGrants: number): void;
+    term: number, timeout: number, lockDelay: number, resumeWithin: number, earlyGrants: number): void;
   close(call: number, session: Session): void;
   acquire(call: number, session: Session, name: string, mode: number, permits: number, size: number, wait: number,
     holdMin: number, holdMax: number, standsBy: number, resizes: number): bigint;
@@ -20,6 +20,8 @@ export interface Addon {
   release(call: number, hold: Hold): void;
   token(hold: Hold): bigint;
   isHeld(hold: Hold): boolean;
+  isLost(hold: Hold): boolean;
+  tryResume(hold: Hold): boolean;
   remainingMs(hold: Hold): number;
   shouldStepDown(hold: Hold): boolean;
   extend(hold: Hold): boolean;

@@ -140,6 +140,7 @@ function clientSettings(options) {
     term: duration("term", given.term),
     timeout: duration("timeout", given.timeout),
     lockDelay: integer("lockDelay", given.lockDelay ?? 0, 0, LOCK_DELAY_MAX),
+    resumeWithin: duration("resumeWithin", given.resumeWithin),
     earlyGrants: Boolean(given.earlyGrants),
     reportHeap: given.reportHeap ?? true,
   };

@@ -9,6 +9,23 @@ const PAUSE_MS = 250;
 const FINAL = ["closed", "invalid", "denied", "bad_request", "bad_version", "mode_conflict"];
 
 /**
+ * Gives no result if the leader was told to stop.
+ * @template T
+ * @param {Lock} lock
+ * @param {(lock: Lock) => T} callback
+ */
+async function work(lock, callback) {
+  try {
+    const result = await callback(lock);
+    return lock.held ? { result } : undefined;
+  } catch (error) {
+    // If the lock's signal aborts a call, the error is the signal's reason, or has it as its cause.
+    if (!lock.held && [error, /** @type {Error} */ (error)?.cause].includes(lock.signal.reason)) return undefined;
+    throw error;
+  }
+}
+
+/**
  * One term of office. It gives no result if the candidate is to compete again.
  * @template T
  * @param {Lock} lock
@@ -22,12 +39,10 @@ async function serve(lock, { signal, value }, callback) {
     if (value && !(await lock.setValue(value).then(() => true, pauseUnlessFinal))) return undefined;
     if (signal?.aborted) return undefined;
     if (!Lock.beginWork(lock)) return await sleep(PAUSE_MS, undefined);
-    const result = await callback(lock);
-    return lock.held ? { result } : undefined;
-  } catch (error) {
-    // If the lock's signal aborts a call, the error is the signal's reason, or has it as its cause.
-    if (!lock.held && [error, /** @type {Error} */ (error)?.cause].includes(lock.signal.reason)) return undefined;
-    throw error;
+    for (;;) {
+      const ended = await work(lock, callback);
+      if (ended || !(await lock.awaitResume())) return ended;
+    }
   } finally {
     signal?.removeEventListener("abort", resign);
     await lock.release().catch(() => {});

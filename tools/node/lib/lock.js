@@ -1,11 +1,13 @@
 // A granted lock. The library decides whether it is held; a timer only turns that into a signal.
 "use strict";
+const { setTimeout: sleep } = require("node:timers/promises");
 const check = require("./arguments.js");
 const { addon, ask, askInThread } = require("./calls.js");
 const { LockError, hasCode } = require("./errors.js");
 
 // A revocation or a failover can end a hold before its lease.
 const CHECK_EVERY_MS = 100;
+const RESUME_POLL_MS = 2;
 // Before Node.js 18.18, compilers use this symbol for `await using`.
 /** @type {typeof Symbol.asyncDispose} */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
@@ -24,7 +26,7 @@ const unreleased = new Set();
 /** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string}>} */
 const forgotten = new FinalizationRegistry(({ hold, name }) => {
   if (!unreleased.has(hold)) return;
-  if (addon.isHeld(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
+  if (!addon.isLost(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
   else unreleased.delete(hold);
 });
 
@@ -80,12 +82,22 @@ class Lock {
   get held() {
     if (this.#reason !== undefined || this.#released) return false;
     if (this.#owner.closed) this.#end(this.#owner.closed);
-    else if (!addon.isHeld(this.#hold)) this.#end(this.#request.standsBy && this.shouldStepDown ? this.#steppedDown() : this.#lost());
-    return this.#reason === undefined;
+    else if (addon.isHeld(this.#hold)) return true;
+    else if (!addon.isLost(this.#hold)) this.#abort(this.#suspended());
+    else this.#end(this.#request.standsBy && this.shouldStepDown ? this.#steppedDown() : this.#lost());
+    return false;
+  }
+
+  async awaitResume() {
+    while (!this.held) {
+      if (this.#reason !== undefined || this.#released) return false;
+      if (!addon.tryResume(this.#hold)) await sleep(RESUME_POLL_MS);
+    }
+    return true;
   }
 
   get signal() {
-    if (!this.#ended) {
+    if (!this.#ended || (this.#ended.signal.aborted && this.held)) {
       this.#ended = new AbortController();
       if (this.#reason !== undefined) this.#ended.abort(this.#reason);
       else if (this.#released) this.#ended.abort(this.#wasReleased());
@@ -240,13 +252,23 @@ class Lock {
   #end(reason) {
     if (this.#reason !== undefined) return;
     this.#reason = reason;
+    this.#abort(reason);
+  }
+
+  /** @param {unknown} reason */
+  #abort(reason) {
     clearTimeout(this.#timer);
+    this.#timer = undefined;
     this.#owner.watched.delete(this);
     this.#ended?.abort(reason);
   }
 
   #lost() {
     return new LockError("lost", `the lock ${this.name} with token ${this.#token} was lost`);
+  }
+
+  #suspended() {
+    return new LockError("suspended", `the lock ${this.name} with token ${this.#token} is suspended`);
   }
 
   #steppedDown() {

@@ -167,10 +167,10 @@ class LockManager {
   #connect() {
     if (this.#closed) return Promise.reject(closedError());
     if (!this.#session) {
-      const { server, keyFile, description, clientId, namespace, term, timeout, lockDelay, earlyGrants } = this.#settings;
+      const { server, keyFile, description, clientId, namespace, term, timeout, lockDelay, resumeWithin, earlyGrants } = this.#settings;
       if (this.#settings.reportHeap) startHeapReports();
       this.#session = ask((call) =>
-        addon.connect(call, server, keyFile, description, clientId, namespace, term, timeout, lockDelay, Number(earlyGrants)),
+        addon.connect(call, server, keyFile, description, clientId, namespace, term, timeout, lockDelay, resumeWithin, Number(earlyGrants)),
       );
       this.#session.catch(() => (this.#session = undefined));
     }

@@ -57,13 +57,14 @@ fn main() -> Result<()> {
     for line in io::stdin().lines() {
         let command = Command(line.unwrap().split(' ').map(String::from).collect());
         if command.0[0] == "open" {
-            let client = Client::connect(&Config {
+            let config = Config {
                 server: command.0[2].clone(),
                 key_file: env::var("DRIFTLOCK_KEY_FILE").unwrap().into(),
                 term: command.time(0),
                 timeout: command.time(1),
                 ..Config::default()
-            })?;
+            };
+            let client = Client::connect_resuming(&config, command.time(2))?;
             clients.insert(command.0[1].clone(), client);
             command.say("opened");
         } else {

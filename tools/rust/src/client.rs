@@ -66,15 +66,21 @@ impl Client {
 
     /// Opens a session, blocking.
     pub fn connect(config: &Config) -> Result<Self> {
-        Self::new(config, false)
+        Self::new(config, false, Duration::ZERO)
+    }
+
+    /// Like [`Client::connect`]. If a lease runs out, its locks are suspended for up to `within`
+    /// instead of lost; an hour at most. See [`Lock::await_resume`].
+    pub fn connect_resuming(config: &Config, within: Duration) -> Result<Self> {
+        Self::new(config, false, within)
     }
 
     /// Like [`Client::connect`], but succeeds while no node answers. Later calls wait for one.
     pub fn connect_lazy(config: &Config) -> Result<Self> {
-        Self::new(config, true)
+        Self::new(config, true, Duration::ZERO)
     }
 
-    fn new(config: &Config, lazy: bool) -> Result<Self> {
+    fn new(config: &Config, lazy: bool, resume_within: Duration) -> Result<Self> {
         let server = c_string("server", config.server.as_bytes())?;
         let key_file = c_string("key_file", config.key_file.as_os_str().as_bytes())?;
         let description = c_string("description", config.description.as_bytes())?;
@@ -98,6 +104,8 @@ impl Client {
             use_environment: (or_null(&server).is_null() || or_null(&key_file).is_null()).into(),
             slots: 0,
             lazy: lazy.into(),
+            names_namespace: 0,
+            resume_within_ns: nanoseconds(resume_within),
         };
         let mut raw = ptr::null_mut();
         // SAFETY: the strings outlive the call, which copies them.

@@ -116,9 +116,16 @@ impl Lock {
         unsafe { sys::driftlock_token(self.raw) }
     }
 
-    /// True until a node might grant the lock to another client. Once false, it stays false.
+    /// True until a node might grant the lock to another client. Once false, it is true again only
+    /// if the lock is resumed.
     pub fn is_held(&self) -> bool {
         unsafe { sys::driftlock_still_held(self.raw) != 0 }
+    }
+
+    /// Blocks while the lock is suspended. Afterwards it is held, with the same token, unless the
+    /// result is [`Error::Lost`] or [`Error::Timeout`].
+    pub fn await_resume(&self, wait: Wait) -> Result<()> {
+        check(unsafe { sys::driftlock_await_resume(self.raw, wait.nanoseconds()) })
     }
 
     /// How long the lock is sure to be held without another renewal.

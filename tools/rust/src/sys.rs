@@ -23,6 +23,8 @@ pub struct Options {
     pub use_environment: c_int,
     pub slots: usize,
     pub lazy: i64,
+    pub names_namespace: i64,
+    pub resume_within_ns: i64,
 }
 
 #[repr(C)]
@@ -115,6 +117,7 @@ extern "C" {
     pub fn driftlock_release(lock: *mut Lock) -> c_int;
     pub fn driftlock_release_start(lock: *mut Lock);
     pub fn driftlock_decline(lock: *mut Lock);
+    pub fn driftlock_await_resume(lock: *const Lock, wait_ns: i64) -> c_int;
     pub fn driftlock_still_held(lock: *const Lock) -> c_int;
     pub fn driftlock_remaining_ns(lock: *const Lock) -> i64;
     pub fn driftlock_report_usage(name: *const c_char, used: f64, limit: f64) -> c_int;

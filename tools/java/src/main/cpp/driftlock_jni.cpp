@@ -129,7 +129,8 @@ JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteA
                                               jbyteArray key_file, jbyteArray description,
                                               jlong client_id, jint namespace_id, jlong term_ns,
                                               jlong timeout_ns, jint lock_delay_ms,
-                                              jboolean early_grants, jboolean lazy) {
+                                              jlong resume_within_ns, jboolean early_grants,
+                                              jboolean lazy) {
   const std::array texts{string_of(env, server), string_of(env, key_file),
                          string_of(env, description)};
   driftlock_options options{};
@@ -146,6 +147,7 @@ JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteA
   options.lock_delay_ms = lock_delay_ms;
   options.early_grants = early_grants;
   options.lazy = lazy;
+  options.resume_within_ns = resume_within_ns;
   driftlock_client* client = nullptr;
   check(env, native, driftlock_connect(&options, &client));
   return address_of(client);
@@ -274,6 +276,10 @@ JNIEXPORT jlong Java_driftlock_Native_token(JNIEnv*, jclass, jlong lock) {
 
 JNIEXPORT jboolean Java_driftlock_Native_isHeld(JNIEnv*, jclass, jlong lock) {
   return driftlock_still_held(pointer<driftlock_lock>(lock)) != 0;
+}
+
+JNIEXPORT jboolean Java_driftlock_Native_tryResume(JNIEnv*, jclass, jlong lock) {
+  return driftlock_await_resume(pointer<driftlock_lock>(lock), 0) != DRIFTLOCK_NOT_HELD;
 }
 
 JNIEXPORT jlong Java_driftlock_Native_remainingNanos(JNIEnv*, jclass, jlong lock) {

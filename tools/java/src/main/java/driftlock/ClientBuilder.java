@@ -16,6 +16,7 @@ public final class ClientBuilder {
   private long termNanos;
   private long timeoutNanos;
   private int lockDelayMillis;
+  private long resumeWithinNanos;
   private boolean earlyGrants;
   private boolean lazy;
   private boolean reportHeap = true;
@@ -70,6 +71,12 @@ public final class ClientBuilder {
     return this;
   }
 
+  /** Sets how long locks are suspended after their lease, an hour at most. See {@link Lease#awaitResume}. */
+  public ClientBuilder resumeWithin(Duration time) {
+    resumeWithinNanos = Arguments.nanos("resumeWithin", time);
+    return this;
+  }
+
   /** Lets a node grant a lock before it is asked for. */
   public ClientBuilder earlyGrants(boolean isOn) {
     earlyGrants = isOn;
@@ -91,7 +98,7 @@ public final class ClientBuilder {
   /** Opens a session. */
   public Client connect() {
     long client = Threads.call(() -> Native.connect(server, keyFile, description, clientId, namespace,
-        termNanos, timeoutNanos, lockDelayMillis, earlyGrants, lazy));
+        termNanos, timeoutNanos, lockDelayMillis, resumeWithinNanos, earlyGrants, lazy));
     return new Client(new Session(client, reportHeap));
   }
 }

@@ -15,8 +15,10 @@ final class Election {
     for (boolean isDone = false; !isDone; ) {
       Lease lease = win(client, name, options.asCandidate());
       try {
-        leader.lead(lease);
-        isDone = lease.isHeld();
+        do {
+          leader.lead(lease);
+          isDone = lease.isHeld();
+        } while (!isDone && lease.awaitResume());
       } catch (LockLostException lost) {
         if (!lost.concerns(lease)) {
           throw lost;

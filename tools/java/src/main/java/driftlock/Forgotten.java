@@ -45,7 +45,7 @@ final class Forgotten implements Runnable {
     if (isUnseen) {
       Native.decline(held);
       session.leave();
-    } else if (Native.isHeld(held)) {
+    } else if (Native.tryResume(held)) {
       Session.LOG.log(System.Logger.Level.WARNING,
           "the lock {0} was forgotten without close(); it stays held until its client is closed", name);
     } else {

@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongFunction;
 
@@ -19,6 +19,7 @@ import java.util.function.LongFunction;
 public final class Lease implements AutoCloseable {
   // A revocation or a failover can end a hold before its lease.
   private static final long CHECK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+  private static final long RESUME_POLL_MILLIS = 2;
   // Written before a release and read after a grant, so that the one happens before the other in this JVM.
   private static final AtomicLong RELEASES = new AtomicLong();
 
@@ -29,8 +30,7 @@ public final class Lease implements AutoCloseable {
   private final ReentrantReadWriteLock guard = new ReentrantReadWriteLock();
   // Read-locked by calls that block; write-locked by those that change or free the library's lock.
   private final ReentrantReadWriteLock calls = new ReentrantReadWriteLock();
-  private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final AtomicBoolean isChecked = new AtomicBoolean();
+  private final AtomicReference<CompletableFuture<Void>> ended = new AtomicReference<>(); // null if no timer checks
   private volatile long token;
   private volatile Thread worker; // null unless work runs under this lease
   private long lock; // 0 after its release
@@ -69,6 +69,17 @@ public final class Lease implements AutoCloseable {
     return !session.isClosed() && read(Native::isHeld, false);
   }
 
+  /** Waits while the lock is suspended. Returns true if it is held, with the same token, and false if it is lost. */
+  public boolean awaitResume() throws InterruptedException {
+    while (!session.isClosed() && read(Native::tryResume, false)) {
+      if (isHeld()) {
+        return true;
+      }
+      Thread.sleep(RESUME_POLL_MILLIS);
+    }
+    return false;
+  }
+
   /** Returns how long the lock is sure to be held without another renewal. */
   public Duration remaining() {
     return Duration.ofNanos(isHeld() ? read(Native::remainingNanos, 0L) : 0);
@@ -84,12 +95,18 @@ public final class Lease implements AutoCloseable {
     return read(Native::extend, false);
   }
 
-  /** Returns a future that completes when {@link #isHeld} becomes false, by a loss or by the release. */
+  /** Returns a future that completes when {@link #isHeld} becomes false: by a loss, a suspension or the release. */
   public CompletableFuture<Void> ended() {
-    if (isChecked.compareAndSet(false, true)) {
-      checkUntilEnd();
+    if (!isHeld()) {
+      return CompletableFuture.completedFuture(null);
     }
-    return ended.copy();
+    CompletableFuture<Void> fresh = new CompletableFuture<>();
+    CompletableFuture<Void> checked = ended.compareAndExchange(null, fresh);
+    if (checked != null) {
+      return checked.copy();
+    }
+    checkUntilEnd();
+    return fresh.copy();
   }
 
   /** Keeps the lock taken for this time, whatever becomes of the program or the nodes. Returns its handle. */
@@ -267,7 +284,7 @@ public final class Lease implements AutoCloseable {
       long nanos = Math.min(remaining().toNanos(), CHECK_EVERY_NANOS);
       Threads.TIMER.schedule(this::checkUntilEnd, nanos, TimeUnit.NANOSECONDS);
     } else {
-      ended.completeAsync(() -> null, Threads.POOL);
+      ended.getAndSet(null).completeAsync(() -> null, Threads.POOL);
     }
   }
 }

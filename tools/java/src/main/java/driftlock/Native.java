@@ -15,7 +15,7 @@ final class Native {
   private Native() {}
 
   static native long connect(byte[] server, byte[] keyFile, byte[] description, long clientId, int namespace,
-      long termNanos, long timeoutNanos, int lockDelayMillis, boolean earlyGrants, boolean lazy);
+      long termNanos, long timeoutNanos, int lockDelayMillis, long resumeWithinNanos, boolean earlyGrants, boolean lazy);
 
   static native void close(long client);
 
@@ -54,6 +54,9 @@ final class Native {
   static native long token(long lock);
 
   static native boolean isHeld(long lock);
+
+  /** Lets suspended work go on, if it can. Returns false if the lock is lost. */
+  static native boolean tryResume(long lock);
 
   static native long remainingNanos(long lock);
 
