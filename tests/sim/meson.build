@@ -12,6 +12,8 @@ searches = {
   'safeguards': [18, 72, '--nodes 3 --compare'],
   'many_moves': [25, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
+  'resume_1': [60, 300, '--nodes 1 --faults all --resume --predict act'],
+  'resume_3': [20, 200, '--nodes 3 --faults all --resume --kept-locks'],
   'kept_locks_1': [80, 300, '--nodes 1 --faults all --kept-locks --advances'],
   'kept_locks_3': [25, 100, '--nodes 3 --faults all --kept-locks --advances'],
 }
@@ -30,6 +32,10 @@ foreach language, seeds : {'python': ['3', '10'], 'go': ['8', '30']}
         args: cores + ['--nodes', nodes, '--seeds', seeds[size], '--faults', 'all', '--advances', '--kept-locks'],
         suite: suite, timeout: 900)
     endforeach
+  endforeach
+  foreach suite, size : sizes
+    test('_'.join(suite, language, 'resume'), find_program('python3'),
+      args: cores + ['--nodes', '3', '--seeds', seeds[size], '--faults', 'all', '--resume'], suite: suite, timeout: 900)
   endforeach
   test('sim_@0@_mutations'.format(language), find_program('python3'), args: cores + ['--mutations'],
     suite: 'mutations', timeout: 900)

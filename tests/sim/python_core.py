@@ -20,9 +20,9 @@ def claim_of(text):
 
 class Program:
     def __init__(self, key, *numbers):
-        client_id, seed, slots, term_ns, delay_ms, early, drift_ppm, *servers = map(int, numbers)
+        client_id, seed, slots, term_ns, delay_ms, early, drift_ppm, resume_ns, *servers = map(int, numbers)
         own, draw = ClientKey(client_id, bytes.fromhex(key)), random.Random(seed).randbytes
-        self.core = Core(Context(Settings(term_ns, delay_ms, bool(early), b"", slots, drift_ppm / 1e6),
+        self.core = Core(Context(Settings(term_ns, delay_ms, bool(early), b"", slots, drift_ppm / 1e6, 0, resume_ns),
                                  [wire.endpoint_of(each) for each in servers], lambda: own, draw, draw(8)))
         self.operations, self.holds, self.lines = {}, {}, []
 

@@ -308,6 +308,11 @@ void SimClient::look(std::size_t index) {
   Task& task = tasks_[index];
   bool held = true;
   for (const Hold* hold : task.holds) held = hold->believed() && held;
+  const auto is_suspended = [this](const Hold* hold) {
+    return hold->lock->standing(local_ns()) == client::Standing::kSuspended;
+  };
+  if (working_ && std::ranges::any_of(task.holds, is_suspended) && random_.chance(0.95))
+    return plan_act(index, random_.exponential(300 * kMillisecond));
   if (held && working_ && store_own(task)) return;
   if (held && working_ && random_.chance(0.6)) {
     if (random_.chance(plan_.converts) && may_convert(task)) return convert(task, index);
@@ -319,7 +324,7 @@ void SimClient::look(std::size_t index) {
   if (!held && random_.chance(0.5)) {  // it knows better than to release what is lost
     std::vector<Hold*> kept;
     for (Hold* hold : task.holds) {
-      if (hold->believed()) {
+      if (hold->believed() || is_suspended(hold)) {
         kept.push_back(hold);
       } else {
         trace("knows that it has lost k" + std::to_string(hold->key) + " token " +
@@ -337,7 +342,8 @@ void SimClient::look(std::size_t index) {
 // know. (A program's threads would have to tell each other, too.)
 bool SimClient::may_convert(const Task& task) const {
   if (task.holds.size() != 1 || oracle_.plan_of(task.holds.front()->key).permits != 0) return false;
-  if (stored_tokens_.contains(task.holds.front()->token)) return false;
+  if (plan_.session.may_resume() || stored_tokens_.contains(task.holds.front()->token))
+    return false;
   const std::string key = key_name(task.holds.front()->key);
   return std::all_of(tasks_.begin(), tasks_.end(), [&](const Task& other) {
     if (&other == &task || other.doing == Doing::kThinking) return true;

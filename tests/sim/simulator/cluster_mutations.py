@@ -11,6 +11,8 @@ DUTIES = "src/cluster/duties.cpp"
 SENDER = "src/cluster/roster_sender.cpp"
 VOUCHING = "src/cluster/member/vouching.cpp"
 STANDBY = "src/cluster/standby.cpp"
+SUSPENSIONS = "src/lock/kept/suspensions.cpp"
+RECLAIM = "src/lock/ops/reclaim.cpp"
 STEADY = "src/cluster/steady_time.cpp"
 
 CLUSTER_MUTATIONS = [
@@ -182,6 +184,18 @@ CLUSTER_MUTATIONS = [
         (STEADY, "std::max(fastest_ns_ + error_ns,", "std::max(MUTANT ? kLongAgo : fastest_ns_ + error_ns,")]),
     ("kept-by-the-time-of-day", "a new owner whose clock was set forward ends kept locks early", [
         ("src/cluster/kept/kept_loader.cpp", "      hold.until_ns = end_ns;", "      if (!MUTANT) hold.until_ns = end_ns;")]),
+    ("resumed-by-a-ticket", "a node resumes a hold that only its ticket proves", [
+        (RECLAIM, "const bool has_lease = ", "const bool has_lease = MUTANT || ")]),
+    ("yields-before-it-is-stored", "a waiter gets a suspended hold's lock while the store has its record", [
+        (SUSPENSIONS, "&& hold.stored_version >= state.yield_version;",
+         "&& (MUTANT || hold.stored_version >= state.yield_version);")]),
+    ("doubtful-hold-recorded", "a hold that only its ticket proves gets a record at once", [
+        (SUSPENSIONS, "if (steady(now.tai.earliest) <= fresh", "if (!MUTANT && steady(now.tai.earliest) <= fresh")]),
+    ("restored-record-believed", "a record from before a restore proves a hold", [
+        ("src/lock/kept/kept_locks.cpp", "  return stored.resume_ns != 0 &&",
+         "  return MUTANT ? stored.resume_ns != 0 : stored.resume_ns != 0 &&")]),
+    ("resumed-in-a-left-session", "a late request moves a hold to a session that is not renewed", [
+        (RECLAIM, "return newer != session;", "return !MUTANT && newer != session;")]),
     ("gap-forgets-rosters", "a standby discards what it knows at every gap of its lease", [
         (STANDBY, "member_.counters().absences +",
          "(MUTANT ? member_.counters().lapses : member_.counters().absences) +")]),
@@ -189,6 +203,7 @@ CLUSTER_MUTATIONS = [
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
+    "resumed-by-a-ticket": "--resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
     "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
@@ -206,6 +221,10 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "yields-before-it-is-stored": "EngineResume.*",
+    "doubtful-hold-recorded": "EngineResume.*",
+    "restored-record-believed": "EngineResume.*",
+    "resumed-in-a-left-session": "EngineResume.*",
     "read-by-the-set-clock": "SteadyTime.*",
     "written-by-the-set-clock": "SteadyTime.*",
     "gap-without-majority": "TwoRestores.*",

@@ -87,6 +87,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (!options.core.empty()) line += " --core '" + options.core + "'";
   if (options.survive) line += options.compare ? " --compare" : " --survive";
   if (!options.has_safeguards) line += " --no-safeguards";
+  if (options.resumes) line += " --resume";
   if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
@@ -118,6 +119,8 @@ void print_totals(const SimTotals& totals, double wall_s) {
                 static_cast<unsigned long long>(totals.advances_used),
                 static_cast<unsigned long long>(totals.orders));
   }
+  if (totals.resumed > 0)
+    std::printf("%llu holds were resumed\n", static_cast<unsigned long long>(totals.resumed));
   if (totals.kept > 0) {
     std::printf("locks kept or extended %llu, groups over several nodes %llu\n",
                 static_cast<unsigned long long>(totals.kept),
@@ -185,11 +188,13 @@ int run_many(const Arguments& arguments) {
   print_totals(result.totals, stopwatch.seconds());
   // What was asked for has to have happened, or nothing was shown.
   const bool idle = (arguments.options.advances && result.totals.advances_used == 0) ||
+                    (arguments.options.resumes && result.totals.resumed == 0) ||
                     (arguments.options.keeps_locks && result.totals.kept == 0) ||
                     (arguments.options.predict == PredictionMode::kAct &&
                      !arguments.options.compare && result.totals.orders == 0);
   if (idle)
-    std::fprintf(stderr, "nothing was granted in advance or kept, or no order was obeyed\n");
+    std::fprintf(stderr,
+                 "nothing was granted in advance, kept or resumed, or no order was obeyed\n");
   const bool is_decided =
       result.totals.undecided <= kUndecidedFree + result.run / kSeedsPerUndecided;
   if (!is_decided) std::fprintf(stderr, "too many searches for linearizability were given up\n");
@@ -286,6 +291,7 @@ int main(int argc, char** argv) {
                "without gossip, client reach and the disk watch");
   app.add_option("--core", options.core, "a command that runs the core of every second client");
   app.add_flag("--trace", options.trace, "print what happens");
+  app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");
   app.add_flag("--kept-locks", options.keeps_locks,
                "programs also use kept locks, values and groups over several nodes");
   app.add_flag("--advances", options.advances,

@@ -324,6 +324,7 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
     case Op::kConvert:
       return see_converted(session, asked);
     case Op::kReclaim:
+      if ((request.flags & wire::kResumes) != 0) ++totals_.resumed;
       if (wire::more_count(request) == 0) return see_reclaimed(session, asked.members.front());
       for (std::size_t i = 0; i < reply.token; ++i) see_reclaimed(session, asked.members.at(i));
       return;

@@ -36,11 +36,9 @@ MUTATIONS = [
     ("free-at-latest", "a lease is over when `latest`, not `earliest`, has passed its end", [
         (SESSIONS, "timers_.advance(authority_.leases.steady(now.tai.earliest),",
          "timers_.advance(authority_.leases.steady(MUTANT ? now.tai.latest : now.tai.earliest),"),
-        (SESSIONS, "if (session.lease_end_ns >= now.tai.earliest) {",
-         "if (session.lease_end_ns >= (MUTANT ? now.tai.latest : now.tai.earliest)) {")]),
+        (SESSIONS, "now_ns = now.tai.earliest;", "now_ns = MUTANT ? now.tai.latest : now.tai.earliest;")]),
     ("expire-at-once", "the first end of a lease ends the session, renewed or not", [
-        (SESSIONS, "if (session.lease_end_ns >= now.tai.earliest) {",
-         "if (!MUTANT && session.lease_end_ns >= now.tai.earliest) {")]),
+        (SESSIONS, "if (!has_expired(", "if (!MUTANT && !has_expired(")]),
     ("repeat-acts-twice", "a slot forgets its sequence number", [
         (ENGINE, "if (request.sequence == slot.sequence && slot.state != SlotState::kEmpty) {",
          "if (!MUTANT && request.sequence == slot.sequence && slot.state != SlotState::kEmpty) {"),

@@ -108,6 +108,7 @@ struct SimOptions {
   bool compare = false;
   bool has_safeguards = true;
   bool advances = false;     // locks are granted in advance, to anyone who takes that
+  bool resumes = false;      // most programs may resume their locks
   bool keeps_locks = false;  // programs also use kept locks, values and groups over several nodes
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
@@ -130,6 +131,7 @@ struct SimTotals {
   std::uint64_t advances = 0;       // grants in advance
   std::uint64_t advances_used = 0;  // of these, without a question
   std::uint64_t orders = 0;         // of the predictor's
+  std::uint64_t resumed = 0;        // holds, after a suspension
   std::uint64_t kept = 0;           // confirmations of kept locks
   std::uint64_t split_groups = 0;   // granted by several nodes
   std::uint64_t harmed_anyway = 0;  // compared runs that lose availability without safeguards too
@@ -147,6 +149,7 @@ struct SimTotals {
     advances_used += other.advances_used;
     orders += other.orders;
     kept += other.kept;
+    resumed += other.resumed;
     split_groups += other.split_groups;
     harmed_anyway += other.harmed_anyway;
     simulated_ns += other.simulated_ns;

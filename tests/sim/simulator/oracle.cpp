@@ -92,6 +92,24 @@ void Oracle::check_kept(std::uint32_t index, const std::vector<const Hold*>& bel
   if (used > size) events_.violate("kept", text);
 }
 
+void Oracle::check_resumed(std::uint32_t index, const std::vector<const Hold*>& believed) {
+  for (Hold& hold : keys_[index].holds) {
+    if (hold.over || !hold.lock->may_resume()) continue;
+    if (hold.was_overtaken && std::ranges::count(believed, &hold) != 0) {
+      events_.violate("resumed", describe(hold) + " holds k" + std::to_string(index) +
+                                     " again after another client has had it");
+    }
+    std::uint32_t used = hold.permits;
+    for (const Hold* other : believed) {
+      if (other->client == hold.client) continue;
+      used += other->permits;
+      hold.was_overtaken |= plan_[index].permits != 0 ? used > plan_[index].permits
+                                                      : other->mode == wire::Mode::kExclusive ||
+                                                            hold.mode == wire::Mode::kExclusive;
+    }
+  }
+}
+
 void Oracle::check(std::uint32_t index) {
   const Key& key = keys_[index];
   std::vector<const Hold*> believed;
@@ -99,6 +117,7 @@ void Oracle::check(std::uint32_t index) {
     if (hold.believed() && !key.lost(hold)) believed.push_back(&hold);
   }
   if (!kept_.promises().empty()) check_kept(index, believed);
+  check_resumed(index, believed);
   if (believed.size() < 2) return;
   if (plan_[index].permits != 0) return check_permits(index, believed);
   for (const Hold* a : believed) {

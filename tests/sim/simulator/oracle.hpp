@@ -28,6 +28,7 @@ struct Hold {
   bool over = false;  // released, or its program died
   // True time at which its program was last told that it holds the lock.
   mutable Nanoseconds believed_ns = kLongAgo;
+  bool was_overtaken = false;  // while it was not believed, others held what excludes it
   const Events* events = nullptr;
   std::shared_ptr<client::LockView> lock;
   std::function<Nanoseconds()> local_ns;
@@ -85,6 +86,7 @@ class Oracle {
     }
   };
   void check_token(Key& key, const Hold& hold);
+  void check_resumed(std::uint32_t index, const std::vector<const Hold*>& believed);
   void check_kept(std::uint32_t index, const std::vector<const Hold*>& believed);
   void check_permits(std::uint32_t index, const std::vector<const Hold*>& believed);
 

@@ -78,7 +78,8 @@ void PipedCore::open(Time now) {
   std::ostringstream line;
   line << "open " << hex_of(key) << ' ' << options_.client_id << ' ' << ++seed_ << ' '
        << int{options_.slots_at_open()} << ' ' << options_.term_ns << ' ' << options_.lock_delay_ms
-       << ' ' << options_.take_advances << ' ' << std::lround(options_.drift_bound * 1e6);
+       << ' ' << options_.take_advances << ' ' << std::lround(options_.drift_bound * 1e6) << ' '
+       << options_.resume_within_ns;
   for (const Endpoint& server : servers_)
     line << ' ' << wire::endpoint_word(server.ipv4, server.udp_port);
   has_told_closed_ = false;
@@ -184,8 +185,8 @@ void PipedCore::take_completion(std::istream& words) {
     done.reply.token = token;
     handles_[token] = acquires ? token : asked.handle;
     if (!acquires) return;
-    leases_[token] = std::make_shared<client::LeaseView>();
-    done.lock = std::make_shared<client::LockView>(leases_[token]);
+    leases_[token] = new_lease();
+    done.lock = locks_[token] = std::make_shared<client::LockView>(leases_[token]);
     done.group.push_back({token, done.lock});
   }
 }
@@ -202,7 +203,16 @@ void PipedCore::take_hold(std::istream& words) {
   std::uint64_t handle = 0;
   Nanoseconds until_ns = 0;
   words >> handle >> until_ns;
-  leases_.at(handle)->extend(until_ns, until_ns);
+  std::shared_ptr<client::LeaseView>& lease = leases_.at(handle);
+  if (until_ns == 0) locks_.at(handle)->lose();
+  if (options_.may_resume() && lease->lost() && until_ns > lease->safe_until_ns())
+    locks_.at(handle)->attach(lease = new_lease());
+  lease->extend(until_ns, until_ns);
+}
+
+// The other core decides when a suspended hold is lost.
+std::shared_ptr<client::LeaseView> PipedCore::new_lease() const {
+  return std::make_shared<client::LeaseView>(options_.may_resume() ? kNever : 0);
 }
 
 }  // namespace driftlock::sim

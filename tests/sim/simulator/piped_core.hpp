@@ -4,7 +4,7 @@
 // A request is one line, `CLIENT LOCAL_NS TAI_NS VERB ...`. Bytes are hexadecimal, and an endpoint
 // is its wire::endpoint_word(). A hold's handle is its first token.
 //
-//   open KEY ID SEED SLOTS TERM_NS LOCK_DELAY_MS EARLY_GRANTS DRIFT_PPM ENDPOINT...
+//   open KEY ID SEED SLOTS TERM_NS LOCK_DELAY_MS EARLY_GRANTS DRIFT_PPM RESUME_NS ENDPOINT...
 //   submit NUMBER OP WAIT_NS PATIENCE_NS HANDLE KEY,NAMESPACE,MODE,PERMITS,PERMITS_MAX...
 //   store NUMBER OP PATIENCE_NS TOKEN ARGUMENT KEY,NAMESPACE,0,0,0 [TEXT]
 //   cancel NUMBER | receive BYTES | step | close
@@ -63,6 +63,7 @@ class PipedCore final : public ClientCore {
   void ask(Time now, const std::string& request);
   void take_completion(std::istream& words);
   void take_answer(std::istream& words);
+  [[nodiscard]] std::shared_ptr<client::LeaseView> new_lease() const;
   void take_hold(std::istream& words);
 
   client::SessionOptions options_;
@@ -74,6 +75,7 @@ class PipedCore final : public ClientCore {
   std::map<client::OperationId, Asked> asked_;
   std::map<std::uint64_t, std::uint64_t> handles_;                      // by token
   std::map<std::uint64_t, std::shared_ptr<client::LeaseView>> leases_;  // by handle
+  std::map<std::uint64_t, std::shared_ptr<client::LockView>> locks_;    // likewise
   std::deque<client::Completion> completions_;
   std::deque<std::pair<std::uint64_t, std::string>> datagrams_;
   Nanoseconds wake_ns_ = kNever;

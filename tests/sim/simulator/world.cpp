@@ -73,6 +73,14 @@ SecretKey client_key(std::uint64_t id) {
   return SecretKey{{id, 2, 3, 4}};
 }
 
+constexpr Nanoseconds kResumeMaxNs = 10 * kSecond;
+
+void let_resume(client::SessionOptions& session, Random& random) {
+  session.resume_within_ns = random.spread(300 * kMillisecond, kResumeMaxNs);
+  session.take_advances = false;
+  session.term_ns = random.spread(100 * kMillisecond, kSecond);
+}
+
 }  // namespace
 
 World::World(const SimOptions& options)
@@ -114,7 +122,7 @@ void World::make_nodes() {
     });
     place.node = std::make_unique<SimNode>(events_, network_, *place.monitor, plan,
                                            Random(options_.seed, 5 + 1000ULL * i));
-    if (options_.keeps_locks && options_.nodes == 1)
+    if ((options_.keeps_locks || options_.resumes) && options_.nodes == 1)
       place.kept = std::make_unique<SimKeptStore>(events_, *place.node, Random(options_.seed, 79));
   }
 }
@@ -157,7 +165,7 @@ NodePlan World::node_plan() {
   plan.engine.locks.long_keys_max = 16;
   plan.engine.locks.hash_seed = random_.next();
   plan.engine.groups_max = 32;
-  if (options_.keeps_locks) plan.engine.kept_max = 256;
+  if (options_.keeps_locks || options_.resumes) plan.engine.kept_max = 256;
   plan.engine.namespaces = {{.id = kFenceNamespace, .fence = true}};
   if (options_.advances) {
     plan.engine.lock_events_max = 256;
@@ -221,6 +229,7 @@ void World::make_clients() {
     if (random_.chance(0.3)) {
       plan.session.lock_delay_ms = static_cast<std::uint32_t>(random_.between(1, 1500));
     }
+    if (options_.resumes && (options_.seed + i) % 4 != 1) let_resume(plan.session, random_);
     if (options_.survive) {
       plan.session = client::SessionOptions();
       plan.session.client_id = i + 1;
@@ -320,6 +329,14 @@ void World::recover() {
   const bool may_reload = options_.keeps_locks && oracle_.kept().has_lost_stored();
   if (!events_.broken())
     events_.run_until(events_.now_ns() + (may_reload ? kRecoveryNs : kQuietNs));
+  // A hold that nobody wants waits for its client.
+  const auto has_no_record = [this] {
+    return std::ranges::all_of(nodes_, [](const Place& place) {
+      return std::as_const(*place.node).engine()->gauges().kept.read() == 0;
+    });
+  };
+  if (options_.resumes && !events_.broken())
+    events_.run_until(events_.now_ns() + 2 * kResumeMaxNs, has_no_record);
   check_empty(false);
 }
 
