@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "src/lock/lease_clock.hpp"
+
 namespace driftlock::cluster {
 namespace {
 
@@ -48,6 +50,17 @@ std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& s
   return first_order(map, moves, options_.move_slots_max);
 }
 
+// Each new map voids the swaps, renewals and writes that other nodes have under way, and their
+// slots may be frozen meanwhile. So those go first. Givers then begin one after the other.
+bool Moves::is_turn_of(NodeId self, const SlotMap& map, Nanoseconds round_trip_ns,
+                       const ClockReading& now) const {
+  constexpr Nanoseconds kRoundTripsPerTurn = 3;
+  constexpr std::uint64_t kTurns = 3;
+  const Nanoseconds turn_ns = std::max(options_.renew_ns, kRoundTripsPerTurn * round_trip_ns);
+  const auto turns = static_cast<Nanoseconds>(1 + (self + map.version) % kTurns);
+  return is_due(map_since_ns_, turns * turn_ns, now);
+}
+
 void Moves::begin(MoveOrder order) {
   DRIFTLOCK_ASSERT(stage_ == MoveStage::kNone);
   DRIFTLOCK_ASSERT(!order.slots.empty() && order.from.node != order.to.node);
@@ -84,6 +97,7 @@ void Moves::write_to(SlotMap& map, NewEpochs& epochs, Nanoseconds leases_until_n
 }
 
 std::size_t Moves::follow(const SlotMap& map, const ClockReading& now) {
+  if (now.state != ClockState::kLost) map_since_ns_ = now.tai.latest;
   if (stage_ == MoveStage::kNone) return 0;
   const auto owned_by = [&](const OwnerEndpoint& owner) {
     return std::ranges::all_of(order_.slots,

@@ -43,6 +43,9 @@ class Moves {
   // `may_balance`.
   [[nodiscard]] std::optional<MoveOrder> find_due(const SlotMap& map, const NodeRecord& self,
                                                   bool may_balance, const ClockReading& now);
+  // Whether the map has been still for long enough that `self` may begin a hand-over.
+  [[nodiscard]] bool is_turn_of(NodeId self, const SlotMap& map, Nanoseconds round_trip_ns,
+                                const ClockReading& now) const;
   void begin(MoveOrder order);
   void advance(MoveEvent event, const ClockReading& now);
   void give(HandOver how, const ClockReading& now);
@@ -62,6 +65,7 @@ class Moves {
   std::vector<SlotMove> wanted_;  // moves requested by an operator
   std::vector<OwnerEndpoint> members_;
   Nanoseconds members_since_ns_ = kLongAgo;
+  Nanoseconds map_since_ns_ = kLongAgo;
   PlacementMemory placement_;
 };
 

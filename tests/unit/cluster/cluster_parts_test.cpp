@@ -133,6 +133,20 @@ TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {
   EXPECT_EQ(moves.order().slots.size(), options.move_slots_max);
 }
 
+TEST(Moves, GiversBeginOneAfterTheOtherOnceTheMapIsStill) {
+  const MemberOptions options;
+  Notes notes;
+  Moves moves(options, notes);
+  const SlotMap map;
+  ASSERT_EQ(moves.follow(map, at(1000)), 0U);
+  for (int turns = 0; turns <= 3; ++turns) {
+    int givers = 0;
+    for (NodeId node = 1; node <= 3; ++node)
+      givers += moves.is_turn_of(node, map, 100 * kMillisecond, at(1150 + 300 * turns)) ? 1 : 0;
+    EXPECT_EQ(givers, turns);
+  }
+}
+
 TEST(DiskWatch, AHorizonThatStaysBehindCountsButAPauseDoesNot) {
   DiskWatch disk(5 * kSecond);
   const auto run = [&disk](Nanoseconds from_ms, Nanoseconds to_ms, Nanoseconds horizon_ms) {
