@@ -161,7 +161,7 @@ Result<Completion> Client::acquire(Held& held, Operation& operation, bool reentr
   if (operation.hold_min_ns != 0) return acquire_and_keep(held, operation, reentrant, stop);
   const client::ThreadNumber thread = client::this_thread_number();
   if (reentrant && !stopping_) {
-    if (auto again = holds_.take_again(thread, operation)) return *std::move(again);
+    if (auto again = holds_.take_again(thread, *clock_, operation)) return *std::move(again);
   }
   set_apart(operation);
   Result<Completion> granted = call(held, operation, stop);
@@ -181,7 +181,7 @@ client::OperationId Client::start_acquire(Operation operation, bool reentrant, C
   const client::ThreadNumber thread = client::this_thread_number();
   if (is_ours()) {
     const std::lock_guard held(mutex_);
-    if (auto again = stopping_ ? std::nullopt : holds_.take_again(thread, operation)) {
+    if (auto again = stopping_ ? std::nullopt : holds_.take_again(thread, *clock_, operation)) {
       const client::OperationId id = core_.answer(*std::move(again));
       callbacks_.add(id, std::move(done));
       wake_thread();

@@ -11,18 +11,24 @@ ThreadNumber this_thread_number() {
   return kNumber;
 }
 
-std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const Operation& operation) {
+std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const LocalClock& clock,
+                                                  const Operation& operation) {
   if (operation.mode == wire::Mode::kSemaphore || tokens_.empty()) return std::nullopt;
   const auto token = tokens_.find({thread, operation.name});
   if (token == tokens_.end()) return std::nullopt;
   Hold& hold = holds_.at(token->second);
-  if (hold.lock->lost()) {
+  const Standing standing = hold.lock->standing(clock.local_ns());
+  if (standing == Standing::kLost) {
     forget(token->second);
     return std::nullopt;
   }
   Completion completion;
   completion.op = completion.reply.op = wire::Op::kAcquire;
   completion.reply.mode = operation.mode;
+  if (standing == Standing::kSuspended) {
+    completion.reply.status = wire::Status::kNotHeld;
+    return completion;
+  }
   if (hold.mode == wire::Mode::kShared && operation.mode == wire::Mode::kExclusive) {
     completion.reply.status = wire::Status::kModeConflict;  // an upgrade is another operation
     return completion;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "src/base/block_cache.hpp"
+#include "src/client/local_time.hpp"
 #include "src/client/operation.hpp"
 
 namespace driftlock::client {
@@ -21,8 +22,8 @@ enum class ThreadNumber : std::uint64_t {};
 class ThreadHolds {
  public:
   // Re-enters the thread's hold, or answers `mode_conflict` if the thread asks for more than it
-  // holds. Nothing if the thread does not hold the lock.
-  [[nodiscard]] std::optional<Completion> take_again(ThreadNumber thread,
+  // holds, or `not_held` while the hold is suspended. Nothing if the thread does not hold the lock.
+  [[nodiscard]] std::optional<Completion> take_again(ThreadNumber thread, const LocalClock& clock,
                                                      const Operation& operation);
   void add(ThreadNumber thread, const Operation& operation, const Completion& granted);
   // Any thread may call it. False if the lock was re-entered and is still held.

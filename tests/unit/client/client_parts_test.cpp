@@ -4,6 +4,7 @@
 #include <random>
 #include <string>
 
+#include "src/client/blocking/thread_holds.hpp"
 #include "src/client/fence.hpp"
 #include "src/client/operation.hpp"
 #include "src/client/session/hold_times.hpp"
@@ -110,6 +111,26 @@ TEST(OpeningPace, GrowsWhereSessionsEndAsSoonAsTheyAreOpen) {
   EXPECT_LT(client::OpeningPace::after_refusal(wire::Status::kNotReady, 0), 100 * kMillisecond);
   EXPECT_EQ(client::OpeningPace::after_refusal(wire::Status::kNotReady, 1000), kSecond / 2);
   EXPECT_EQ(client::OpeningPace::after_refusal(wire::Status::kFull, 0), kSecond / 2);
+}
+
+TEST(ThreadHolds, ASuspendedLockIsNotTakenAgain) {
+  struct SetClock final : client::LocalClock {
+    client::LocalTime read() override { return {}; }
+    [[nodiscard]] Nanoseconds local_ns() const override { return now_ns; }
+    Nanoseconds now_ns = 0;
+  } clock;
+  const auto lease = std::make_shared<client::LeaseView>(10 * kSecond);
+  lease->extend(kSecond, kSecond);
+  client::Completion granted;
+  granted.lock = std::make_shared<client::LockView>(lease);
+  const client::Operation acquire{};
+  client::ThreadHolds holds;
+  holds.add({}, acquire, granted);
+  EXPECT_EQ(holds.take_again({}, clock, acquire).value().reply.status, wire::Status::kOk);
+  clock.now_ns = 2 * kSecond;
+  EXPECT_EQ(holds.take_again({}, clock, acquire).value().reply.status, wire::Status::kNotHeld);
+  clock.now_ns = 12 * kSecond;
+  EXPECT_FALSE(holds.take_again({}, clock, acquire));
 }
 
 }  // namespace client_parts_test

@@ -174,6 +174,8 @@ class Client:
         runner = current_runner() if reentrant else None
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
             again = Lock(self, own, request.key)
+            if own.hold.may_resume():
+                again.check()
             if self._grants.join(own, again, request.mode):
                 if request.hold_max_ns:
                     own.hold.limit(request.hold_max_ns)

@@ -129,7 +129,7 @@ class Lock:
         return kept.HoldName(self._client._options.namespace, key_bytes(self.key), self._usable_grant().hold.token)
 
     def _lost(self) -> LockLost:
-        return LockLost(f"{self.key!r} is not held any more")
+        return LockLost(f"{self.key!r} is {'not held any more' if self._over else 'suspended'}")
 
     def convert(self, mode: Mode | str, *, wait: float | None = 0.0) -> None:
         """Makes it shared, or exclusive again: then `token` is a new one, and others may have written
@@ -227,6 +227,10 @@ class Locks(contextlib.ExitStack):
 
     def __getitem__(self, key: str | bytes) -> Lock:
         return self._by_key[key]
+
+    def await_resume(self) -> bool:
+        """True if all locks are held again."""
+        return all(lock.await_resume() for lock in self)
 
     def release(self) -> None:
         self.close()
