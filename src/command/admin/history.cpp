@@ -100,8 +100,8 @@ class HistoryText {
                   "  ") +
            "\n  " +
            joined(
-               {is_run ? text(hold, "count") + " short holds" : "", ending(hold),
-                text(hold, "mode"),
+               {is_run ? text(hold, "count") + " short holds" : "",
+                resumptions(hold) + ending(hold), text(hold, "mode"),
                 is_run ? "tokens " + text(hold, "token") + " to " + text(hold, "last_token")
                        : "token " + text(hold, "token"),
                 !hold.contains("waited_us") ? "wait unknown"
@@ -135,12 +135,17 @@ class HistoryText {
                      fields.tm_zone);
   }
 
+  [[nodiscard]] static std::string resumptions(const json& hold) {
+    const auto count = number(hold, "suspensions");
+    if (count <= 1) return count == 0 ? "" : "resumed once, ";
+    return "resumed " + std::to_string(count) + " times, ";
+  }
+
   [[nodiscard]] std::string ending(const json& hold) const {
     if (!hold.contains("ended")) return "still held";
     const json ended = member(hold, "ended");
     std::string reason = hold.contains("reason") ? " (" + shown(hold, "reason") + ")" : "";
     std::ranges::replace(reason, '_', ' ');
-    if (hold.contains("suspensions")) reason += ", suspended " + text(hold, "suspensions") + "x";
     const std::string state = text(hold, "state") + reason;
     const Nanoseconds length_ns =
         std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);

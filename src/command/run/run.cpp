@@ -118,7 +118,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
   note_enclosing_hold(settings, lock.token());
   front.extensions->offer();
-  Supervisor supervisor(settings, front.pid, lock, client.term_ns(), *front.watchdog, report);
+  Supervisor supervisor(settings, front.pid, client, lock, *front.watchdog, report);
   if (const Status begun = front.watchdog->begin_job(supervisor.deadlines()); !begun.ok())
     return report.fail(kExitRunFailed, "timer", begun.error().message);
   const pid_t keeper = getpid();

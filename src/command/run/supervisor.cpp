@@ -34,9 +34,10 @@ bool is_for_command_alone(int signal) {
 
 }  // namespace
 
-Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Client& client, Lock& lock,
                        Watchdog& watchdog, const Report& report)
     : front_(front),
+      client_(client),
       lock_(lock),
       watchdog_(watchdog),
       report_(report),
@@ -44,11 +45,11 @@ Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Na
                                                          : HoldSettings::Children::kWait)),
       step_down_signal_(settings.lead ? settings.step_down_signal
                                       : settings.step_down_signal.value_or(0)),
-      may_resume_(settings.resume_within_ns != 0),
-      term_ns_(term_ns),
+      resume_within_ns_(settings.resume_within_ns),
+      term_ns_(client.term_ns()),
       grace_ns_(settings.grace_ns),
-      notice_ns_(may_resume_ ? 0 : client::notice_of(grace_ns_, term_ns)),
-      kill_ahead_ns_(std::min(kKillAheadNs, term_ns / 3)),
+      notice_ns_(resume_within_ns_ != 0 ? 0 : client::notice_of(grace_ns_, term_ns_)),
+      kill_ahead_ns_(std::min(kKillAheadNs, term_ns_ / 3)),
       hold_ends_at_ns_(saturating_add(local_now_ns(), lock.hold_left_ns())),
       hold_max_ns_(lock.lift_longest_hold()),
       hold_grace_ns_(grace_within(hold_max_ns_, settings)) {}
@@ -176,10 +177,22 @@ void Supervisor::check_front() {
     front_stopped_at_ns_ = kNever;
     return;
   }
-  const Nanoseconds now = local_now_ns();
-  front_stopped_at_ns_ = std::min(front_stopped_at_ns_, now);
-  if (now - front_stopped_at_ns_ < term_ns_) return;
-  lose_lease("this program has been stopped for longer than its lease");
+  front_stopped_at_ns_ = std::min(front_stopped_at_ns_, local_now_ns());
+  if (resume_within_ns_ == 0 && front_overdue_ns() > 0)
+    lose_lease("this program has been stopped for longer than its lease");
+}
+
+// The time by which the front has been stopped for longer than a term.
+Nanoseconds Supervisor::front_overdue_ns() const {
+  return front_stopped_at_ns_ == kNever ? 0 : local_now_ns() - front_stopped_at_ns_ - term_ns_;
+}
+
+// The keeper renews for a stopped front, so it decides what the node does for a silent holder.
+// The query blocks: call this only while the job is frozen.
+bool Supervisor::must_give_way() {
+  if (front_overdue_ns() > resume_within_ns_) return true;
+  const Result<wire::Reply> state = client_.query(lock_.key());
+  return state.ok() && state->waiters != 0;
 }
 
 void Supervisor::step_down_if_asked() {
@@ -200,7 +213,7 @@ void Supervisor::check_lease() {
     lose_lease("the longest hold of " + printable(lock_.key()) + " is ending");
     kill_at_ns_ = std::min(kill_at_ns_, saturating_add(local_now_ns(), hold_grace_ns_));
   }
-  if (may_resume_) return freeze_or_thaw();
+  if (resume_within_ns_ != 0) return freeze_or_thaw();
   const Nanoseconds left_ns = lock_.remaining_ns();
   const bool is_safe = lock_.state() == client::HolderState::kSafe;
   if (lost_lease_ || (left_ns > kill_ahead_ns_ && (is_safe || left_ns > notice_ns_))) return;
@@ -210,7 +223,9 @@ void Supervisor::check_lease() {
 void Supervisor::freeze_or_thaw() {
   const Nanoseconds now_ns = local_now_ns();
   const std::string key = printable(lock_.key());
-  if (lock_.remaining_ns() > kill_ahead_ns_) {
+  const bool is_front_away = front_overdue_ns() > 0;
+  const bool is_killed = now_ns >= kill_at_ns_ && watchdog_.is_job_frozen();
+  if (lock_.remaining_ns() > kill_ahead_ns_ && !is_front_away && !is_killed) {
     watchdog_.move(deadlines());  // first, or the cut-off would drop the job's packets
     watchdog_.thaw_job(getpid(), !suspended_ || ending_);
     thaws_by_ns_ = kNever;
@@ -220,12 +235,15 @@ void Supervisor::freeze_or_thaw() {
   }
   watchdog_.freeze_job(getpid());
   if (lost_lease_) return;
-  if (lock_.standing() == client::Standing::kLost || now_ns >= thaws_by_ns_) {
+  if (lock_.standing() == client::Standing::kLost || now_ns >= thaws_by_ns_ ||
+      (is_front_away && must_give_way())) {
     lose_lease(key + " is not resumed");
     kill_at_ns_ = now_ns;
   } else if (frozen_at_ns_ == kNever) {
     frozen_at_ns_ = now_ns;
-    note("suspended " + key + ": renewals are not answered, so the command is frozen");
+    note("suspended " + key +
+         (is_front_away ? ": this program is stopped" : ": renewals are not answered") +
+         ", so the command is frozen");
   }
 }
 

@@ -20,7 +20,7 @@ class Supervisor {
  public:
   // Takes the longest hold over from the library, which would release the lock at that time whether
   // the job is gone or not. `front`: the process that the user has started.
-  Supervisor(const HoldSettings& settings, pid_t front, Lock& lock, Nanoseconds term_ns,
+  Supervisor(const HoldSettings& settings, pid_t front, Client& client, Lock& lock,
              Watchdog& watchdog, const Report& report);
 
   [[nodiscard]] Watchdog::Deadlines deadlines() const;
@@ -43,17 +43,20 @@ class Supervisor {
   void kill_if_due();
   void reap();
   void note(const std::string& text) const;
+  [[nodiscard]] Nanoseconds front_overdue_ns() const;
+  [[nodiscard]] bool must_give_way();
   [[nodiscard]] bool is_over();
   [[nodiscard]] bool is_sending();
   [[nodiscard]] Nanoseconds next_check_ns() const;
 
   const pid_t front_;
+  Client& client_;
   const Lock& lock_;
   Watchdog& watchdog_;
   const Report& report_;
   const HoldSettings::Children children_;
   const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
-  const bool may_resume_;
+  const Nanoseconds resume_within_ns_;
   const Nanoseconds term_ns_;
   const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL
   const Nanoseconds notice_ns_;      // between SIGTERM and the end of the lease

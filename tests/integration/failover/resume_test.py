@@ -59,8 +59,8 @@ class Job:
         self.writes()
         assert set(until(lambda: self.process.output, self.writes)) == {self.token}
 
-    def expect_lost(self):
-        assert self.process.wait() == 123 and not self.writes(), self.process.output
+    def expect_lost(self, status=123):
+        assert self.process.wait() == status and not self.writes(), self.process.output
 
 
 def outlast_a_cut(service, job):
@@ -112,8 +112,22 @@ def case_signal_ends_a_frozen_job(service):
     with cut_off():
         job.expect_frozen()
         job.process.send_signal(signal.SIGTERM)
-        job.expect_lost()
+        job.expect_lost(128 + signal.SIGTERM)
     assert service.command(1, "run", "job", "--try", "--", "true")[0] == 0
+
+
+def case_stopped_run(service):
+    service.start()
+    job = Job(service)
+    job.process.send_signal(signal.SIGSTOP)
+    job.expect_frozen()
+    job.process.send_signal(signal.SIGCONT)
+    job.expect_working()
+    job.process.send_signal(signal.SIGSTOP)
+    job.expect_frozen()
+    with service.client().lock("job", wait=60):
+        job.process.send_signal(signal.SIGCONT)
+        job.expect_lost()
 
 
 def case_single_node_crashes(service):
@@ -124,7 +138,7 @@ def case_single_node_crashes(service):
     job.expect_frozen()
     service.start()
     job.expect_working()
-    assert "locked" not in rival.output and service.client().query("job").value == b"address"
+    assert "locked" not in rival.output and service.client().query("job").value == "address"
 
 
 def case_successor_knows_of_a_grant(service):
@@ -157,9 +171,10 @@ def case_python_lock(service):
     token = kept.token
     node.send_signal(signal.SIGSTOP)
     until("it is suspended", lambda: not kept.still_held())
-    with contextlib.suppress(driftlock.LockLost):
-        released.release()
-        raise AssertionError("a suspended lock counts as held")
+    for use in released.release, lambda: client.lock("kept"):
+        with contextlib.suppress(driftlock.LockLost):
+            use()
+            raise AssertionError("a suspended lock counts as held")
     node.send_signal(signal.SIGCONT)
     assert kept.await_resume() and kept.token == token and not released.await_resume()
     until("the other lock is free", lambda: not client.query("released").holders)
