@@ -15,6 +15,8 @@ Status write_planned(const std::filesystem::path& directory, const PlannedFile& 
   const std::filesystem::path path = directory / planned.path;
   std::error_code ignored;  // open() reports it
   create_directories(path.parent_path(), ignored);
+  if (path.parent_path().filename() == "state")
+    permissions(path.parent_path(), std::filesystem::perms::owner_all, ignored);
   errno = ENOSPC;  // a short write sets none
   const Descriptor file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, planned.mode));
   if (file.is_open() && write(file.get(), planned.content.data(), planned.content.size()) ==

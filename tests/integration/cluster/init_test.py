@@ -80,6 +80,7 @@ def case_dpdk_with_ptp(service):
         config = made / f"node{number}/driftlockd.toml"
         service.enter_context(Process([*ptp4l, "-f", config.with_name("ptp4l.conf")], namespace))
         run([DAEMON, "--check-config", config], namespace)
+        assert config.with_name("state").stat().st_mode & 0o777 == 0o700
         service.nodes[number] = service.enter_context(Process([DAEMON, "--config", config], namespace))
     service.spawn([*ptp4l, "-S", "-2", "--free_running=1", "--logAnnounceInterval=-1", "--logSyncInterval=-3",
                    f"--uds_address={service.folder}/master"])
