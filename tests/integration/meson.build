@@ -300,6 +300,9 @@ foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca'
            '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],
     suite: 'upgrade', kwargs: alone, timeout: 3600)
 endforeach
+test('resume_upgrade', python, args: [files('cluster/resume_upgrade_test.py'), driftlockd, driftlock_exe],
+  env: {'SOURCE': meson.project_source_root(), 'RELEASE': 'a235db6d', 'FOLDER': meson.project_build_root() + '-fourth'},
+  suite: 'upgrade', kwargs: alone, timeout: 3600)
 test('kept_upgrade', python, args: [files('cluster/kept_upgrade_test.py'), driftlockd, driftlock_exe],
   env: {'SOURCE': meson.project_source_root(), 'RELEASE': '718fb8ca', 'FOLDER': meson.project_build_root() + '-third'},
   suite: 'upgrade', kwargs: alone, timeout: 3600)

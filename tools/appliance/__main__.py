@@ -30,8 +30,8 @@ def show(appliance: Appliance, once: bool) -> None:
     prometheus.open()
     print(f"Up after {incidents.span(time.monotonic() - began)}. Status page: {page.url}")
     incidents.typed(appliance, "status", only=r"health|warning|kept by|port|cluster|node \d")
-    for incident in (incidents.kill_holder, incidents.freeze_holder, incidents.leak_memory, incidents.push_clock,
-                     incidents.kill_node, incidents.ask_prometheus):
+    for incident in (incidents.kill_holder, incidents.pull_link, incidents.freeze_holder, incidents.leak_memory,
+                     incidents.push_clock, incidents.kill_node, incidents.ask_prometheus):
         print(f"\n== {incident.__doc__}")
         incident(appliance)
     if once:

@@ -9,7 +9,7 @@ import time
 from typing import Any
 
 from .appliance import Appliance
-from .machines import HUB, Failure, Freezer, MemoryGroup, Program, address, run, until
+from .machines import HOST, HUB, Failure, Freezer, MemoryGroup, Program, address, on, run, until
 
 LEAK = """
 import time
@@ -66,6 +66,31 @@ def kill_holder(appliance: Appliance) -> None:
     typed(appliance, "history", "deploy", only="(?!gap)")
     if holds(appliance, "deploy")[0]["state"] != "died":
         raise Failure("the agent did not report alice's death")
+
+
+def pull_link(appliance: Appliance) -> None:
+    """A host's link is pulled: its lock waits for it, until another client wants it"""
+    alice = appliance.spawn("host", *on(HOST), *appliance.command(), "lock", "report", "--term", "100ms",
+                            "--resume-within", "30s")
+    alice.line_with("token")
+    print("alice holds report with --term 100ms --resume-within 30s. Her link is down for a second.")
+    run("ip", "link", "set", f"port{HOST}", "down")
+    time.sleep(1)
+    run("ip", "link", "set", f"port{HOST}", "up")
+    until("alice to resume", lambda: alice.lines()[-1].startswith("resumed"))
+    print("She has resumed, with the same token. Now bob waits, and her link is pulled again.")
+    bob = appliance.spawn("heir", *appliance.command("bob"), "run", "report", "--term", "100ms",
+                          "--resume-within", "30s", "--", "date", "+runs %s.%N")
+    until("bob to wait",
+          lambda: bob.lines() or appliance.ask("holders", key="report", waiting=True, scope="cluster")["locks"])
+    pulled = time.time()
+    run("ip", "link", "set", f"port{HOST}", "down")
+    took = float(bob.line_with("runs ").split()[1]) - pulled
+    print(f"bob's command runs {span(took)} after that." if took > 0 else
+          "bob's command ran before that: this machine paused alice for longer than her term.")
+    run("ip", "link", "set", f"port{HOST}", "up")
+    alice.line_with("was lost")
+    typed(appliance, "history", "report", only="(?!gap)")
 
 
 def count_late_writes(appliance: Appliance, *options: str) -> int:

@@ -19,6 +19,7 @@ from typing import TypeVar
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 HUB = 100  # the machine of this process: clients, etcd, the grandmaster, Prometheus
+HOST = 50  # a client's machine whose link can be pulled
 T = TypeVar("T")
 
 
@@ -58,7 +59,7 @@ def make_network(nodes: tuple[int, ...]) -> None:
     run("mount", "--mkdir", "-t", "tmpfs", "none", "/run/netns")
     run("ip", "link", "set", "lo", "up")
     run("ip", "link", "add", "switch", "up", "arp", "off", "type", "bridge")
-    for machine in (HUB, *nodes):
+    for machine in (HUB, HOST, *nodes):
         run("ip", "link", "add", f"port{machine}", "up", "master", "switch", "type", "veth", "peer", "name", "new")
         if machine != HUB:
             run("ip", "netns", "add", f"node{machine}")
