@@ -1,5 +1,5 @@
 // The commands of driftlock-eval: each adds its options to the application and runs when chosen.
-// Formats and figures are in docs/prediction.md.
+// Formats and figures are in docs/prediction-measurements.md.
 #pragma once
 
 namespace CLI {

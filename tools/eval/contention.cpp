@@ -1,5 +1,5 @@
 // driftlock-eval contention: grants in advance on a trace of lock requests, by several policies.
-// driftlock-eval trace: writes such a trace. The format is in docs/prediction.md.
+// driftlock-eval trace: writes such a trace. The format is in docs/prediction-measurements.md.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cctype>
