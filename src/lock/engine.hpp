@@ -165,6 +165,7 @@ class Engine {
   void set_lease_horizon(Nanoseconds horizon_tai_ns) {
     authority_.leases.set_horizon(LeaseHorizon(horizon_tai_ns));
   }
+  void date_lease_horizon(Nanoseconds jumped_ns) { authority_.leases.date_horizon(jumped_ns); }
   // Resolves EngineOptions::clock_in_doubt: how far the clock was stepped forward (negative: back)
   // since earlier incarnations recorded their leases. writer: the node's state thread.
   void set_clock_ahead(Nanoseconds by_ns) { authority_.ownership.set_ahead_before(by_ns); }

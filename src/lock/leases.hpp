@@ -48,8 +48,14 @@ class Leases {
   // Call first in every turn. Returns the clock's step since the last call (negative: back), by
   // which all stored lease ends must be shifted.
   [[nodiscard]] Nanoseconds look_at_clock(const ClockReading& now) {
-    if (options_.horizon_only_rises && now.state != ClockState::kLost)
-      jumped_ns_ = now.jumped_ahead_ns;
+    if (now.state != ClockState::kLost) {
+      if (options_.horizon_only_rises) {
+        horizon_shift_ns_ = jumped_ns_ = now.jumped_ahead_ns;
+      } else {
+        const Nanoseconds dated_ns = horizon_jumped_ns_.load(std::memory_order_acquire);
+        horizon_shift_ns_ = now.jumped_ahead_ns < dated_ns ? now.jumped_ahead_ns - dated_ns : 0;
+      }
+    }
     const Nanoseconds by_ns = clock_.was_set(now);
     if (by_ns != 0) clock_was_set(by_ns);
     return by_ns;
@@ -155,8 +161,13 @@ class Leases {
 
   // writer: the node's state thread, once it is on disk; reader: the lcore.
   void set_horizon(const LeaseHorizon& horizon);
+  // At a single node, after set_horizon(): HorizonPlan::jumped(). If the clock is set back later,
+  // the horizon goes back with it at once, as it does for the next incarnation.
+  void date_horizon(Nanoseconds jumped_ns) {
+    horizon_jumped_ns_.store(jumped_ns, std::memory_order_release);
+  }
   [[nodiscard]] Nanoseconds horizon() const {
-    return saturating_add(horizon_ns_.load(std::memory_order_relaxed), jumped_ns_);
+    return saturating_add(horizon_ns_.load(std::memory_order_relaxed), horizon_shift_ns_);
   }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds end_wanted() const {
@@ -188,7 +199,8 @@ class Leases {
     return horizon() >= end_ns || slot_horizon(slot()) >= end_ns;
   }
   [[nodiscard]] Nanoseconds slot_horizon(std::uint16_t slot) const {
-    return slot_horizons_ns_[slot].load(std::memory_order_relaxed);
+    return saturating_add(slot_horizons_ns_[slot].load(std::memory_order_relaxed),
+                          horizon_shift_ns_);
   }
   // The horizon that applies to all of the session's locks.
   [[nodiscard]] Nanoseconds horizon_of(const Session& session) const;
@@ -204,6 +216,8 @@ class Leases {
   Roster& roster_;
   LeaseClock clock_;
   Nanoseconds jumped_ns_ = 0;
+  Nanoseconds horizon_shift_ns_ = 0;
+  std::atomic<Nanoseconds> horizon_jumped_ns_{kLongAgo};
   unsigned clock_steps_ = 0;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};

@@ -18,6 +18,7 @@ from mutations import MUTATIONS  # noqa: E402
 
 OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "advance-lapsed-and-kept": "--advances --faults reorder,loss --often 5",
+    "long-leases-forgotten": "--faults node-crash,client-pause --often 2",
 }
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000

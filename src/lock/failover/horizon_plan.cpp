@@ -2,7 +2,17 @@
 
 namespace driftlock {
 
+void HorizonPlan::follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys) {
+  if (jumped_ns < jumped_ns_) {
+    for (LeaseHorizon* each : {&disk_, &promised_, &inherited_})
+      *each = each->later_by(jumped_ns - jumped_ns_);
+    followed_by_ = surveys + 2;
+  }
+  jumped_ns_ = jumped_ns;
+}
+
 std::optional<LeaseHorizon> HorizonPlan::look(const LeaseHorizon& needed, std::uint64_t surveys) {
+  if (surveys < followed_by_) return std::nullopt;
   const LeaseHorizon least = needed.later_by(steps_.least_ns);
   LeaseHorizon due = needed.later_by(steps_.ahead_ns);
   // Leases of earlier incarnations do not grow. A margin on them would add up with every restart.

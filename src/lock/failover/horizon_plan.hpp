@@ -26,6 +26,10 @@ class HorizonPlan {
   HorizonPlan(const Steps& steps, const LeaseHorizon& on_disk, bool falls)
       : steps_(steps), falls_(falls), disk_(on_disk), promised_(on_disk), inherited_(on_disk) {}
 
+  // At a single node, call before look(), with ClockReading::jumped_ahead_ns. A next incarnation
+  // moves the horizon on disk by the clock's steps, so a step back gains no time.
+  void follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys);
+  [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
   // What is to be written now, if anything. `surveys`: how many each engine has made.
   [[nodiscard]] std::optional<LeaseHorizon> look(const LeaseHorizon& needed, std::uint64_t surveys);
   void written(const LeaseHorizon& horizon) {
@@ -47,6 +51,8 @@ class HorizonPlan {
   LeaseHorizon inherited_;  // from earlier incarnations; never past disk_
   // The first survey that covers all leases from before the lowering.
   std::optional<std::uint64_t> lowered_by_;
+  Nanoseconds jumped_ns_ = kLongAgo;
+  std::uint64_t followed_by_ = 0;  // the first survey that began after the last step back
 };
 
 }  // namespace driftlock

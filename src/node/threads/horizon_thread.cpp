@@ -102,6 +102,7 @@ void HorizonThread::turn() {
     plan_ = HorizonPlan(kSteps, life_.leases_before().later_by(ahead_ns), falls_);
   }
   const std::uint64_t surveys = lease_surveys(lcores_);
+  if (falls_) plan_.follow_clock(now.jumped_ahead_ns, surveys);
   LeaseHorizon needed = falls_ ? leases_needed(lcores_)
                                : LeaseHorizon(std::max(lease_end_wanted(lcores_), of_peers_()));
   needed.raise_all(saturating_add(now.tai.latest, options.term_default_ns));
@@ -124,9 +125,11 @@ void HorizonThread::note_writing(std::optional<std::chrono::steady_clock::time_p
 }
 
 void HorizonThread::publish() {
-  if (plan_.promised() == published_) return;
-  published_ = plan_.promised();
-  publish_(published_);
+  if (plan_.promised() != published_) {
+    published_ = plan_.promised();
+    publish_(published_);
+  }
+  for (const auto& lcore : lcores_) lcore->engine->date_lease_horizon(plan_.jumped());
 }
 
 void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now) {

@@ -88,7 +88,7 @@ void SimNode::trace(const std::string& line) const {
 void SimNode::start(bool awaits_kept) {
   ++life_;
   ++epoch_;
-  leases_before_ = horizon_.on_disk().later_by(std::exchange(written_.jumped_ns, 0));
+  leases_before_ = on_disk_.later_by(std::exchange(written_.jumped_ns, 0));
   if (plan_.clustered) {
     steady_ = cluster::SteadyTime(written_.steps);
     seen_off_ns_ = 0;
@@ -217,7 +217,7 @@ void SimNode::turn() {
   // What is on disk counts from the clock as it was then.
   const Nanoseconds set_ns =
       plan_.clustered ? seen_off_ns_ : std::max<Nanoseconds>(0, time_.off_ns() - written_.off_ns);
-  const LeaseHorizon covered = plan_.clustered ? promised_horizon() : horizon_.on_disk();
+  const LeaseHorizon covered = plan_.clustered ? promised_horizon() : on_disk_;
   monitor_.turn_over(
       {now, covered.later_by(set_ns), plan_.clustered ? LeaseHorizon() : held_until_});
   turned_();
@@ -314,6 +314,7 @@ void SimNode::write_horizon(const LeaseHorizon& horizon, const Written& when) {
           " ms ahead");
   }
   horizon_.written(horizon);
+  on_disk_ = horizon;
   written_ = when;
 }
 
@@ -357,6 +358,7 @@ void SimNode::look_at_horizon() {
       wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
     return;
   const std::uint64_t surveys = engine_->lease_surveys();
+  if (!plan_.clustered) horizon_.follow_clock(now.jumped_ahead_ns, surveys);
   LeaseHorizon needed =
       plan_.clustered ? LeaseHorizon(engine_->lease_end_wanted()) : engine_->leases_needed();
   needed.raise_all(least_ns);
@@ -384,7 +386,9 @@ void SimNode::look_at_horizon() {
 
 // In a cluster the ClusterNode does that.
 void SimNode::publish_horizon() {
-  if (!plan_.clustered) engine_->set_lease_horizon(horizon_.promised());
+  if (plan_.clustered) return;
+  engine_->set_lease_horizon(horizon_.promised());
+  engine_->date_lease_horizon(horizon_.jumped());
 }
 
 }  // namespace driftlock::sim

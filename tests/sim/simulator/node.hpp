@@ -170,6 +170,7 @@ class SimNode {
   Written written_;
   cluster::SteadyTime steady_{{}};
   HorizonPlan horizon_;
+  LeaseHorizon on_disk_;     // by the clock of `written_`
   LeaseHorizon held_until_;  // true time, by the clients of the lives before
   std::set<Mac> opens_;      // that have begun a session
   std::set<std::uint64_t> sessions_;

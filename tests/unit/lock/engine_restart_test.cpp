@@ -248,6 +248,16 @@ TEST_F(EngineRestart, SharedHoldersAllReclaim) {
   EXPECT_EQ(std::uint32_t{query(a, "x").holders}, 2U);
 }
 
+TEST_F(EngineRestart, TheHorizonGoesBackWithTheClock) {
+  node_->set_lease_horizon(now_ns_ + 2 * kSecond);
+  node_->date_lease_horizon(0);
+  Client a = open(60 * kSecond);
+  now_ns_ -= 3 * kSecond;
+  jumped_ahead_ns_ -= 3 * kSecond;
+  pass(kSecond);
+  EXPECT_LT(renew(a).lease_end_ns, now_ns_ + 2 * kSecond);
+}
+
 TEST_F(EngineRestart, NoLeaseEndIsPromisedPastTheHorizon) {
   node_->set_lease_horizon(now_ns_ + 2 * kSecond);
   Client a = open(60 * kSecond);

@@ -105,5 +105,16 @@ TEST(HorizonPlan, RestartsDoNotAddUpTheirMargins) {
   EXPECT_EQ(plan.look(before.later_by(1), 2), before.later_by(4 * kSecond + 1));
 }
 
+TEST(HorizonPlan, AStepBackGainsNoTime) {
+  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, {},
+                   true);
+  plan.follow_clock(0, 1);
+  plan.written(LeaseHorizon(100 * kSecond));
+  plan.follow_clock(-3 * kSecond, 1);
+  EXPECT_EQ(plan.promised(), LeaseHorizon(97 * kSecond));
+  EXPECT_FALSE(plan.look(LeaseHorizon(99 * kSecond), 2)) << "that survey began before the step";
+  EXPECT_EQ(plan.look(LeaseHorizon(97 * kSecond), 3), LeaseHorizon(101 * kSecond));
+}
+
 }  // namespace lease_horizon_test
 }  // namespace driftlock::test
