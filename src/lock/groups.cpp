@@ -75,7 +75,7 @@ Status Groups::check(std::uint32_t session, const GroupLock& member, bool may_wa
   if (free || may_wait) return Status::kOk;
   // Both let the next try find the lock free.
   early_.want_back(lock, now);
-  ledger_.want_suspended(lock);
+  ledger_.want_suspended(lock, member.permits);
   return Status::kBusy;
 }
 

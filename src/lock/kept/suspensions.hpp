@@ -18,12 +18,11 @@ namespace driftlock {
 
 class Suspensions {
  public:
-  Suspensions(Ledger& ledger, Outputs& out, Authority& authority, Queues& queues, KeptLocks& kept,
+  Suspensions(Ledger& ledger, Outputs& out, Authority& authority, KeptLocks& kept,
               std::pmr::memory_resource* memory)
       : ledger_(ledger),
         out_(out),
         authority_(authority),
-        queues_(queues),
         kept_(kept),
         heard_us_(ledger.options.sessions.sessions_max, memory) {}
 
@@ -53,7 +52,6 @@ class Suspensions {
   Ledger& ledger_;
   Outputs& out_;
   Authority& authority_;
-  Queues& queues_;
   KeptLocks& kept_;
   std::pmr::vector<std::uint32_t> heard_us_;  // by session: its last request; see wrapped_us()
   Nanoseconds heard_ns_ = kNever;             // the last request of any session; steady time

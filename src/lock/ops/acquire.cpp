@@ -182,11 +182,6 @@ Status LockOperations::reenter(std::uint32_t claim, std::uint16_t permits) {
   return Status::kOk;
 }
 
-// Whether a try must wait to learn if the lock's only holder uses it.
-bool LockOperations::may_be_unused(std::uint32_t lock) {
-  return claims_.early.on(lock) != kNil || ledger_.want_suspended(lock);
-}
-
 void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over,
                                   RequestSlot& slot, const ClockReading& now) {
   const LockRecord& state = ledger_.locks.lock(lock);
@@ -203,10 +198,12 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
     slot.granted = claims_.holds.answer_for(claim, asked.key_hash);
     out_.events.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
   } else if (asked.request.wait_ns == 0 && !free &&
-             (!may_be_unused(lock) || ledger_.locks.has_waiters(lock))) {
+             (claims_.early.on(lock) == kNil || ledger_.locks.has_waiters(lock))) {
     // Behind waiters for a lock that nobody is known to hold, the outcome is open: they may give
-    // up, or an early grant may be in use. The client asks again in a moment.
-    const bool is_held = state.permits_used != 0 && claims_.early.on(lock) == kNil;
+    // up, or an early grant may be in use. The same applies until suspended holds have yielded or
+    // resumed. The client asks again in a moment.
+    const bool may_yield = ledger_.want_suspended(lock, asked.wanted);
+    const bool is_held = state.permits_used != 0 && claims_.early.on(lock) == kNil && !may_yield;
     slot.status = is_held ? Status::kBusy : Status::kMoving;
   } else {
     wait(lock, asked, slot, now);
@@ -216,27 +213,26 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
 
 void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot,
                           const ClockReading& now) {
-  // A try-lock waits only for the recall of an early grant, for a suspended hold to yield, or for
-  // the horizon to reach the disk.
+  // A try-lock waits only for the recall of an early grant, or for the horizon to reach the disk.
   const bool tries = asked.request.wait_ns == 0;
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
   const bool parks = !tries && (asked.request.flags & wire::kMayPark) != 0;
-  const bool for_holder = tries && may_be_unused(lock);
+  const bool for_early = tries && claims_.early.on(lock) != kNil;
   // A short wait for a free lock must not fail where a try would succeed.
   const LockRecord& state = ledger_.locks.lock(lock);
   const bool lacks_only_cover =
       asked.granting == Status::kOk && !ledger_.locks.has_waiters(lock) &&
       state.permits_used + asked.wanted <= std::min(state.permits_max, asked.size);
   const Nanoseconds least_ns = lacks_only_cover ? kCoverNs : 0;
-  const Nanoseconds wait_ns = !tries       ? std::max(duration_of(asked.request.wait_ns), least_ns)
-                              : for_holder ? kTryWaitNs
-                                           : kCoverNs;
+  const Nanoseconds wait_ns = !tries      ? std::max(duration_of(asked.request.wait_ns), least_ns)
+                              : for_early ? kTryWaitNs
+                                          : kCoverNs;
   const std::uint32_t claim = claims_.waits.add(
       lock, asked.session,
       {.permits = asked.wanted,
-       .kind = parks        ? WaitKind::kParked
-               : for_holder ? WaitKind::kTry
-                            : WaitKind::kPlain,
+       .kind = parks       ? WaitKind::kParked
+               : for_early ? WaitKind::kTry
+                           : WaitKind::kPlain,
        .request_slot = asked.request.slot,
        .wait_ns = wait_ns,
        .predicted_release_us = predicted_release_of(asked.request),

@@ -74,7 +74,6 @@ class LockOperations {
               const ClockReading& now);
   void take_again(std::uint32_t held, const Asked& asked, RequestSlot& slot,
                   const ClockReading& now);
-  [[nodiscard]] bool may_be_unused(std::uint32_t lock);
   void take_or_wait(std::uint32_t lock, const Asked& asked, bool takes_over, RequestSlot& slot,
                     const ClockReading& now);
   void wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot, const ClockReading& now);

@@ -65,14 +65,19 @@ bool Ledger::add_keeper(std::uint32_t lock, KeptHold& hold) {
   return hold.claim != kNil;
 }
 
-[[gnu::noinline]] bool Ledger::want_suspended(std::uint32_t lock) {
-  bool is_alone = false;
-  visit_suspended(lock, [&](KeptHold& hold) {
-    if (hold.is_kept()) return;
-    hold.suspension.was_tried = true;
-    is_alone = hold.stored.permits == locks.lock(lock).permits_used;
+[[gnu::noinline]] bool Ledger::want_suspended(std::uint32_t lock, std::uint16_t permits) {
+  int lacking = locks.lock(lock).permits_used + permits - locks.lock(lock).permits_max;
+  int suspended = 0;
+  visit_suspended(lock, [&](const KeptHold& hold) {
+    if (!hold.is_kept() && hold.suspension.can_yield) suspended += hold.stored.permits;
   });
-  return is_alone;
+  if (suspended == 0 || suspended < lacking) return false;
+  visit_suspended(lock, [&](KeptHold& hold) {
+    if (hold.is_kept() || lacking <= 0) return;
+    hold.suspension.was_tried = true;
+    lacking -= hold.stored.permits;
+  });
+  return true;
 }
 
 // The hold goes on, so neither the history nor a watcher is told.

@@ -191,9 +191,8 @@ class Ledger {
       claim = locks.next_holder(claim);
     }
   }
-  // A try has found the lock taken, so its suspended holds are to yield. True if one of them is the
-  // lock's only hold.
-  bool want_suspended(std::uint32_t lock);
+  // True if a try for `permits` fails only because of suspended holds. Those are then to yield.
+  bool want_suspended(std::uint32_t lock, std::uint16_t permits);
   // Whose claim it is, for answers and records: the keeper acts for a client.
   [[nodiscard]] const Session& owner_of(const Claim& claim) const {
     return is_keepers(claim) ? kept.owner_of(claim.token) : sessions.at(claim.session);

@@ -449,7 +449,7 @@ void write_renewal(MetricWriter& out, const PredictorReport& report) {
     out.value(summary.actions[i][0], {{"action", action}, {"mode", "act"}});
     out.value(summary.actions[i][1], {{"action", action}, {"mode", "shadow"}});
   }
-  out.counter("driftlock_prediction_outcomes_total", "What came of these steps.");
+  out.counter("driftlock_prediction_outcomes_total", "Outcomes of the steps that prediction took.");
   for (const auto kind : {OrderKind::kAskLow, OrderKind::kAskNormal, OrderKind::kFail}) {
     for (std::size_t k = 0; k < kRenewalOutcomes; ++k) {
       out.value(

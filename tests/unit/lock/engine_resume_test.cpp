@@ -157,10 +157,10 @@ TEST_F(EngineResume, ASilentWaiterGetsNothing) {
 
 TEST_F(EngineResume, ATryTakesTheLock) {
   live(kSecond);
-  EXPECT_EQ(acquire(rival_, "x").status, Status::kQueued);
+  EXPECT_EQ(acquire(rival_, "x").status, Status::kMoving);
   live(kTerm);
   store();
-  EXPECT_TRUE(has_rival_won());
+  EXPECT_EQ(acquire(rival_, "x").status, Status::kOk);
 }
 
 TEST_F(EngineResume, ARecordFromBeforeAGapOfEpochsProvesNothing) {
