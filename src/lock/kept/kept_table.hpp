@@ -24,7 +24,6 @@ struct Suspension {
   Nanoseconds asked_ns = kLongAgo;      // TAI at which its waiters were last asked to renew
   std::uint64_t yield_version = 0;  // of the change that deletes its record; 0: it does not yield
   std::uint32_t since_us = 0;       // see wrapped_us()
-  bool can_yield = true;            // false while the store cannot delete its record
   bool was_tried = false;           // a try has found the lock taken by it
 };
 

@@ -91,7 +91,6 @@ void Suspensions::check(KeptHold& hold, const ClockReading& now) {
   const bool has_yielded = state.yield_version != 0 && hold.stored_version >= state.yield_version;
   if (has_yielded || steady(now.tai.earliest) - state.since_ns > hold.stored.resume_ns)
     return end(hold, now);
-  state.can_yield = kept_.obstacle() == wire::Obstacle::kNone;
   if (!is_asked_for || hold.is_kept() || state.yield_version != 0) return;
   if (!state.was_tried && !(has_living_waiter(hold, now) && is_needed(lock))) return;
   if (now_ns < std::max(state.return_by_ns, return_by(silence_, state.term_ns))) return;

@@ -69,7 +69,7 @@ bool Ledger::add_keeper(std::uint32_t lock, KeptHold& hold) {
   int lacking = locks.lock(lock).permits_used + permits - locks.lock(lock).permits_max;
   int suspended = 0;
   visit_suspended(lock, [&](const KeptHold& hold) {
-    if (!hold.is_kept() && hold.suspension.can_yield) suspended += hold.stored.permits;
+    if (!hold.is_kept()) suspended += hold.stored.permits;
   });
   if (suspended == 0 || suspended < lacking) return false;
   visit_suspended(lock, [&](KeptHold& hold) {
