@@ -200,8 +200,9 @@ void SimClient::record_answer(Task& task, const Completion& completion) {
       oracle_.kept().has_lost_stored())
     return;
   // Nobody says that it was held until then: another may have taken it over, or its new owner did
-  // not find it held any more.
-  if (completion.unheard && (task.fenced || completion.tries > 1)) return;
+  // not find it held any more, or it was suspended.
+  if (completion.unheard && (task.fenced || completion.tries > 1 || plan_.session.may_resume()))
+    return;
   // The hold has passed its limit. The library releases it at a time that the program does not see.
   if (completion.unheard && completion.reply.status == Status::kRevoked) return;
   // By policy `fence` who has not heard of a take-over may take its lock up again at a new owner,

@@ -203,7 +203,7 @@ CLUSTER_MUTATIONS = [
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
-    "resumed-by-a-ticket": "--resume --faults partition,node-crash --often 5",
+    "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
     "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",

@@ -205,6 +205,9 @@ void Monitor::check_order(const Granted& granted) {
   for (const auto& [arrival, first] : waiting) {
     if (arrival > arrived.arrival) return;
     if (gives_way_.contains(first->session)) continue;
+    // An expired session loses its added request slots, so the end of a wait there is not pushed.
+    const Nanoseconds lease_end_ns = lives_[first->session].lease_end_ns;
+    if (lease_end_ns > 0 && lease_end_ns < newest_earliest_ns_) continue;
     // Who stood in the queue before a restart has its place again.
     const bool back = (request.flags & wire::kWaitedBefore) != 0;
     if (back && (clock_set_ ||  // then what its client says of the time before is anything
