@@ -64,7 +64,7 @@ enum {
   DRIFTLOCK_EVENT_PAUSED = 4, /* this program did not run for a while */
   DRIFTLOCK_EVENT_RECLAIMED = 5,
   DRIFTLOCK_EVENT_REVOKED = 6,
-  DRIFTLOCK_EVENT_DEADLOCK = 7, /* a wait is in a cycle of clients that wait for each other */
+  DRIFTLOCK_EVENT_DEADLOCK = 7,  /* a wait is in a cycle of clients that wait for each other */
   DRIFTLOCK_EVENT_STEP_DOWN = 8, /* see driftlock_should_step_down() */
   DRIFTLOCK_EVENT_SUSPENDED = 9, /* of one lock; it is then resumed, revoked or released */
   DRIFTLOCK_EVENT_RESUMED = 10
@@ -100,8 +100,8 @@ typedef struct driftlock_options {
   size_t slots;        /* the most operations under way at once: 2 to 255; 0 = as needed */
   int64_t lazy;        /* 1: connecting succeeds while no node answers; later calls wait for one */
   int64_t names_namespace; /* 1: the environment does not replace a namespace_id of 0 */
-  /* If a lease runs out, its locks are suspended for up to this time instead of lost; an hour at most.
-   * See driftlock_await_resume(). */
+  /* If a lease runs out, its locks are suspended for up to this time instead of lost; an hour at
+   * most. See driftlock_await_resume(). */
   int64_t resume_within_ns;
 } driftlock_options;
 
@@ -311,10 +311,10 @@ int driftlock_next(driftlock_client* client, uint64_t* operation, driftlock_lock
  * read, no system call. Once 0, it is 1 again only if the lock is resumed. */
 int driftlock_still_held(const driftlock_lock* lock);
 int driftlock_state(const driftlock_lock* lock);
-/* Blocks while the lock is suspended. DRIFTLOCK_OK: it is held, with the same token, and no other client
- * has had it meanwhile. DRIFTLOCK_NOT_HELD: it is lost. DRIFTLOCK_TIMEOUT: the wait or a stop came first.
- * Work that was suspended goes on only after this call. If a leader returns instead, its election makes the call,
- * and then calls the leader again. */
+/* Blocks while the lock is suspended. DRIFTLOCK_OK: it is held, with the same token, and no other
+ * client has had it meanwhile. DRIFTLOCK_NOT_HELD: it is lost. DRIFTLOCK_TIMEOUT: the wait or a
+ * stop came first. Work that was suspended goes on only after this call. If a leader returns
+ * instead, its election makes the call, and then calls the leader again. */
 int driftlock_await_resume(const driftlock_lock* lock, int64_t wait_ns);
 /* How long the lock is sure to be held without another renewal. */
 int64_t driftlock_remaining_ns(const driftlock_lock* lock);

@@ -1,7 +1,7 @@
 """Takes one lock in each of Redis, etcd and PostgreSQL, for outages.py. usage: outage_peers.py ADDRESS NUMBER
 
-For each service it prints `SERVICE asks`, `SERVICE granted TIME`, and after a line of input `SERVICE kept` or `SERVICE lost`.
-A holder keeps trying through an outage, so it loses only what the service has given up."""
+For each service it prints `SERVICE asks`, `SERVICE granted TIME`, and after a line of input `SERVICE kept` or
+`SERVICE lost`. A holder keeps trying through an outage, so it loses only what the service has given up."""
 
 import base64
 import contextlib
@@ -43,7 +43,8 @@ def etcd() -> Renew:
         while True:
             with contextlib.suppress(OSError):
                 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-                answer = json.load(opener.open(f"http://{SERVER}:2379/v3/{path}", json.dumps(fields).encode(), timeout_s))
+                body = json.dumps(fields).encode()
+                answer = json.load(opener.open(f"http://{SERVER}:2379/v3/{path}", body, timeout_s))
                 if "error" not in answer:
                     return answer
             time.sleep(0.05)

@@ -2,7 +2,7 @@
 """`lead --term 100ms --resume-within 30s` with a candidate waiting: how soon a dead host is replaced, which outages a
 healthy one outlasts, and how short a term may be. It fails if a resource sees a falling token.
 
-usage: [ROUNDS=20] [LENGTH_S=600] [LOAD=COMMAND] outages.py DRIFTLOCKD DRIFTLOCK [cuts] [outages] [calm] [loaded] [clocks]
+usage: [ROUNDS=20] [LENGTH_S=600] [LOAD=COMMAND] outages.py DRIFTLOCKD DRIFTLOCK [cuts|outages|calm|loaded|clocks]...
 
 LOAD is the shell command that runs beside `loaded` and `clocks`: by default a compiler for each processor.
 """

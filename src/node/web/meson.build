@@ -6,6 +6,7 @@ page_files = custom_target('page_files',
   command: [find_program('python3'), files('page/embed.py'), '@INPUT@', '@OUTPUT@'])
 
 node_web_lib = static_library('driftlock_node_web',
+  'clock_metrics.cpp',
   'cluster_metrics.cpp',
   'gossip_metrics.cpp',
   'health_metrics.cpp',

@@ -4,7 +4,6 @@
 #include <type_traits>
 #include <vector>
 
-#include "src/node/admin/clock_answers.hpp"
 #include "src/node/web/metric_writer.hpp"
 #include "src/node/web/process_metrics.hpp"
 
@@ -99,6 +98,36 @@ void write_operations(MetricWriter& out, const Lcores& lcores) {
                   "At releases: how much shorter than foretold the lock was held.");
 }
 
+void write_holds(MetricWriter& out, const Lcores& lcores) {
+  out.counter("driftlock_grants_pushed_total", "Grants to those who waited.",
+              sum_of(lcores, &EngineGauges::grants_pushed));
+  out.counter("driftlock_reclaims_total", "Locks taken up again by their holders after a restart.",
+              sum_of(lcores, &EngineGauges::reclaims));
+  out.counter("driftlock_holds_resumed_total",
+              "Holds that their clients resumed after a suspension.",
+              sum_of(lcores, &EngineGauges::holds_resumed));
+  out.counter("driftlock_holds_not_resumed_total",
+              "Suspended holds that went to another client, or whose time to resume ran out.",
+              sum_of(lcores, &EngineGauges::holds_not_resumed));
+  out.counter("driftlock_holds_unresumable_total",
+              "Holds that cannot be resumed, because the table or quota of kept locks was full.",
+              sum_of(lcores, &EngineGauges::holds_unresumable));
+  out.counter("driftlock_holds_repaired_total",
+              "Holds on which client and node disagreed until a renewal. Each is a bug.",
+              sum_of(lcores, &EngineGauges::holds_repaired));
+  out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
+              sum_of(lcores, &EngineGauges::take_overs));
+  out.counter("driftlock_revocations_total", "Take-overs from holders found to be silent.",
+              sum_of(lcores, &EngineGauges::revocations));
+  out.counter("driftlock_waiters_passed_over_total",
+              "Waiters of failing clients that others were granted before.",
+              sum_of(lcores, &EngineGauges::passed_over));
+  write_histogram(out, lcores, &EngineGauges::waited, "driftlock_wait_seconds",
+                  "How long those who had to wait for a lock did so, until they had it.");
+  write_histogram(out, lcores, &EngineGauges::held, "driftlock_hold_seconds",
+                  "How long locks were held, until they were given back.");
+}
+
 void write_occupancy(MetricWriter& out, const NodeView& view) {
   const Lcores& lcores = view.lcores;
   const Options::Limits& limits = view.options.limits;
@@ -129,33 +158,7 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
   out.counter("driftlock_sessions_withdrawn_total",
               "Sessions ended because their key was withdrawn.",
               sum_of(lcores, &EngineGauges::sessions_withdrawn));
-  out.counter("driftlock_grants_pushed_total", "Grants to those who waited.",
-              sum_of(lcores, &EngineGauges::grants_pushed));
-  out.counter("driftlock_reclaims_total", "Locks taken up again by their holders after a restart.",
-              sum_of(lcores, &EngineGauges::reclaims));
-  out.counter("driftlock_holds_resumed_total",
-              "Holds that their clients resumed after a suspension.",
-              sum_of(lcores, &EngineGauges::holds_resumed));
-  out.counter("driftlock_holds_not_resumed_total",
-              "Suspended holds that went to another client, or whose time to resume ran out.",
-              sum_of(lcores, &EngineGauges::holds_not_resumed));
-  out.counter("driftlock_holds_unresumable_total",
-              "Holds that cannot be resumed, because the table or quota of kept locks was full.",
-              sum_of(lcores, &EngineGauges::holds_unresumable));
-  out.counter("driftlock_holds_repaired_total",
-              "Holds on which client and node disagreed until a renewal. Each is a bug.",
-              sum_of(lcores, &EngineGauges::holds_repaired));
-  out.counter("driftlock_take_overs_total", "Locks taken from their holders under a higher token.",
-              sum_of(lcores, &EngineGauges::take_overs));
-  out.counter("driftlock_revocations_total", "Take-overs from holders found to be silent.",
-              sum_of(lcores, &EngineGauges::revocations));
-  out.counter("driftlock_waiters_passed_over_total",
-              "Waiters of failing clients that others were granted before.",
-              sum_of(lcores, &EngineGauges::passed_over));
-  write_histogram(out, lcores, &EngineGauges::waited, "driftlock_wait_seconds",
-                  "How long those who had to wait for a lock did so, until they had it.");
-  write_histogram(out, lcores, &EngineGauges::held, "driftlock_hold_seconds",
-                  "How long locks were held, until they were given back.");
+  write_holds(out, lcores);
   out.gauge("driftlock_state_directory_trouble",
             "1 while the disk of the state directory is full, read-only or fails.",
             view.disk_trouble().empty() ? 0 : 1);
@@ -225,63 +228,6 @@ void write_contention(MetricWriter& out, const Lcores& lcores) {
               seconds(sum_of(lcores, &Figures::waited_sum_us) * kMicrosecond));
   out.counter("driftlock_lock_events_lost_total", "Events of locks that were not learnt from.",
               sum_of(lcores, &EngineGauges::lock_events_lost));
-}
-
-constexpr double kPpb = 1e-9;
-
-void write_clock(MetricWriter& out, const ClockThread& clock) {
-  const ClockReport report = clock.report();
-  const ClockReading now = clock.now();
-  const ClockStatus& status = report.status;
-  out.gauge("driftlock_clock_state", "1 for the state that the node's clock is in.");
-  for (const ClockState state :
-       {ClockState::kLost, ClockState::kSync, ClockState::kHoldover, ClockState::kSuspect}) {
-    out.value(now.state == state ? 1 : 0, {{"state", to_string(state)}});
-  }
-  if (now.state != ClockState::kLost) {
-    out.gauge("driftlock_clock_hard_half_width_seconds",
-              "Half the width of the interval that contains the true time; absent while LOST.",
-              seconds(now.tai.half_width()));
-    out.gauge("driftlock_clock_sigma_seconds",
-              "Standard deviation of the filter's estimate; absent while LOST.",
-              seconds(now.sigma_ns));
-    out.gauge("driftlock_clock_tai_seconds", "The filter's estimate of TAI; absent while LOST.",
-              seconds(now.estimate_ns));
-  }
-  out.gauge("driftlock_clock_offset_seconds",
-            "TAI against the nominal tick counter since the first sample.",
-            seconds(status.offset_ns));
-  out.gauge("driftlock_clock_frequency_offset_ratio",
-            "TAI's rate against the nominal tick counter, less 1.", status.frequency_ppb * kPpb);
-  out.gauge("driftlock_clock_frequency_drift_per_second",
-            "Change of the frequency offset in a second.", status.drift_ppb_per_s * kPpb);
-  out.gauge("driftlock_clock_steering_ratio", "Frequency adjustment by the source's own servo.",
-            status.steering_ppb * kPpb);
-  out.gauge("driftlock_clock_innovation_seconds", "Latest sample against the forecast.",
-            seconds(status.innovation_ns));
-  out.gauge("driftlock_clock_measurement_sigma_seconds", "Learned noise of the source.",
-            seconds(status.measurement_sigma_ns));
-  out.gauge("driftlock_clock_normalized_innovation", "Mean normalized innovation squared; near 1.",
-            status.nis);
-  out.counter("driftlock_clock_samples_total", "Samples of the source, by what became of them.");
-  out.value(status.accepted, {{"result", "accepted"}});
-  out.value(status.suspicious, {{"result", "suspicious"}});
-  out.value(status.missed, {{"result", "missed"}});
-  out.counter("driftlock_clock_contradictions_total",
-              "Suspicious samples that contradicted the hard bound.", status.contradictions);
-  out.counter("driftlock_clock_steps_total", "Steps of the source that were believed.",
-              status.steps);
-  out.gauge("driftlock_clock_source_info", "1; the label names the source.");
-  out.value(1, {{"source", report.source}});
-  const ClockEvidence& evidence = report.evidence;
-  out.gauge("driftlock_clock_assumed_error_seconds",
-            "Part of the source's error that nobody states, so that it is assumed.",
-            seconds(evidence.assumed_ns));
-  out.gauge("driftlock_clock_keeper_info", "1; the label names who keeps the clock.");
-  out.value(1, {{"keeper", evidence.keeper.empty() ? "unknown" : evidence.keeper}});
-  out.gauge("driftlock_clock_contradicted",
-            "1 while another clock of the machine excludes the source's time.",
-            evidence.contradiction.empty() ? 0 : 1);
 }
 
 void write_port(MetricWriter& out, const NodeView& view) {

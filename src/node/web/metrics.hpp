@@ -18,6 +18,7 @@ class MetricWriter;
 void write_gossip(MetricWriter& out, const GossipReport& report);
 // What this node owns of the cluster's slots. cluster_metrics.cpp
 void write_health(MetricWriter& out, const NodeView& view);
+void write_clock(MetricWriter& out, const ClockThread& clock);
 void write_cluster(MetricWriter& out, const ClusterThread& cluster);
 
 }  // namespace driftlock

@@ -85,7 +85,8 @@ class Reclaims:
         if len(batch.holds) > 1 and not session.features & protocol.RECLAIMS_MANY:
             self._split(batch)
             return None
-        batch.sent = [hold for hold in batch.holds if self._context.settings.lost_at_ns(hold.deadline.until_ns) > now_ns]
+        batch.sent = [hold for hold in batch.holds
+                      if self._context.settings.lost_at_ns(hold.deadline.until_ns) > now_ns]
         batch.resumes = any(hold.deadline.until_ns <= now_ns for hold in batch.sent)
         flags = protocol.RESUMES if batch.resumes else 0
         # If its answer is lost, the node keeps a hold for one term. The former lease may be longer.

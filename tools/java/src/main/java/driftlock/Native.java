@@ -15,7 +15,8 @@ final class Native {
   private Native() {}
 
   static native long connect(byte[] server, byte[] keyFile, byte[] description, long clientId, int namespace,
-      long termNanos, long timeoutNanos, int lockDelayMillis, long resumeWithinNanos, boolean earlyGrants, boolean lazy);
+      long termNanos, long timeoutNanos, int lockDelayMillis, long resumeWithinNanos, boolean earlyGrants,
+      boolean lazy);
 
   static native void close(long client);
 
