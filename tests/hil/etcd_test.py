@@ -17,6 +17,7 @@ from netns import Namespace, Process, need_namespaces, run
 
 # An emulated machine needs more time for each renewal.
 SETTINGS = ["--set=clock.trust_unsynchronized=true", "--set=clock.assumed_error_ns=1000000000",
+            "--set=clock.lost_half_width_ns=2000000000",
             "--set=cluster.ownership_ms=10000", "--set=cluster.etcd_timeout_ms=5000"]
 
 
