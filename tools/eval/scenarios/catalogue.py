@@ -18,6 +18,7 @@ class Program(NamedTuple):
     quota: float = 0.0
     tasks: int = 0
     disk: int = 0  # the folder is a tmpfs of this size
+    before: str = ":"  # run by each candidate before it stands, within its limits; $LOCK is its lock
 
 
 def redis(bound_mib: int, fed_mib: int, seconds: int) -> str:
@@ -83,6 +84,10 @@ def healthy(chance: random.Random) -> list[Program]:
                 f"echo serves; {reports_progress(20, '1')}; sleep 45; {reports_progress(9999, '1')}"),
         Program("progress within an inner `run`", 'echo serves; "$DRIFTLOCK" report progress --within 9s; '
                 f""""$DRIFTLOCK" run inner-$$ -- sh -c '{reports_progress(9999, "2")}'"""),
+        Program("mended release after two kills", f"exec $GROW memory {LIMIT} {share()} 20",
+                before=f""""$DRIFTLOCK" run $LOCK -- sh -c 'exec $GROW memory {LIMIT} 1.3 30'"""),
+        Program("a neighbour fills its disk", "echo serves; exec sleep 9999", disk=64 * MIB,
+                before=f"($GROW disk {64 * MIB} 0.995 {slow()} &)"),
     ]
 
 

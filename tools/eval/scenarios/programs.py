@@ -39,9 +39,11 @@ class Candidate:
         self._log = stage.folder / f"{name}.log"
         groups = self._limit(program)
         mount = f"mount -t tmpfs -o size={program.disk} none {folder} && " if program.disk else ""
-        settings = [f"{key}={value}" for key, value in (environment | {"MEMORY_GROUP": str(groups[0].path)}).items()]
+        variables = environment | {"MEMORY_GROUP": str(groups[0].path), "LOCK": lock}
+        settings = [f"{key}={value}" for key, value in variables.items()]
         command = ["env", *settings, "unshare", "--mount", "sh", "-c", mount + f'cd {folder} && exec "$@" 2>&1', "-",
-                   *(word for group in groups for word in group.prefix()), environment["DRIFTLOCK"],
+                   *(word for group in groups for word in group.prefix()),
+                   "sh", "-c", program.before + ' >/dev/null 2>&1; exec "$@"', "-", environment["DRIFTLOCK"],
                    "--server", server, "--key-file", stage.keys, "--description", name, "lead", lock, "--",
                    "sh", "-c", "rm -f s piece-*; " + program.script]
         with open(self._log, "wb") as log:
