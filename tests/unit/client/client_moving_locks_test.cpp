@@ -37,6 +37,30 @@ TEST_F(ClientInCluster, AFormerOwnerDoesNotExtendALockWhoseOwnerHasNoAddress) {
   EXPECT_EQ(done_[0].lock->state(now().local_ns), client::HolderState::kLost);
 }
 
+// The release might arrive late, and free the reclaimed hold.
+TEST_F(ClientInCluster, AReclaimWaitsForAnUnansweredReleaseOfItsLock) {
+  begin(1);
+  done_.clear();
+  acquire(1);
+  Node& owner = nodes_[slot(0) % 2];
+  owner.unheard = [](wire::Op op) { return op == wire::Op::kRelease; };
+  Operation release;
+  release.op = wire::Op::kRelease;
+  release.name = name(0);
+  release.token = done_[0].reply.token;
+  client_->submit(release, now());
+  run(kMillisecond);
+  give(slot(0), 2, 8);
+  tell_all();
+  give(slot(0), slot(0) % 2, 9);
+  tell_all();
+  run(450 * kMillisecond);
+  EXPECT_EQ(owner.engine->gauges().reclaims.read(), 0U);
+  owner.unheard = [](wire::Op) { return false; };
+  run(kSecond);
+  EXPECT_EQ(held_at_nodes(), 1U);
+}
+
 TEST_F(ClientInCluster, AConversionAfterItsSlotWasAwayAndBackKeepsTheLock) {
   begin(1);
   give(slot(0), 2, 8);
