@@ -23,7 +23,7 @@ Nanoseconds age_of(std::uint32_t since_us, const ClockReading& now) {
 
 [[gnu::noinline]] void Suspensions::hear(std::uint32_t session, const ClockReading& now) {
   if (now.state == ClockState::kLost) return;
-  heard_us_[session] = wrapped_us(now.tai.middle());
+  heard_us_[session % heard_us_.size()] = wrapped_us(now.tai.middle());
   const Nanoseconds now_ns = steady(now.tai.middle());
   const Silence silence{now_ns, now_ns - std::min(now_ns, std::exchange(heard_ns_, now_ns))};
   if (return_by(silence, 0) > return_by(silence_, 0)) silence_ = silence;
@@ -110,7 +110,8 @@ bool Suspensions::has_living_waiter(KeptHold& hold, const ClockReading& now) {
     const std::uint32_t session = locks.claim(waiter).session;
     // The answers also show that the network works, so that no further silence is counted.
     if (asks) out_.pushes.ask_renewal(session, 0);
-    if (age_of(heard_us_[session], now) <= age_of(state.since_us, now)) return true;
+    if (age_of(heard_us_[session % heard_us_.size()], now) <= age_of(state.since_us, now))
+      return true;
     waiter = locks.next_waiter(waiter);
   }
   return false;

@@ -9,8 +9,7 @@
 // grant is made. So the record proves to any later owner that none was. See resuming.pml.
 #pragma once
 
-#include <memory_resource>
-#include <vector>
+#include <array>
 
 #include "src/lock/kept/kept_locks.hpp"
 
@@ -18,13 +17,8 @@ namespace driftlock {
 
 class Suspensions {
  public:
-  Suspensions(Ledger& ledger, Outputs& out, Authority& authority, KeptLocks& kept,
-              std::pmr::memory_resource* memory)
-      : ledger_(ledger),
-        out_(out),
-        authority_(authority),
-        kept_(kept),
-        heard_us_(ledger.options.sessions.sessions_max, memory) {}
+  Suspensions(Ledger& ledger, Outputs& out, Authority& authority, KeptLocks& kept)
+      : ledger_(ledger), out_(out), authority_(authority), kept_(kept) {}
 
   // A request of the session has arrived.
   void hear(std::uint32_t session, const ClockReading& now);
@@ -53,9 +47,11 @@ class Suspensions {
   Outputs& out_;
   Authority& authority_;
   KeptLocks& kept_;
-  std::pmr::vector<std::uint32_t> heard_us_;  // by session: its last request; see wrapped_us()
-  Nanoseconds heard_ns_ = kNever;             // the last request of any session; steady time
-  Silence silence_;                           // the one that gives holders the most time
+  // A session's last request; see wrapped_us(). Sessions beyond this number share entries. That is
+  // safe: at worst a silent holder yields to a waiter that has also fallen silent.
+  std::array<std::uint32_t, 4096> heard_us_{};
+  Nanoseconds heard_ns_ = kNever;  // the last request of any session; steady time
+  Silence silence_;                // the one that gives holders the most time
 };
 
 }  // namespace driftlock

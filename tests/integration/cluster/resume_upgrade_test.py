@@ -20,7 +20,7 @@ def case_client_needs_a_newer_node(service):
     try:
         service.client(resume_within=30).lock("job")
         raise AssertionError("an old node resumes nothing")
-    except driftlock.Error as error:
+    except driftlock.DriftlockError as error:
         assert "newer node" in str(error), error
 
 
