@@ -23,6 +23,7 @@ using cluster::CoordinatorAnswer;
 using cluster::CoordinatorRequest;
 
 constexpr std::size_t kUnderWayMax = 64;
+constexpr std::size_t kLongPageBytes = 32'768;    // takes about a millisecond to decode
 constexpr Nanoseconds kSlowCallNs = 2 * kSecond;  // a password is hashed slowly on purpose
 constexpr auto kPause = std::chrono::milliseconds(500);
 constexpr auto kMeasuredEach = std::chrono::seconds(15);
@@ -77,6 +78,12 @@ std::string with_advice(const std::string& trouble, bool is_own) {
   if (says(trouble, {"certificate"}))
     return trouble + "; see cluster.etcd_ca_file and cluster.etcd_cert_file";
   return trouble;
+}
+
+CoordinatorAnswer decode(const CoordinatorRequest& request, const HttpResponse& response,
+                         bool grpc) {
+  return grpc ? etcd_grpc::answer(request, response.body)
+              : etcd_answer(request, response.status, response.body);
 }
 
 void add_known_members(const OwnEtcd& own, EtcdOptions& etcd) {
@@ -222,9 +229,11 @@ void EtcdCoordinator::call_ended(std::uint64_t id, bool grpc, const HttpResponse
   const CoordinatorRequest& request = open.request;
   if (trouble.empty()) {
     answering_ = true;
-    answers_.push_back(grpc ? etcd_grpc::answer(request, response.body)
-                            : etcd_answer(request, response.status, response.body));
-    revision_ = answers_.back().revision;
+    if (request.page_keys != 0 && response.body.size() > kLongPageBytes) {
+      long_pages_.push_back(std::async(decode, request, response, grpc));
+    } else {
+      revision_ = answers_.emplace_back(decode(request, response, grpc)).revision;
+    }
     transactions_.erase(found);
     return;
   }
@@ -373,6 +382,13 @@ bool EtcdCoordinator::wait(std::span<const int> descriptors, Nanoseconds timeout
     keep_watching();
     keep_space();
     if (options_.is_own) follow_members();
+  }
+  if (!long_pages_.empty()) {
+    timeout_ns = std::min(timeout_ns, kMillisecond);
+    if (long_pages_.front().wait_for(Steady::duration::zero()) != std::future_status::timeout) {
+      answers_.push_back(long_pages_.front().get());
+      long_pages_.pop_front();
+    }
   }
   return http_.wait(descriptors, answers_.empty() ? timeout_ns : 0) || !answers_.empty();
 }

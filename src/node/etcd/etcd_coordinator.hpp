@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <deque>
+#include <future>
 #include <map>
 #include <span>
 #include <string>
@@ -102,6 +103,8 @@ class EtcdCoordinator final : public cluster::Coordinator {
   EtcdMemberWatch member_watch_;
   std::vector<std::string> saved_endpoints_;
   std::deque<cluster::CoordinatorAnswer> answers_;
+  // Other threads decode them. On a busy host that would cost this thread its ownership lease.
+  std::deque<std::future<cluster::CoordinatorAnswer>> long_pages_;
   std::map<std::uint64_t, Transaction> transactions_;  // without an answer
   std::size_t endpoint_ = 0;
   bool grpc_ = false;

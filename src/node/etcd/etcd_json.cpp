@@ -46,6 +46,13 @@ std::int64_t number(const json& object, const char* name) {
   return found->is_string() ? std::stoll(found->get<std::string>()) : found->get<std::int64_t>();
 }
 
+// The gateway leaves an empty list out.
+const json& list_in(const json& object, const char* name) {
+  static const json empty = json::array();
+  const auto found = object.find(name);
+  return found == object.end() ? empty : *found;
+}
+
 KeyValue pair_of(const json& kv) {
   return {from_base64(kv.value("key", "")), from_base64(kv.value("value", "")),
           number(kv, "mod_revision")};
@@ -148,10 +155,10 @@ CoordinatorAnswer etcd_answer(const CoordinatorRequest& request, long http_statu
     answer.succeeded = said.value("succeeded", false);
     answer.revision = number(said.at("header"), "revision");
     answer.read_names = answer.succeeded ? request.then : request.otherwise;
-    for (const json& response : said.value("responses", json::array())) {
+    for (const json& response : list_in(said, "responses")) {
       const auto range = response.find("response_range");
       if (range == response.end()) continue;
-      for (const json& kv : range->value("kvs", json::array())) answer.read.push_back(pair_of(kv));
+      for (const json& kv : list_in(*range, "kvs")) answer.read.push_back(pair_of(kv));
     }
     answer.reached = true;
   } catch (const std::exception& error) {
@@ -169,7 +176,7 @@ bool etcd_watched(const std::string& line, CoordinatorAnswer& answer) {
     if (result.value("canceled", false)) return false;
     answer.reached = answer.succeeded = true;
     answer.revision = number(result.at("header"), "revision");
-    for (const json& event : result.value("events", json::array())) {
+    for (const json& event : list_in(result, "events")) {
       KeyValue pair = pair_of(event.at("kv"));
       if (event.value("type", "PUT") == "PUT") {
         answer.read.push_back(std::move(pair));
