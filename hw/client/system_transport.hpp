@@ -14,12 +14,15 @@ namespace driftlock {
 class SystemTransport : public client::Transport {
  public:
   [[nodiscard]] bool is_ours() const override { return this_process() == process_; }
+  [[nodiscard]] Result<std::size_t> receive_yielding(std::span<std::uint8_t> buffer,
+                                                     Endpoint& from) override;
   // Uses a futex, so that one system call wakes the waiters of any number of bits.
   void wait_for_bit(std::atomic<std::uint32_t>& word, std::uint32_t bit) override;
   void set_bits(std::atomic<std::uint32_t>& word, std::uint32_t bits) override;
 
  private:
-  void yield_for_bit(const std::atomic<std::uint32_t>& word, std::uint32_t bit);
+  template <typename HasCome>
+  void yield_until(int turns, const HasCome& has_come);
 
   const pid_t process_ = this_process();
   PollBudget budget_;

@@ -24,7 +24,6 @@ class PollBudget {
   [[nodiscard]] bool allows(Nanoseconds now_ns) const {
     return now_ns >= even_at_ns_.load(std::memory_order_relaxed);
   }
-  void note_success(Nanoseconds now_ns) { note_saving(kWakeUpNs, now_ns); }
   void note_saving(Nanoseconds saved_ns, Nanoseconds now_ns) { spend(-saved_ns, now_ns); }
   // Call right after the wasted time. Overlapping waste of several threads counts once.
   void note_waste(Nanoseconds wasted_ns, Nanoseconds now_ns) {

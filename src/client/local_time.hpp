@@ -73,6 +73,12 @@ class Transport {
   // Waits until a datagram, wake() or the timeout, whichever comes first. 0 bytes = no datagram.
   [[nodiscard]] virtual Result<std::size_t> receive(std::span<std::uint8_t> buffer,
                                                     Nanoseconds timeout_ns, Endpoint& from) = 0;
+  // Receives a datagram that comes while other threads have a few turns on this processor. It may
+  // also return 0 at once.
+  [[nodiscard]] virtual Result<std::size_t> receive_yielding(std::span<std::uint8_t> /*buffer*/,
+                                                             Endpoint& /*from*/) {
+    return std::size_t{0};
+  }
   virtual void wake() = 0;
   // False in a forked child: a client belongs to the process that created it.
   [[nodiscard]] virtual bool is_ours() const { return true; }

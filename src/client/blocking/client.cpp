@@ -221,6 +221,7 @@ client::OperationId Client::start(Held& held, const Operation& operation, Callba
   if (done) callbacks_.add(id, std::move(done));
   ++unsent_;
   ++unwatched_;
+  loop_.end();  // the client's thread must look after this operation
   if (!is_callback && !deferred) pass_on(held);
   if (may_gather) burst_.started(deferred ? now_ns : clock_->local_ns());
   return id;

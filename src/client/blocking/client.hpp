@@ -333,6 +333,9 @@ class Client {
   void pump(Held& held, client::LocalTime now);
   void hand_out(Held& held);
   bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries = 1);
+  bool receive_yielding(Held& held, client::LocalTime& now);
+  template <typename Receive>
+  bool receive_by(Held& held, client::LocalTime& now, const Receive& receive_into);
   void pass_on(Held& held);
   void leave_will();
   void keep_timers();
@@ -359,6 +362,7 @@ class Client {
   // client_thread.cpp: the client's own thread.
   void run();
   [[nodiscard]] bool drain(Held& held, client::LocalTime& now);
+  [[nodiscard]] Nanoseconds unwatched_max_ns() const;
   void sleep(Held& held);
   void call_back(Held& held);
   void wake_thread();
@@ -412,6 +416,7 @@ class Client {
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;
+  client::CallLoop loop_;
   client::AnswerPolling polling_;
   Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake

@@ -193,6 +193,10 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
 }
 
 void Client::poll_within_budget(Held& held, client::LocalTime& now) {
+  if (loop_.goes_on(now.local_ns, heard_at_ns_)) {
+    if (receive_yielding(held, now)) pump(held, now);
+    return;
+  }
   if (!polling_.allows(now.local_ns)) return;
   const Nanoseconds from_ns = clock_->local_ns();  // with cold caches, sending takes long
   while (heard_at_ns_ < from_ns && now.local_ns - from_ns < client::AnswerPolling::kPollNs)

@@ -96,15 +96,14 @@ void Client::hand_out(Held& held) {
 }
 
 // Receives once and sets `now`. False if nothing came.
-bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
+template <typename Receive>
+bool Client::receive_by(Held& held, client::LocalTime& now, const Receive& receive_into) {
   client::ReceiveBuffers::Buffer memory = buffers_.take();
   const std::span buffer(memory.get(), buffers_.bytes());
   Endpoint from;
   unwatched_ = 0;
   held.unlock();
-  Result<std::size_t> received = transport_->receive(buffer, timeout_ns, from);
-  while (--tries > 0 && received.ok() && received.value() == 0)
-    received = transport_->receive(buffer, timeout_ns, from);
+  const Result<std::size_t> received = receive_into(buffer, from);
   held.lock();
   buffers_.give_back(std::move(memory));  // nobody can take it before the mutex is unlocked
   now = clock_->read();
@@ -121,6 +120,21 @@ bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now,
   return true;
 }
 
+bool Client::receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries) {
+  return receive_by(held, now, [&](std::span<std::uint8_t> buffer, Endpoint& from) {
+    Result<std::size_t> received = transport_->receive(buffer, timeout_ns, from);
+    while (--tries > 0 && received.ok() && received.value() == 0)
+      received = transport_->receive(buffer, timeout_ns, from);
+    return received;
+  });
+}
+
+bool Client::receive_yielding(Held& held, client::LocalTime& now) {
+  return receive_by(held, now, [this](std::span<std::uint8_t> buffer, Endpoint& from) {
+    return transport_->receive_yielding(buffer, from);
+  });
+}
+
 void Client::pass_on(Held& held) {
   if (stopping_) return;
   while (unsent_ != 0 && !callers_.any_waking()) pump(held, clock_->read());
@@ -132,7 +146,7 @@ void Client::pass_on(Held& held) {
     constexpr std::size_t kUnwatchedMax = 4;
     const bool can_wait = callbacks_.empty() && !core_.expects_early_pushes() &&
                           unwatched_ <= kUnwatchedMax &&
-                          sleeping_until_ns_ <= heard_at_ns_ + options_.session.retry_min_ns / 2;
+                          sleeping_until_ns_ <= heard_at_ns_ + unwatched_max_ns();
     if (!can_wait) mute(false);
   }
   keep_timers();

@@ -69,12 +69,23 @@ bool Client::drain(Held& held, client::LocalTime& now) {
   return false;
 }
 
+// For how long after a call a push may wait in the socket. Waking this thread costs as much as a
+// call.
+Nanoseconds Client::unwatched_max_ns() const {
+  constexpr Nanoseconds kInLoopNs = 25 * kMillisecond;
+  const Nanoseconds usual_ns = options_.session.retry_min_ns / 2;
+  if (!loop_.is_running() || callers_.count() > 1) return usual_ns;
+  return std::max(usual_ns, std::min(kInLoopNs, core_.primary().term_ns() / 100));
+}
+
 void Client::sleep(Held& held) {
   client::LocalTime now = clock_->read();
   const bool busy = now.local_ns - heard_at_ns_ < kBusyNs;
   const Nanoseconds longest = busy ? options_.session.retry_min_ns / 2 : kSleepMax;
-  sleeping_until_ns_ =
-      std::min({core_.wake_at(), core_.search_at(), work_.wake_at(), now.local_ns + longest});
+  Nanoseconds due_ns = std::min(core_.wake_at(), now.local_ns + longest);
+  // The caller of a loop runs the timers, and wakes this thread if it leaves one behind.
+  if (receiving_ && busy && loop_.is_running()) due_ns = now.local_ns + unwatched_max_ns();
+  sleeping_until_ns_ = std::min({due_ns, core_.search_at(), work_.wake_at()});
   const Nanoseconds timeout_ns = std::max(sleeping_until_ns_, now.local_ns) - now.local_ns;
   if (watch_ == nullptr) {
     receive(held, timeout_ns, now);

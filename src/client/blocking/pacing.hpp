@@ -51,6 +51,24 @@ class StartBurst {
   std::size_t unanswered_ = 0;
 };
 
+// Whether a program makes one call after another. Only then does it yield the processor for an
+// answer: beside a busy program a yield can cost a time slice, which a rare call would notice.
+class CallLoop {
+ public:
+  // `heard_ns`: when the last answer came.
+  [[nodiscard]] bool goes_on(Nanoseconds now_ns, Nanoseconds heard_ns) {
+    calls_ = std::clamp(calls_ + (now_ns - heard_ns < kGapNs ? 1 : -kCallsMin), 0, 3 * kCallsMin);
+    return is_running();
+  }
+  [[nodiscard]] bool is_running() const { return calls_ > kCallsMin; }
+  void end() { calls_ = 0; }
+
+ private:
+  static constexpr Nanoseconds kGapNs = 200 * kMicrosecond;
+  static constexpr int kCallsMin = 8;
+  int calls_ = 0;  // one preemption does not end a loop
+};
+
 // A caller that polls for its answer saves the wake-up of an idle processor. This limits polling to
 // 2% of the time. Unused time accumulates for up to kSavingNs, so that one late answer does not
 // make the next callers sleep. Frequent late answers cause an exponential backoff: the node is

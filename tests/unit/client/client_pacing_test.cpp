@@ -62,6 +62,23 @@ TEST(AnswerPolling, APreemptionCostsNoMoreThanALateAnswer) {
   EXPECT_TRUE(polling.allows(kSecond));
 }
 
+// The calls, of 1,000, that count as a loop if the program pauses before each group of them.
+int calls_in_a_loop(int group) {
+  CallLoop loop;
+  int count = 0;
+  for (int call = 0; call < 1000; ++call)
+    count += loop.goes_on(call % group == 0 ? kMillisecond : kMicrosecond, 0) ? 1 : 0;
+  return count;
+}
+
+TEST(CallLoop, AFewCallsAtATimeAreNoLoop) {
+  for (const int group : {1, 2, 8}) EXPECT_EQ(calls_in_a_loop(group), 0);
+}
+
+TEST(CallLoop, OutlastsSinglePreemptions) {
+  EXPECT_GT(calls_in_a_loop(50), 990);
+}
+
 bool gathers_after(std::initializer_list<Nanoseconds> round_trips_us) {
   NodeClock node(1e-3);
   Nanoseconds now_ns = kSecond;

@@ -32,7 +32,7 @@ TEST(PollBudget, ADebtIsPaidByTimeOrBySuccesses) {
   EXPECT_TRUE(budget.allows(kBegin + 50 * kMillisecond));
   for (int i = 0; i < 5; ++i) {
     EXPECT_FALSE(budget.allows(kBegin));
-    budget.note_success(kBegin);
+    budget.note_saving(PollBudget::kWakeUpNs, kBegin);
   }
   EXPECT_TRUE(budget.allows(kBegin));
 }
