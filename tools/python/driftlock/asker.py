@@ -5,19 +5,14 @@ import sys
 import threading
 from concurrent.futures import thread as pool
 from contextvars import ContextVar
-from typing import Any, NamedTuple
 
 _JOB = pool._WorkItem.run.__code__  # type: ignore[attr-defined]  # pylint: disable=protected-access
 _threads = threading.local()
 # A context keeps every variable that was ever set in it, so variables are used again.
 _spare_variables: list[ContextVar[object]] = []
-
-
-class Runner(NamedTuple):
-    """The caller's thread or task. These are objects, not ids: the system reuses the id of a finished thread."""
-    thread: object
-    task: Any  # of an event loop
-    job: Any   # of a ThreadPoolExecutor
+# The caller's thread, its task in an event loop, and its job in a ThreadPoolExecutor. These are objects, not ids:
+# the system reuses the id of a finished thread.
+Runner = tuple[object, object, object]
 
 
 def current_runner() -> Runner:
@@ -30,7 +25,7 @@ def current_runner() -> Runner:
         frame = frame.f_back  # type: ignore[assignment]
     loop = asyncio._get_running_loop()  # None if no event loop runs in this thread
     task = None if loop is None else asyncio.current_task(loop)
-    return Runner(_threads.__dict__.setdefault("identity", object()), task, job)
+    return _threads.__dict__.setdefault("identity", object()), task, job
 
 
 class Asker:

@@ -12,12 +12,14 @@ from typing import Any
 
 from .answered import Answered
 from .errors import DriftlockError, NodeSilent, Refused
-from .wire import Status
+from .wire import RECORD_BYTES, Status
 
 NO_ANSWER, PENDING = -1, -3
 # op, mode, whether it may block, index of the hold, permits, permits_max, wait_ns, hold_ns, length of the name
 question = struct.Struct("=BB?BHHqqH").pack
 library = SimpleNamespace()  # filled by load()
+_Record = ctypes.c_char * RECORD_BYTES
+_IGNORED_LENGTH = ctypes.pointer(c_size_t())
 
 
 class Settings(ctypes.Structure):
@@ -36,6 +38,10 @@ class Call(ctypes.Structure):
         """The reply and what follows it, or why there is none."""
         length = c_size_t()
         return ctypes.string_at(library.text(self, length), length.value)
+
+    def reply(self) -> bytes:
+        """The reply alone, which costs less. The node must have answered."""
+        return _Record.from_address(library.text(self, _IGNORED_LENGTH)).raw
 
 
 _CALL = POINTER(Call)
@@ -60,6 +66,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "give_up": (None, _CALL, c_int),
     "free": (None, _CALL),
 }
+_NEVER_WAIT = "outcome", "text", "token", "should_step_down"  # so they keep the interpreter's lock
 
 
 def _find() -> ctypes.CDLL:
@@ -79,10 +86,9 @@ def load() -> bool:
         return False
     try:
         found = ctypes.CDLL(named) if named else _find()
-        for name, (result, *arguments) in _SIGNATURES.items():
-            function = getattr(found, f"driftlock_python1_{name}")
-            function.restype, function.argtypes = result, arguments
-            setattr(library, name, function)
+        for name, signature in _SIGNATURES.items():
+            kind = ctypes.PYFUNCTYPE if name in _NEVER_WAIT else ctypes.CFUNCTYPE
+            setattr(library, name, kind(*signature)((f"driftlock_python1_{name}", found)))
         as_method = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyInstanceMethod_New", ctypes.pythonapi))
         setattr(Call, "__del__", as_method(library.free))
     except (OSError, AttributeError) as error:

@@ -3,6 +3,7 @@
 Invariant: only a Lock that has not been released refers to a Grant strongly, and a Grant that is freed releases its
 hold without running Python code in that thread. So an exception at any instant leaves no lock behind."""
 
+import functools
 import os
 import threading
 import weakref
@@ -59,19 +60,20 @@ class Grants:
 
     def __init__(self) -> None:
         self._guard = threading.RLock()  # a signal handler or a finalizer may use the client
-        self._reentrant: weakref.WeakValueDictionary[tuple[bytes, Runner], Grant] = weakref.WeakValueDictionary()
+        self._reentrant: dict[tuple[bytes, Runner], weakref.ref[Grant]] = {}  # a freed grant removes its entry
 
     def add(self, grant: Grant, lock: object, runner: Runner | None) -> None:
         """`lock` is the first Lock of a new grant. With a `runner`, the calling code may take it again."""
         grant.locks.append(weakref.ref(lock))
         if runner is not None and grant.mode != Mode.SEMAPHORE:
             grant.asker = Asker(runner)
-            with self._guard:
-                self._reentrant[grant.name, runner] = grant
+            key = grant.name, runner
+            self._reentrant[key] = weakref.ref(grant, functools.partial(self._reentrant.pop, key))
 
     def own(self, name: bytes, runner: Runner) -> Grant | None:
         """The grant of that lock that the calling code holds."""
-        grant = self._reentrant.get((name, runner))
+        entry = self._reentrant.get((name, runner))
+        grant = None if entry is None else entry()
         if grant is None or grant.asker is None or not grant.asker.is_calling(runner):
             return None
         return grant if grant.hold.left_ns() > 0 or grant.hold.may_resume() else None
@@ -88,12 +90,11 @@ class Grants:
 
     def leave(self, grant: Grant, lock: object) -> bool:
         """Removes a Lock, if it is still there. True if no other is left."""
-        with self._guard:
-            grant.locks = [each for each in grant.locks if each() not in (None, lock)]
-            if grant.locks:
-                return False
-            if grant.asker is not None:
-                if self._reentrant.get((grant.name, grant.asker.runner)) is grant:
-                    del self._reentrant[grant.name, grant.asker.runner]
-                grant.asker.retire()
+        if not grant.locks:
             return True
+        with self._guard:
+            others = [each for each in grant.locks if each() not in (None, lock)]
+            if not others and grant.asker is not None:
+                grant.asker.retire()
+            grant.locks = others
+            return not others

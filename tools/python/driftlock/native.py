@@ -18,6 +18,8 @@ from .wire import Mode, Op, Reply, Status
 _TERMS = struct.Struct("=qB")
 _TEXT_TERMS = struct.Struct("=QQHH")
 _HELD = struct.Struct("=QQqQQQQ")
+_CLOCK_RESIDUAL, _BEHAVIOUR_RESIDUAL = map(protocol.ReleaseReply._fields.index,
+                                           ("clock_residual_ns", "behaviour_residual_ns"))
 
 
 def _error(call: Call, outcome: int, what: str) -> DriftlockError:
@@ -98,8 +100,8 @@ def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
         raise _error(call, outcome, repr(key))
     if outcome:
         raise LockLost(f"{key!r}: {Status(outcome).name.lower().replace('_', ' ')}")
-    reply = protocol.ReleaseReply.unpack(call.text())
-    return Residuals(reply.clock_residual_ns, reply.behaviour_residual_ns)
+    fields = protocol.RELEASE_REPLY_LAYOUT.unpack_from(call.reply())
+    return Residuals(fields[_CLOCK_RESIDUAL], fields[_BEHAVIOUR_RESIDUAL])
 
 
 class NativeBackend:
