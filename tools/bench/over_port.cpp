@@ -29,6 +29,7 @@ struct Options {
   bool encrypted = false;
   bool contention = false;
   bool standby = false;
+  bool installed = false;
   std::string json;
 };
 
@@ -218,7 +219,11 @@ int run(const Options& options) {
   with_ports(options.ports, [&]<typename P>(PortPair<P>& ports) {
     const PollingThread<P> thread(kClientCpu);
     for (const std::size_t outstanding : options.outstanding) {
-      lines.push_back(compare(ports, options, outstanding, false));
+      EngineOptions engine;
+      engine.clustered = engine.horizon_only_rises = options.installed;
+      engine.has_standby = engine.has_trail = options.installed;
+      lines.push_back(compare(ports, options, outstanding, options.installed, engine));
+      lines.back()["installed"] = options.installed;
       print(lines.back());
       if (options.standby) compare_standby(ports, options, outstanding, lines);
       if (options.encrypted)
@@ -256,6 +261,8 @@ int main(int argc, char** argv) {
                "each comparison once more, with contention forecasts");
   app.add_flag("--standby", options.standby,
                "each comparison twice more, in a cluster without and with standbys");
+  app.add_flag("--installed", options.installed,
+               "the first comparison is encrypted, in a cluster with standbys, and with a history");
   if (sodium_init() < 0) return 1;
   CLI11_PARSE(app, argc, argv);
   return driftlock::bench::run(options);
