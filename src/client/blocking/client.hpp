@@ -338,7 +338,7 @@ class Client {
   bool receive_by(Held& held, client::LocalTime& now, const Receive& receive_into);
   void pass_on(Held& held);
   void leave_will();
-  void keep_timers();
+  void cover_timers();
   void mute(bool muted);
 
   // client_calls.cpp: blocking calls.

@@ -40,7 +40,7 @@ Result<client::Completion> Client::call(Held& held, const Operation& operation,
   if (stopping_) return Error{"this client is closed"};
   if (operation.op == wire::Op::kAcquire && options_.session.take_advances) {
     if (std::optional<Completion> taken = core_.take_advance(operation, clock_->read())) {
-      keep_timers();
+      cover_timers();
       return *std::move(taken);
     }
   }
@@ -137,7 +137,7 @@ std::optional<Result<client::Completion>> Client::call_briefly(const Operation& 
   const client::LocalTime now = clock_->read();
   if (operation.op == wire::Op::kAcquire && options_.session.take_advances) {
     if (std::optional<Completion> taken = core_.take_advance(operation, now)) {
-      keep_timers();
+      cover_timers();
       return *std::move(taken);
     }
   }
@@ -185,7 +185,7 @@ void Client::await(Held& held, Caller& caller, client::LocalTime now) {
     } else if (!gathers && unsent_ != 0) {
       pump(held, now);
     } else {
-      if (!gathers) keep_timers();
+      if (!gathers) cover_timers();
       callers_.sleep(caller, held);
     }
   }
@@ -238,7 +238,7 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
       now = clock_->read();
     }
     pump(held, now);
-    if (!heard) keep_timers();
+    if (!heard) cover_timers();
   }
   receiving_until_ns_ = kNever;
   receiving_ = false;

@@ -149,7 +149,7 @@ void Client::pass_on(Held& held) {
                           sleeping_until_ns_ <= heard_at_ns_ + unwatched_max_ns();
     if (!can_wait) mute(false);
   }
-  keep_timers();
+  cover_timers();
 }
 
 void Client::leave_will() {
@@ -160,7 +160,7 @@ void Client::leave_will() {
     options_.agent->leave(*will);
 }
 
-void Client::keep_timers() {
+void Client::cover_timers() {
   if (sleeping_until_ns_ == kLongAgo) return;
   const bool too_late = core_.wake_at() < std::min(sleeping_until_ns_, receiving_until_ns_) ||
                         core_.search_at() < sleeping_until_ns_;

@@ -86,7 +86,7 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
-  if (operation.wait_ns == 0 && !sender_.is_kept_out(pending.id, operation))
+  if (operation.wait_ns == 0 && !sender_.is_shut_out(pending.id, operation))
     return false;  // it gets a request slot shortly
   // A very short wait ends before its first datagram. It must still get a lock that is free.
   if (pending.place == 0 && sender_.may_assign(pending)) return false;

@@ -50,7 +50,7 @@ bool EarlyLocks::receive_on_release(const wire::Request& release, const wire::Re
 void EarlyLocks::receive_recall(const wire::Reply& reply, const wire::AcquireRequest& named,
                                 const LocalTime& now) {
   if (HeldLock* held = held_.find(reply.token); held != nullptr) {
-    if (held->releasing == 0) held->keep_at_ns = now.local_ns;  // or its release is on its way
+    if (held->releasing == 0) held->confirm_at_ns = now.local_ns;  // or its release is on its way
     return;
   }
   const auto unused = unused_.find(name_in(named));
@@ -105,7 +105,7 @@ void EarlyLocks::make_way_for(const Operation& operation, const LocalTime& now) 
   if (!held_.any_early()) return;
   for (auto& [token, held] : held_) {
     const bool in_use = held.early != EarlyUse::kNone;
-    if (in_use && asks_for(operation, held.record)) held.keep_at_ns = now.local_ns;
+    if (in_use && asks_for(operation, held.record)) held.confirm_at_ns = now.local_ns;
   }
 }
 
@@ -113,7 +113,7 @@ void EarlyLocks::plan_keeps(const LocalTime& now) {
   if (!held_.any_early()) return;
   for (auto& [token, held] : held_) {
     if (held.early != EarlyUse::kUntold || held.releasing > 0) continue;
-    if (now.local_ns < held.keep_at_ns) continue;
+    if (now.local_ns < held.confirm_at_ns) continue;
     held.early = EarlyUse::kTelling;
     wire::KeepRequest& record = outbox_.say(wire::Op::kAdvance, held.record, token, now);
     record.flags = wire::kUsedInAdvance;
@@ -125,7 +125,8 @@ Nanoseconds EarlyLocks::wake_at() const {
   Nanoseconds at = kNever;
   if (!held_.any_early()) return at;
   for (const auto& [token, held] : held_) {
-    if (held.early == EarlyUse::kUntold && held.releasing == 0) at = std::min(at, held.keep_at_ns);
+    if (held.early == EarlyUse::kUntold && held.releasing == 0)
+      at = std::min(at, held.confirm_at_ns);
   }
   return at;
 }

@@ -51,7 +51,7 @@ HoldDigest HeldLocks::digest() const {
   return digest;
 }
 
-bool HeldLocks::keeps_out(const Operation& operation) const {
+bool HeldLocks::shuts_out(const Operation& operation) const {
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     const wire::AcquireRequest& record = each.second.record;
     if (record.mode == wire::Mode::kSemaphore || !asks_for(operation, record)) return false;
@@ -214,17 +214,17 @@ void HeldLocks::revoke_heard_before() {
   for (const std::uint64_t token : revoked_before_grant_) revoke(token);
 }
 
-void HeldLocks::note_early_use(std::uint64_t token, Nanoseconds keep_at_ns,
+void HeldLocks::note_early_use(std::uint64_t token, Nanoseconds confirm_at_ns,
                                Nanoseconds used_after_ns) {
   HeldLock& held = held_.at(token);
   held.early = EarlyUse::kUntold;
-  held.keep_at_ns = keep_at_ns;
+  held.confirm_at_ns = confirm_at_ns;
   held.used_after_us = static_cast<std::uint32_t>(
       std::clamp<Nanoseconds>(used_after_ns / kMicrosecond, 0, 0xFFFFFFFF));
   ++early_;
 }
 
-bool HeldLocks::keeps_first(const Operation& operation) const {
+bool HeldLocks::confirms_first(const Operation& operation) const {
   if (!acquires(operation)) return false;
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     return each.second.early != EarlyUse::kNone && asks_for(operation, each.second.record);

@@ -24,7 +24,7 @@ namespace driftlock::client {
 // What a node has been told of a lock that was granted early and taken without asking.
 enum class EarlyUse : std::uint8_t {
   kNone,     // it is an ordinary hold
-  kUntold,   // a keep request is due at HeldLock::keep_at_ns
+  kUntold,   // a keep request is due at HeldLock::confirm_at_ns
   kTelling,  // its keep is under way
 };
 
@@ -40,7 +40,7 @@ struct HeldLock {
   bool adopting = false;       // being reclaimed; still under the former owner's lease
   bool lowered = false;        // a downgrade to shared was sent and not refused
   EarlyUse early = EarlyUse::kNone;
-  Nanoseconds keep_at_ns = kNever;
+  Nanoseconds confirm_at_ns = kNever;
   std::uint32_t used_after_us = 0;
   std::uint32_t reclaimed_under = 0;  // the map version in the answer to its last reclaim
 };
@@ -130,22 +130,22 @@ class HeldLocks {
   void revoke_heard_before();
 
   // Notes that a lock was taken from an early grant, without a request.
-  void note_early_use(std::uint64_t token, Nanoseconds keep_at_ns, Nanoseconds used_after_ns);
+  void note_early_use(std::uint64_t token, Nanoseconds confirm_at_ns, Nanoseconds used_after_ns);
   void forget_early_use(HeldLock& held) {
     DRIFTLOCK_ASSERT(held.early != EarlyUse::kNone && early_ > 0);
     held.early = EarlyUse::kNone;
-    held.keep_at_ns = kNever;
+    held.confirm_at_ns = kNever;
     --early_;
   }
   [[nodiscard]] bool any_early() const { return early_ > 0; }
   // Whether an early grant of a requested lock must be confirmed before the operation is sent.
-  [[nodiscard]] bool keeps_first(const Operation& operation) const;
+  [[nodiscard]] bool confirms_first(const Operation& operation) const;
   // Whether a requested lock must be reclaimed first: its depth at the node depends on the order of
   // the reclaim and the acquire.
   [[nodiscard]] bool takes_up_first(const Operation& operation) const;
 
   // Whether a hold of this session conflicts with the operation.
-  [[nodiscard]] bool keeps_out(const Operation& operation) const;
+  [[nodiscard]] bool shuts_out(const Operation& operation) const;
 
   void note_release_sent(const wire::Request& record, const LocalTime& now);
   // The predicted hold time; 0 = not known.

@@ -240,7 +240,7 @@ void Locking::settle_reclaim(Flight& flight, const wire::Reply& reply, const Loc
   outcomes_.tell({.kind = EventKind::kReclaimed, .safe_until_ns = lease_.view()->safe_until_ns()});
 }
 
-void Locking::settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
+void Locking::settle_confirmation(Flight& flight, const wire::Reply& reply, const LocalTime& now) {
   const std::uint64_t token = wire::token_of(flight.record);
   HeldLock* held = held_.find(token);
   if (held != nullptr && reply.status == wire::Status::kOk) {
@@ -250,7 +250,7 @@ void Locking::settle_keep(Flight& flight, const wire::Reply& reply, const LocalT
   } else if (held != nullptr && is_elsewhere(reply.status)) {
     // The early grant moves like any other lock, or its slot is served here again shortly.
     if (held->early == EarlyUse::kTelling) held->early = EarlyUse::kUntold;
-    held->keep_at_ns = now.local_ns + kElsewhereNs;
+    held->confirm_at_ns = now.local_ns + kElsewhereNs;
   } else if (held != nullptr && held->releasing == 0) {
     held_.revoke(token);
   }

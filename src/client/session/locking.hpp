@@ -34,7 +34,7 @@ class Locking {
   // Ends a flight, applies its answer to the holds, and tells its asker.
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);
-  void settle_keep(Flight& flight, const wire::Reply& reply, const LocalTime& now);
+  void settle_confirmation(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   void take_renewal(const wire::RenewReply& reply, const LocalTime& now);
   // Takes a record that answers no request. `records` counts it and those that follow.
   void receive_notice(const wire::Reply& reply, const std::uint8_t* record, std::size_t records,

@@ -180,7 +180,7 @@ void Receiver::apply(Flight& flight, const wire::Reply& reply, const LocalTime& 
   if (flight.is_poll && session_.is_open() &&
       poll_again(flight, reply.status, outbox_, flights_, now))
     return;
-  if (op == wire::Op::kAdvance) return locking_.settle_keep(flight, reply, now);
+  if (op == wire::Op::kAdvance) return locking_.settle_confirmation(flight, reply, now);
   if (op == wire::Op::kReclaim) return locking_.settle_reclaim(flight, reply, now);
   const bool extends = wire::may_wait(op) || op == wire::Op::kRenew;
   if (reply.status == wire::Status::kOk && extends) {

@@ -71,9 +71,9 @@ bool place_beside(const Operation& operation, std::uint32_t features, Flight& fl
 
 }  // namespace
 
-bool Sender::is_kept_out(OperationId id, const Operation& wanted) const {
+bool Sender::is_shut_out(OperationId id, const Operation& wanted) const {
   if (!wanted.own_hold || session_.offers(wire::kSeparateHolds)) return false;
-  if (held_.keeps_out(wanted) || flights_.must_end_before(wanted)) return true;
+  if (held_.shuts_out(wanted) || flights_.must_end_before(wanted)) return true;
   for (const PendingOperation& earlier : outbox_.pending()) {
     if (earlier.id == id) return false;
     if (earlier.operation.own_hold && have_a_lock_in_common(earlier.operation, wanted)) return true;
@@ -110,9 +110,9 @@ bool Sender::must_wait(const Submission& asked, const Flight& flight,
     if (named != nullptr && !lease_.knows(named->reclaimed_under)) return true;
   }
   const bool passes = operation.own_hold && operation.passes_release;
-  return (held_.any_early() && held_.keeps_first(operation)) ||
+  return (held_.any_early() && held_.confirms_first(operation)) ||
          flights_.must_end_before(operation, passes) ||
-         (operation.own_hold && is_kept_out(flight.id, operation));
+         (operation.own_hold && is_shut_out(flight.id, operation));
 }
 
 bool Sender::may_assign(const PendingOperation& acquire) const {
@@ -263,7 +263,7 @@ std::size_t Sender::write_due(const LocalTime& now, std::span<std::uint8_t> out)
   const std::uint64_t nonce = session_.nonces.next();
   write_header(out, session_.channel.session_id(), nonce, count, session_.epoch, now);
   session_.channel.protect(out.first(bytes), session_.nonces);
-  session_.sent.keep_at_least(2 * flights_.slot_count());  // a datagram and a repeat for each
+  session_.sent.make_room_for(2 * flights_.slot_count());  // a datagram and a repeat for each
   session_.sent.add(nonce, now).records = ids;
   return bytes;
 }

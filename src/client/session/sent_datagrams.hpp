@@ -23,7 +23,7 @@ struct SentDatagram {
 class SentDatagrams {
  public:
   // An answer to a datagram that is no longer kept tells neither the time nor a query's result.
-  void keep_at_least(std::size_t count) {
+  void make_room_for(std::size_t count) {
     if (count <= ring_.size()) return;
     std::rotate(ring_.data(), &ring_[wrap(next_)], ring_.data() + ring_.size());
     next_ = ring_.size();
