@@ -7,36 +7,26 @@ bench_rig_deps = [hw_dep, hw_dpdk_dep, hw_rings_dep, methods_dep, threads_dep, c
 # 1M sessions and 16M locks: 1.6 GB. A sixteenth of it at every test run.
 bench_capacity = executable('bench_capacity', 'capacity.cpp',
   include_directories: root_include, dependencies: [datapath_dep, hw_dep])
-benchmark('capacity', bench_capacity, timeout: 300)
 test('capacity', bench_capacity, args: ['65536', '1048576'], suite: 'sim', timeout: 120)
 
 if not with_bench
   subdir_done()
 endif
 
-# `meson test -C build --benchmark`; what the figures mean, and what they can be trusted for, is in
-# docs/performance.md.
+# `report` runs them; docs/performance.md says what the figures mean.
 bench_in_memory = executable('bench_in_memory', 'in_memory.cpp', 'other_servers.cpp',
   include_directories: root_include, dependencies: [bench_load_dep, hw_dep, methods_dep, benchmark_dep, xxhash_dep])
-benchmark('in_memory', bench_in_memory, timeout: 300)
 
 bench_clock_read = executable('bench_clock_read', 'clock_read.cpp',
   include_directories: root_include, dependencies: [clock_dep, hw_dep, benchmark_dep])
-benchmark('clock_read', bench_clock_read, timeout: 120)
 
 bench_over_port = executable('bench_over_port', 'over_port.cpp',
   include_directories: root_include,
   dependencies: [bench_load_dep, bench_rig_deps])
-foreach transport : ['rings', 'af_xdp', 'af_packet', 'socket']
-  benchmark('over_' + transport, find_program('python3'),
-    args: [files('over_port.py'), bench_over_port, transport],
-    timeout: 300)
-endforeach
 
 # Two lcores' ports; that every datagram finds its own is tested on the way.
 bench_hop = executable('bench_hop', 'hop.cpp', include_directories: root_include,
   dependencies: bench_rig_deps)
-benchmark('hop', bench_hop, timeout: 120)
 test('bench_hop', bench_hop, suite: 'bench', is_parallel: false, timeout: 120)
 
 bench_population_lib = static_library('driftlock_bench_population', 'population.cpp',
@@ -50,12 +40,6 @@ bench_open_loop = executable('bench_open_loop', 'open_loop.cpp', 'workload.cpp',
 
 bench_overload = executable('bench_overload', 'overload.cpp',
   include_directories: root_include, dependencies: [bench_population_dep, bench_rig_deps])
-
-foreach name, program : {'hot_lock': bench_hot_lock, 'open_loop': bench_open_loop,
-                         'overload': bench_overload}
-  benchmark(name, find_program('python3'), args: [files('over_port.py'), program, 'rings'],
-    timeout: 300)
-endforeach
 
 # Beside other lock services: peers.py.
 bench_peers_lib = static_library('driftlock_bench_peers',
@@ -94,18 +78,14 @@ test('bench_overload', find_program('python3'),
 test('bench_peers', find_program('python3'),
   args: [files('peers.py'), driftlockd, bench_pairs, '--rounds', '1', '--seconds', '0.1'],
   suite: 'bench', is_parallel: false, timeout: 300)
-benchmark('peers', find_program('python3'), args: [files('peers.py'), driftlockd, bench_pairs],
-  timeout: 600)
 
 # Needs root: skips without.
 bench_probe_cost = executable('bench_probe_cost', 'probe_cost.cpp', bpf_skeletons['probe_cost'],
   include_directories: [root_include, skeleton_include], implicit_include_directories: false,
   dependencies: [datapath_dep, libbpf_dep])
-benchmark('probe_cost', bench_probe_cost, timeout: 120)
 
 bench_cut_off_cost = executable('bench_cut_off_cost', 'cut_off_cost.cpp', '../../src/command/run/job_group.cpp',
   include_directories: root_include, dependencies: [bpf_dep, hw_dep])
-benchmark('cut_off_cost', bench_cut_off_cost, timeout: 120)
 test('bench_cut_off_cost', bench_cut_off_cost, suite: 'bench', is_parallel: false, timeout: 120)
 
 test('bench_plot', find_program('../../tests/integration/run'),

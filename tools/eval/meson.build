@@ -27,4 +27,3 @@ driftlock_eval = executable('driftlock-eval',
 
 bench_early_grants = executable('bench_early_grants', 'early_grants_bench.cpp', 'node_process.cpp',
   include_directories: root_include, dependencies: [libdriftlock_dep, methods_dep, hw_client_dep])
-benchmark('early_grants', bench_early_grants, args: [driftlockd], timeout: 600)
