@@ -6,8 +6,9 @@ void HorizonPlan::follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys) {
   if (jumped_ns < jumped_ns_) {
     for (LeaseHorizon* each : {&disk_, &promised_, &inherited_})
       *each = each->later_by(jumped_ns - jumped_ns_);
-    followed_by_ = surveys + 2;
   }
+  // After a step ahead, an older survey would make long leases look shorter.
+  if (jumped_ns != jumped_ns_ && jumped_ns_ != kLongAgo) followed_by_ = surveys + 2;
   jumped_ns_ = jumped_ns;
 }
 

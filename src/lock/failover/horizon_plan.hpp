@@ -52,7 +52,7 @@ class HorizonPlan {
   // The first survey that covers all leases from before the lowering.
   std::optional<std::uint64_t> lowered_by_;
   Nanoseconds jumped_ns_ = kLongAgo;
-  std::uint64_t followed_by_ = 0;  // the first survey that began after the last step back
+  std::uint64_t followed_by_ = 0;  // the first survey that began after the last step
 };
 
 }  // namespace driftlock

@@ -105,6 +105,16 @@ TEST(HorizonPlan, RestartsDoNotAddUpTheirMargins) {
   EXPECT_EQ(plan.look(before.later_by(1), 2), before.later_by(4 * kSecond + 1));
 }
 
+TEST(HorizonPlan, AStepAheadForgetsNoLongLease) {
+  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, {},
+                   true);
+  plan.follow_clock(0, 1);
+  plan.written(LeaseHorizon(64 * kSecond));
+  plan.follow_clock(100 * kSecond, 1);
+  EXPECT_FALSE(plan.look(LeaseHorizon(105 * kSecond), 2)) << "that survey began before the step";
+  EXPECT_EQ(plan.look(LeaseHorizon(160 * kSecond), 3), LeaseHorizon(164 * kSecond));
+}
+
 TEST(HorizonPlan, AStepBackGainsNoTime) {
   HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, {},
                    true);
