@@ -2,7 +2,8 @@
 // control thread reads it. No decision rests on it.
 //
 // The lcore never waits for the reader. It drops what does not fit, and counts that. The last
-// quarter of the ring is kept for the ends of holds that were long or were not released.
+// two fifths of the ring are for ends only, and the last fifth for the ends of holds that were long
+// or were not released.
 #pragma once
 
 #include <array>
@@ -66,7 +67,7 @@ struct HoldEvent {
 
 class HoldTrail {
  public:
-  static constexpr std::uint32_t kEvents = 8192;
+  static constexpr std::uint32_t kEvents = 10'240;
   static constexpr Nanoseconds kLongHoldNs = kSecond;
 
   HoldTrail(bool is_on, std::pmr::memory_resource* memory)
@@ -75,7 +76,7 @@ class HoldTrail {
   // Call at the start of each turn.
   void turn(const ClockReading& now) {
     now_ = now.state == ClockState::kLost ? Interval{now_.earliest, kNever} : now.tai;
-    full_at_ = read_.load(std::memory_order_acquire) + kEvents - kKept;
+    full_at_ = read_.load(std::memory_order_acquire) + kEvents - 2 * kReserve;
   }
 
   void note(HoldStep step, const LockTable& locks, std::uint32_t claim, const Session& session,
@@ -83,8 +84,8 @@ class HoldTrail {
     if (!is_on_) return;
     const Claim& holder = locks.claim(claim);
     const std::uint64_t place = written_.load(std::memory_order_relaxed);
-    if (place >= full_at_ && (!is_notable(step, holder) || place >= full_at_ + kKept))
-      return dropped_.add();
+    if (place >= full_at_ && place >= full_at_ + reserve_for(step, holder)) return dropped_.add();
+    if (!is_end(step)) newest_since_us_ = holder.since_us;
     const std::uint32_t lock = locks.lock_of(claim);
     const LockRecord& record = locks.lock(lock);
     HoldEvent& event = ring_[place % kEvents];
@@ -112,17 +113,21 @@ class HoldTrail {
   [[nodiscard]] std::uint64_t dropped() const { return dropped_.read(); }
 
  private:
-  static constexpr std::uint32_t kKept = kEvents / 4;
+  static constexpr std::uint32_t kReserve = 2048;
 
-  [[nodiscard]] bool is_notable(HoldStep step, const Claim& holder) const {
-    if (step != HoldStep::kReleased) return is_end(step);
-    return wrapped_us(now_.latest) - holder.since_us >= kLongHoldNs / kMicrosecond;
+  // A hold whose beginning is recorded needs its end, or it would seem to last.
+  [[nodiscard]] std::uint32_t reserve_for(HoldStep step, const Claim& holder) const {
+    if (step != HoldStep::kReleased) return is_end(step) ? 2 * kReserve : 0;
+    const std::uint32_t held_us = wrapped_us(now_.latest) - holder.since_us;
+    if (held_us >= kLongHoldNs / kMicrosecond) return 2 * kReserve;
+    return held_us >= wrapped_us(now_.latest) - newest_since_us_ ? kReserve : 0;
   }
 
   const bool is_on_;
   std::pmr::vector<HoldEvent> ring_;
   Interval now_{0, kNever};
   std::uint64_t full_at_ = 0;
+  std::uint32_t newest_since_us_ = 0;  // of the last recorded beginning
   std::atomic<std::uint64_t> written_{0};
   std::atomic<std::uint64_t> read_{0};
   Counter dropped_;

@@ -176,5 +176,25 @@ TEST_F(HoldTrailTest, AFloodLeavesRoomForAHoldThatExpires) {
   EXPECT_EQ(events.back().step, HoldStep::kExpired);
 }
 
+TEST_F(HoldTrailTest, AFloodLeavesRoomForTheEndOfARecordedHold) {
+  EngineOptions options = small_options();
+  options.has_trail = true;
+  restart(options);
+  Client client = open(60 * kSecond);
+  const std::uint64_t token = acquire(client, "short").token;
+  for (std::uint32_t i = 0; i < HoldTrail::kEvents; ++i) {
+    pass(kMicrosecond);
+    release(client, "hot", acquire(client, "hot").token);
+  }
+  release(client, "short", token);
+  std::vector<HoldEvent> events;
+  node_->trail().take(events);
+
+  EXPECT_GT(node_->trail().dropped(), 0U);
+  EXPECT_EQ(events.back().token, token);
+  EXPECT_EQ(2 * std::ranges::count(events, HoldStep::kReleased, &HoldEvent::step),
+            std::ssize(events));
+}
+
 }  // namespace hold_history_test
 }  // namespace driftlock::test
