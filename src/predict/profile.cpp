@@ -75,13 +75,15 @@ void ProfileFields::update(const Activity& activity) {
     lease_end_ns = activity.lease_end_ns;
     term_ns = activity.term_ns;
   }
-  if (activity.op == wire::Op::kAcquire) {
+  if (activity.status == wire::Status::kQueued) return;
+  // A granted acquire counts at its release: a waiter repeats its request, and the grant is pushed.
+  if (activity.op ==
+      (activity.status == wire::Status::kOk ? wire::Op::kRelease : wire::Op::kAcquire)) {
     constexpr std::uint64_t kLowBits = 0x0001'0001'0001'0001;
     add(totals.acquires, 1);
     totals.mix[0] = totals.mix[0] + (activity.key_hash & kLowBits);
     totals.mix[1] = totals.mix[1] + (activity.key_hash >> 1U & kLowBits);
   }
-  if (activity.status == wire::Status::kQueued) return;
   const std::uint64_t request = std::uint64_t{activity.sequence} << 8U | activity.slot;
   if (activity.slot != wire::kNoSlot && request == answered) return add(totals.repeats, 1);
   answered = request;

@@ -53,6 +53,18 @@ ClientProfile copy_of(const ProfileTable& table, std::size_t index) {
   return found ? ClientProfile(*held) : ClientProfile(result);
 }
 
+TEST(Profile, AWaitCountsOnceHoweverOftenItIsRepeated) {
+  ProfileTable table(1);
+  ProfileRecorder recorder(table);
+  Activity activity = acquire_at(kSecond);
+  activity.status = wire::Status::kQueued;
+  for (int i = 0; i < 70; ++i) recorder.observe(activity);
+  activity.op = wire::Op::kRelease;
+  activity.status = wire::Status::kOk;
+  recorder.observe(activity);
+  EXPECT_EQ(std::uint32_t{copy_of(table, 0).totals.acquires}, 1U);
+}
+
 TEST(Profile, CountsOperationsAndHolds) {
   ProfileTable table(4);
   ProfileRecorder recorder(table);
