@@ -39,7 +39,7 @@ std::string describe_client(const json& client) {
     line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
   }
   if (const Nanoseconds term_ns = number(client, "shortest_term_ns"); term_ns != 0)
-    line += "  shortest term " + format_duration(term_ns);
+    line += "  shortest term it would survive " + format_duration(term_ns);
   if (const json slow = member(client, "slow"); !slow.empty())
     line += "  slow " + shown(slow, "where") + " (" + format_duration(number(slow, "by_ns")) + ")";
   if (client.contains("cause")) {

@@ -78,13 +78,15 @@ std::int64_t most_of(const Lcores& lcores, Counter EngineGauges::*gauge) {
 
 void judge_tables(const NodeView& view, Problems& problems) {
   const auto judge = [&](const char* cause, const std::string& what, Counter EngineGauges::*gauge,
-                         const std::string& option, std::int64_t limit) {
+                         const std::string& option, std::int64_t limit,
+                         const char* otherwise = "find the client with `driftlock clients`") {
     const std::int64_t most = most_of(view.lcores, gauge);
     if (most * 10 <= limit * 9) return;
     problems.push_back({cause, most >= limit ? Weight::kStopsLocks : Weight::kWarning,
                         "the table of " + what + " has " + std::to_string(most) + " of " +
-                            std::to_string(limit) + " entries in use",
-                        "raise " + option + ", or find the client with `driftlock clients`"});
+                            std::to_string(limit) + " entries in use" +
+                            (most > limit ? ", with its reserve" : ""),
+                        "raise " + option + ", or " + otherwise});
   };
   const Options::Limits& limits = view.options.limits;
   judge("sessions_full", "sessions", &EngineGauges::sessions_active, "limits.sessions_max",
@@ -95,7 +97,8 @@ void judge_tables(const NodeView& view, Problems& problems) {
       view.cluster == nullptr ? kSlotCount : view.cluster->report().map.count_of(view.node_id());
   const std::int64_t owners = view.cluster == nullptr ? 1 : std::ssize(view.lcores);
   if (const std::int64_t share = limits.kept_max * slots / kSlotCount / owners; share != 0)
-    judge("kept_full", "kept locks", &EngineGauges::kept, "limits.kept_max", share);
+    judge("kept_full", "kept locks", &EngineGauges::kept, "limits.kept_max", share,
+          "find the namespace with `driftlock holders`, and set its total_kept_max");
 }
 
 void judge_agreement(const NodeView& view, Problems& problems) {
