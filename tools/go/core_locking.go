@@ -15,11 +15,13 @@ type locking struct {
 	early        earlyGrants
 	changing     map[*hold][]*operation // only the first of each is sent
 	recalls      map[uint64]*operation  // by token
+	values       unstoredValues
 	hasLostLocks bool
 }
 
 func newLocking(env *environment, r *router) *locking {
 	k := &locking{router: r, changing: map[*hold][]*operation{}, recalls: map[uint64]*operation{}}
+	k.values = unstoredValues{operations: &k.operations, repeats: map[valueOwner]*operation{}}
 	k.holds = holds{env: env, router: r, onLost: k.lost, byToken: map[uint64]*hold{}}
 	k.operations = operations{env: env, router: r, rules: k}
 	k.early = earlyGrants{env: env, holds: &k.holds, submit: k.submit, grants: map[lockName]*earlyGrant{},
@@ -163,7 +165,7 @@ func (k *locking) answered(o *operation, l *link, r reply) {
 		k.takeGrants(o, l, r)
 		return
 	case isTextRequest(o.op):
-		if outcome := textOutcome(o, l, r); outcome != nil {
+		if outcome := textOutcome(o, l, r); !k.values.goesOn(o, r) && outcome != nil {
 			k.operations.finish(o, outcome)
 		}
 		return

@@ -38,6 +38,43 @@ func textOutcome(o *operation, l *link, r reply) *reply {
 	return &r
 }
 
+// A node that cannot store anything accepts a value all the same. unstoredValues then sends the value again until it
+// is stored or its hold has ended, so that a restart or a new owner does not lose it.
+type unstoredValues struct {
+	operations *operations
+	repeats    map[valueOwner]*operation
+}
+
+type valueOwner struct {
+	name  lockName
+	token uint64
+}
+
+// goesOn takes the answer to any text request. It reports whether that is a repeat, and is to be sent again.
+func (v *unstoredValues) goesOn(o *operation, r reply) bool {
+	owner := valueOwner{o.claims[0].name(), o.token}
+	repeat := v.repeats[owner]
+	if o.op == opKeepFor && repeat != nil && repeat.attempt.call == nil {
+		v.operations.sendAgain(repeat) // the program may release its lock as soon as that is kept
+	}
+	if o.op != opSetValue || r.status != statusOK {
+		return false
+	}
+	isUnstored := decodeStoreReply(r.record[:]).obstacle != obstacleNone
+	if repeat != nil && repeat.argument >= o.argument {
+		return repeat == o && isUnstored
+	}
+	if repeat != nil {
+		v.operations.finish(repeat, nil)
+	}
+	if isUnstored {
+		v.repeats[owner] = &operation{op: opSetValue, claims: o.claims, token: o.token, argument: o.argument,
+			text: o.text, onDone: func() { delete(v.repeats, owner) }}
+		v.operations.submit(v.repeats[owner])
+	}
+	return false
+}
+
 // undoOf returns nil if nothing is to be undone. If the program is told that its lock is not kept, nobody would have
 // its handle.
 func undoOf(ended *operation) *operation {

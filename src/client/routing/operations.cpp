@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/client/routing/unstored_values.hpp"
 #include "src/client/session/request_records.hpp"
 
 namespace driftlock::client {
@@ -226,6 +227,7 @@ bool Operations::settle(Link& link, Completion& completion, const LocalTime& now
   if (completion.reply.status == wire::Status::kNotStored && await_store(routed, completion, now))
     return false;
   if (completion.op == wire::Op::kKeepFor && await_room(routed, completion, now)) return false;
+  if (completion.op == wire::Op::kSetValue) repeat_if_unstored(*routed, completion, now);
   if (routed->was_not_stored && completion.op == wire::Op::kEndKept &&
       completion.reply.status == wire::Status::kNotHeld) {
     completion.reply.status = wire::Status::kOk;
@@ -334,6 +336,7 @@ bool Operations::await_store(Route routed, const Completion& completion, const L
       std::clamp((now.local_ns - routed->submitted_ns) / 4, kStorePauseMinNs, kStorePauseMaxNs);
   routed->was_not_stored = true;
   if (router_.is_closing()) return false;
+  if (completion.op == wire::Op::kKeepFor) hurry_value(routed_, routed->operation(), now.local_ns);
   if (now.local_ns + pause_ns < routed->give_up_ns() && !routed->is_cancelled &&
       reply.obstacle != wire::Obstacle::kOlderNode) {
     routed->link = nullptr;
@@ -350,6 +353,14 @@ bool Operations::await_store(Route routed, const Completion& completion, const L
   dispatch_deferred(now);
   dispatch(routed_.add(++last_id_, undo, now.local_ns), now);
   return false;
+}
+
+void Operations::repeat_if_unstored(const Routed& set, const Completion& answer,
+                                    const LocalTime& now) {
+  if (router_.is_closing() || !settle_value(routed_, set, answer)) return;
+  dispatch_deferred(now);
+  const Route repeat = routed_.add(++last_id_, repeat_of(set.operation()), now.local_ns);
+  routed_.retry_at(*repeat, now.local_ns + kValueRepeatNs);
 }
 
 // A request to keep that stands by asks again while the table or a quota is full. True if it does.

@@ -64,6 +64,7 @@ class Operations {
   [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
   [[nodiscard]] bool await_store(Route routed, const Completion& completion, const LocalTime& now);
   [[nodiscard]] bool await_room(Route routed, const Completion& completion, const LocalTime& now);
+  void repeat_if_unstored(const Routed& set, const Completion& answer, const LocalTime& now);
   void hold_back_acquires(Link& link, const LockName& name, const LocalTime& now);
   [[nodiscard]] bool is_overlong_conversion(const Routed& routed) const;
   void end_overlong_holds(const LocalTime& now);

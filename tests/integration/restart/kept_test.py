@@ -295,6 +295,21 @@ def case_a_call_follows_a_failover(service):
     assert client.query(lock.key).value == "here"
 
 
+def case_an_unstored_value_outlives_its_node(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500)
+    client = service.client(SERVERS, term=60, patience=30)
+    lock = client.lock(name_at(service, 3), wait=60)
+    until("its session outlasts the outage", lambda: lock.remaining() > 40)
+    lock.set_value("stored")
+    service.etcd.send_signal(signal.SIGSTOP)
+    for value in "under way", "replaced", "unstored":
+        lock.set_value(value)
+    service.kill(3)
+    service.etcd.send_signal(signal.SIGCONT)
+    until("the new owner has it", lambda: client.query(lock.key).value == "unstored", 30)
+
+
 def case_etcd_is_away_and_then_emptied(service):
     service.start_etcd()
     service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)

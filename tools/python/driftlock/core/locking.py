@@ -24,6 +24,7 @@ class Locking:
         self.holds = Holds(context, router, self._lost)
         self.operations = Operations(context, router, self)
         self.early = EarlyGrants(context, self.holds, self.submit)
+        self._values = storing.UnstoredValues(self.operations)
         self.has_lost_locks = False
         self._changing: dict[Hold, list[Operation]] = {}  # only the first of each list is sent
         self._recalls: dict[int, Operation] = {}  # by token
@@ -138,7 +139,7 @@ class Locking:
         if op in ACQUIRES and is_ok:
             return self._take_grants(operation, link, call, reply)
         if op in TEXT_REQUESTS:
-            outcome = storing.outcome(operation, link, reply)
+            outcome = None if self._values.goes_on(operation, reply) else storing.outcome(operation, link, reply)
             return None if outcome is None else self.operations.finish(operation, outcome)
         if op in _CHANGES and hold:
             if reply.status in (Status.NOT_HELD, Status.STALE_TOKEN):

@@ -6,6 +6,7 @@ from .call import PAGE_RECORDS, Fields, local_reply, named
 from .context import Context
 from .link import Link
 from .operation import Operation
+from .operations import Operations
 
 
 def _is_offered(link: Link) -> bool:
@@ -38,6 +39,37 @@ def outcome(operation: Operation, link: Link, reply: Reply) -> Reply | None:
     if reply.status == Status.OK:
         operation.unstored = None
     return reply
+
+
+class UnstoredValues:
+    """A node that cannot store anything accepts a value all the same. The client then sends the value again until it
+    is stored or its hold has ended, so that a restart or a new owner does not lose it."""
+
+    def __init__(self, operations: Operations) -> None:
+        self._operations = operations
+        self._repeats: dict[tuple[object, int], Operation] = {}  # by lock and token
+
+    def goes_on(self, operation: Operation, reply: Reply) -> bool:
+        """Takes the answer to any text request. True if that is a repeat, and is to be sent again."""
+        hold = operation.claims[0].name, operation.token
+        repeat = self._repeats.get(hold)
+        if operation.op == Op.KEEP_FOR and repeat and repeat.attempt is None:
+            self._operations.send_again(repeat)  # the program may release its lock as soon as that is kept
+        if operation.op != Op.SET_VALUE or reply.status != Status.OK:
+            return False
+        is_unstored = protocol.StoreReply.unpack(reply.pack()).obstacle != protocol.Obstacle.NONE
+        if repeat and repeat.argument >= operation.argument:
+            return repeat is operation and is_unstored
+        if repeat:
+            self._operations.finish(repeat, None)
+        if is_unstored:
+            self._repeats[hold] = Operation(Op.SET_VALUE, operation.claims, token=operation.token, text=operation.text,
+                                            argument=operation.argument, on_done=self._forget)
+            self._operations.submit(self._repeats[hold])
+        return False
+
+    def _forget(self, repeat: Operation) -> None:
+        del self._repeats[repeat.claims[0].name, repeat.token]
 
 
 def undo(ended: Operation) -> Operation | None:
