@@ -75,8 +75,15 @@ Nanoseconds TakeOver::takes_over_at(NodeId node, const ClockReading& now) const 
   const Nanoseconds since_ns =
       std::max(tenure_.running_since(), std::min(heard_ns, lease_.steady_from()));
   const Nanoseconds slowness_ns = requests_.slowness(now);
+  // Reading the kept locks costs a second round trip. The peer gets that too, unless the whole
+  // failover would then endanger its clients' leases.
+  const Nanoseconds spare_ns =
+      options_.term_default_ns / 2 - 3 * std::min(slowness_ns, options_.term_default_ns);
+  const Nanoseconds reading_ns =
+      map_.has_kept ? std::min(std::max<Nanoseconds>(spare_ns, 0), slowness_ns) : 0;
   return saturating_add(
-      std::max(stops_at(node, now), saturating_add(since_ns, options_.ownership_ns)), slowness_ns);
+      std::max(stops_at(node, now), saturating_add(since_ns, options_.ownership_ns)),
+      slowness_ns + reading_ns);
 }
 
 void TakeOver::consider(const std::vector<NodeId>& owners, const ClockReading& now) {
