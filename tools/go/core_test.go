@@ -176,3 +176,21 @@ func TestNoChangedBytePassesTheSignature(t *testing.T) {
 		signed[at] ^= 4
 	}
 }
+
+func TestAnUnstoredValueFollowsItsLock(t *testing.T) {
+	s := newScript()
+	for _, node := range s.nodes {
+		node.session.features = featureKeepsLocks
+	}
+	var unstored reply
+	storeReply{obstacle: obstacleEtcd}.put(unstored.record[:])
+	isTold := false
+	s.submit(&operation{op: opSetValue, claims: []claim{{key: "a"}}, token: scriptToken, argument: 1, text: "here",
+		onDone: func() { isTold = true }})
+	s.answer(0, s.sent(t, 0, opSetValue)[0], unstored)
+	equal(t, isTold, true)
+	s.answer(0, s.sent(t, 0, opSetValue)[0], unstored)
+	s.move(1)
+	s.answer(1, s.sent(t, 1, opSetValue, opReclaimComplete)[0], reply{})
+	equal(t, len(s.locking.values.repeats), 0)
+}
