@@ -113,10 +113,10 @@ class HoldTrail {
   [[nodiscard]] std::uint64_t dropped() const { return dropped_.read(); }
 
  private:
-  static constexpr std::uint32_t kReserve = 2048;
+  static constexpr std::uint64_t kReserve = 2048;
 
   // A hold whose beginning is recorded needs its end, or it would seem to last.
-  [[nodiscard]] std::uint32_t reserve_for(HoldStep step, const Claim& holder) const {
+  [[nodiscard]] std::uint64_t reserve_for(HoldStep step, const Claim& holder) const {
     if (step != HoldStep::kReleased) return is_end(step) ? 2 * kReserve : 0;
     const std::uint32_t held_us = wrapped_us(now_.latest) - holder.since_us;
     if (held_us >= kLongHoldNs / kMicrosecond) return 2 * kReserve;
