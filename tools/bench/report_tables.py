@@ -72,7 +72,8 @@ def engine(results: list[Result]) -> list[str]:
 def ports(results: list[Result]) -> list[str]:
     def title(port: str, line: dict[str, Any]) -> str:
         cluster = ", in a cluster" + (" with a standby" if line["standby"] else "") if "standby" in line else ""
-        return f"{port}, {line['outstanding']} outstanding{cluster}" + (", as installed" if line.get("installed") else "")
+        installed = ", as installed" if line.get("installed") else ""
+        return f"{port}, {line['outstanding']} outstanding{cluster}{installed}"
 
     # A run with further settings begins with the plain one, which an earlier run has shown.
     lines = [(title(each.port, line), line) for each in reversed(results) for line in each.json]

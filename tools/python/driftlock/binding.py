@@ -87,7 +87,7 @@ def load() -> bool:
     try:
         found = ctypes.CDLL(named) if named else _find()
         for name, signature in _SIGNATURES.items():
-            kind = ctypes.PYFUNCTYPE if name in _NEVER_WAIT else ctypes.CFUNCTYPE
+            kind: Any = ctypes.PYFUNCTYPE if name in _NEVER_WAIT else ctypes.CFUNCTYPE
             setattr(library, name, kind(*signature)((f"driftlock_python1_{name}", found)))
         as_method = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyInstanceMethod_New", ctypes.pythonapi))
         setattr(Call, "__del__", as_method(library.free))
