@@ -281,12 +281,17 @@ def case_moves(service):
     until("etcd has no record", lambda: not stored_keys(service))
 
 
-def case_a_call_follows_a_failover(service):
+def long_lease_at_node_3(service):
     service.start_etcd()
     service.three_nodes(cluster__grace_ms=1500)
     client = service.client(SERVERS, term=60, patience=30)
     lock = client.lock(name_at(service, 3), wait=60)
-    until("its session outlasts the calls", lambda: lock.remaining() > 40)
+    until("its session outlasts the outage", lambda: lock.remaining() > 40)
+    return client, lock
+
+
+def case_a_call_follows_a_failover(service):
+    client, lock = long_lease_at_node_3(service)
     service.kill(3)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for call in [pool.submit(lock.keep, HOUR), pool.submit(lock.set_value, "here")]:
@@ -296,11 +301,7 @@ def case_a_call_follows_a_failover(service):
 
 
 def case_an_unstored_value_outlives_its_node(service):
-    service.start_etcd()
-    service.three_nodes(cluster__grace_ms=1500)
-    client = service.client(SERVERS, term=60, patience=30)
-    lock = client.lock(name_at(service, 3), wait=60)
-    until("its session outlasts the outage", lambda: lock.remaining() > 40)
+    client, lock = long_lease_at_node_3(service)
     lock.set_value("stored")
     service.etcd.send_signal(signal.SIGSTOP)
     for value in "under way", "replaced", "unstored":
