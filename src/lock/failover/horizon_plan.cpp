@@ -13,7 +13,7 @@ void HorizonPlan::follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys) {
 }
 
 std::optional<LeaseHorizon> HorizonPlan::look(const LeaseHorizon& needed, std::uint64_t surveys) {
-  if (surveys < followed_by_) return std::nullopt;
+  if (awaits_survey(surveys)) return std::nullopt;
   const LeaseHorizon least = needed.later_by(steps_.least_ns);
   LeaseHorizon due = needed.later_by(steps_.ahead_ns);
   // Leases of earlier incarnations do not grow. A margin on them would add up with every restart.

@@ -30,6 +30,8 @@ class HorizonPlan {
   // moves the horizon on disk by the clock's steps, so a step back gains no time.
   void follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys);
   [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
+  // While this is true, nothing may be written: on_disk() can be too short by the last step.
+  [[nodiscard]] bool awaits_survey(std::uint64_t surveys) const { return surveys < followed_by_; }
   // What is to be written now, if anything. `surveys`: how many each engine has made.
   [[nodiscard]] std::optional<LeaseHorizon> look(const LeaseHorizon& needed, std::uint64_t surveys);
   void written(const LeaseHorizon& horizon) {

@@ -258,10 +258,12 @@ std::string Life::standby_name() const {
   return "lease-horizon-" + std::to_string(home_);
 }
 
-Status Life::record_standby(Nanoseconds horizon_tai_ns) {
+// The second number is the same moment by the machine's uptime, which no step of the clock changes.
+Status Life::record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) {
   if (standby_.empty()) return Error{"there is no other place for it"};
-  std::string text = std::to_string(horizon_tai_ns);
-  text.resize(32, ' ');
+  std::string text = std::to_string(horizon_tai_ns) + " " +
+                     std::to_string(saturating_add(horizon_tai_ns, up_ns() - now_tai_ns));
+  text.resize(48, ' ');
   stands_by_ = true;
   return replace_file(standby_, standby_name(), text + "\n", 0600);
 }
@@ -272,7 +274,14 @@ void Life::read_standby() {
   std::ifstream file(path);
   Nanoseconds horizon_ns = 0;
   if (!(file >> horizon_ns)) return;
-  horizon_before_.raise_all(horizon_ns);
+  const Written& then = written_before_;
+  if (Nanoseconds end_up_ns = 0; !(file >> end_up_ns)) {
+    horizon_before_.raise_all(horizon_ns);  // written by an earlier release
+  } else if (then.this_boot && then.tai_ns != kLongAgo) {
+    horizon_before_.raise_all(saturating_add(end_up_ns, then.tai_ns - then.up_ns));
+  } else {
+    wait_for_unknown_leases(end_up_ns - up_ns());
+  }
   standby_left_ = path;
 }
 

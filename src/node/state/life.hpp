@@ -96,7 +96,7 @@ class Life {
   // unless the machine rebooted or the directory moved. To cover that case, no lease may end more
   // than kStandbyNs from now, and an incarnation for which may_have_stood_by() is true grants no
   // lease for that long.
-  [[nodiscard]] Status record_standby(Nanoseconds horizon_tai_ns);
+  [[nodiscard]] Status record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns);
   static constexpr Nanoseconds kStandbyNs = 8 * kSecond;
   [[nodiscard]] bool may_have_stood_by() const { return may_have_stood_by_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }

@@ -103,6 +103,7 @@ void HorizonThread::turn() {
   }
   const std::uint64_t surveys = lease_surveys(lcores_);
   if (falls_) plan_.follow_clock(now.jumped_ahead_ns, surveys);
+  if (plan_.awaits_survey(surveys)) return publish();
   LeaseHorizon needed = falls_ ? leases_needed(lcores_)
                                : LeaseHorizon(std::max(lease_end_wanted(lcores_), of_peers_()));
   needed.raise_all(saturating_add(now.tai.latest, options.term_default_ns));
@@ -148,7 +149,8 @@ void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now)
     // What is on the disk already holds, too.
     LeaseHorizon near = plan_.on_disk();
     near.raise_all(std::min(horizon.of_all(), now.tai.earliest + Life::kStandbyNs));
-    if (near != plan_.on_disk() && life_.record_standby(near.of_all()).ok()) plan_.written(near);
+    if (near != plan_.on_disk() && life_.record_standby(near.of_all(), now.tai.earliest).ok())
+      plan_.written(near);
   }
   publish();
   if (standing_by_ == failed_before) return;

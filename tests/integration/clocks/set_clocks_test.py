@@ -1,5 +1,7 @@
-"""A cluster whose common time source is set: kept locks last for their duration, and nothing waits for longer."""
+"""Nodes whose common time source is set: locks last for their duration, and nothing waits for longer."""
 
+import os
+import signal
 import time
 
 from harness import until
@@ -85,6 +87,34 @@ def case_all_clocks_are_ahead_for_a_while(service):
     service.three_nodes()
     check_grants(service)
     check_kept(service, began)
+
+
+def crash_after_a_step_on_a_failing_disk(service, offset_s):
+    node = service.start(clock__source="simulated")
+    assert service.command(1, "run", "first", "--", "true")[0] == 0
+    state = service.site(1).settings["node.state_directory"]
+    os.rename(state, f"{state}.away")
+    node.wait_for("cannot be recorded on the disk")
+    set_clock(service, 1, offset_s)
+    until("the node has that time", lambda: shows(service, 1, offset_s))
+    time.sleep(10)  # past the horizon on disk
+    held_until = time.monotonic() + 3
+    holder = service.spawn(service.command_line(1, "lock", "job", "--term", "4s"))
+    holder.wait_for("locked job")
+    holder.send_signal(signal.SIGSTOP)
+    service.kill()
+    os.rename(f"{state}.away", state)
+    service.start()
+    with service.client().lock("job", wait=60):
+        assert time.monotonic() > held_until, "two holders"
+
+
+def case_a_single_node_with_a_failing_disk_is_set_back(service):
+    crash_after_a_step_on_a_failing_disk(service, -7200)
+
+
+def case_a_single_node_with_a_failing_disk_is_set_ahead(service):
+    crash_after_a_step_on_a_failing_disk(service, 7200)
 
 
 def case_clocks_are_set_while_the_nodes_are_down(service):

@@ -110,7 +110,9 @@ TEST(HorizonPlan, AStepAheadForgetsNoLongLease) {
                    true);
   plan.follow_clock(0, 1);
   plan.written(LeaseHorizon(64 * kSecond));
+  EXPECT_FALSE(plan.awaits_survey(1));
   plan.follow_clock(100 * kSecond, 1);
+  EXPECT_TRUE(plan.awaits_survey(2));
   EXPECT_FALSE(plan.look(LeaseHorizon(105 * kSecond), 2)) << "that survey began before the step";
   EXPECT_EQ(plan.look(LeaseHorizon(160 * kSecond), 3), LeaseHorizon(164 * kSecond));
 }

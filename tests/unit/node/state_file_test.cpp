@@ -64,17 +64,29 @@ TEST_F(StateFile, AHorizonInMemoryOutlivesTheProcess) {
   const std::string standby = directory_ + "/memory";
   std::filesystem::create_directories(standby);
   const std::string state = directory_ + "/state";
+  const Nanoseconds step_ns = 7200 * kSecond;  // back, between the two records
   {
     auto life = Life::begin(state, 1, standby);
     ASSERT_TRUE(life.ok()) << life.error().message;
     ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(1000), 0).ok());
-    ASSERT_TRUE((*life)->record_standby(5000).ok());
+    ASSERT_TRUE((*life)->record_standby(5 * kSecond - step_ns, -step_ns).ok());
   }
   auto next = Life::begin(state, 1, standby);
   ASSERT_TRUE(next.ok());
-  EXPECT_EQ((*next)->leases_before().last(), 5000);
+  EXPECT_GE((*next)->leases_before().last(), 5 * kSecond);
+  EXPECT_LT((*next)->leases_before().last(), step_ns);
   EXPECT_FALSE((*next)->may_have_stood_by());
   EXPECT_TRUE(std::filesystem::is_empty(standby)) << "the disk has it now";
+}
+
+TEST_F(StateFile, ReadsTheHorizonInMemoryOfAnEarlierRelease) {
+  const std::string standby = directory_ + "/memory";
+  std::filesystem::create_directories(standby);
+  const std::string state = directory_ + "/state";
+  ASSERT_TRUE(Life::begin(state, 1, standby).value()->record_standby(1, 0).ok());
+  for (const auto& file : std::filesystem::directory_iterator(standby))
+    std::ofstream(file.path()) << "5000    \n";
+  EXPECT_EQ(Life::begin(state, 1, standby).value()->leases_before().last(), 5000);
 }
 
 }  // namespace state_file_test
