@@ -58,7 +58,7 @@ func (v *unstoredValues) goesOn(o *operation, r reply) bool {
 		v.operations.sendAgain(repeat) // the program may release its lock as soon as that is kept
 	}
 	if o.op != opSetValue || r.status != statusOK {
-		return false
+		return repeat == o && (r.status == ErrFull || r.status == ErrQuota)
 	}
 	isUnstored := decodeStoreReply(r.record[:]).obstacle != obstacleNone
 	if repeat != nil && repeat.argument >= o.argument {

@@ -191,6 +191,8 @@ func TestAnUnstoredValueFollowsItsLock(t *testing.T) {
 	equal(t, isTold, true)
 	s.answer(0, s.sent(t, 0, opSetValue)[0], unstored)
 	s.move(1)
-	s.answer(1, s.sent(t, 1, opSetValue, opReclaimComplete)[0], reply{})
+	s.answer(1, s.sent(t, 1, opSetValue, opReclaimComplete)[0], reply{status: ErrFull})
+	s.setTime(s.env.nowNs + scriptTermNs/10)
+	s.answer(1, s.sent(t, 1, opSetValue)[0], reply{})
 	equal(t, len(s.locking.values.repeats), 0)
 }

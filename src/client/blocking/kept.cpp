@@ -132,10 +132,10 @@ Status check_value(std::string_view value) {
 
 // The host's clock never steps back, so it numbers the values of one hold.
 Result<wire::Reply> set_value(Client& client, std::string_view key, std::uint64_t token,
-                              std::string_view value) {
+                              std::string_view value, std::optional<Nanoseconds> since_ns) {
   if (const Status fits = check_value(value); !fits.ok()) return fits.error();
   return ask_to_store(client, wire::Op::kSetValue, {client.namespace_id(), key}, token,
-                      static_cast<std::uint64_t>(client.local_ns()), value);
+                      static_cast<std::uint64_t>(since_ns.value_or(client.local_ns())), value);
 }
 
 }  // namespace driftlock

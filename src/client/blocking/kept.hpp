@@ -30,8 +30,10 @@ struct KeptHandle {
 
 [[nodiscard]] Status check_value(std::string_view value);
 // For a hold of any program with this client's key on this host. `key` is a valid name.
+// `since_ns`, a Client::local_ns(), dates a value that is sent again: it replaces no newer one.
 [[nodiscard]] Result<wire::Reply> set_value(Client& client, std::string_view key,
-                                            std::uint64_t token, std::string_view value);
+                                            std::uint64_t token, std::string_view value,
+                                            std::optional<Nanoseconds> since_ns = {});
 
 // Whether the disk or etcd was too slow, or is away.
 [[nodiscard]] bool may_be_stored_later(const Result<wire::Reply>& answer);

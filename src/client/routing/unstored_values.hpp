@@ -31,8 +31,11 @@ void for_each_repeat(Routes& routes, const Operation& operation, const Visit& vi
 // this one needs a repeat.
 [[nodiscard]] inline bool settle_value(Routes& routes, const Routed& set,
                                        const Completion& answer) {
-  if (answer.verdict != Verdict::kAnswered || answer.reply.status != wire::Status::kOk)
-    return false;
+  if (answer.verdict != Verdict::kAnswered) return false;
+  const wire::Status status = answer.reply.status;
+  if (status == wire::Status::kFull || status == wire::Status::kQuota)
+    return set.operation().stands_by && !set.is_cancelled;
+  if (status != wire::Status::kOk) return false;
   if (!set.operation().stands_by) {
     for_each_repeat(routes, set.operation(), [&set](Routed& repeat) {
       if (repeat.operation().serial <= set.operation().serial) repeat.is_cancelled = true;

@@ -48,6 +48,25 @@ int print_value(Client& client, const std::string& key, const Report& report) {
   return kExitOk;
 }
 
+// Nobody repeats the value after this process has ended, so it waits for the store.
+int store_value(Client& client, const ValueSettings& settings, std::uint64_t token,
+                const Report& report, Signals& signals) {
+  const Nanoseconds since_ns = client.local_ns();
+  do {
+    const Result<wire::Reply> set =
+        set_value(client, settings.key, token, *settings.value, since_ns);
+    if (!is_stored(set)) {
+      const Taken failure = not_stored(printable(settings.key) + " cannot get its value", set);
+      return report.fail(failure.exit_code, failure.reason, failure.message);
+    }
+    if (wire::as<wire::StoreReply>(set.value()).obstacle == wire::Obstacle::kNone) return kExitOk;
+  } while (client.local_ns() - since_ns < settings.timeout_ns && !signals.wait(250 * kMillisecond));
+  report.note(
+      printable(settings.key) +
+      " has its value, but the node cannot store it yet: a failover now would lose the value");
+  return kExitOk;
+}
+
 int value_command(const ValueSettings& settings, const Report& report) {
   const std::uint64_t token = enclosing_token(settings.key);
   if (settings.value && token == 0) {
@@ -63,11 +82,7 @@ int value_command(const ValueSettings& settings, const Report& report) {
   if (!connection.client)
     return report.fail(connection.exit_code, "no_session", connection.message);
   if (!settings.value) return print_value(*connection.client, settings.key, report);
-  const Result<wire::Reply> set =
-      set_value(*connection.client, settings.key, token, *settings.value);
-  if (is_stored(set)) return kExitOk;
-  const Taken failure = not_stored(printable(settings.key) + " cannot get its value", set);
-  return report.fail(failure.exit_code, failure.reason, failure.message);
+  return store_value(*connection.client, settings, token, report, signals);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import pathlib
 import shutil
 import signal
 import sys
@@ -309,6 +310,51 @@ def case_an_unstored_value_outlives_its_node(service):
     service.kill(3)
     service.etcd.send_signal(signal.SIGCONT)
     until("the new owner has it", lambda: client.query(lock.key).value == "unstored", 30)
+
+
+def fail_disk(service):
+    """Returns a function that kills the node and starts it again, with its disk back."""
+    folder = pathlib.Path(service.site(1).settings["node.state_directory"])
+    away = folder.rename(f"{folder}.away")
+    service.nodes[1].wait_for("cannot be recorded on the disk")
+
+    def crash(**changes):
+        service.kill()
+        away.rename(folder)
+        service.start(**changes)
+    return crash
+
+
+def case_an_unstored_value_waits_for_room(service):
+    service.start()
+    client = service.client()
+    locks = [client.lock(name, wait=60) for name in "ab"]
+    crash = fail_disk(service)
+    for lock in locks:
+        lock.set_value("unstored")
+    crash(limits__kept_max=1)
+    while locks:
+        [stored] = until("one has its value", lambda: [each for each in locks if client.query(each.key).value])
+        time.sleep(1)  # the other one is refused meanwhile
+        locks.remove(stored)
+        stored.release()
+
+
+def case_the_command_waits_until_its_value_is_stored(service):
+    service.start()
+    client = service.client()
+    lock = client.lock("job", wait=60)
+    crash = fail_disk(service)
+
+    def set_value(value, timeout):
+        return service.spawn(["env", "DRIFTLOCK_KEY=job", f"DRIFTLOCK_TOKEN={lock.token}",
+                              *service.command_line(1, "--timeout", timeout, "value", "job", "--set", value)])
+    hasty = set_value("first", "2s")
+    assert hasty.wait() == 0 and "cannot store it yet" in hasty.output, hasty.output
+    patient = set_value("second", "60s")
+    until("readers get it", lambda: client.query("job").value == "second")
+    crash()
+    assert patient.wait() == 0 and client.query("job").value == "second", patient.output
 
 
 def case_etcd_is_away_and_then_emptied(service):

@@ -56,7 +56,7 @@ class UnstoredValues:
         if operation.op == Op.KEEP_FOR and repeat and repeat.attempt is None:
             self._operations.send_again(repeat)  # the program may release its lock as soon as that is kept
         if operation.op != Op.SET_VALUE or reply.status != Status.OK:
-            return False
+            return repeat is operation and reply.status in (Status.FULL, Status.QUOTA)
         is_unstored = protocol.StoreReply.unpack(reply.pack()).obstacle != protocol.Obstacle.NONE
         if repeat and repeat.argument >= operation.argument:
             return repeat is operation and is_unstored
