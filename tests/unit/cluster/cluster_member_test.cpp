@@ -39,6 +39,27 @@ TEST(ClusterMember, TheDeadAreReplacedWhenTheirLeaseHasEnded) {
   for (const SlotEntry& slot : map.slots) EXPECT_LE(slot.leases_until_tai_ns, killed + kSecond / 2);
 }
 
+Nanoseconds take_over_time(bool has_kept, Nanoseconds term_ns) {
+  ClusterWorld world(3);
+  world.options.term_default_ns = term_ns;
+  for (std::size_t i = 0; i < 3; ++i) world.start(i);
+  world.member(0).giver().want_kept(has_kept);
+  settle(world);
+  EXPECT_EQ(world.member(1).map().has_kept, has_kept);
+  world.store_delay_ns = 150 * kMillisecond;
+  world.run(3 * kSecond);
+  world.node(0).running = false;
+  const Nanoseconds stopped_ns = world.now_ns;
+  EXPECT_TRUE(world.run(10 * kSecond, [&] { return world.member(1).map().count_of(1) == 0; }));
+  return world.now_ns - stopped_ns;
+}
+
+TEST(ClusterMember, WithKeptLocksASilentPeerGetsOneMoreRoundTripIfLeasesAllowIt) {
+  const Nanoseconds patient_ns = take_over_time(true, 5 * kSecond);
+  EXPECT_GT(patient_ns, take_over_time(false, 5 * kSecond) + 150 * kMillisecond);
+  EXPECT_GT(patient_ns, take_over_time(true, kSecond) + 150 * kMillisecond);
+}
+
 TEST(ClusterMember, TheFrozenServesNothingWhenItWakes) {
   ClusterWorld world(3);
   settle(world);
