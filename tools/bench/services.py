@@ -46,9 +46,8 @@ def start_peers(service: Any) -> None:
 def start_three_etcds(service: Any) -> None:
     urls = {number: f"http://127.0.0.{number}" for number in (1, 2, 3)}
     cluster = ",".join(f"e{number}={url}:2380" for number, url in urls.items())
-    members = [service.spawn([
-        "etcd", f"--name=e{number}", f"--data-dir={service.folder}/e{number}", f"--initial-cluster={cluster}",
-        f"--listen-client-urls={url}:2379", f"--advertise-client-urls={url}:2379",
-        f"--listen-peer-urls={url}:2380", f"--initial-advertise-peer-urls={url}:2380"]) for number, url in urls.items()]
+    members = [service.own(support.etcd(
+        service.folder / f"e{number}", f"{url}:2379", f"--name=e{number}", f"--initial-cluster={cluster}",
+        f"--listen-peer-urls={url}:2380", f"--initial-advertise-peer-urls={url}:2380")) for number, url in urls.items()]
     service.etcd = members[0]
     service.etcd.wait_for("ready to serve client requests")

@@ -19,7 +19,7 @@ OPTIONS = ("admin.socket=", "clock.trust_unsynchronized=true", "clock.assumed_er
            "cluster.rebalance_after_ms=300", "lease.term_default_ms=15000")
 
 
-class Cluster:
+class Operator:
     """The nodes are in the test's network namespace, and the operator is in another."""
 
     def __init__(self, service, nodes=3):
@@ -77,7 +77,7 @@ class Cluster:
 
 
 def case_every_task_and_no_lock_lost(service):
-    cluster = Cluster(service)
+    operator = Operator(service)
     assert not list(service.folder.rglob("*.sock"))
     holder, rival = (service.client(SERVERS, key="made/client/client.key") for _ in range(2))
     locks = [holder.lock(f"lock {number}", wait=60) for number in range(60)]
@@ -87,76 +87,76 @@ def case_every_task_and_no_lock_lost(service):
         listed = until("all are listed", lambda: len(found := rival.list_locks("lock ")) == len(locks) and found)
         assert {each.token for each in listed} == {each.token for each in locks}
 
-    assert cluster.ask("namespace", "set", 7, "name=billing", "locks_max=500")["in_effect_at"] == [1, 2, 3]
-    assert "in effect at nodes 1, 2, 3" in cluster.add_key("billing", "--write", "billing").stderr
-    cluster.add_key("stays")
+    assert operator.ask("namespace", "set", 7, "name=billing", "locks_max=500")["in_effect_at"] == [1, 2, 3]
+    assert "in effect at nodes 1, 2, 3" in operator.add_key("billing", "--write", "billing").stderr
+    operator.add_key("stays")
     for name in "abcdef":
-        assert cluster.call("-n", 7, "run", name, "--", "true", key="billing").returncode == 0
-    assert cluster.call("run", "a", "--", "true", key="billing").returncode == 125
+        assert operator.call("-n", 7, "run", name, "--", "true", key="billing").returncode == 0
+    assert operator.call("run", "a", "--", "true", key="billing").returncode == 125
 
     service.kill(3)
-    revoked = cluster.ask("key", "revoke", "billing")
+    revoked = operator.ask("key", "revoke", "billing")
     assert revoked["in_effect_at"] == [1, 2] and [each["node"] for each in revoked["not_yet_at"]] == [3], revoked
-    until("its slots have new owners", lambda: not cluster.slots().get(3))
-    cluster.start(3)
-    cluster.settle()
+    until("its slots have new owners", lambda: not operator.slots().get(3))
+    operator.start(3)
+    operator.settle()
     for number in 1, 2, 3:
-        cluster.check_keys(number)
+        operator.check_keys(number)
     check_locks()
 
-    cluster.ask("cluster", "drain", 2)
-    until("it is drained", lambda: cluster.slots()[2] == 0)
-    cluster.ask("cluster", "undrain", 2)
-    cluster.settle()
+    operator.ask("cluster", "drain", 2)
+    until("it is drained", lambda: operator.slots()[2] == 0)
+    operator.ask("cluster", "undrain", 2)
+    operator.settle()
 
-    assert cluster.ask("cluster", "rotate-key")["nodes"] == [1, 2, 3]
+    assert operator.ask("cluster", "rotate-key")["nodes"] == [1, 2, 3]
     check_locks()
     service.stop(3)
 
     def is_refused_as_stopped():  # until etcd has told the others, the node merely does not answer
-        ended = cluster.call("cluster", "rotate-key")
+        ended = operator.call("cluster", "rotate-key")
         assert ended.returncode != 0 and "not rotated: node 3" in ended.stderr, ended
         return "node 3 is stopped" in ended.stderr
     until("the others know that it is stopped", is_refused_as_stopped)
-    rotated = cluster.folder / "node3/state/cluster-keys"
+    rotated = operator.folder / "node3/state/cluster-keys"
     hidden = rotated.rename(service.folder / "hidden")
-    cluster.start(3)
+    operator.start(3)
     service.nodes[3].wait_for("this node does not join.*cluster-keys")
     service.kill(3)
     hidden.rename(rotated)
-    cluster.start(3)
+    operator.start(3)
 
-    assert "runs at" in cluster.call("cluster", "add", "10.79.0.1").stderr
-    assert cluster.ask("cluster", "add", "10.79.0.4", "--in-place", "-o", service.folder / "added")["node"] == 4
-    cluster.start(4, service.folder / "added")
-    cluster.settle()
-    cluster.check_keys(4)
-    assert cluster.slots()[4] > 200
-    assert cluster.ask("cluster", "rotate-key", at=4)["nodes"] == [1, 2, 3, 4]
+    assert "runs at" in operator.call("cluster", "add", "10.79.0.1").stderr
+    assert operator.ask("cluster", "add", "10.79.0.4", "--in-place", "-o", service.folder / "added")["node"] == 4
+    operator.start(4, service.folder / "added")
+    operator.settle()
+    operator.check_keys(4)
+    assert operator.slots()[4] > 200
+    assert operator.ask("cluster", "rotate-key", at=4)["nodes"] == [1, 2, 3, 4]
 
     service.kill(1)  # its holders reclaim with tickets from before the rotation
-    until("its slots have new owners", lambda: not cluster.slots().get(1))
-    cluster.ask("cluster", "remove", 1)
-    cluster.settle()
+    until("its slots have new owners", lambda: not operator.slots().get(1))
+    operator.ask("cluster", "remove", 1)
+    operator.settle()
     check_locks()
     for each in locks:
         with contextlib.suppress(driftlock.Busy):
             rival.lock(each.key)
             raise AssertionError(f"{each.key} has two holders")
     assert not {"settings_differ", "cluster_key", "peer_port"} & {
-        each["cause"] for each in cluster.ask("status")["problems"]}
-    assert [each["verdict"] for each in cluster.ask("cluster", "--clocks")["clocks"]].count("used") >= 3
+        each["cause"] for each in operator.ask("status")["problems"]}
+    assert [each["verdict"] for each in operator.ask("cluster", "--clocks")["clocks"]].count("used") >= 3
     service.nodes[2].wait_for(r"event=order .*remove.* by=.key operator \(id 2\) from 10.79.0.100")
 
 
 def case_a_key_without_the_right_is_refused(service):
-    cluster = Cluster(service, nodes=1)
-    cluster.add_key("program")
-    cluster.add_key("monitor", "--operate", "look")
-    cluster.add_key("former", "--operate", "act")
-    cluster.ask("key", "revoke", "former", key="former")
-    assert "no other key may give orders" in cluster.call("key", "revoke", "operator").stderr
-    before = cluster.ask("key", "list"), cluster.ask("namespace", "list")
+    operator = Operator(service, nodes=1)
+    operator.add_key("program")
+    operator.add_key("monitor", "--operate", "look")
+    operator.add_key("former", "--operate", "act")
+    operator.ask("key", "revoke", "former", key="former")
+    assert "no other key may give orders" in operator.call("key", "revoke", "operator").stderr
+    before = operator.ask("key", "list"), operator.ask("namespace", "list")
     orders = (["key", "add", "mine", "--operate", "act"], ["key", "set", "monitor", "--operate", "act"],
               ["key", "revoke", "first"], ["namespace", "set", 7, "policy=fence"], ["cluster", "drain", 1],
               ["cluster", "add", "10.79.0.4", "-o", service.folder / "added"], ["cluster", "remove", 2],
@@ -164,17 +164,17 @@ def case_a_key_without_the_right_is_refused(service):
     for key, code, cause in (("program", 1, "may not operate"), ("monitor", 1, "may look, but not act"),
                              ("former", 3, "does not accept this key"), ("client", 3, "does not accept this key")):
         for order in orders:
-            ended = cluster.call(*order, key=key)
+            ended = operator.call(*order, key=key)
             assert ended.returncode == code and cause in ended.stderr, ended
-    assert before == (cluster.ask("key", "list", key="monitor"), cluster.ask("namespace", key="monitor"))
-    assert cluster.slots() == {1: 1024} and not (service.folder / "added").exists()
+    assert before == (operator.ask("key", "list", key="monitor"), operator.ask("namespace", key="monitor"))
+    assert operator.slots() == {1: 1024} and not (service.folder / "added").exists()
     for question in ["status"], ["holders"], ["clients"], ["cluster"], ["clock"], ["predict"]:
-        assert [cluster.call(*question, key=key).returncode for key in ("monitor", "program")] == [0, 1], question
-    assert cluster.call("run", "job", "--", "true", key="monitor").returncode == 125
+        assert [operator.call(*question, key=key).returncode for key in ("monitor", "program")] == [0, 1], question
+    assert operator.call("run", "job", "--", "true", key="monitor").returncode == 125
     service.nodes[1].wait_for("event=operator_refused .*key program .*from 10.79.0.100")
     service.nodes[1].wait_for("event=looked .*key monitor")
     for order in ["cluster", "drain"], ["log-level", "off"]:
-        ended = cluster.call("--admin", "tls://10.79.0.1,10.79.0.2", *order)
+        ended = operator.call("--admin", "tls://10.79.0.1,10.79.0.2", *order)
         assert ended.returncode == 2 and "nothing was changed" in ended.stderr, ended
     assert "error" in json.loads(run(["curl", "-s", "http://10.79.0.1:9478/api/search?q=job"]))
 
@@ -196,15 +196,15 @@ def record(listener, recorded):
 
 
 def case_a_recorded_order_is_neither_read_nor_replayed(service):
-    cluster = Cluster(service, nodes=1)
+    operator = Operator(service, nodes=1)
     recorded = bytearray(), bytearray()
     with socket.create_server(("10.79.0.2", 4780)) as listener:
         recorder = threading.Thread(target=record, args=(listener, recorded))
         recorder.start()
-        cluster.ask("namespace", "set", 7, "name=recorded", at=2)
+        operator.ask("namespace", "set", 7, "name=recorded", at=2)
         recorder.join()
     assert all(each and b"recorded" not in each and b"namespace" not in each for each in recorded)
-    cluster.ask("namespace", "set", 7, "name=later")
+    operator.ask("namespace", "set", 7, "name=later")
     with socket.create_connection(("10.79.0.1", 4780), timeout=60) as replay, contextlib.suppress(ConnectionError):
         replay.sendall(recorded[0])
         while replay.recv(65536):
@@ -212,14 +212,14 @@ def case_a_recorded_order_is_neither_read_nor_replayed(service):
     service.nodes[1].wait_for("event=operator_refused .*key operator .*not proven")
     for _ in range(100):  # connections that say nothing keep nobody out
         service.enter_context(socket.create_connection(("10.79.0.1", 4780)))
-    assert cluster.ask("namespace", "list")["namespaces"][0]["namespace_name"] == "later"
+    assert operator.ask("namespace", "list")["namespaces"][0]["namespace_name"] == "later"
 
 
 def case_long_answers(service):
-    cluster = Cluster(service, nodes=1)
+    operator = Operator(service, nodes=1)
     client = service.client(SERVERS, key="made/client/client.key")
     locks = [client.lock(f"lock {number}", wait=60) for number in range(500)]
-    assert len(cluster.ask("holders", "--limit", 10_000)["locks"]) == len(locks)
+    assert len(operator.ask("holders", "--limit", 10_000)["locks"]) == len(locks)
 
 
 if __name__ == "__main__":

@@ -44,9 +44,9 @@ class Service(contextlib.ExitStack):
         return str((self.folder / "next").rename(self.folder / name))
 
     def spawn(self, command):
-        return self._own(Process(command))
+        return self.own(Process(command))
 
-    def _own(self, process):
+    def own(self, process):
         self.enter_context(process)
         self.callback(lambda: process.running() and process.send_signal(signal.SIGKILL))
         return process
@@ -59,7 +59,7 @@ class Service(contextlib.ExitStack):
         return agent
 
     def start_etcd(self, *options, data="etcd", url=None):
-        self.etcd = self._own(etcd(self.folder / data, url or self.etcd_url, *options))
+        self.etcd = self.own(etcd(self.folder / data, url or self.etcd_url, *options))
         self.etcd.wait_for("ready to serve client requests")
 
     def etcdctl(self, *words):
@@ -92,7 +92,7 @@ class Service(contextlib.ExitStack):
 
     def start(self, number=1, before=(), **changes):
         self.configure(number, **changes)
-        self.nodes[number] = self._own(self.site(number).daemon(prefix=before))
+        self.nodes[number] = self.own(self.site(number).daemon(prefix=before))
         self.nodes[number].wait_for("driftlockd ready")
         return self.nodes[number]
 
