@@ -27,7 +27,8 @@ from new_files import list_new
 PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client",
         "src/wire", "src/datapath", "src/gossip")
 FAMILIES = ("src/node", "src/command/clock", "src/command", "src/client", "src/api", "src/lock", "src", "hw", "bpf",
-            "tests/sim", "tests/unit")
+            "docs", "tests/sim", "tests/unit", "tests/clients", "tests")
+ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 SKIPPED = 77
 
 
@@ -83,9 +84,10 @@ def run_joined(tidy, top, build, commands, more):
         return [run_tidy(tidy, build, paths[0], flags, more)]
     flags += [f"-iquote{folder}" for folder in dict.fromkeys(path.parent for path in paths)]
     with tempfile.NamedTemporaryFile(suffix=".cpp", buffering=0) as joined:
-        joined.write(b"".join(path.read_bytes() for path in paths))
+        joined.write(b"".join(ENTRY_POINT.sub(b"entry_%d" % i, path.read_bytes()) for i, path in enumerate(paths)))
         done = subprocess.run([tidy, f"--config-file={top / '.clang-tidy'}", "--quiet", *more, joined.name, "--",
-                               *flags, "-Wno-unknown-warning-option"], cwd=build, capture_output=True, text=True)
+                               *flags, "-Wno-unknown-warning-option", "-Wno-return-type"],  # main() needs no return
+                              cwd=build, capture_output=True, text=True)
     if done.returncode == 0:
         return [(path, 0, "", (time.monotonic() - started) / len(paths)) for path in paths]
     print(f"{len(paths)} files are checked in parts:", *re.findall(r"error: (.*)", done.stdout)[:3], flush=True)

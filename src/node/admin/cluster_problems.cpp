@@ -11,7 +11,7 @@ constexpr Nanoseconds kRememberedNs = 60 * kSecond;
 constexpr Nanoseconds kSlowEtcdNs = 500 * kMillisecond;
 constexpr Nanoseconds kOwnershipMaxNs = 60 * kSecond;  // the limit of cluster.ownership_ms
 
-std::string seconds(Nanoseconds duration_ns) {
+std::string whole_seconds(Nanoseconds duration_ns) {
   return std::to_string(duration_ns / kSecond + 1) + " s";
 }
 
@@ -114,7 +114,7 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
     problems.push_back({"former_leases", Weight::kWarning,
                         std::to_string(count) +
                             " slots wait for leases of their former owners, for " +
-                            seconds(last_ns - now.tai.earliest) + " at most",
+                            whole_seconds(last_ns - now.tai.earliest) + " at most",
                         "wait"});
   }
   return problems;
@@ -134,7 +134,7 @@ void judge_etcd(const ClusterReport& report, const ClockReading& now, Problems& 
   if (now.tai.middle() < saturating_add(report.put_back_at_ns, kRememberedNs)) {
     problems.push_back({"etcd_reset", Weight::kWarning,
                         "the cluster's keys in etcd were deleted or restored " +
-                            seconds(now.tai.middle() - report.put_back_at_ns) +
+                            whole_seconds(now.tai.middle() - report.put_back_at_ns) +
                             " ago; the nodes have written them again",
                         "find out who did that"});
   }
@@ -176,12 +176,13 @@ void judge_waits(const ClusterReport& report, const ClockReading& now, Nanosecon
     const Nanoseconds left_ns = saturating_add(node.record.lease_end_tai_ns, -now.tai.latest);
     if (node.slots == 0 || left_ns <= grace_ns + kOwnershipMaxNs) continue;
     const bool is_silent = !is_heard(node, now);
-    problems.push_back(
-        {"leases_ahead", is_silent ? Weight::kStopsLocks : Weight::kWarning,
-         "node " + std::to_string(node.record.id) + (is_silent ? " is silent, and" : "") +
-             " has an ownership lease from a time when its clock was ahead: its " +
-             std::to_string(node.slots) + " slots cannot be taken over for " + seconds(left_ns),
-         kRemedy, node.record.id});
+    problems.push_back({"leases_ahead", is_silent ? Weight::kStopsLocks : Weight::kWarning,
+                        "node " + std::to_string(node.record.id) +
+                            (is_silent ? " is silent, and" : "") +
+                            " has an ownership lease from a time when its clock was ahead: its " +
+                            std::to_string(node.slots) + " slots cannot be taken over for " +
+                            whole_seconds(left_ns),
+                        kRemedy, node.record.id});
   }
   const Nanoseconds left_ns =
       saturating_add(std::ranges::max(report.map.slots, {}, &cluster::SlotEntry::fresh_after_tai_ns)
@@ -189,7 +190,7 @@ void judge_waits(const ClusterReport& report, const ClockReading& now, Nanosecon
                      -now.tai.latest);
   if (left_ns <= 2 * grace_ns + term_max_ns + wire::kLockDelayMsMax * kMillisecond) return;
   problems.push_back({"leases_ahead", Weight::kStopsLocks,
-                      "slots wait for " + seconds(left_ns) +
+                      "slots wait for " + whole_seconds(left_ns) +
                           ", which is longer than any lease: their former owner's clock was ahead",
                       kRemedy});
 }
