@@ -1,5 +1,4 @@
-"""gofmt, go vet, rustfmt and clippy over the clients and their tests. usage: lint.py WORK"""
-import itertools
+"""gofmt, go vet, rustfmt and clippy over the clients and their tests. usage: lint.py WORK SYSTEM/PROCESSOR..."""
 import pathlib
 import sys
 
@@ -9,7 +8,7 @@ work = pathlib.Path(sys.argv[1])
 unformatted = call("gofmt", "-l", TOP / "tools/go", TOP / "tools/bench", TOP / "docs/examples", TOP / "tests/clients")
 assert not unformatted, f"run gofmt -w on\n{unformatted}"
 go(work, "vet", "-tags", "node", "./...")
-for system, processor in itertools.product(("darwin", "windows"), ("amd64", "arm64")):
+for system, processor in (target.split("/") for target in sys.argv[2:]):
     go(work, "vet", "./...", GOOS=system, GOARCH=processor)
 go(work, "vet", TOP / "docs/examples/turn/turn.go")
 go(work, "vet", TOP / "tools/bench/go_pairs/main.go")

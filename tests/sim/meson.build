@@ -3,11 +3,11 @@
 #
 # Suite sim runs the first seeds of each search, and suite sweeps all of them: [first, all, options].
 searches = {
-  'all_faults': [150, 1000, '--faults all'],
-  'predict': [300, 1000, '--faults all --predict act --advances'],
+  'all_faults': [100, 1000, '--faults all'],
+  'predict': [100, 1000, '--faults all --predict act --advances'],
   'no_faults': [10, 50, '--faults none'],
   'cluster': [10, 60, '--nodes 5 --faults all'],
-  'three_nodes': [60, 200, '--nodes 3 --faults all'],
+  'three_nodes': [30, 200, '--nodes 3 --faults all'],
   'availability': [77, 154, '--nodes 3 --survive'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
   'many_moves': [25, 150, '--nodes 2 --faults move,reorder --often 20'],

@@ -146,14 +146,15 @@ def fetch(site, url):
 
 def until(what, check, timeout_s=60):
     """Waits until check() is true, and returns what it returned. `what` may be a function."""
-    deadline = time.monotonic() + timeout_s
+    deadline, pause_s = time.monotonic() + timeout_s, 0.05
     while True:
         found = check()
         if found:
             return found
         if time.monotonic() > deadline:
             raise AssertionError(f"never: {what() if callable(what) else what}")
-        time.sleep(0.05)
+        time.sleep(pause_s)
+        pause_s = min(pause_s * 1.1, 0.2)  # most checks start a process
 
 
 def metric(text, name):
