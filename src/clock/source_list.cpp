@@ -51,7 +51,7 @@ void SourceList::judge_free_master(Entry& entry) const {
   }
 }
 
-bool SourceList::keeps_common_time(const Entry& entry) const {
+bool SourceList::has_common_time(const Entry& entry) const {
   constexpr Nanoseconds kCarriedNs = 10 * kSecond;
   return common_ && entry.trouble.empty() && is_within(kCarriedNs, common_->ticks_after, entry) &&
          compare_with_witness(*entry.sample, *common_, options_.ns_per_tick).apart_ns == 0;
@@ -62,7 +62,7 @@ void SourceList::judge_jump(Entry& entry) {
   if (!entry.sample || !common_) return;
   const WitnessVerdict jump = compare_with_witness(*entry.sample, *common_, options_.ns_per_tick);
   if (jump.apart_ns == 0 || std::abs(jump.difference_ns) < options_.far_ns ||
-      std::ranges::none_of(entries_, std::bind_front(&SourceList::keeps_common_time, this))) {
+      std::ranges::none_of(entries_, std::bind_front(&SourceList::has_common_time, this))) {
     return;
   }
   contradiction_ = entry.source->name() + " has jumped by " +
@@ -76,8 +76,7 @@ void SourceList::follow_common_time() {
     return entry.trouble.empty() && entry.sample->max_error_ns < options_.far_ns;
   };
   const Entry& serving = entries_[serving_];
-  if (std::ranges::all_of(entries_, is_narrow) ||
-      (is_narrow(serving) && keeps_common_time(serving)))
+  if (std::ranges::all_of(entries_, is_narrow) || (is_narrow(serving) && has_common_time(serving)))
     common_ = serving.sample;
 }
 

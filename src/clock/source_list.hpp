@@ -51,7 +51,7 @@ class SourceList final : public ClockSource {
 
   void read(Entry& entry);
   void judge_free_master(Entry& entry) const;
-  [[nodiscard]] bool keeps_common_time(const Entry& entry) const;
+  [[nodiscard]] bool has_common_time(const Entry& entry) const;
   void judge_jump(Entry& entry);
   void compare(Entry& first, Entry& other);
   void follow_common_time();

@@ -78,7 +78,7 @@ class ClusterNode {
   Arrival received(std::span<std::uint8_t> datagram, const Endpoint& from);
   void send(NodeId to, std::vector<std::uint8_t> datagram);
   void drain(bool draining) { member_.giver().drain(draining); }
-  void keep_out(std::optional<Note> why) { member_.keep_out(std::move(why)); }
+  void stay_out(std::optional<Note> why) { member_.stay_out(std::move(why)); }
   // While this is set, the engines serve nothing, although the node is a member.
   void hold_back(bool is_held_back) { is_held_back_ = is_held_back; }
   void remove(NodeId node) { member_.remove(node); }

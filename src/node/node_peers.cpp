@@ -133,7 +133,7 @@ void Node::start_cluster() {
     cluster_->drain(true);
   }
   // Until spread_ knows which keys are revoked.
-  cluster_->keep_out(cluster::Note());
+  cluster_->stay_out(cluster::Note());
   cluster_->hold_back(true);
   cluster_->start();
   cluster_->desk().start(

@@ -45,7 +45,7 @@ std::optional<WorkloadChange> BestEvidence::find_change(const ClientTrends& tren
 }
 
 // One large allocation is no leak. A leak rises again and again, at any pace.
-bool BestEvidence::keeps_growing(const ClientSample& sample) {
+bool BestEvidence::grows_steadily(const ClientSample& sample) {
   constexpr float kRise = 1.03F;
   constexpr int kRisesMin = 5;
   constexpr Nanoseconds kApartNs = 15 * kSecond;
@@ -73,7 +73,7 @@ void BestEvidence::decide(const ClientSample& sample, const ClientTrends& trends
     rises_ = 0;
     return;
   }
-  if (!keeps_growing(sample)) return;
+  if (!grows_steadily(sample)) return;
   score.strangeness = std::max(score.strangeness, threshold);
   score.cause = Feature::kPeers;
   score.trend = {.since_ns = score.differs_ns};

@@ -27,7 +27,7 @@ class BestEvidence {
   [[nodiscard]] std::optional<WorkloadChange> find_change(const ClientTrends& trends,
                                                           const FeatureSet& features,
                                                           float threshold) const;
-  [[nodiscard]] bool keeps_growing(const ClientSample& sample);
+  [[nodiscard]] bool grows_steadily(const ClientSample& sample);
 
   LockMix mix_;
   bool had_changed_ = false;

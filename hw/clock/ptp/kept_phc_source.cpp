@@ -48,8 +48,8 @@ void KeptPhcSource::ask_witness() {
 
 Result<ClockSample> KeptPhcSource::read() {
   judged_ = false;
-  const bool keeps_itself = nature_.of_host || phc_error_bound(options_.device, options_.sys);
-  if (!options_.needs_ptp4l && keeps_itself) return phc_->sample();
+  const bool is_self_steered = nature_.of_host || phc_error_bound(options_.device, options_.sys);
+  if (!options_.needs_ptp4l && is_self_steered) return phc_->sample();
   Result<ClockSample> sample = ptp4l_->sample();
   judged_ = sample.ok();
   // If the operator has named ptp4l, its rejection of the clock is final.

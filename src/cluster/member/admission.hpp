@@ -25,7 +25,7 @@ class Admission {
   void consider_join(const ClockReading& now);
   void consider_resuming(const ClockReading& now);
   void wait_for_old_leases(const ClockReading& now);
-  void keep_out(std::optional<Note> why) { why_kept_out_ = std::move(why); }
+  void stay_out(std::optional<Note> why) { why_kept_out_ = std::move(why); }
 
  private:
   void begin_join(const ClockReading& now);

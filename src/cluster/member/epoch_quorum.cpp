@@ -15,7 +15,7 @@ void EpochQuorum::follow(const Peers& peers, bool serves, const ClockReading& no
   std::erase_if(voters_, [&](const auto& voter) {
     if (peers.contains(voter.first)) return false;
     const auto since = unrecorded_since_ns_.try_emplace(voter.first, now.tai.latest).first;
-    return now.tai.earliest > saturating_add(since->second, kKeepsVoteNs);
+    return now.tai.earliest > saturating_add(since->second, kVoteLastsNs);
   });
 }
 

@@ -19,7 +19,7 @@ namespace driftlock::cluster {
 class EpochQuorum {
  public:
   // A node without a record may only be stopped, or the coordinator may have lost its record.
-  static constexpr Nanoseconds kKeepsVoteNs = kSecond * 24 * 3600;
+  static constexpr Nanoseconds kVoteLastsNs = kSecond * 24 * 3600;
 
   EpochQuorum(NodeId self, Voters remembered) : self_(self), voters_(std::move(remembered)) {
     voters_.erase(self);  // the node may have had another id

@@ -52,7 +52,7 @@ class Member {
   [[nodiscard]] std::uint32_t highest_epoch() const { return context_.past.highest_epoch; }
 
   // While there is a reason, the node does not join. A reason that is no trouble is not reported.
-  void keep_out(std::optional<Note> why) { admission_.keep_out(std::move(why)); }
+  void stay_out(std::optional<Note> why) { admission_.stay_out(std::move(why)); }
   // The fingerprints for NodeRecord::keys. The next renewal writes them.
   void set_keys(std::vector<std::uint32_t> keys) { context_.self.keys = std::move(keys); }
   // The gossip's verdict on this node's clock.

@@ -71,15 +71,15 @@ Amount tasks_in(const std::string& folder) {
 
 // Adds what a group and each of its parents limit, in that order.
 void add_limits(const GroupSigns& group, GroupSigns& signs) {
-  const auto keep_fuller = [](Amount& kept, const Amount& other) {
+  const auto note_fuller = [](Amount& kept, const Amount& other) {
     if (other.share() > kept.share()) kept = other;
   };
   if (signs.memory.limit == 0.0F) {
     signs.memory = group.memory;
   } else {
-    keep_fuller(signs.parent_memory, group.memory);
+    note_fuller(signs.parent_memory, group.memory);
   }
-  keep_fuller(signs.tasks, group.tasks);
+  note_fuller(signs.tasks, group.tasks);
   HostSigns& host = signs.host;
   host.memory = std::max(host.memory, share_of(static_cast<std::uint64_t>(group.memory.used),
                                                static_cast<std::uint64_t>(group.memory.limit)));

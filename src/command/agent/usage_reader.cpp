@@ -14,7 +14,7 @@
 namespace driftlock::cli {
 namespace {
 
-void keep_fullest(Amount& kept, std::uint64_t used, std::uint64_t limit) {
+void note_fullest(Amount& kept, std::uint64_t used, std::uint64_t limit) {
   const Amount other{static_cast<float>(used), static_cast<float>(limit)};
   if (other.share() > kept.share()) kept = other;
 }
@@ -75,9 +75,9 @@ ProcessUsage UsageReader::usage_of(std::span<const ProcessStatus> tree) {
   std::uint64_t threads_max = 0;
   for (const ProcessStatus& each : tree) {
     const std::string limits = read_kernel_file("/proc/" + std::to_string(each.pid) + "/limits");
-    keep_fullest(usage[Resource::kAddressSpace], each.virtual_bytes,
+    note_fullest(usage[Resource::kAddressSpace], each.virtual_bytes,
                  number_after(limits, "Max address space"));
-    keep_fullest(usage[Resource::kDescriptors], count_descriptors(each.pid),
+    note_fullest(usage[Resource::kDescriptors], count_descriptors(each.pid),
                  number_after(limits, "Max open files"));
     const Amount disk = disks_.disk_of(each.pid);
     if (each.pid == root.pid || disk.share() > usage[Resource::kDisk].share())
@@ -89,10 +89,10 @@ ProcessUsage UsageReader::usage_of(std::span<const ProcessStatus> tree) {
     usage.faults += static_cast<std::uint32_t>(each.faults);
   }
   usage.resident_bytes = static_cast<float>(resident_bytes);
-  keep_fullest(usage[Resource::kThreads], usage.threads, threads_max);
+  note_fullest(usage[Resource::kThreads], usage.threads, threads_max);
   // A small process is far from this limit even on a host that others have filled.
   if (available_bytes_ != 0)
-    keep_fullest(usage[Resource::kHostMemory], resident_bytes, resident_bytes + available_bytes_);
+    note_fullest(usage[Resource::kHostMemory], resident_bytes, resident_bytes + available_bytes_);
   return usage;
 }
 

@@ -50,7 +50,7 @@ bool ReclaimWindow::keeps(LockPrint lock, Nanoseconds earliest_ns) const {
   return keeps(place_of(lock), place_of(lock), earliest_ns);
 }
 
-bool ReclaimWindow::keeps_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
+bool ReclaimWindow::reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
   return keeps(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
 }
 

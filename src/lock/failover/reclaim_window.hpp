@@ -39,7 +39,7 @@ class ReclaimWindow {
   void take(const ReclaimsComplete& word);
   // Whether a session that is awaited may hold the lock, or any in the slot.
   [[nodiscard]] bool keeps(LockPrint lock, Nanoseconds earliest_ns) const;
-  [[nodiscard]] bool keeps_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
+  [[nodiscard]] bool reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
 
  private:
   struct Awaited {

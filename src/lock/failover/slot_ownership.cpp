@@ -48,7 +48,7 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
   if (is_stale(duty) || !owns_anything(now)) return false;
   if (!has_unknown_holders(now, duty)) return true;
   const ReclaimWindow* window = window_of(slot);
-  return window != nullptr && !window->keeps_slot(slot, steady_earliest(now));
+  return window != nullptr && !window->reserves_slot(slot, steady_earliest(now));
 }
 
 bool SlotOwnership::serves_in_cluster(const LockKey& name, const ClockReading& now,

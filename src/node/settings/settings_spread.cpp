@@ -137,7 +137,7 @@ void SettingsSpread::run(const SettingsView& view, const std::stop_token& stoppi
     const std::optional<std::string> found = etcd.trouble();
     const std::string trouble = found.value_or("");
     if (found && !has_caught_up())
-      view.cluster->keep_out(trouble.empty() ? std::nullopt
+      view.cluster->stay_out(trouble.empty() ? std::nullopt
                                              : std::optional(cluster::Note{trouble, true}));
     if (has_caught_up() && !trouble.empty() && trouble != this->trouble())
       log_line(LogLevel::kError, trouble);

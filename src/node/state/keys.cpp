@@ -40,7 +40,7 @@ Status bind_to_service(const std::string& service, ClientKey& client) {
   return done();
 }
 
-void keep_cluster_tickets(const std::string& directory, const std::vector<ClusterKeys>& cluster) {
+void save_cluster_tickets(const std::string& directory, const std::vector<ClusterKeys>& cluster) {
   std::string text;
   for (const ClusterKeys& keys : cluster)
     text += format_key(keys.ticket_key) + " " + std::to_string(keys.hash_seed) + "\n";
@@ -108,7 +108,7 @@ void choose_ticket_keys(const Life& life, const std::vector<ClusterKeys>& cluste
         all.push_back({key.value(), hash_seed});
     }
   } else {
-    keep_cluster_tickets(life.directory(), cluster);
+    save_cluster_tickets(life.directory(), cluster);
   }
   engine.ticket_key = all.front().key;
   engine.locks.hash_seed = all.front().hash_seed;

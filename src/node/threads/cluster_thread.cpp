@@ -209,8 +209,8 @@ void ClusterThread::drain(bool draining) {
   wake();
 }
 
-void ClusterThread::keep_out(std::optional<cluster::Note> why) {
-  post([this, why = std::move(why)] { node_.keep_out(why); });
+void ClusterThread::stay_out(std::optional<cluster::Note> why) {
+  post([this, why = std::move(why)] { node_.stay_out(why); });
 }
 
 void ClusterThread::hold_back(bool is_held_back) {

@@ -109,7 +109,7 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] std::string why_ended() const;
   [[nodiscard]] PeerDesk& desk() { return desk_; }
   void drain(bool draining);
-  void keep_out(std::optional<cluster::Note> why);  // see Member::keep_out()
+  void stay_out(std::optional<cluster::Note> why);  // see Member::stay_out()
   void hold_back(bool is_held_back);                // see ClusterNode::hold_back()
   void remove(cluster::NodeId node);
   void set_keys(std::vector<SecretKey> between_nodes);

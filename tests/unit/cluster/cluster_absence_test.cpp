@@ -260,10 +260,10 @@ TEST(EpochQuorum, AVoteEndsByTheOperatorOrAfterADayOfServiceWithoutARecord) {
   EpochQuorum quorum(3, {{1, {}}, {2, {}}});
   quorum.remove(1);
   quorum.follow({}, true, at(0));
-  quorum.follow({}, true, at(EpochQuorum::kKeepsVoteNs));
-  quorum.follow({}, false, at(EpochQuorum::kKeepsVoteNs + 1));
+  quorum.follow({}, true, at(EpochQuorum::kVoteLastsNs));
+  quorum.follow({}, false, at(EpochQuorum::kVoteLastsNs + 1));
   EXPECT_EQ(quorum.silent(), "2");
-  quorum.follow({}, true, at(EpochQuorum::kKeepsVoteNs + 1));
+  quorum.follow({}, true, at(EpochQuorum::kVoteLastsNs + 1));
   EXPECT_TRUE(quorum.may_propose());
 }
 
