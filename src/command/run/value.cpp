@@ -61,9 +61,11 @@ int store_value(Client& client, const ValueSettings& settings, std::uint64_t tok
     }
     if (wire::as<wire::StoreReply>(set.value()).obstacle == wire::Obstacle::kNone) return kExitOk;
   } while (client.local_ns() - since_ns < settings.timeout_ns && !signals.wait(250 * kMillisecond));
-  report.note(
+  const std::string warning =
       printable(settings.key) +
-      " has its value, but the node cannot store it yet: a failover now would lose the value");
+      " has its value, but the node cannot store it yet: a failover now would lose the value";
+  report.note(warning);
+  if (report.json()) report.result({{"key", settings.key}, {"warning", warning}}, "");
   return kExitOk;
 }
 
