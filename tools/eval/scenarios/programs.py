@@ -166,5 +166,5 @@ def run(stage: Stage, length_s: float, seed: int) -> str:
     came_true = forecasts["within"] + forecasts["earlier"] + forecasts["later"]
     return (f"{healthy_table(healthy)}\n\n{failing_table(failing)}\n\n"
             f"The node scored {came_true + forecasts['refuted']} forecasts, and {came_true} came true; by their "
-            f"probabilities, {forecasts['expected']:.0f} should have. The failure was within the 80% interval of "
-            f"{forecasts['within']}, before that of {forecasts['earlier']}, and after that of {forecasts['later']}.")
+            f"probabilities, {forecasts['expected']:.0f} should have. Of those failures, {forecasts['within']} came "
+            f"within the forecast's 80% interval, {forecasts['earlier']} before it, and {forecasts['later']} after it.")
