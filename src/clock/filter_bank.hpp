@@ -54,7 +54,6 @@ class FilterBank {
   [[nodiscard]] double measurement_variance(double prior_ns2) const;
   // The mixture's mean process noise.
   [[nodiscard]] ProcessNoise process_noise() const;
-  [[nodiscard]] bool frequency_known() const { return observed_ >= kStates; }
 
  private:
   using Member = BankMember<kStates>;

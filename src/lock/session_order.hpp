@@ -33,7 +33,6 @@ enum class OrderResult : std::uint8_t {
   kNotHolder,       // it holds nothing, so its silence blocks no one
   kBelowThreshold,  // of every namespace that it holds locks in
 };
-inline constexpr std::size_t kOrderResults = 5;
 
 enum class TermKind : std::uint8_t {
   kUnknown,

@@ -117,7 +117,6 @@ class RenewalPolicy {
 
   [[nodiscard]] const RenewalSummary& summary() const { return summary_; }
   [[nodiscard]] std::vector<RenewalRecord> take_records();
-  [[nodiscard]] static std::size_t bytes_per_session() { return sizeof(Watch); }
 
  private:
   enum class Stage : std::uint8_t { kCalm, kAskedLow, kAskedNormal, kFailed };

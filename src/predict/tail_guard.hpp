@@ -24,8 +24,6 @@ class TailGuard {
   void granted(Nanoseconds wait_ns, Nanoseconds recall_ns);
   // The greatest chance of a recall that is allowed now, if a recall takes `recall_ns`.
   [[nodiscard]] double foreign_max(Nanoseconds recall_ns) const;
-  // Lower bound of the tail of waits without recalls.
-  [[nodiscard]] Nanoseconds tail_wait_ns() const { return tail_wait_ns_; }
   [[nodiscard]] double tokens() const { return tokens_; }
 
  private:
@@ -46,8 +44,8 @@ class TailGuard {
   std::array<std::uint32_t, kBuckets> counts_{};
   std::uint32_t total_ = 0;
   std::uint32_t until_recompute_ = kRecomputeEvery;
-  Nanoseconds tail_wait_ns_ = 0;
-  double above_ = 0.0;  // share of waits at or above tail_wait_ns_, if that is not 0
+  Nanoseconds tail_wait_ns_ = 0;  // lower bound of the tail of waits without recalls
+  double above_ = 0.0;            // share of waits at or above tail_wait_ns_, if that is not 0
   double tokens_ = 0.0;
 };
 

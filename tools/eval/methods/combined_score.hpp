@@ -36,7 +36,6 @@ class CombinedStream {
   [[nodiscard]] double score(std::span<const double> row) const { return judge(row).score; }
   // True if at most a share `rate` of ordinary points would score as high.
   [[nodiscard]] bool alarm(double score, double rate) const { return tail_.alarm(score, rate); }
-  [[nodiscard]] bool calibrated_for(double rate) const { return tail_.reaches(rate); }
   [[nodiscard]] double strangeness(double score) const { return tail_.strangeness(score); }
   // A row is judged, for the calibration, by what was known before it: `judged` may be a few rows
   // old.

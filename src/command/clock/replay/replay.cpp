@@ -293,12 +293,6 @@ class Scorer {
 
 }  // namespace
 
-std::vector<double> phase_from_frequency(const std::vector<double>& frequency, double interval_s) {
-  std::vector<double> phase_ns{0.0};
-  for (const double y : frequency) phase_ns.push_back(phase_ns.back() + y * interval_s * 1e9);
-  return phase_ns;
-}
-
 ReplayResult replay(const std::vector<double>& phase_ns, const ReplayOptions& options) {
   return replay_stretches({&phase_ns, 1}, options);
 }

@@ -71,8 +71,4 @@ struct ReplayResult {
 [[nodiscard]] ReplayResult replay_stretches(std::span<const std::vector<double>> stretches_ns,
                                             const ReplayOptions& options);
 
-// Phase from frequency offsets y (dimensionless, one each interval_s).
-[[nodiscard]] std::vector<double> phase_from_frequency(const std::vector<double>& frequency,
-                                                       double interval_s);
-
 }  // namespace driftlock
