@@ -55,16 +55,10 @@ test('appliance', python,
   args: [files('operations/appliance_test.py'), meson.project_source_root(), meson.project_build_root()],
   kwargs: long_test, timeout: 900)
 
-crossed_clients = executable('crossed_clients', 'programs/crossed_clients.cpp',
-  override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
-
 turn_client = executable('turn_client', 'programs/turn_client.cpp',
   override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 test('advance', python, args: [files('prediction/advance_test.py'), driftlockd, driftlock_exe, turn_client],
   suite: 'integration', timeout: 180)
-
-soak_clients = executable('soak_clients', 'programs/soak_clients.cpp',  # for tools/soak
-  build_by_default: false, override_options: wiring, dependencies: [hw_client_dep, client_dep, threads_dep])
 
 cluster_storm = executable('cluster_storm', 'programs/cluster_storm.cpp',
   dependencies: [hw_client_dep, client_dep, datapath_dep, threads_dep])
@@ -118,7 +112,7 @@ foreach script, cases : {
   }
   foreach case : cases
     test('node_' + case, python,
-      args: [files(script), case, driftlockd, driftlock_exe, crossed_clients, cluster_storm],
+      args: [files(script), case, driftlockd, driftlock_exe, cluster_storm],
       suite: case in ['prometheus', 'predict', 'keys', 'restart'] ? ['integration', 'threads'] : ['integration'],
       kwargs: case in ['end', 'restart', 'killed'] ? alone : {}, timeout: 300)
   endforeach
@@ -127,7 +121,7 @@ endforeach
 # A node of several lcores.
 foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 'tap']
   test('lcores_' + case, python,
-    args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, crossed_clients, cluster_storm, lock_storm],
+    args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, cluster_storm, lock_storm],
     suite: case == 'locks' ? 'integration' : 'variants', timeout: 400)
 endforeach
 

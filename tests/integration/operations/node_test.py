@@ -2,7 +2,7 @@
 """The daemon as an operator meets it: it refuses a bad configuration and says why, Prometheus scrapes
 it, it loses its clock and stops granting, and it leaves nothing behind.
 
-usage: node_test.py CASE DRIFTLOCKD DRIFTLOCK CROSSED_CLIENTS CLUSTER_STORM   (CASE: one of case_... below)
+usage: node_test.py CASE DRIFTLOCKD DRIFTLOCK CLUSTER_STORM   (CASE: one of case_... below)
 
 All of it in network namespaces of the test's own, mostly on a loopback interface.
 """

@@ -2,7 +2,7 @@
 """A node of several lcores, each with a UDP port, an engine and tables of its own: clients that know one
 port find the others, and what a node promises holds across them.
 
-usage: lcores_test.py CASE DRIFTLOCKD DRIFTLOCK CROSSED_CLIENTS CLUSTER_STORM LOCK_STORM
+usage: lcores_test.py CASE DRIFTLOCKD DRIFTLOCK CLUSTER_STORM LOCK_STORM
 
 All of it in network namespaces of the test's own.
 """
@@ -165,9 +165,9 @@ def storm_over_device(site, user):
 
 def main():
     need_namespaces()
-    case, driftlockd, driftlock, crossed_clients, cluster_storm, lock_storm = sys.argv[1:]
+    case, driftlockd, driftlock, cluster_storm, lock_storm = sys.argv[1:]
     with tempfile.TemporaryDirectory(prefix="driftlock-lcores-") as folder, Namespace("lcores") as namespace:
-        site = Site(folder, namespace, driftlockd, driftlock, crossed_clients, cluster_storm)
+        site = Site(folder, namespace, driftlockd, driftlock, cluster_storm)
         site.lock_storm, site.keys = lock_storm, site.folder / "keys.toml"
         globals()["case_" + case](site)
 

@@ -4,11 +4,19 @@
 // free. Exits 0 where all of it held; prints what it saw. HISTORY is written for driftlock-check.
 //
 //   lock_storm SERVER KEY_FILE SESSIONS PAIRS KEYS SEED [HISTORY]
+//
+// With PAIRS 0 it is a soak: sessions come and go, some holds are long, and the node may restart,
+// so an acquire may be refused or unanswered. It then reads commands:
+//
+//   key N      sessions that open from now on have the key of client N
+//   report     prints the counts
+//   stop       ends all sessions, prints the counts and exits
 #include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iostream>
 #include <memory>
 #include <mutex>
 #include <random>
@@ -19,6 +27,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/client/blocking/client.hpp"
+#include "tests/integration/programs/storm_io.hpp"
 #include "tests/sim/history/history.hpp"
 
 namespace driftlock {
@@ -36,9 +45,19 @@ struct Findings {
   std::atomic<std::uint64_t> leases_lost{0};
   std::atomic<std::uint64_t> not_free{0};
 
+  [[nodiscard]] bool is_safe() const {
+    return held_twice == 0 && tokens_fallen == 0 && leases_lost == 0;
+  }
   [[nodiscard]] bool clean() const {
-    return held_twice == 0 && tokens_fallen == 0 && unanswered == 0 && refused == 0 &&
-           leases_lost == 0 && not_free == 0;
+    return is_safe() && unanswered == 0 && refused == 0 && not_free == 0;
+  }
+  void print() const {
+    std::printf(
+        "pairs %lu held_twice %lu tokens_fallen %lu unanswered %lu refused %lu leases_lost %lu "
+        "not_free %lu\n",
+        pairs.load(), held_twice.load(), tokens_fallen.load(), unanswered.load(), refused.load(),
+        leases_lost.load(), not_free.load());
+    std::fflush(stdout);
   }
 };
 
@@ -121,7 +140,7 @@ class Recorder {
 
 struct Settings {
   std::string server;
-  ClientKey key;
+  std::string key_file;
   int sessions = 50;
   std::uint64_t pairs = 100'000;
   std::size_t keys = 1000;
@@ -133,25 +152,31 @@ std::string name_of(std::size_t key) {
   return "storm/" + std::to_string(key);
 }
 
-std::unique_ptr<Client> connect(const Settings& settings) {
+// Null if a soak finds no node.
+std::unique_ptr<Client> connect(const Settings& settings,
+                                std::optional<std::uint64_t> client_id = {}) {
+  const Result<ClientKey> key = load_client_key(settings.key_file, client_id);
+  if (!key.ok()) fail(key.error().message);
+  const bool soaks = settings.pairs == 0;
   ClientOptions options;
-  options.session.client_id = settings.key.id;
-  options.session.client_key = settings.key.key;
-  options.session.reopen = false;  // a session that is lost is a finding
-  options.patience_ns = kPatienceNs;
+  options.session.client_id = key->id;
+  options.session.client_key = key->key;
+  options.session.reopen = soaks;  // otherwise a session that is lost is a finding
+  options.patience_ns = soaks ? kWaitNs : kPatienceNs;
+  if (soaks) options.session.term_ns = 10 * kSecond;  // outlasts a restart
   auto client = connect_udp(settings.server, options);
-  if (!client.ok()) {
-    std::fprintf(stderr, "%s\n", client.error().message.c_str());
-    std::exit(1);
-  }
-  return std::move(client).value();
+  if (!client.ok() && !soaks) fail(client.error().message);
+  return client.ok() ? std::move(client).value() : nullptr;
 }
 
 // What the threads share.
 struct Books {
-  Ledger& ledger;
-  Recorder& recorder;
-  Findings& findings;
+  explicit Books(const Settings& settings)
+      : ledger(settings.keys, findings), recorder(!settings.history.empty()) {}
+
+  Findings findings;
+  Ledger ledger;
+  Recorder recorder;
 };
 
 bool give_back(Client& client, Lock& lock, int session, Books& books) {
@@ -167,7 +192,7 @@ bool give_back(Client& client, Lock& lock, int session, Books& books) {
   }
   books.recorder.completed(number, *released);
   if (*released != wire::Status::kOk) {
-    ++findings.refused;
+    ++findings.leases_lost;
     std::printf("session %d: unlock: %s\n", session, wire::to_string(*released));
     return false;
   }
@@ -176,7 +201,8 @@ bool give_back(Client& client, Lock& lock, int session, Books& books) {
 }
 
 // One acquire and release; false where this session is of no more use.
-bool one_pair(Client& client, std::size_t key, int session, Books& books) {
+bool one_pair(Client& client, std::size_t key, int session, Books& books,
+              std::uint64_t hold_ms = 0) {
   Findings& findings = books.findings;
   const std::string name = name_of(key);
   const std::uint64_t number = books.recorder.invoked(check::HistoryOp::kAcquire, name, session);
@@ -196,6 +222,7 @@ bool one_pair(Client& client, std::size_t key, int session, Books& books) {
   books.recorder.completed(number, answer->status, lock.token());
   books.ledger.granted(key, session, lock.token());
   std::this_thread::yield();  // gives a second holder its chance to show itself
+  std::this_thread::sleep_for(std::chrono::milliseconds(hold_ms));
   const Nanoseconds asked_ns = Recorder::now_ns();
   if (lock.still_held()) {
     books.recorder.held(asked_ns, name, session, lock.token());
@@ -236,11 +263,36 @@ void check_all_free(const Settings& settings, Findings& findings) {
   }
 }
 
+int soak(const Settings& settings) {
+  Books books(settings);
+  std::atomic<std::uint64_t> client_id{1};
+  const auto come_and_go = [&](const std::stop_token& stopping, int session) {
+    std::mt19937_64 random(settings.seed * 1'000 + static_cast<std::uint64_t>(session));
+    while (!stopping.stop_requested()) {
+      const std::unique_ptr<Client> client = connect(settings, client_id.load());
+      if (!client) ++books.findings.unanswered;
+      for (auto left = random() % 1000 + 1; client && left > 0 && !stopping.stop_requested();
+           --left) {
+        const std::uint64_t hold_ms = random() % 500 == 0 ? random() % 3000 : 0;
+        one_pair(*client, random() % settings.keys, session, books, hold_ms);
+      }
+    }
+  };
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < settings.sessions; ++i) threads.emplace_back(come_and_go, i);
+  for (std::string word; std::cin >> word && word != "stop";) {
+    if (word == "report") books.findings.print();
+    if (std::uint64_t id = 0; word == "key" && std::cin >> id) client_id = id;
+  }
+  threads.clear();
+  books.findings.print();
+  return books.findings.is_safe() ? 0 : 1;
+}
+
 int storm(const Settings& settings) {
-  Findings findings;
-  Ledger ledger(settings.keys, findings);
-  Recorder recorder(!settings.history.empty());
-  Books books{ledger, recorder, findings};
+  if (settings.pairs == 0) return soak(settings);
+  Books books(settings);
+  Findings& findings = books.findings;
   std::vector<std::unique_ptr<Client>> clients;
   for (int i = 0; i < settings.sessions; ++i) clients.push_back(connect(settings));
   const auto begin = std::chrono::steady_clock::now();
@@ -259,17 +311,11 @@ int storm(const Settings& settings) {
     repeated += client->counters().repeated;
   }
   clients.clear();
-  if (!settings.history.empty() && !recorder.write(settings.history)) {
-    std::fprintf(stderr, "cannot write %s\n", settings.history.c_str());
-    return 1;
-  }
-  std::printf(
-      "pairs %lu held_twice %lu tokens_fallen %lu unanswered %lu refused %lu leases_lost %lu "
-      "not_free %lu\nsent %lu repeated %lu seconds %.1f pairs_per_second %.0f\n",
-      findings.pairs.load(), findings.held_twice.load(), findings.tokens_fallen.load(),
-      findings.unanswered.load(), findings.refused.load(), findings.leases_lost.load(),
-      findings.not_free.load(), sent, repeated, lasted.count(),
-      static_cast<double>(findings.pairs) / lasted.count());
+  if (!settings.history.empty() && !books.recorder.write(settings.history))
+    fail("cannot write " + settings.history);
+  findings.print();
+  std::printf("sent %lu repeated %lu seconds %.1f pairs_per_second %.0f\n", sent, repeated,
+              lasted.count(), static_cast<double>(findings.pairs) / lasted.count());
   return findings.clean() && findings.pairs == settings.pairs ? 0 : 1;
 }
 
@@ -281,12 +327,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: lock_storm SERVER KEY_FILE SESSIONS PAIRS KEYS SEED [HISTORY]\n");
     return 2;
   }
-  auto key = driftlock::load_client_key(argv[2], std::nullopt);
-  if (!key.ok()) {
-    std::fprintf(stderr, "%s\n", key.error().message.c_str());
-    return 2;
-  }
-  return driftlock::storm({argv[1], *key, std::atoi(argv[3]), std::strtoull(argv[4], nullptr, 10),
-                           std::strtoull(argv[5], nullptr, 10), std::strtoull(argv[6], nullptr, 10),
-                           argc == 8 ? argv[7] : ""});
+  return driftlock::storm({argv[1], argv[2], std::atoi(argv[3]),
+                           std::strtoull(argv[4], nullptr, 10), std::strtoull(argv[5], nullptr, 10),
+                           std::strtoull(argv[6], nullptr, 10), argc == 8 ? argv[7] : ""});
 }

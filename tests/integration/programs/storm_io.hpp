@@ -18,7 +18,7 @@ inline Nanoseconds monotonic_ns() {
 }
 
 [[noreturn]] inline void fail(const std::string& what) {
-  std::fprintf(stderr, "cluster_storm: %s\n", what.c_str());
+  std::fprintf(stderr, "storm: %s\n", what.c_str());
   std::_Exit(1);
 }
 

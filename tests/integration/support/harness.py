@@ -27,12 +27,11 @@ def toml_lines(values):
 class Site:
     """The programs are the test's first two arguments, unless they are given. Named nodes can share a folder."""
 
-    def __init__(self, folder, namespace=None, driftlockd=None, driftlock=None, crossed_clients=None,
-                 cluster_storm=None, name=None):
+    def __init__(self, folder, namespace=None, driftlockd=None, driftlock=None, cluster_storm=None, name=None):
         self.folder = pathlib.Path(folder)
         self.namespace = namespace
         self.driftlockd, self.driftlock = driftlockd or sys.argv[1], driftlock or sys.argv[2]
-        self._crossed_clients, self._cluster_storm = crossed_clients, cluster_storm
+        self._cluster_storm = cluster_storm
         self.server = "127.0.0.1:4780"
         self.admin_socket = self.folder / f"{name or 'admin'}.sock"
         self.config = self.folder / f"{name or 'driftlockd'}.toml"
@@ -74,7 +73,8 @@ class Site:
         return Process([*prefix, self.driftlockd, "--config", self.config, *options], self.namespace, environment)
 
     def crossed_clients(self):
-        return Process([self._crossed_clients, self.server, self.keys], self.namespace)
+        script = pathlib.Path(__file__).parents[1] / "programs/crossed_clients.py"
+        return Process([sys.executable, script, self.server, self.keys], self.namespace)
 
     def kill_under_storm(self, sessions, locks_each, before=(), after=()):
         """The node is killed and started again, with those options. All locks come back, and none is held twice."""
