@@ -12,13 +12,14 @@ from markdown_tables import table
 from services import PORTS, encrypt_sessions, start_peers, start_three_etcds, support, turns
 
 CALM = "acquire, 100 a second"
+IN_HEADLINE = "acquire, in a loop", "hand-over, 8 processes"  # for one node
 LOADS = {CALM: "acquire 10000", "acquire, in a loop": "acquire 0",
          **{f"hand-over, {count} processes": f"pass {count}" for count in (2, 8, 64)}}
 
 
-def compare(title: str, services: list[str]) -> None:
+def compare(title: str, services: list[str], loads: dict[str, str]) -> None:
     rows = []
-    for load, words in LOADS.items():
+    for load, words in loads.items():
         # A calm round has only 50 samples, and each depends on how quickly an idle processor wakes.
         count = int(os.environ.get("ROUNDS", "9")) * (5 if load == CALM else 1)
         rounds = [[float(support.run([*turns(name), str(number), *words.split()])) for name in services]
@@ -32,14 +33,14 @@ def case_single(service: Any) -> None:
     encrypt_sessions(service)
     service.start()
     start_peers(service)
-    compare("one node, us", ["driftlock", *PORTS])
+    compare("one node, us", ["driftlock", *PORTS], {load: LOADS[load] for load in LOADS if load not in IN_HEADLINE})
 
 
 def case_cluster(service: Any) -> None:
     encrypt_sessions(service)
     start_three_etcds(service)
     service.three_nodes()
-    compare("three nodes, us", ["driftlock", "etcd"])
+    compare("three nodes, us", ["driftlock", "etcd"], LOADS)
 
 
 if __name__ == "__main__":

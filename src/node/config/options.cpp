@@ -202,8 +202,8 @@ std::vector<std::string> check_together(const Options& options) {
          "clients must be "
          "told one");
     need(options.predict.advance_namespaces.empty(),
-         "predict.advance_namespaces: must be empty with several port.lcores: who has a map of the "
-         "slots takes no early grants");
+         "predict.advance_namespaces: must be empty with several port.lcores, because their "
+         "clients take no pushed early grants");
   }
   need(options.probe.interface.empty() || options.port.udp_port != 0,
        "probe.interface: the probe needs a fixed port.udp_port");
