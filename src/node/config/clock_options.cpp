@@ -63,8 +63,8 @@ std::vector<OptionRow> clock_bound_rows() {
        "With a hard bound wider than this to either side the clock is LOST and nothing new is "
        "granted."},
       {"clock.trust_unsynchronized", DRIFTLOCK_FLAG(clock.trust_unsynchronized, false),
-       "system: use the kernel's clock although nothing disciplines it. For one machine alone: "
-       "against other machines its times mean nothing."},
+       "system: use the kernel's clock although nothing disciplines it. Use this only if all nodes "
+       "run on one machine, because other machines' clocks may differ by any amount."},
       {"clock.assumed_error_ns",
        DRIFTLOCK_NUMBER(clock.assumed_error_ns, 10 * kMillion, 1000, 3'600'000 * kMillion),
        "system: the error to assume of an unsynchronized clock that is trusted."},
@@ -91,12 +91,13 @@ std::vector<OptionRow> time_service_rows() {
        "offset, path delay and grandmaster then judge every sample, and without a grandmaster the "
        "clock is in HOLDOVER. Empty: ptp4l is looked for at its default sockets."},
       {"clock.ptp4l_free_running", DRIFTLOCK_FLAG(clock.ptp4l_free_running, false),
-       "That ptp4l only measures (its own free_running): the offset that it reports is taken off."},
+       "Set this if ptp4l only measures (its option free_running). The node then subtracts the "
+       "offset that ptp4l reports."},
       {"clock.ptp4l_domain", DRIFTLOCK_NUMBER(clock.ptp4l_domain, -1, -1, 255),
-       "That ptp4l's domainNumber; -1: detected."},
+       "ptp4l's domainNumber; -1: detected."},
       {"clock.ptp4l_transport_specific",
        DRIFTLOCK_NUMBER(clock.ptp4l_transport_specific, -1, -1, 15),
-       "That ptp4l's transportSpecific, 1 under IEEE 802.1AS; -1: detected."},
+       "ptp4l's transportSpecific, 1 under IEEE 802.1AS; -1: detected."},
       {"clock.ptp4l_hop_error_ns",
        DRIFTLOCK_NUMBER(clock.ptp4l_hop_error_ns, 1000, 0, 1'000 * kMillion),
        "Least error to assume of each clock between the grandmaster and this machine's master. "

@@ -42,8 +42,8 @@ bool is_node_name(const std::string& text) {
 }
 
 constexpr std::array kSections = {
-    OptionSection{"node", "Who this node is, and where it remembers itself."},
-    OptionSection{"port", "Where datagrams come from: a device of DPDK's, or a kernel socket."},
+    OptionSection{"node", "The node's name and its stored state."},
+    OptionSection{"port", "Where datagrams come from: a DPDK device, or a kernel socket."},
     OptionSection{
         "limits",
         "Sizes of each lcore's tables. All memory is taken at start; a full table is answered "
@@ -51,7 +51,7 @@ constexpr std::array kSections = {
         "session 176 and 32 for each slot, and 192 more where clients are profiled."},
     OptionSection{"lease", "How long a client may hold its locks without a sign of life."},
     OptionSection{"namespaces", "Rules for locks by the number of their namespace."},
-    OptionSection{"clock", "What the node believes about time. See docs/timekeeping.md."},
+    OptionSection{"clock", "The node's source of time, and its error. See docs/timekeeping.md."},
     OptionSection{"gossip",
                   "Nodes tell each other about their clocks, and find out who is off. See "
                   "docs/timekeeping.md."},
@@ -70,16 +70,16 @@ constexpr std::array kSections = {
 std::vector<OptionRow> node_rows() {
   return {
       {"node.name", DRIFTLOCK_TEXT(node.name, "", "at most 64 bytes without blanks", is_node_name),
-       "Name of the node in its answers to people. Empty: the host's name."},
+       "Name of the node in the output of commands. Empty: the host's name."},
       {"node.new_service", Flag{DRIFTLOCK_FIELD(bool, node.new_service), false},
-       "An empty state directory means that no node came before, so that nothing is waited for. "
-       "For tests; an empty file `new` in the directory says the same once."},
+       "If the state directory is empty, assume that there are no earlier leases, and grant at "
+       "once. This is for tests. An empty file `new` in the directory has the same effect for one "
+       "start."},
       {"node.state_directory",
        DRIFTLOCK_TEXT(node.state_directory, "/var/lib/driftlock", "an absolute path",
                       is_absolute_path),
-       "Directory of the node's epoch, which rises at every start and makes fencing tokens rise "
-       "with it. Losing it would let tokens fall: keep it on a disk that outlives the machine's "
-       "boot."},
+       "Directory of the node's state: the epoch of its tokens, its lease horizon, its settings "
+       "and its history. Keep it on a disk that survives a reboot."},
   };
 }
 
@@ -110,7 +110,7 @@ std::vector<OptionRow> table_rows() {
        DRIFTLOCK_NUMBER(limits.sessions_per_client_max, 0, 0, 1 << 24),
        "Sessions that one client may have at once; 0: no limit of its own."},
       {"lease.term_default_ms", DRIFTLOCK_NUMBER(lease.term_default_ms, 5000, 50, 3'600'000),
-       "Term of a lease where the client does not ask for one."},
+       "Term of a lease if the client does not ask for one."},
       {"lease.unknown_past_ms", DRIFTLOCK_NUMBER(lease.unknown_past_ms, 0, 0, 3'660'000),
        "How long nothing is granted after the state directory was lost or restored; 0: "
        "`lease.term_default_ms`. Set it to the longest term, plus lock delay, that your clients "
@@ -118,7 +118,8 @@ std::vector<OptionRow> table_rows() {
       {"lease.term_min_ms", DRIFTLOCK_NUMBER(lease.term_min_ms, 50, 10, 3'600'000),
        "Shortest term granted."},
       {"lease.term_max_ms", DRIFTLOCK_NUMBER(lease.term_max_ms, 60'000, 50, 3'600'000),
-       "Longest term granted. After a crash its lock is not granted to another until it is over."},
+       "Longest term granted. If a holder crashes, its locks may stay taken until its term is "
+       "over."},
       {"lease.return_ms", DRIFTLOCK_NUMBER(lease.return_ms, 1500, 0, 60'000),
        "After a failover, a restart or an outage, a suspended holder has this time to come back "
        "before its lock goes to a waiter."},
@@ -145,7 +146,7 @@ std::vector<OptionRow> namespace_rows() {
        "`acquires_per_second_max`: a second's worth may come at once. These count at each lcore. "
        "`total_locks_max`, `total_kept_max`: its locks, and those that are kept or have a value, "
        "in the "
-       "whole cluster. What is beyond is answered "
+       "whole cluster. A request beyond a limit is answered "
        "`quota`; 0: no limit of its own."},
   };
 }
@@ -155,30 +156,31 @@ std::vector<OptionRow> cluster_rows() {
       {"cluster.coordinator",
        Choice{
            DRIFTLOCK_FIELD(std::string, cluster.coordinator), "standalone", {"standalone", "etcd"}},
-       "`standalone`: this node owns every slot, with its epoch in the state directory. `etcd`: it "
-       "is "
-       "one of several, which share the slots and write that down in etcd v3."},
+       "`standalone`: this node owns every slot, with its epoch in the state directory. `etcd`: "
+       "several nodes share the slots, and record the owners in etcd v3."},
       {"cluster.name",
        DRIFTLOCK_TEXT(cluster.name, "main", "1 to 64 bytes without blanks and '/'",
                       is_cluster_name),
        "Name of the cluster: its keys in etcd lie below /driftlock/NAME/."},
       {"cluster.node_id", DRIFTLOCK_NUMBER(cluster.node_id, 0, 0, 65535),
-       "This node's number among the cluster's, from 1. It goes with the state directory."},
+       "This node's number in the cluster, from 1. Keep the number and the state directory "
+       "together."},
       {"cluster.address",
        DRIFTLOCK_TEXT(cluster.address, "", kAddressesOrNothing, is_addresses_or_empty),
        "Address that the cluster's clients are told; empty: port.address."},
       {"cluster.peer_address",
        DRIFTLOCK_TEXT(cluster.peer_address, "", "an IPv4 or IPv6 address, or nothing",
                       is_address_or_empty),
-       "Address that the other nodes send to; empty: port.address, of two the IPv4 one."},
+       "Address that the other nodes send to; empty: port.address, or its IPv4 address if it has "
+       "two."},
       {"cluster.peer_port", DRIFTLOCK_NUMBER(cluster.peer_port, 4782, 1, 65535),
        "UDP port that the other nodes send to."},
       {"cluster.key_file",
        DRIFTLOCK_TEXT(cluster.key_file, "/etc/driftlock/cluster.key", "a path", not_empty),
        "File with the cluster's key, the same at every node: 64 hexadecimal digits, or what "
        "`driftlock keygen` writes. It signs what nodes say to each other, and the tickets by which "
-       "clients reclaim. Further lines: keys that are good, too, while it is changed. Nobody but "
-       "its owner may read it."},
+       "clients reclaim. The node also accepts the keys on further lines, so that the key can be "
+       "changed. Only the file's owner may read it."},
   };
 }
 
@@ -187,18 +189,18 @@ std::vector<OptionRow> connection_rows() {
       {"cluster.etcd_endpoints",
        DRIFTLOCK_TEXT(cluster.etcd_endpoints, "http://127.0.0.1:2379",
                       "http:// or https:// URLs, separated by commas", is_endpoints),
-       "Members of etcd. One that does not answer is left for the next."},
+       "Members of etcd. If a member does not answer, the node tries the next."},
       {"cluster.etcd_user", DRIFTLOCK_TEXT(cluster.etcd_user, "", "any text", any_text),
-       "User of etcd's; empty: without."},
+       "User name at etcd; empty: none."},
       {"cluster.etcd_password_file",
        DRIFTLOCK_TEXT(cluster.etcd_password_file, "", "a path, or nothing", any_text),
        "File whose first line is the user's password; nobody but its owner may read it."},
       {"cluster.etcd_ca_file",
        DRIFTLOCK_TEXT(cluster.etcd_ca_file, "", "a path, or nothing", any_text),
-       "https: certificates that etcd's may be signed by; empty: the system's."},
+       "https: authorities that may sign etcd's certificate; empty: those of the system."},
       {"cluster.etcd_cert_file",
        DRIFTLOCK_TEXT(cluster.etcd_cert_file, "", "a path, or nothing", any_text),
-       "https: this node's certificate, where etcd asks for one."},
+       "https: this node's certificate, if etcd asks for one."},
       {"cluster.etcd_key_file",
        DRIFTLOCK_TEXT(cluster.etcd_key_file, "", "a path, or nothing", any_text),
        "https: the certificate's key."},
@@ -227,9 +229,10 @@ std::vector<OptionRow> connection_rows() {
 std::vector<OptionRow> ownership_rows() {
   return {
       {"cluster.ownership_ms", DRIFTLOCK_NUMBER(cluster.ownership_ms, 200, 30, 60'000),
-       "Term of a node's lease on its slots: a dead node's are taken over when it has ended."},
+       "Term of a node's ownership lease. The slots of a dead node are taken over when its lease "
+       "has ended."},
       {"cluster.renew_ms", DRIFTLOCK_NUMBER(cluster.renew_ms, 0, 0, 30'000),
-       "Time between two renewals of it; 0: a third of the term."},
+       "Time between two renewals of the ownership lease; 0: a third of the term."},
       {"cluster.grace_ms", DRIFTLOCK_NUMBER(cluster.grace_ms, 5000, 0, 3'600'000),
        "If neither etcd nor the other nodes confirm a node's lease for this long, the node serves "
        "nothing until it reaches etcd. A node that joins or returns takes no slots over for this "
@@ -246,8 +249,8 @@ std::vector<OptionRow> ownership_rows() {
       {"cluster.drain_ms", DRIFTLOCK_NUMBER(cluster.drain_ms, 5000, 0, 3'600'000),
        "The longest time for which a stopping node gives its slots away."},
       {"cluster.silence_ms", DRIFTLOCK_NUMBER(cluster.silence_ms, 100, 10, 60'000),
-       "A node that clients say they cannot reach asks its own. If it hears none for so long, it "
-       "gives its slots away."},
+       "If clients report that they cannot reach a node, that node asks its clients to renew. If "
+       "it hears no client for this time, it gives its slots away."},
       {"cluster.safeguards", Flag{DRIFTLOCK_FIELD(bool, cluster.safeguards), true},
        "Whether the node compares its clock with its peers', and gives its slots away if its "
        "clock, its disk or the path to its clients fails. Use `false` only for a comparison: a "
@@ -280,9 +283,9 @@ std::vector<OptionRow> probe_rows() {
        "that the port drives by AF_XDP neither applies: requests are then counted by the program "
        "that feeds the port, and replies cannot be seen."},
       {"probe.sample_every", DRIFTLOCK_NUMBER(probe.sample_every, 64, 0, kMillion),
-       "One event in so many replies is sampled; 0: none."},
+       "The probe samples one reply in this number; 0: none."},
       {"probe.clients_max", DRIFTLOCK_NUMBER(probe.clients_max, 4096, 1, kMillion),
-       "Clients that the probe keeps apart, about 1.9 KB of kernel memory each."},
+       "Clients that the probe tracks separately, about 1.9 KB of kernel memory each."},
   };
 }
 
@@ -293,7 +296,7 @@ std::vector<OptionRow> predict_rows() {
        "`off`: no profiles. `shadow`: suspect clients are named, and what would be done is "
        "counted. `act`: also, silent holders are asked to renew, a term that a client asked for is "
        "kept ahead, and clients that take early grants get them. No mode shortens a lease. "
-       "`driftlock predict` changes it at run time."},
+       "`driftlock predict` changes the mode at run time, unless the node was started with `off`."},
       {"predict.detector",
        Choice{DRIFTLOCK_FIELD(std::string, predict.detector),
               "auto",
@@ -310,13 +313,14 @@ std::vector<OptionRow> predict_rows() {
        "Time between two scans for silent clients."},
       {"predict.alarm_one_in",
        DRIFTLOCK_NUMBER(predict.alarm_one_in, 100'000, 10, 1'000 * kMillion),
-       "Score threshold: an ordinary client becomes suspect about once in so many scorings."},
+       "Score threshold: an ordinary client becomes suspect about once in this number of "
+       "scorings."},
       {"predict.silence_one_in",
        DRIFTLOCK_NUMBER(predict.silence_one_in, 1000, 2, 1'000 * kMillion),
        "A holder is asked to renew when it is late by sqrt(N) / 16 of its mean gap between "
        "requests. A namespace's suspect_one_in is stricter still."},
       {"predict.silence_floor_ms", DRIFTLOCK_NUMBER(predict.silence_floor_ms, 50, 1, 60'000),
-       "A silence so much longer than usual is ordinary in any case."},
+       "A silence that exceeds the usual one by less than this time is never suspect."},
       {"predict.patience_ms", DRIFTLOCK_NUMBER(predict.patience_ms, 100, 1, 60'000),
        "How long a request to renew may go unanswered, at least; three times the client's usual "
        "time to answer, if that is more."},
@@ -329,8 +333,8 @@ std::vector<OptionRow> predict_rows() {
       {"predict.asks_per_second", DRIFTLOCK_NUMBER(predict.asks_per_second, 1000, 1, kMillion),
        "Requests to renew to all clients together."},
       {"predict.self_suspect_percent", DRIFTLOCK_NUMBER(predict.self_suspect_percent, 50, 1, 100),
-       "With so many of at least 8 clients suspect at once the node suspects itself, and does "
-       "nothing."},
+       "If this percentage of at least 8 clients is suspect at once, the node suspects itself and "
+       "takes no action."},
   };
 }
 
@@ -346,9 +350,8 @@ std::vector<OptionRow> contention_rows() {
                       "to 1",
                       is_advance_namespaces),
        "Namespaces whose free locks are granted early to the client that is expected to ask next, "
-       "where "
-       "that client takes such grants and the chance that it uses them is at least CHANCE (0.905 "
-       "where none is given), as `0,7=0.95`; in mode `shadow` this is only counted."},
+       "as `0,7=0.95`. That client must take early grants, and the chance that it uses the grant "
+       "must be at least CHANCE (0.905 by default). Mode `shadow` only counts such grants."},
   };
 }
 
@@ -378,7 +381,7 @@ std::vector<OptionRow> operator_rows() {
                       is_socket_path),
        "A second socket, which answers questions and takes no orders."},
       {"admin.watch_group", DRIFTLOCK_TEXT(admin.watch_group, "", "the name of a group", any_text),
-       "Group that may use that one; empty: the process's own."},
+       "Group that may use `admin.watch_socket`; empty: the process's own."},
       {"admin.address",
        DRIFTLOCK_TEXT(admin.address, "", "ADDRESS:PORT, or nothing", is_host_port_or_empty),
        "TCP address for operators on other machines, who need a key with the right `operate`; "
@@ -387,10 +390,10 @@ std::vector<OptionRow> operator_rows() {
        Choice{DRIFTLOCK_FIELD(std::string, log.level),
               "info",
               {"debug", "info", "warning", "error", "off"}},
-       "The least that is said."},
+       "Lowest level that is logged."},
       {"log.format", Choice{DRIFTLOCK_FIELD(std::string, log.format), "time", {"time", "journal"}},
        "`time`: every line begins with the time. `journal`: into systemd's journal, each key a "
-       "field (`DRIFTLOCK_CLIENT`); where none listens, lines that begin with their priority."},
+       "field (`DRIFTLOCK_CLIENT`); if no journal listens, each line begins with its priority."},
       {"log.grants", DRIFTLOCK_FLAG(log.grants, false),
        "Whether the audit log has a line for the beginning and the end of each hold, 1,000 holds a "
        "second at most."},
@@ -404,13 +407,14 @@ std::vector<OptionRow> gossip_rows() {
        "A UDP port for gossip alone. Empty: a node of a cluster gossips on `cluster.peer_port`, "
        "and a single node does not gossip."},
       {"gossip.node_id", DRIFTLOCK_NUMBER(gossip.node_id, 1, 1, 65'535),
-       "This node's number, another for each node. With a coordinator `cluster.node_id` counts."},
+       "This node's number, which no other node may have. With a coordinator `cluster.node_id` "
+       "counts."},
       {"gossip.key_file",
        DRIFTLOCK_TEXT(gossip.key_file, "/etc/driftlock/cluster.key", "an absolute path",
                       is_absolute_path),
        "The key that all nodes share: 64 hexadecimal digits, or what `driftlock keygen` writes. "
-       "Who "
-       "has it can speak as any node. With a coordinator `cluster.key_file` counts."},
+       "Anybody who has the key can act as any node. With a coordinator `cluster.key_file` "
+       "counts."},
       {"gossip.peers",
        DRIFTLOCK_TEXT(gossip.peers, "", "ID@ADDRESS:PORT, with commas between", any_text),
        "The other nodes, such as `2@10.0.0.2:4781,3@10.0.0.3:4781`. With a coordinator they are "
@@ -420,7 +424,7 @@ std::vector<OptionRow> gossip_rows() {
        "Time between two rounds."},
       {"gossip.fanout", DRIFTLOCK_NUMBER(gossip.fanout, 3, 1, 16), "Peers asked in a round."},
       {"gossip.exchanges", DRIFTLOCK_NUMBER(gossip.exchanges, 3, 1, 16),
-       "Exchanges with each of them: the least delayed one decides."},
+       "Exchanges with each peer in a round. The node uses the exchange with the least delay."},
       {"gossip.client_error_us", DRIFTLOCK_NUMBER(gossip.client_error_us, 5000, 1, kMillion),
        "How far clients' clocks may be off. If the median of three or more differs by more, and no "
        "path delay explains it, a node that hears too few peers suspects its own clock."},

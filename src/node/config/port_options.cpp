@@ -13,7 +13,7 @@ bool is_addresses(const std::string& text) {
 std::vector<OptionRow> port_rows() {
   return {
       {"port.kind", Choice{DRIFTLOCK_FIELD(std::string, port.kind), "socket", {"socket", "dpdk"}},
-       "`socket`: a UDP socket of the kernel's; needs no privilege. `dpdk`: a device that the node "
+       "`socket`: a kernel UDP socket, which needs no privilege. `dpdk`: a device that the node "
        "owns outright and polls."},
       {"port.address",
        DRIFTLOCK_TEXT(port.address, "127.0.0.1",
@@ -28,7 +28,7 @@ std::vector<OptionRow> port_rows() {
        "the locks; clients are told which. See docs/operations.md."},
       {"port.device", DRIFTLOCK_TEXT(port.device, "", "a device of DPDK's", any_text),
        "dpdk: a virtual device with its arguments, as `net_af_xdp0,iface=eth1` or "
-       "`net_af_packet0,iface=eth1`, or the PCI address of a NIC bound to a driver of DPDK's, as "
+       "`net_af_packet0,iface=eth1`, or the PCI address of a NIC bound to a DPDK driver, as "
        "`0000:01:00.0`."},
       {"port.vlan", DRIFTLOCK_NUMBER(port.vlan, 0, 0, 4094), "dpdk: VLAN tag; 0: none."},
       {"port.gateway", DRIFTLOCK_TEXT(port.gateway, "", kAddressesOrNothing, is_addresses_or_empty),
@@ -50,7 +50,8 @@ std::vector<OptionRow> port_rows() {
 std::vector<OptionRow> port_tuning_rows() {
   return {
       {"port.cpu", DRIFTLOCK_NUMBER(port.cpu, -1, -1, 1023),
-       "Processor that the first lcore is bound to, the others to those after it; -1: not bound."},
+       "Processor of the first lcore. Further lcores are bound to the next processors; -1: not "
+       "bound."},
       {"port.idle_sleep_us", DRIFTLOCK_NUMBER(port.idle_sleep_us, 0, 0, 1000),
        "dpdk: sleep this long after a poll that found nothing, to leave the processor to others "
        "at the price of latency; 0: poll without pause, as a node with a processor to spare "

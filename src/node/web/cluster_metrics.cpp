@@ -11,7 +11,7 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
             "Cycles of clients that wait for each other, at any nodes.",
             cluster::lasting_deadlocks(cluster.waits()).size());
   out.gauge("driftlock_cluster_etcd_size_bytes",
-            "Size of etcd's database; 0 where it does not tell.", report.etcd_space.size_bytes);
+            "Size of etcd's database; 0 if etcd does not report it.", report.etcd_space.size_bytes);
   out.gauge("driftlock_cluster_etcd_quota_bytes", "Size at which etcd refuses all writes.",
             report.etcd_space.quota_bytes);
   out.counter("driftlock_cluster_etcd_resets_total",
@@ -38,7 +38,7 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
               report.windows);
   out.gauge("driftlock_cluster_map_version", "Rises whenever slots change their owners.",
             report.map.version);
-  out.gauge("driftlock_cluster_coordinator_up", "0 where etcd did not answer the last request.",
+  out.gauge("driftlock_cluster_coordinator_up", "0 if etcd did not answer the last request.",
             report.trouble.empty() ? 1 : 0);
   out.gauge("driftlock_cluster_etcd_round_trip_seconds", "Time that etcd took for its last answer.",
             static_cast<double>(report.etcd_round_trip_ns) / 1e9);

@@ -13,7 +13,8 @@ void write_traffic(MetricWriter& out, const GossipCounters& counters) {
   out.value(counters.sent_bytes, {{"direction", "sent"}});
   out.value(counters.received_bytes, {{"direction", "received"}});
   out.counter("driftlock_gossip_timeouts_total",
-              "Peers that did not answer, not through others either.", counters.timeouts);
+              "Times that a peer answered neither directly nor through other nodes.",
+              counters.timeouts);
   out.counter("driftlock_gossip_dropped_total",
               "Gossip datagrams that were not acted on, by reason.");
   for (std::size_t i = 1; i < gossip::kRefusalCount; ++i) {
@@ -23,7 +24,7 @@ void write_traffic(MetricWriter& out, const GossipCounters& counters) {
   out.value(counters.strangers, {{"reason", "stranger"}});
   out.value(counters.stale, {{"reason", "stale"}});
   out.counter("driftlock_gossip_bad_stamps_total",
-              "Exchanges whose four timestamps cannot be, or contradict the link.",
+              "Exchanges whose four timestamps are impossible, or contradict earlier exchanges.",
               counters.bad_stamps);
   out.counter("driftlock_gossip_loops_total", "Loops of three nodes whose offsets were added up.");
   out.value(counters.closures - counters.open_loops, {{"closed", "yes"}});
@@ -39,12 +40,13 @@ void write_adjustment(MetricWriter& out, const GossipReport& report) {
     const auto stage = static_cast<gossip::Stage>(i);
     out.value(report.stage == stage ? 1 : 0, {{"stage", gossip::to_string(stage)}});
   }
-  out.counter("driftlock_adjustment_entered_total", "How often each stage was entered.");
+  out.counter("driftlock_adjustment_entered_total",
+              "Times that this node's clock entered each stage of adjustment.");
   for (std::size_t i = 0; i < std::size(report.entered); ++i) {
     out.value(report.entered[i], {{"stage", gossip::to_string(static_cast<gossip::Stage>(i))}});
   }
-  out.gauge("driftlock_adjustment_guard_seconds", "Kept on top of every bound of this node.",
-            seconds(report.guard_ns));
+  out.gauge("driftlock_adjustment_guard_seconds",
+            "Margin that gossip adds to every bound of this node.", seconds(report.guard_ns));
 }
 
 }  // namespace
@@ -52,16 +54,17 @@ void write_adjustment(MetricWriter& out, const GossipReport& report) {
 void write_gossip(MetricWriter& out, const GossipReport& report) {
   write_traffic(out, report.counters);
   write_adjustment(out, report);
-  out.gauge("driftlock_fused_valid", "1 where enough clocks of the cluster agree.",
+  out.gauge("driftlock_fused_valid", "1 if enough clocks of the cluster agree.",
             report.valid ? 1 : 0);
   out.gauge("driftlock_fused_sources", "Clocks heard, by what became of them.");
   out.value(report.voters - report.rejected, {{"verdict", "used"}});
   out.value(report.rejected, {{"verdict", "rejected"}});
   if (report.valid) {
     out.gauge("driftlock_fused_hard_half_width_seconds",
-              "Half the width of what enough clocks of the cluster share.",
+              "Half the width of the interval on which enough clocks of the cluster agree.",
               seconds(report.fused_half_width_ns));
-    out.gauge("driftlock_fused_sigma_seconds", "Standard deviation of their estimate.",
+    out.gauge("driftlock_fused_sigma_seconds",
+              "Standard deviation of the cluster's fused estimate of the time.",
               report.fused_sigma_ns * 1e-9);
     out.gauge("driftlock_fused_offset_seconds", "This node's estimate less the cluster's.",
               seconds(report.offset_ns));
@@ -69,7 +72,7 @@ void write_gossip(MetricWriter& out, const GossipReport& report) {
   out.gauge("driftlock_fused_weight", "Share of each node's clock in the fused estimate.");
   for (const GossipReport::Clock& clock : report.clocks)
     out.value(clock.weight, {{"clock", std::to_string(clock.id)}});
-  out.gauge("driftlock_gossip_members", "Peers that are not well.");
+  out.gauge("driftlock_gossip_members", "Peers that do not answer gossip, by state.");
   out.value(report.suspects, {{"state", "suspect"}});
   out.value(report.dead, {{"state", "dead"}});
 }

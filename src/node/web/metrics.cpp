@@ -70,7 +70,7 @@ void write_operations(MetricWriter& out, const Lcores& lcores) {
   out.counter("driftlock_errors_sent_total", "Unauthenticated error datagrams sent.",
               sum_of(lcores, &FastPathCounters::errors_sent));
   out.counter("driftlock_errors_withheld_total",
-              "Error datagrams not sent, where too many were wanted at once.",
+              "Error datagrams that were not sent because of their rate limit.",
               sum_of(lcores, &FastPathCounters::errors_withheld));
   out.counter("driftlock_pushes_sent_total", "Late answers sent to waiting clients.",
               sum_of(lcores, &FastPathCounters::pushes_sent));
@@ -92,14 +92,14 @@ void write_operations(MetricWriter& out, const Lcores& lcores) {
       "At releases: how far the client's clock was from the node's, least delay included.");
   write_histogram(out, lcores, &FastPathCounters::held_longer,
                   "driftlock_release_held_longer_seconds",
-                  "At releases: how much longer than foretold the lock was held.");
+                  "At releases: how much longer than predicted the lock was held.");
   write_histogram(out, lcores, &FastPathCounters::held_shorter,
                   "driftlock_release_held_shorter_seconds",
-                  "At releases: how much shorter than foretold the lock was held.");
+                  "At releases: how much shorter than predicted the lock was held.");
 }
 
 void write_holds(MetricWriter& out, const Lcores& lcores) {
-  out.counter("driftlock_grants_pushed_total", "Grants to those who waited.",
+  out.counter("driftlock_grants_pushed_total", "Grants to waiting clients.",
               sum_of(lcores, &EngineGauges::grants_pushed));
   out.counter("driftlock_reclaims_total", "Locks taken up again by their holders after a restart.",
               sum_of(lcores, &EngineGauges::reclaims));
@@ -120,10 +120,10 @@ void write_holds(MetricWriter& out, const Lcores& lcores) {
   out.counter("driftlock_revocations_total", "Take-overs from holders found to be silent.",
               sum_of(lcores, &EngineGauges::revocations));
   out.counter("driftlock_waiters_passed_over_total",
-              "Waiters of failing clients that others were granted before.",
+              "Waiters that were passed over because their client is about to fail.",
               sum_of(lcores, &EngineGauges::passed_over));
   write_histogram(out, lcores, &EngineGauges::waited, "driftlock_wait_seconds",
-                  "How long those who had to wait for a lock did so, until they had it.");
+                  "Time from joining a lock's queue to the grant.");
   write_histogram(out, lcores, &EngineGauges::held, "driftlock_hold_seconds",
                   "How long locks were held, until they were given back.");
 }
@@ -136,20 +136,21 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
     return limit * static_cast<std::int64_t>(lcores.size());
   };
   out.gauge("driftlock_sessions", "Sessions open.", sum_of(lcores, &EngineGauges::sessions_active));
-  out.gauge("driftlock_sessions_limit", "Sessions possible.", of_all(limits.sessions_max));
+  out.gauge("driftlock_sessions_limit", "Limit on the number of sessions.",
+            of_all(limits.sessions_max));
   out.gauge("driftlock_kept_locks", "Locks that are kept or have a value; see limits.kept_max.",
             sum_of(lcores, &EngineGauges::kept));
   out.gauge("driftlock_sessions_wide", "Sessions that count against limits.wide_sessions_max.",
             sum_of(lcores, &EngineGauges::sessions_wide));
   out.gauge("driftlock_locks", "Locks held or waited for.",
             sum_of(lcores, &EngineGauges::locks_in_use));
-  out.gauge("driftlock_locks_limit", "Locks possible.", of_all(limits.locks_max));
+  out.gauge("driftlock_locks_limit", "Limit on the number of locks.", of_all(limits.locks_max));
   out.gauge("driftlock_holders", "Claims that hold a lock.",
             sum_of(lcores, &EngineGauges::holders));
   out.gauge("driftlock_waiters", "Claims that wait for a lock.",
             sum_of(lcores, &EngineGauges::waiters));
   out.gauge("driftlock_pooled_claims_limit",
-            "Waiters and further holders of shared locks possible.", of_all(limits.claims_max));
+            "Limit on waiters and further holders of shared locks.", of_all(limits.claims_max));
   out.counter("driftlock_sessions_expired_total", "Sessions whose lease ran out.",
               sum_of(lcores, &EngineGauges::sessions_expired));
   out.counter("driftlock_sessions_died_total",
@@ -194,7 +195,8 @@ void write_early_grants(MetricWriter& out, const Lcores& lcores) {
   out.value(expired, {{"result", "expired"}});
   out.counter("driftlock_advances_made_total", "Early grants.",
               sum_of(lcores, &EngineGauges::advances_made));
-  out.counter("driftlock_advances_recalled_total", "Early grants that another asked for.",
+  out.counter("driftlock_advances_recalled_total",
+              "Early grants that were recalled because another client asked for the lock.",
               sum_of(lcores, &EngineGauges::advances_recalled));
 }
 
@@ -207,11 +209,12 @@ void write_contention(MetricWriter& out, const Lcores& lcores) {
   out.value(sum_of(lcores, &Figures::held_back_gain), {{"decision", "no_gain"}});
   out.value(sum_of(lcores, &Figures::held_back_tail), {{"decision", "tail"}});
   out.gauge("driftlock_queue_places_kept",
-            "Places in queues that are kept for locks about to be fought over, used or not.",
+            "Places in queues that are reserved for locks with forecast contention, used or not.",
             sum_of(lcores, &EngineGauges::places_kept));
-  out.counter("driftlock_queue_preparations_total",
-              "Times that places were kept, or kept for longer, for such a lock.",
-              sum_of(lcores, &Figures::prepared));
+  out.counter(
+      "driftlock_queue_preparations_total",
+      "Times that places in a lock's queue were reserved, or their reservation was extended.",
+      sum_of(lcores, &Figures::prepared));
   out.counter("driftlock_next_requesters_total",
               "Requests for free locks whose requester was predicted, rightly or not.");
   out.value(sum_of(lcores, &Figures::right), {{"prediction", "right"}});
@@ -219,14 +222,16 @@ void write_contention(MetricWriter& out, const Lcores& lcores) {
             {{"prediction", "wrong"}});
   out.counter("driftlock_wait_forecasts_total", "Waits that were forecast, and are over.",
               sum_of(lcores, &Figures::forecasts));
-  out.counter("driftlock_wait_forecast_seconds_total", "Sum of the forecasts.",
+  out.counter("driftlock_wait_forecast_seconds_total", "Sum of the forecast lengths of waits.",
               seconds(sum_of(lcores, &Figures::forecast_sum_us) * kMicrosecond));
   out.counter("driftlock_wait_forecast_error_seconds_total",
-              "Sum of what the forecasts were wrong by.",
+              "Sum of the errors of the forecasts of waits.",
               seconds(sum_of(lcores, &Figures::forecast_error_us) * kMicrosecond));
-  out.counter("driftlock_wait_forecast_waited_seconds_total", "Sum of the waits forecast.",
+  out.counter("driftlock_wait_forecast_waited_seconds_total",
+              "Sum of the actual lengths of the waits that were forecast.",
               seconds(sum_of(lcores, &Figures::waited_sum_us) * kMicrosecond));
-  out.counter("driftlock_lock_events_lost_total", "Events of locks that were not learnt from.",
+  out.counter("driftlock_lock_events_lost_total",
+              "Lock events that were dropped before the predictor read them.",
               sum_of(lcores, &EngineGauges::lock_events_lost));
 }
 
@@ -251,8 +256,8 @@ void write_port(MetricWriter& out, const NodeView& view) {
               view.port.link_losses());
   out.counter("driftlock_port_address_conflicts_total",
               "Times that another host claimed the node's address.", view.port.address_conflicts());
-  out.counter("driftlock_port_buffer_shortages_total", "Late answers put off for want of a buffer.",
-              figures.no_buffer);
+  out.counter("driftlock_port_buffer_shortages_total",
+              "Pushes that were delayed because no buffer was free.", figures.no_buffer);
   out.counter("driftlock_port_stamps_out_of_range_total", "Receive stamps that made no sense.",
               figures.stamps_out_of_range);
   out.counter("driftlock_port_neighbour_answers_total",
@@ -302,7 +307,8 @@ void write_probe(MetricWriter& out, const PredictorReport& report) {
             report.probe.flights_present);
   out.gauge("driftlock_probe_clients", "Clients that the probe knows.",
             report.probe.clients_present);
-  out.counter("driftlock_probe_evictions_total", "Entries that the kernel's maps gave up.");
+  out.counter("driftlock_probe_evictions_total",
+              "Entries that were evicted from the probe's maps.");
   out.value(report.probe.counters.flights_evicted, {{"map", "flights"}});
   out.value(report.probe.clients_evicted, {{"map", "clients"}});
   out.counter("driftlock_probe_events_total", "Sampled events, by whether the ring had room.");
@@ -310,10 +316,10 @@ void write_probe(MetricWriter& out, const PredictorReport& report) {
   out.value(counters.events_lost, {{"result", "lost"}});
   write_probe_latency(out, report.probe_latency);
   out.counter("driftlock_probe_runs_total",
-              "Packets that the probe checked; counted where kernel.bpf_stats_enabled is 1.",
+              "Packets that the probe checked; counted if kernel.bpf_stats_enabled is 1.",
               report.probe_cost.runs);
   out.counter("driftlock_probe_run_seconds_total",
-              "Time that the probe took; counted where kernel.bpf_stats_enabled is 1.",
+              "Time that the probe took; counted if kernel.bpf_stats_enabled is 1.",
               seconds(report.probe_cost.run_time_ns));
 }
 
@@ -340,7 +346,7 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
   for (const char* cause : {"wait", "transit", "failures", "access", "clock", "behaviour"})
     out.value(0, {{"cause", cause}});
   out.gauge("driftlock_self_suspect",
-            "1 where so many clients are suspect that the node suspects "
+            "1 if so many clients are suspect that the node suspects "
             "itself.",
             summary.self_suspect ? 1 : 0);
   out.gauge("driftlock_score_mean_ratio", "Mean score of the clients, 0 to 1.", summary.score_mean);

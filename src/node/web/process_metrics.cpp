@@ -30,7 +30,7 @@ void write_process(MetricWriter& out, double started_unix_s) {
             static_cast<double>(std::distance(begin(descriptors), end(descriptors))));
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);
-  out.gauge("process_max_fds", "Most file descriptors that it may open.",
+  out.gauge("process_max_fds", "Limit on open file descriptors.",
             static_cast<double>(limit.rlim_cur));
   out.gauge("process_start_time_seconds", "When the process started, since the UNIX epoch.",
             started_unix_s);
