@@ -73,9 +73,10 @@ void ClusterNode::route(std::span<const std::uint8_t> datagram, const ClockReadi
   }
 }
 
-void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram) {
-  if (const auto address = member_.promises().address_of(to))
-    host_.send(*address, channel_.protect(std::move(datagram)));
+void ClusterNode::send(NodeId to, std::vector<std::uint8_t> datagram,
+                       std::optional<Endpoint> address) {
+  if (!address) address = member_.promises().address_of(to);
+  if (address) host_.send(*address, channel_.protect(std::move(datagram)));
 }
 
 std::vector<std::uint32_t> fingerprints_of(const std::vector<SecretKey>& keys) {

@@ -76,7 +76,8 @@ class ClusterNode {
   void answered(const CoordinatorAnswer& answer);
   // Decrypts in place.
   Arrival received(std::span<std::uint8_t> datagram, const Endpoint& from);
-  void send(NodeId to, std::vector<std::uint8_t> datagram);
+  // Without an `address`, the one on record is used.
+  void send(NodeId to, std::vector<std::uint8_t> datagram, std::optional<Endpoint> address = {});
   void drain(bool draining) { member_.giver().drain(draining); }
   void stay_out(std::optional<Note> why) { member_.stay_out(std::move(why)); }
   // While this is set, the engines serve nothing, although the node is a member.

@@ -66,7 +66,7 @@ NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only)
   NodeAnswers answers;
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (node.record.id == report.self || (only != 0 && node.record.id != only)) continue;
-    errands.push_back({node.record.id, node.alive, bytes});
+    errands.push_back({node.record.id, node.alive || node.is_unbound, bytes});
     const char* why =
         node.alive ? "it does not answer in time, or runs an earlier release" : "it is silent";
     if (bytes.size() >= cluster::InquiryPart::kBytesMax)

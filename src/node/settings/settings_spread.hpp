@@ -1,8 +1,8 @@
 // SettingsSpread: a thread that merges this node's shared settings with those of the other nodes
 // and of etcd, and keeps the Agreement up to date. The nodes' copies let a change spread while etcd
 // is away; etcd's copy reaches a node that starts while the others are down. The node joins its
-// cluster only once it has all that etcd's copy has. Other nodes answer it only after that, so it
-// serves only once it has asked them too.
+// cluster only once it has all that etcd's copy has, and serves only once it has then asked the
+// other nodes too.
 #pragma once
 
 #include <condition_variable>

@@ -44,8 +44,10 @@ void ClusterThread::run() {
     listen();
     while (node_.step()) {
     }
-    for (const cluster::InquiryPart& part : desk_.turn())
-      node_.send(part.peer, cluster::write(part, node_.member().self().id, now()));
+    for (const cluster::InquiryPart& part : desk_.turn()) {
+      node_.send(part.peer, cluster::write(part, node_.member().self().id, now()),
+                 part.is_answer ? unbound_at_[part.peer] : std::nullopt);
+    }
     if (const std::string warning = etcd_.warning();
         warning != std::exchange(etcd_warning_, warning) && !warning.empty()) {
       log({warning, true});
@@ -101,12 +103,22 @@ void ClusterThread::listen() {
     const cluster::Arrival arrival = node_.received(datagram, from);
     ++arrivals_[static_cast<std::size_t>(arrival)];
     if (arrival == cluster::Arrival::kForged) suspect_key(from);
-    if (arrival != cluster::Arrival::kFresh) continue;
+    const bool is_bound = arrival == cluster::Arrival::kFresh;
+    if (!is_bound && arrival != cluster::Arrival::kUnbound) continue;
     if (const auto part = cluster::read_inquiry_part(datagram, node_.member().self().id))
-      desk_.received(*part);
+      take_inquiry(*part, is_bound, from);
+    if (!is_bound) continue;
     const std::lock_guard held(mutex_);
     peer_waits_.take(datagram, now().tai.middle());
   }
+}
+
+// A node that starts must learn the revoked keys, also from a node that cannot read its new record.
+void ClusterThread::take_inquiry(const cluster::InquiryPart& part, bool is_bound,
+                                 const Endpoint& from) {
+  if (!is_bound && !PeerDesk::bears_replay(part)) return;
+  if (!part.is_answer) unbound_at_[part.peer] = is_bound ? std::nullopt : std::optional(from);
+  desk_.received(part);
 }
 
 // If a node's record does not say which keys it has, this is the only sign of a wrong one.
@@ -188,7 +200,7 @@ void ClusterThread::publish() {
     report_.nodes.push_back(
         {later_by(peer.record, jumped_ns), slots_[id], cluster::seems_alive(peer, time),
          peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
-         after_setting(peer.heard_at_ns, jumped_ns)});
+         after_setting(peer.heard_at_ns, jumped_ns), peer.heard && peer.heard_at_ns == kLongAgo});
   }
 }
 

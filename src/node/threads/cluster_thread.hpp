@@ -31,6 +31,7 @@ struct ClusterReport {
     bool alive = false;
     bool answers = true;               // the peer answers this node's datagrams
     Nanoseconds heard_at_ns = kNever;  // the peer's last datagram, by the clock's `latest`
+    bool is_unbound = false;  // the peer was heard, but one of the two lacks the other's record
   };
   cluster::NodeId self = 0;
   bool serving = false;
@@ -147,6 +148,7 @@ class ClusterThread final : private cluster::ClusterHost {
   void take_commands();
   void take_answers();
   void listen();
+  void take_inquiry(const cluster::InquiryPart& part, bool is_bound, const Endpoint& from);
   void suspect_key(const Endpoint& from);
   void publish();
   void write_log();
@@ -161,6 +163,8 @@ class ClusterThread final : private cluster::ClusterHost {
   PeerDesk desk_{parts_.identity.start, [this] { wake(); }};
   std::pair<std::uint64_t, Nanoseconds> published_map_;  // its changes, and the clock's steps
   std::map<cluster::NodeId, std::uint32_t> slots_;       // of each node in that map
+  // The addresses of unbound nodes that have asked: a record would have a former one.
+  std::map<cluster::NodeId, std::optional<Endpoint>> unbound_at_;
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;

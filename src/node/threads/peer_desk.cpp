@@ -65,6 +65,12 @@ std::optional<std::string> PeerDesk::take(std::uint64_t id) {
   return inquiries_.has_ended(id) ? std::optional(inquiries_.take_answer(id)) : std::nullopt;
 }
 
+bool PeerDesk::bears_replay(const cluster::InquiryPart& part) {
+  // Topic kAdmin, then {"command": ...} in MessagePack.
+  return part.is_answer || part.bytes == "A\201\247command\247digests" ||
+         part.bytes == "A\201\247command\250settings";
+}
+
 void PeerDesk::received(const cluster::InquiryPart& part) {
   const std::lock_guard lock(mutex_);
   inquiries_.received(part, desk_now_ns());

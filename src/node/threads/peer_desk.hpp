@@ -39,6 +39,9 @@ class PeerDesk {
   [[nodiscard]] std::optional<std::string> take(std::uint64_t id);
 
   // caller: the cluster thread.
+  // Whether the part may be taken from an incarnation that is not on record, and so may be a
+  // replay. An answer fits only its own question, and a question for the settings changes nothing.
+  [[nodiscard]] static bool bears_replay(const cluster::InquiryPart& part);
   void received(const cluster::InquiryPart& part);
   [[nodiscard]] std::vector<cluster::InquiryPart> turn();
 

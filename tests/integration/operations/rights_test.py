@@ -122,6 +122,21 @@ def case_an_old_ticket_is_refused_after_a_rotation(service: Service) -> None:
     assert all(each.still_held() for each in locks[1:])
 
 
+def case_a_starting_node_learns_revocations_from_nodes_without_etcd(service: Service) -> None:
+    """They cannot read its new record. The same holds for a while after a restore of etcd."""
+    service.write("keys", key_entry() + key_entry(2, NEXT_KEY))
+    service.write("revoked", key_entry(2, NEXT_KEY))
+    service.start_etcd()
+    service.three_nodes()
+    service.etcd.stop()
+    service.kill(3)
+    service.ask(1, "key", "revoke", 2)
+    service.start_etcd(url="http://127.0.0.1:2479")
+    service.start(3, cluster__etcd_endpoints="http://127.0.0.1:2479")
+    until("node 3 serves", lambda: service.command(3, "--timeout", "200ms", "ping", "-c", 1)[0] == 0)
+    assert service.command(3, "--timeout", "1s", "ping", "-c", 1, key="revoked")[0] != 0
+
+
 def case_rights_stay_with_their_key(service):
     def rights_after(*entry, **fields):
         service.write("keys", key_entry() + key_entry(*entry, **fields))
