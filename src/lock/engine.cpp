@@ -66,13 +66,7 @@ void Engine::advance(const ClockReading& reading, bool saturated, Nanoseconds un
   const ClockReading& now = reading.state == ClockState::kLost ? kNoTime : reading;
   ledger_.trail.turn(now);
   authority_.ownership.count_first_jumps(now);
-  const Nanoseconds set_by_ns = authority_.leases.look_at_clock(now);
-  if (set_by_ns != 0) {
-    authority_.ownership.clock_was_set(set_by_ns);
-    sessions_.clock_was_set(set_by_ns);
-    claims_.early.clock_was_set(set_by_ns);
-    kept_.clock_was_set(set_by_ns);
-  }
+  follow_clock(now);
   if (ledger_.resumes.is_in_use()) suspensions_.turn(now);
   sessions_.turn(now, unread_ns, kTimersPerTurn);
   claims_.waits.turn(now, kTimersPerTurn, [&](std::uint32_t claim) {

@@ -175,7 +175,8 @@ class Engine {
   [[nodiscard]] LeaseHorizon leases_needed() const { return authority_.leases.needed(); }
   [[nodiscard]] std::uint64_t lease_surveys() const { return authority_.leases.surveys(); }
   // The lease ends of all holders and of earlier incarnations. Call it after the lcore has ended.
-  [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) const {
+  [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) {
+    follow_clock(now);  // it may have been set since the last turn
     LeaseHorizon given = authority_.leases.given();
     authority_.ownership.add_leases_before(now, given);
     return given.later_by(-authority_.leases.jumped());
@@ -264,6 +265,14 @@ class Engine {
   [[nodiscard]] const EngineOptions& options() const { return ledger_.options; }
 
  private:
+  void follow_clock(const ClockReading& now) {
+    const Nanoseconds set_by_ns = authority_.leases.look_at_clock(now);
+    if (set_by_ns == 0) return;
+    authority_.ownership.clock_was_set(set_by_ns);
+    sessions_.clock_was_set(set_by_ns);
+    claims_.early.clock_was_set(set_by_ns);
+    kept_.clock_was_set(set_by_ns);
+  }
   [[nodiscard]] bool may_grant_on_release(std::uint32_t session, const LockKey& name,
                                           const ClockReading& now) const;
   void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,

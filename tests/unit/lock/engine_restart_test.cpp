@@ -258,6 +258,15 @@ TEST_F(EngineRestart, TheHorizonGoesBackWithTheClock) {
   EXPECT_LT(renew(a).lease_end_ns, now_ns_ + 2 * kSecond);
 }
 
+TEST_F(EngineRestart, AStepAfterTheLastTurnShortensNoRecordedLease) {
+  pass(kMillisecond);
+  Client a = open(60 * kSecond);
+  ASSERT_EQ(acquire(a, "x").status, Status::kOk);
+  now_ns_ += 3600 * kSecond;
+  jumped_ahead_ns_ += 3600 * kSecond;
+  EXPECT_GE(node_->leases_given(reading()).last(), now_ns_ + 59 * kSecond);
+}
+
 TEST_F(EngineRestart, NoLeaseEndIsPromisedPastTheHorizon) {
   node_->set_lease_horizon(now_ns_ + 2 * kSecond);
   Client a = open(60 * kSecond);
