@@ -42,7 +42,7 @@ class FilterBank {
   void learn(double offset_ns, double relative_noise);
   void restart_offset(double offset_ns, double frequency_variance);
 
-  // The mixture's forecast from now on. Until noise_known(), scaled by `prior_ns2` for R.
+  // The mixture's forecast from now on. `prior_ns2` stands for R until R is learned.
   [[nodiscard]] ForecastCurve curve(double prior_ns2) const;
   // One member's forecast, and all members' means in the order of their indices.
   [[nodiscard]] std::size_t size() const { return weight_.size(); }

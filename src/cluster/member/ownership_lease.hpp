@@ -100,7 +100,8 @@ class OwnershipLease {
   [[nodiscard]] Nanoseconds horizon_wanted() const { return horizon_wanted_ns_; }
   void want_horizon(Nanoseconds lease_end_wanted_ns, const ClockReading& now);
   void raise_horizon();
-  // A swap that may be applied passes this horizon to the next owner, so it stays until uncap().
+  // A swap that may be applied passes this horizon to the next owner, so it stays until
+  // uncap_horizon().
   Nanoseconds cap_horizon() { return horizon_cap_ns_ = std::min(horizon_cap_ns_, horizon_ns_); }
   void uncap_horizon() { horizon_cap_ns_ = kNever; }
 

@@ -63,7 +63,7 @@ int store_value(Client& client, const ValueSettings& settings, std::uint64_t tok
   } while (client.local_ns() - since_ns < settings.timeout_ns && !signals.wait(250 * kMillisecond));
   const std::string warning =
       printable(settings.key) +
-      " has its value, but the node cannot store it yet: a failover now would lose the value";
+      " has its value, but the node cannot store it yet: if the node fails now, the value is lost";
   report.note(warning);
   if (report.json()) report.result({{"key", settings.key}, {"warning", warning}}, "");
   return kExitOk;
@@ -96,7 +96,8 @@ void add_value_command(CommandSyntax& parent) {
   line.lock_name(own.key, "the lock's name");
   line.callback(
       "--set", [&own](const std::string& value) { own.value = value; },
-      "within the command of `run` or `lead`: change the value");
+      "within the command of `run` or `lead`: change the value, and wait up to --timeout "
+      "until the node has stored it");
 }
 
 }  // namespace driftlock::cli
