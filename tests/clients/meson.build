@@ -62,7 +62,6 @@ test('reports', python, args: [files('reports_test.py'), driftlockd, driftlock_e
   env: client_environment, kwargs: long_test, timeout: 900)
 test('agent_with_many', python, args: agent_test + ['restless'], depends: actors,
   env: client_environment + {'PROCESSES': '10000'}, suite: 'scale', kwargs: alone, timeout: 1800)
-# Go compiles its standard library for each target.
 foreach name, plan : {'go_and_rust': ['lint', ['darwin/arm64', 'windows/amd64']],
                       'go_other_processors': ['systems', ['darwin/amd64', 'windows/arm64']]}
   test(name, python, args: [files('lint.py'), meson.current_build_dir(), plan[1]], env: client_environment,

@@ -2,8 +2,8 @@
 """clang-tidy over the pure rooms, one file per core. usage: check_tidy.py TOP BUILD [--new | --new-deep | folder...]
 
 The checks are in .clang-tidy. Folders named after BUILD (hw, src/node) replace the pure rooms; --new
-takes every file that old_files.txt does not name, without the static analyzer, which takes three
-quarters of the time, and those of one family as one; --new-deep takes those of one unity file as one, with it.
+takes every file that old_files.txt does not name, without DEEP_CHECKS, which take most
+of the time, and those of one family as one; --new-deep takes those of one unity file as one, with all checks.
 A file is checked again only when it, the configuration or a header that it includes has changed
 since it passed: what passed is remembered in BUILD. Python 3, standard library only.
 """
@@ -26,8 +26,12 @@ from new_files import list_new
 
 PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client",
         "src/wire", "src/datapath", "src/gossip")
-FAMILIES = ("src/node", "src/command/clock", "src/command", "src/client", "src/api", "src/lock", "src", "hw", "bpf",
-            "docs", "tests/sim", "tests/unit", "tests/clients", "tests")
+# Folders whose files compile as one. The longest runs come first.
+FAMILIES = (("tests/unit",), ("src/node",), ("src/command",), ("tests", "tools/eval"), ("src",), ("src/lock",),
+            ("src/client", "src/api", "hw", "bpf", "tools"), ("docs", "tests/clients"))
+# Left to --new-deep: the analyzer, and slow checks for what GCC's warnings find too. Assertions are never compiled out.
+DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-multiple-statement-macro",
+               "bugprone-suspicious-semicolon", "bugprone-assert-side-effect")
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 SKIPPED = 77
 
@@ -58,12 +62,13 @@ def flags_of(command):
 
 
 def groups_of(paths, key):
-    return [[path for path in paths if key(path) == each] for each in dict.fromkeys(map(key, paths))]
+    return [[path for path in paths if key(path) == each] for each in sorted(set(map(key, paths)))]
 
 
 def family_of(path, top):
     """Most of clang-tidy's time goes into headers, so files with the same headers are checked as one."""
-    return next((family for family in FAMILIES if path.is_relative_to(top / family)), path)
+    return max((len(folder), number) for number, family in enumerate(FAMILIES) for folder in family
+               if path.is_relative_to(top / folder))[1]
 
 
 def run_tidy(tidy, build, path, flags, more):
@@ -105,7 +110,7 @@ def remember(passed, memory):
 def main():
     top, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:3])
     new = sys.argv[3:] in (["--new"], ["--new-deep"])
-    more = ["--checks=-clang-analyzer-*"] if sys.argv[3:] == ["--new"] else []
+    more = ["--checks=-" + ",-".join(DEEP_CHECKS)] if sys.argv[3:] == ["--new"] else []
     folders = list_new(top, ".cpp") if new else sys.argv[3:] or PURE
     tidy = shutil.which("clang-tidy")
     if tidy is None:
