@@ -106,9 +106,12 @@ def case_deaths(service: Any) -> None:
     slow: Rows = {"driftlock, no agent": (["env", "DRIFTLOCK_AGENT=none", *holding("driftlock")], holding("driftlock")),
                   "etcd": (holding("etcd", 5), holding("etcd")), "Redis": (holding("redis"), holding("redis"))}
     columns = [measure(quick, kill, 1) | measure(slow, kill, 100) for kill in (kill_by_signal, memory_killer(service))]
-    print(table(["holder; ms", "kill -9, median", "worst", "out of memory, median", "worst"], [
-        [name, *(f"{ms:,.1f}" for each in columns for ms in (statistics.median(each[name]), max(each[name])))]
-        for name in columns[0]]))
+    cells = {name: [f"{ms:,.1f}" for each in columns for ms in (statistics.median(each[name]), max(each[name]))]
+             for name in columns[0]}
+    for name in "PostgreSQL, c", "driftlock, 1 node, c", "etcd", "Redis":
+        cells[name][0] = "in the README"  # headline.py measures these
+    print(table(["holder; ms", "kill -9, median", "worst", "out of memory, median", "worst"],
+                [[name, *row] for name, row in cells.items()]))
 
 
 def case_agent(service: Any) -> None:
