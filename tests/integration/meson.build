@@ -19,10 +19,11 @@ test('idle_bond', executable('idle_bond', 'programs/idle_bond.cpp', override_opt
 
 relay = executable('relay', 'programs/relay.cpp')
 lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
-foreach kind : ['socket', 'af_xdp']
-  test('lossy_network_' + kind, python,
-    args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, kind, '20000'],
-    suite: kind == 'af_xdp' ? 'integration' : 'variants', kwargs: alone, timeout: 600)
+foreach name, plan : {'socket': ['variants', 'socket', '20000'], 'af_xdp': ['variants', 'af_xdp', '20000'],
+                      'short': ['integration', 'af_xdp', '5000']}
+  test('lossy_network_' + name, python,
+    args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, plan[1], plan[2]],
+    suite: plan[0], kwargs: alone, timeout: 600)
 endforeach
 
 flooder = executable('flooder', 'programs/flooder.cpp', include_directories: root_include, dependencies: [datapath_dep])
@@ -101,8 +102,11 @@ foreach name, plan : {'scheduled_job': ['integration', '6'], 'scheduled_job_long
     env: {'TURNS': plan[1]}, suite: plan[0], priority: 1, timeout: 600)
 endforeach
 
-test('cluster_moves', python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm],
-  suite: 'integration', kwargs: alone, timeout: 300)
+foreach name, plan : {'cluster_moves': ['integration', ['--steps', 'rolling,move,skew,etcd_gone']],
+                      'cluster_moves_all': ['variants', []], 'cluster_moves_lcores': ['variants', ['--lcores', '2']]}
+  test(name, python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, plan[1]],
+    suite: plan[0], kwargs: alone, timeout: 300)
+endforeach
 
 # The daemon as an operator meets it. Suite `threads` is run under ThreadSanitizer, too (tools/test).
 foreach script, cases : {
@@ -111,9 +115,10 @@ foreach script, cases : {
     'ports/dpdk_node_test.py': ['dpdk', 'woken', 'steered'],
   }
   foreach case : cases
+    suites = [case == 'killed' ? 'scale' : 'integration']
     test('node_' + case, python,
       args: [files(script), case, driftlockd, driftlock_exe, cluster_storm],
-      suite: case in ['prometheus', 'predict', 'keys', 'restart'] ? ['integration', 'threads'] : ['integration'],
+      suite: suites + (case in ['prometheus', 'predict', 'keys', 'restart'] ? ['threads'] : []),
       kwargs: case in ['end', 'restart', 'killed'] ? alone : {}, timeout: 300)
   endforeach
 endforeach
@@ -124,10 +129,6 @@ foreach case : ['locks', 'deadlock', 'storm', 'restart', 'af_xdp', 'af_packet', 
     args: [files('ports/lcores_test.py'), case, driftlockd, driftlock_exe, cluster_storm, lock_storm],
     suite: case == 'locks' ? 'integration' : 'variants', timeout: 400)
 endforeach
-
-test('cluster_moves_lcores', python,
-  args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, '--lcores', '2'],
-  suite: 'variants', kwargs: alone, timeout: 300)
 
 test('on_call', python, args: [files('operations/on_call_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)

@@ -3,19 +3,19 @@
 #
 # Suite sim runs the first seeds of each search, and suite sweeps all of them: [first, all, options].
 searches = {
-  'all_faults': [100, 1000, '--faults all'],
-  'predict': [100, 1000, '--faults all --predict act --advances'],
+  'all_faults': [50, 1000, '--faults all'],
+  'predict': [50, 1000, '--faults all --predict act --advances'],
   'no_faults': [10, 50, '--faults none'],
-  'cluster': [10, 60, '--nodes 5 --faults all'],
-  'three_nodes': [30, 200, '--nodes 3 --faults all'],
+  'cluster': [5, 60, '--nodes 5 --faults all'],
+  'three_nodes': [15, 200, '--nodes 3 --faults all'],
   'availability': [77, 154, '--nodes 3 --survive'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
-  'many_moves': [25, 150, '--nodes 2 --faults move,reorder --often 20'],
+  'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
-  'resume_1': [60, 300, '--nodes 1 --faults all --resume --predict act'],
-  'resume_3': [20, 200, '--nodes 3 --faults all --resume --kept-locks'],
-  'kept_locks_1': [80, 300, '--nodes 1 --faults all --kept-locks --advances'],
-  'kept_locks_3': [25, 100, '--nodes 3 --faults all --kept-locks --advances'],
+  'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],
+  'resume_3': [10, 200, '--nodes 3 --faults all --resume --kept-locks'],
+  'kept_locks_1': [40, 300, '--nodes 1 --faults all --kept-locks --advances'],
+  'kept_locks_3': [12, 100, '--nodes 3 --faults all --kept-locks --advances'],
 }
 sizes = {'sim': 0, 'sweeps': 1}
 foreach name, search : searches
@@ -24,7 +24,7 @@ foreach name, search : searches
       suite: suite, timeout: 900)
   endforeach
 endforeach
-foreach language, seeds : {'python': ['3', '10'], 'go': ['8', '30']}
+foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
   cores = [files('cores.py'), driftlock_sim, language]
   foreach nodes : ['1', '3']
     foreach suite, size : sizes

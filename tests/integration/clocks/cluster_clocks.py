@@ -23,32 +23,19 @@ PUSHES = {"1 ms": {"offset_ns": 1_000_000}, "100 us": {"offset_ns": -100_000},
           "10 us": {"offset_ns": 10_000}, "50 ppm": {"drift_ppb": 50_000.0}}
 
 
-class Cluster:
-    def __init__(self, folder, driftlockd, driftlock, namespace):
-        self.sites = {node: Site(folder, namespace[node], driftlockd, driftlock, name=f"node-{node}") for node in NODES}
-        for node, site in self.sites.items():
-            site.settings |= {
-                "port.address": f"10.97.0.{node}", "metrics.address": f"10.97.0.{node}:9478",
-                "clock.source": "simulated", "clock.interval_ms": 20, "clock.segment": f"{folder}/clock{node}",
-                # One oscillator counts for all three nodes, and it is a good one.
-                "clock.worst_case_drift_ppb": 1000, "clock.tolerance_ppb": 100000,
-                "gossip.address": f"10.97.0.{node}:4781", "gossip.node_id": node, "gossip.key_file": site.keys,
-                "gossip.peers": ",".join(f"{other}@10.97.0.{other}:4781" for other in NODES if other != node),
-                "gossip.interval_ms": 100, "gossip.exchanges": 8}
-            site.configure()
-
-    def daemon(self, node):
-        return self.sites[node].daemon()
-
-    def ask(self, node, **question):
-        return self.sites[node].ask(**question)
-
-    def stage(self, node):
-        return self.ask(node, command="clocks")["stage"]
-
-    def clock_of(self, asked, node):
-        clocks = self.ask(asked, command="clocks")["clocks"]
-        return next((clock for clock in clocks if clock["node"] == node), None)
+def make_sites(folder, driftlockd, driftlock, namespace):
+    sites = {node: Site(folder, namespace[node], driftlockd, driftlock, name=f"node-{node}") for node in NODES}
+    for node, site in sites.items():
+        site.settings |= {
+            "port.address": f"10.97.0.{node}", "metrics.address": f"10.97.0.{node}:9478",
+            "clock.source": "simulated", "clock.interval_ms": 20, "clock.segment": f"{folder}/clock{node}",
+            # One oscillator counts for all three nodes, and it is a good one.
+            "clock.worst_case_drift_ppb": 1000, "clock.tolerance_ppb": 100000,
+            "gossip.address": f"10.97.0.{node}:4781", "gossip.node_id": node, "gossip.key_file": site.keys,
+            "gossip.peers": ",".join(f"{other}@10.97.0.{other}:4781" for other in NODES if other != node),
+            "gossip.interval_ms": 100, "gossip.exchanges": 8}
+        site.configure()
+    return sites
 
 
 def join_by_bridge(stack, hub, namespaces):
@@ -82,9 +69,9 @@ def push(cluster, daemons, name, fault):
     mark = len(daemons[PUSHED].output)
     peers_mark = {node: len(daemons[node].output) for node in NODES if node != PUSHED}
     pushed_at = time.time()
-    cluster.ask(PUSHED, command="rehearse", **fault)
+    cluster[PUSHED].ask("rehearse", **fault)
     until(f"{name}: the pushed node is outside",
-          lambda: cluster.stage(PUSHED) in ("outside", "handing-over"))
+          lambda: cluster[PUSHED].ask("clocks")["stage"] in ("outside", "handing-over"))
     until(f"{name}: a peer has seen it", lambda: any(
         "a peer's clock is off" in daemons[node].output[at:] for node, at in peers_mark.items()))
     # An offset of about a round trip may be known to the peers by the pushed node's word alone.
@@ -95,12 +82,12 @@ def push(cluster, daemons, name, fault):
     # wrong: both widen their margins, and the honest one is normal again while the fault goes on. It never
     # gives anything up.
     for node, at in peers_mark.items():
-        until(f"{name}: node {node} is normal", lambda node=node: cluster.stage(node) == "normal")
+        until(f"{name}: node {node} is normal", lambda node=node: cluster[node].ask("clocks")["stage"] == "normal")
         gave_up = re.search(r"stage=(withdrawn|handing-over|outside)", daemons[node].output[at:])
         assert not gave_up, (name, node, daemons[node].output[-2000:])
-    shown = cluster.sites[PUSHED].call("cluster", "--clocks")
-    cluster.ask(PUSHED, command="rehearse", offset_ns=0, drift_ppb=0.0)
-    until(f"{name}: it is back", lambda: cluster.stage(PUSHED) == "normal")
+    shown = cluster[PUSHED].call("cluster", "--clocks")
+    cluster[PUSHED].ask("rehearse", offset_ns=0, drift_ppb=0.0)
+    until(f"{name}: it is back", lambda: cluster[PUSHED].ask("clocks")["stage"] == "normal")
     times = {stage: seconds_of(stamp) - pushed_at
              for stage, stamp in stage_times(daemons[PUSHED], mark).items()}
     print(f"{name:>7}: suspect after {times['suspect']:.2f} s, withdrawn {times['withdrawn']:.2f} s, "
@@ -117,16 +104,16 @@ def main():
         hub = stack.enter_context(Namespace("hub"))
         namespaces = {node: stack.enter_context(Namespace(f"n{node}")) for node in NODES}
         join_by_bridge(stack, hub, namespaces)
-        cluster = Cluster(folder, driftlockd, driftlock, namespaces)
-        daemons = {node: stack.enter_context(cluster.daemon(node)) for node in NODES}
+        cluster = make_sites(folder, driftlockd, driftlock, namespaces)
+        daemons = {node: stack.enter_context(cluster[node].daemon()) for node in NODES}
         for daemon in daemons.values():
             daemon.wait_for("^driftlockd ready")
         for node in NODES:
-            cluster.ask(node, command="rehearse", max_error_ns=1000)
+            cluster[node].ask("rehearse", max_error_ns=1000)
         until("all three hear each other", lambda: all(
-            cluster.ask(node, command="clocks").get("voters") == 3 for node in NODES))
+            cluster[node].ask("clocks").get("voters") == 3 for node in NODES))
         time.sleep(3)
-        floor = cluster.ask(1, command="clocks")
+        floor = cluster[1].ask("clocks")
         print(f"before: fused half width {floor['fused_half_width_ns']} ns, worst closure "
               f"{floor['worst_closure_ns']} ns, round trips "
               f"{[c['round_trip_ns'] for c in floor['clocks'] if not c['self']]} ns", flush=True)

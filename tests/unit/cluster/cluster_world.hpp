@@ -237,12 +237,24 @@ class ClusterWorld {
     }
   }
 
+  // A stopped node's mail is set aside until the node runs again, so that no turn goes through it.
+  template <typename Mail>
+  void bring_back(std::map<std::size_t, std::vector<Mail>>& set_aside, std::vector<Mail>& all) {
+    for (auto& [index, mail] : set_aside) {
+      if (!nodes_[index].running) continue;
+      all.insert(all.begin(), mail.begin(), mail.end());
+      mail.clear();
+    }
+  }
+
   void deliver() {
+    bring_back(answers_aside_, answers_);
+    bring_back(messages_aside_, messages_);
     std::vector<Answer> later;
     for (Answer& each : answers_) {
       Node& node = nodes_[each.node];
       if (each.at_ns > now_ns || !node.running) {
-        later.push_back(std::move(each));
+        (node.running ? later : answers_aside_[each.node]).push_back(std::move(each));
       } else if (each.incarnation == node.incarnation) {
         node.member->answered(each.answer);
       }
@@ -252,7 +264,7 @@ class ClusterWorld {
     for (Message& each : messages_) {
       Node& node = nodes_[each.to];
       if (each.at_ns > now_ns || !node.running) {
-        waiting.push_back(each);
+        (node.running ? waiting : messages_aside_[each.to]).push_back(each);
       } else if (node.reaches_peers && nodes_[each.from].reaches_peers &&
                  each.message.to == node.record.id) {
         node.member->received(each.message);
@@ -344,6 +356,8 @@ class ClusterWorld {
   std::vector<Request> requests_;
   std::vector<Answer> answers_;
   std::vector<Message> messages_;
+  std::map<std::size_t, std::vector<Answer>> answers_aside_;  // by node
+  std::map<std::size_t, std::vector<Message>> messages_aside_;
   std::array<SlotHistory, kSlotCount> history_;
   std::map<std::uint32_t, std::uint64_t> epochs_;  // whose each was: start
 };
