@@ -4,4 +4,4 @@ test('site', find_program('python3'), args: [files('site_test.py'), meson.projec
 test('commands', find_program('python3'),
   args: [files('commands_test.py'), meson.project_source_root(), meson.project_build_root()],
   depends: [driftlockd, driftlock_exe, driftlock_clock_exe, driftlock_sim],
-  suite: 'docs', timeout: 1800)
+  suite: 'docs', priority: 2, timeout: 1800)

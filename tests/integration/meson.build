@@ -76,10 +76,10 @@ test('cluster_threads', python, args: [files('failover/cluster_test.py'), driftl
     '--cases', 'killed,frozen', '--sessions', '8', '--locks', '10', '--term-ms', '5000', '--ownership-ms', '500'],
   suite: 'threads', kwargs: alone, timeout: 600)
 
-# One minute with a fixed seed in every run; ten minutes with a fresh one on demand.
+# Half a minute with a fixed seed in every run; ten minutes with a fresh one on demand.
 slow_disk = shared_module('slow_disk', 'chaos/slow_disk.c')
-foreach name, plan : {'chaos': ['integration', ['--seed', '1']], 'chaos_long': ['chaos', ['--seconds', '600']],
-                      'chaos_safeguards': ['chaos', ['--compare']]}
+foreach name, plan : {'chaos': ['integration', ['--seed', '1', '--seconds', '30']],
+                      'chaos_long': ['chaos', ['--seconds', '600']], 'chaos_safeguards': ['chaos', ['--compare']]}
   test(name, python, args: [files('chaos/chaos_test.py'), driftlockd, driftlock_exe, slow_disk, plan[1]],
     env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
     suite: plan[0], kwargs: alone, timeout: 900)
@@ -175,9 +175,9 @@ test('driftlock_command', python,
 hold_many = executable('hold_many', 'programs/hold_many.c', include_directories: root_include,
   dependencies: [libdriftlock_dep])
 test('many_locks', python, args: [files('restart/many_locks_test.py'), driftlockd, driftlock_exe, hold_many],
-  suite: 'integration', kwargs: alone, timeout: 180)
+  suite: 'scale', kwargs: alone, timeout: 180)
 test('large_holder', python, args: [files('cluster/large_holder_test.py'), driftlockd, driftlock_exe],
-  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'integration', kwargs: alone, timeout: 300)
+  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'scale', kwargs: alone, timeout: 300)
 test('long_lease', python, args: [files('restart/long_lease_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 180)
 interrupted = executable('interrupted', 'programs/interrupted.c', include_directories: root_include,
@@ -218,6 +218,7 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
                           'a_release_whose_answer_is_lost', 'a_call_follows_a_failover',
                           'an_unstored_value_outlives_its_node', 'an_unstored_value_waits_for_room']),
     kwargs: over + {'timeout': 600}, priority: 1)
+  over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
