@@ -224,15 +224,16 @@ def case_reasons_outlast_a_restart(service):
     service.ask(1, "key", "revoke", "team")
     held += [service.client(term=2).lock(name, wait=30) for name in ("revoked", "unserved")]
     service.nodes[1].send_signal(signal.SIGSTOP)
-    until("the leases are over", lambda: not any(each.still_held() for each in held))
     service.etcd.send_signal(signal.SIGSTOP)
+    until("the leases are over", lambda: not any(each.still_held() for each in held))
     service.nodes[1].send_signal(signal.SIGCONT)
-    until("the node has ended them", lambda: all("ended" in each for each in history(service, 1)["holds"]))
+    until("the node has ended them", lambda: sum("ended" in each for each in history(service, 1)["holds"]) == 4)
     service.etcd.send_signal(signal.SIGCONT)
     for _ in range(2):
-        assert [(each["key"], each["state"], each.get("reason")) for each in history(service, 1)["holds"]] == [
+        holds = history(service, 1)["holds"]
+        assert [(each["key"], each["state"], each.get("reason")) for each in holds] == [
             ("overlong", "released", "longest_hold"), ("revoked", "expired", "key_revoked"),
-            ("revoked", "expired", "node_stopped_serving"), ("unserved", "expired", "node_stopped_serving")]
+            ("revoked", "expired", "node_stopped_serving"), ("unserved", "expired", "node_stopped_serving")], holds
         assert "expired (key revoked) at " in service.command(1, "history", "revoked")[1]
         service.restart()
 

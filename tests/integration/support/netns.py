@@ -181,6 +181,8 @@ class Process:
 
     def send_signal(self, number):
         self._process.send_signal(number)
+        if number == signal.SIGSTOP and self.running():  # on a busy machine, its threads go on for a while
+            os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def wait(self, timeout_s=60):
         """Waits for its end and returns the exit code (negative: the signal that ended it)."""
