@@ -32,6 +32,8 @@ FAMILIES = (("tests/unit",), ("src/node",), ("src/command",), ("tests", "tools/e
 # Left to --new-deep: the analyzer, and slow checks for what GCC's warnings find too. Assertions are never compiled out.
 DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-multiple-statement-macro",
                "bugprone-suspicious-semicolon", "bugprone-assert-side-effect")
+# --new reads a template's body only if the checked files use it. Most templates of the libraries are unused.
+QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS), "--extra-arg=-fdelayed-template-parsing"]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 SKIPPED = 77
 
@@ -56,8 +58,8 @@ def commands_of(build, top, folders):
 
 
 def flags_of(command):
-    """The compiler's arguments, without those that name the file or its target."""
-    words = shlex.split(command.partition(" -MD ")[0])
+    """The compiler's arguments, without those that name the file or its target, or that tune GCC."""
+    words = [word for word in shlex.split(command.partition(" -MD ")[0]) if not word.startswith("--param=")]
     return words[next(i for i, word in enumerate(words) if word.startswith("-")):]
 
 
@@ -110,7 +112,7 @@ def remember(passed, memory):
 def main():
     top, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:3])
     new = sys.argv[3:] in (["--new"], ["--new-deep"])
-    more = ["--checks=-" + ",-".join(DEEP_CHECKS)] if sys.argv[3:] == ["--new"] else []
+    more = QUICK if sys.argv[3:] == ["--new"] else []
     folders = list_new(top, ".cpp") if new else sys.argv[3:] or PURE
     tidy = shutil.which("clang-tidy")
     if tidy is None:
