@@ -2,8 +2,6 @@
 
 import fcntl
 import importlib
-import pathlib
-import shutil
 import socket
 import struct
 import sys
@@ -84,7 +82,8 @@ class Lab:
             service.callback(netns.run, f"ip link delete port{machine}".split())
             netns.add_address(space, "eth0", f"{address(machine)}/24")
             netns.run("ip link set eth0 up".split(), space)
-        self._start_etcd()
+        service.start_etcd_members({node: address(node) for node in NODES}, self._spaces)
+        service.etcd_url = ",".join(f"http://{address(node)}:2379" for node in NODES)
         for node in NODES:
             site = service.site(node)
             site.namespace = self._spaces[node]
@@ -92,31 +91,12 @@ class Lab:
             service.start(node, port__address=address(node), **settings)
         service.settled()
 
-    def _start_etcd(self) -> None:
-        urls = {node: f"http://{address(node)}" for node in NODES}
-        cluster = ",".join(f"e{node}={url}:2380" for node, url in urls.items())
-        for node, url in urls.items():
-            self.service.etcd = self.spawn(node, support.etcd(
-                self.service.folder / f"e{node}", f"{url}:2379", f"--name=e{node}", f"--initial-cluster={cluster}",
-                f"--listen-peer-urls={url}:2380", f"--initial-advertise-peer-urls={url}:2380").command)
-        self.service.etcd.wait_for("ready to serve client requests")
-        self.service.etcd_url = ",".join(f"{url}:2379" for url in urls.values())
-
     def start_peers(self) -> None:
         """Redis and PostgreSQL, on the first node's machine."""
         folder = self.service.folder
         self.spawn(1, ["redis-server", "--protected-mode", "no", "--save", "", "--dir", folder]).wait_for("Ready")
-        programs, data = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin")), folder / "postgresql"
-        folder.chmod(0o711)
-        data.mkdir()
-        shutil.chown(data, "postgres")
-        user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-        netns.run([*user, programs / "initdb", "-D", data, "-A", "trust", "--no-sync"])
-        (data / "pg_hba.conf").write_text("host all all samenet trust\n")
         shortest = [f"--tcp_keepalives_{name}=1" for name in ("idle", "interval", "count")]
-        server = self.spawn(1, [*user, programs / "postgres", "-D", data, "-k", data, "-h", address(1), *shortest])
-        self.service.callback(server.stop)
-        server.wait_for("ready to accept")
+        self.service.start_postgresql(address(1), *shortest, namespace=self._spaces[1])
 
     def spawn(self, machine: int, command: list[Any]) -> Any:
         return self.service.spawn(["ip", "netns", "exec", self._spaces[machine].name, *command])

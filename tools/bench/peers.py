@@ -10,7 +10,6 @@ usage: peers.py DRIFTLOCKD BENCH_PAIRS [--peers redis,memcached,etcd,zookeeper] 
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -21,6 +20,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/integration/support"))
 
+from harness import Site, etcd, key_entry  # noqa: E402
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip  # noqa: E402
 from program_uses import NEIGHBOURS, PIPELINES, USES, print_uses  # noqa: E402
 
@@ -72,12 +72,7 @@ PEERS = [
          ["memcached", "--version"], None,
          [(2, 64), (4, 64), (4, 256)]),
     Peer("etcd",
-         ["etcd", "--data-dir", "FOLDER/etcd",
-          "--listen-client-urls", f"http://127.0.0.1:{PORT}",
-          "--advertise-client-urls", f"http://127.0.0.1:{PORT}",
-          "--listen-peer-urls", "http://127.0.0.1:7001",
-          "--initial-advertise-peer-urls", "http://127.0.0.1:7001",
-          "--initial-cluster", "default=http://127.0.0.1:7001"],
+         etcd("FOLDER/etcd", f"http://127.0.0.1:{PORT}").command,
          ["etcd", "--version"], "ready to serve client requests",
          [(4, 32), (16, 32)]),
     Peer("zookeeper",
@@ -145,30 +140,15 @@ class Node:
 
     @contextlib.contextmanager
     def running(self, space, folder):
-        keys = pathlib.Path(folder) / "keys.toml"
-        keys.touch(mode=0o600)
-        keys.write_text(f'[[client]]\nid = 1\nname = "bench"\nkey = "{os.urandom(32).hex()}"\n'
-                        f"encrypt = {str(self._by_library).lower()}\n")
-        config = pathlib.Path(folder) / "driftlockd.toml"
+        site = Site(folder, space, self._program)
+        site.keys.write_text(key_entry(name="bench", encrypt=self._by_library))
         with VethPair(space, None, space, None) as veth:
             run(["ip", "link", "set", veth.left, "address", MAC], space)
             settings, client = self._port((veth.left, veth.right), folder)
-            port = "\n".join(settings)
-            config.write_text(f"""[node]
-new_service = true
-state_directory = "{folder}/state"
-[port]
-{port}
-[clock]
-trust_unsynchronized = true
-[auth]
-keys_file = "{keys}"
-[admin]
-socket = "{folder}/admin.sock"
-""")
-            with Process([self._program, "--config", config], space) as server:
+            site.configure("\n".join(["clock.trust_unsynchronized = true", "[port]", *settings]))
+            with site.daemon() as server:
                 server.wait_for("ready")
-                yield ["driftlock", "--key-file", str(keys), *client]
+                yield ["driftlock", "--key-file", str(site.keys), *client]
 
 
 def measure(bench, service, space, pressure, seconds):

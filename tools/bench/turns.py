@@ -9,7 +9,7 @@ import statistics
 from typing import Any
 
 from markdown_tables import table
-from services import PORTS, encrypt_sessions, start_peers, start_three_etcds, support, turns
+from services import PORTS, encrypt_sessions, start_peers, support, turns
 
 CALM = "acquire, 100 a second"
 IN_HEADLINE = "acquire, in a loop", "hand-over, 8 processes"  # for one node
@@ -38,7 +38,7 @@ def case_single(service: Any) -> None:
 
 def case_cluster(service: Any) -> None:
     encrypt_sessions(service)
-    start_three_etcds(service)
+    service.start_etcd_members({number: f"127.0.0.{number}" for number in (1, 2, 3)})
     service.three_nodes()
     compare("three nodes, us", ["driftlock", "etcd"], LOADS)
 

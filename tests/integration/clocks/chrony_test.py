@@ -8,8 +8,8 @@ import os
 import shutil
 import sys
 import tempfile
-import time
 
+from harness import until
 from netns import Namespace, Process, VethPair, need_namespaces, skip
 
 # Where another time daemon keeps the machine's clock, tools/install unpacks chronyd here and
@@ -37,11 +37,7 @@ def configure(chronyd, folder, role, text):
 
 def wait_until(watch, wanted, what, timeout_s=40):
     start = len(watch.output.splitlines())
-    deadline = time.monotonic() + timeout_s
-    while not wanted(watch.output.splitlines()[start:]):
-        if time.monotonic() > deadline or not watch.running():
-            raise AssertionError(f"no {what}:\n{watch.output}")
-        time.sleep(0.1)
+    until(lambda: f"{what}:\n{watch.output}", lambda: wanted(watch.output.splitlines()[start:]), timeout_s)
     return watch.output.splitlines()[start:]
 
 

@@ -15,7 +15,7 @@ import time
 from contextlib import ExitStack
 
 from harness import Site, until
-from netns import Namespace, Process, need_namespaces, run
+from netns import Namespace, Process, curl, need_namespaces, run
 
 NODES = (1, 2, 3)
 PUSHED = 3
@@ -125,9 +125,7 @@ def main():
             code = truth.stop()
             print(truth.output, flush=True)
         assert code == 0, "the truth was outside what a node published"
-        scraped = run([sys.executable, "-c", "import urllib.request as r; print(r.urlopen("
-                       f"'http://10.97.0.{PUSHED}:9478/metrics', timeout=10).read().decode())"],
-                      namespaces[PUSHED])
+        scraped = curl(f"http://10.97.0.{PUSHED}:9478/metrics", namespaces[PUSHED])
         entered = dict(re.findall(r'adjustment_entered_total\{stage="([a-z-]+)"\} (\d+)', scraped))
         assert int(entered["suspect"]) >= len(PUSHES), entered
         print("entered:", entered)

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+from harness import until
 from netns import Namespace, Process, VethPair, need_namespaces, run, skip
 
 CONFIG = """[global]
@@ -50,11 +51,7 @@ def in_sync(lines):
 
 def wait_until(watch, start, wanted, what, timeout_s=40):
     """Waits until the lines after the first `start` satisfy `wanted`."""
-    deadline = time.monotonic() + timeout_s
-    while not wanted(watch.output.splitlines()[start:]):
-        if time.monotonic() > deadline or not watch.running():
-            raise AssertionError(f"no {what}:\n{watch.output}")
-        time.sleep(0.1)
+    until(lambda: f"{what}:\n{watch.output}", lambda: wanted(watch.output.splitlines()[start:]), timeout_s)
 
 
 def check_recording(path):

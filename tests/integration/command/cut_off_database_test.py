@@ -5,8 +5,6 @@ usage: cut_off_database_test.py DRIFTLOCKD DRIFTLOCK
 """
 import concurrent.futures
 import os
-import pathlib
-import shutil
 import signal
 import sys
 import time
@@ -31,15 +29,7 @@ database.commit()
 
 
 def start_database(service):
-    programs, folder = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin")), service.folder / "postgres"
-    service.folder.chmod(0o711)
-    folder.mkdir()
-    shutil.chown(folder, "postgres")
-    user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
-    run([*user, programs / "initdb", "-D", folder, "-A", "trust", "--no-sync"], timeout_s=120)
-    server = service.spawn([*user, programs / "postgres", "-D", folder, "-k", folder, "-h", "127.0.0.1", "-F"])
-    service.callback(lambda: (server.send_signal(signal.SIGINT), server.wait()))
-    server.wait_for("ready to accept connections")
+    service.start_postgresql()
     database = psycopg2.connect(DSN, options="-c lock_timeout=30s")
     database.autocommit = True
     return database.cursor()

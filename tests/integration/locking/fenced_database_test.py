@@ -4,10 +4,8 @@ money, and a holder that slept past its lease cannot write what it had worked ou
 usage: fenced_database_test.py DRIFTLOCKD DRIFTLOCK
 """
 
-import contextlib
 import os
 import pathlib
-import pwd
 import signal
 import subprocess
 import sys
@@ -16,7 +14,7 @@ import tempfile
 PYTHON = pathlib.Path(__file__).resolve().parents[3] / "tools" / "python"
 sys.path[:0] = [str(PYTHON), str(PYTHON / "examples")]
 
-from harness import Site  # noqa: E402
+from harness import Site, postgresql  # noqa: E402
 from netns import skip  # noqa: E402
 
 EXAMPLE = str(PYTHON / "examples" / "fenced_account.py")
@@ -38,41 +36,6 @@ with driftlock.Client(server, key_file=keys, term=1.0) as client:
     except driftlock.LockLost:
         print("written without the lock")
 """
-
-
-def binaries():
-    folders = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"))
-    if not folders:
-        skip("PostgreSQL's server is not installed (postgresql)")
-    return folders[-1].parent
-
-
-def as_postgres():
-    """PostgreSQL refuses to run as root."""
-    if os.geteuid() != 0:
-        return {}
-    user = pwd.getpwnam("postgres")
-    return {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
-
-
-@contextlib.contextmanager
-def database(directory):
-    """A server of its own on a socket in `directory`; the DSN."""
-    programs, user = binaries(), as_postgres()
-    folder = pathlib.Path(tempfile.mkdtemp(dir=directory))
-    if user:
-        os.chown(folder, user["user"], user["group"])
-    common = {"cwd": folder, "check": True, "stdout": subprocess.DEVNULL, **user}
-    subprocess.run([programs / "initdb", "-D", folder / "data", "-A", "trust", "-U", "postgres",
-                    "--no-sync"], timeout=120, **common)
-    options = f"-k {folder} -c listen_addresses='' -c fsync=off"
-    subprocess.run([programs / "pg_ctl", "-D", folder / "data", "-w", "-o", options,
-                    "-l", folder / "log", "start"], timeout=120, **common)
-    try:
-        yield f"host={folder} user=postgres dbname=postgres"
-    finally:
-        subprocess.run([programs / "pg_ctl", "-D", folder / "data", "-m", "immediate", "stop"],
-                       timeout=60, **common)
 
 
 def example(*arguments):
@@ -116,10 +79,10 @@ def main():
     if not _has_driver():
         skip("python3-psycopg2 is not installed")
     with tempfile.TemporaryDirectory() as directory:
-        os.chmod(directory, 0o755)
         bench = Site.on_loopback(directory)
         server, keys = (bench.environment[name] for name in ("DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE"))
-        with database(directory) as dsn, bench.daemon() as node:
+        with postgresql("") as sockets, bench.daemon() as node:
+            dsn = f"host={sockets} user=postgres dbname=postgres"
             node.wait_for("ready:")
             run_example(server, keys, dsn, "create", "7", str(START))
             check_sleeper(server, keys, dsn, check_together(server, keys, dsn))

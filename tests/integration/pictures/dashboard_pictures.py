@@ -18,7 +18,7 @@ import time
 import urllib.parse
 
 from cluster_world import CLIENT_NET, NODES, Cluster, address, argument_parser, need_etcd
-from netns import Process, need_namespaces
+from netns import Process, curl, need_namespaces
 from harness import until
 from webdriver import Browser, need_chromium
 
@@ -59,10 +59,7 @@ class Prometheus(Process):
 
     def ask(self, question, **parameters):
         url = f"http://{PROMETHEUS}/api/v1/{question}?{urllib.parse.urlencode(parameters)}"
-        program = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=30).read().decode())"
-        with Process([sys.executable, "-c", program, url], self._cluster.hub) as asked:
-            assert asked.wait() == 0, asked.output
-            return json.loads(asked.output)["data"]["result"]
+        return json.loads(curl(url, self._cluster.hub))["data"]["result"]
 
 
 def label(target, metric):

@@ -2,12 +2,11 @@
 
 import json
 import pathlib
-import re
 import shutil
 import signal
 import sys
 
-from netns import Namespace, Process, VethPair, run, skip
+from netns import Namespace, Process, VethPair, run
 from harness import fetch, metric, run_case, until
 
 
@@ -49,12 +48,7 @@ def on_own_interface(site, probed):
         site.server = "10.99.2.1:4780"
         for number, code in [(signal.SIGKILL, -signal.SIGKILL), (signal.SIGTERM, 0)]:
             with site.daemon() as daemon:
-                try:
-                    daemon.wait_for("^driftlockd ready: address=10.99.2.1:4780")
-                except AssertionError:
-                    if re.search("not supported|Operation not", daemon.output):
-                        skip(f"no AF_XDP here: {daemon.output}")
-                    raise
+                daemon.wait_for_device("^driftlockd ready: address=10.99.2.1:4780", "af_xdp")
                 ended, said = site.run_client("run", "key", "--wait", "30s", "--", "true",
                                               namespace=user)
                 assert ended == 0, (said, daemon.output)

@@ -8,12 +8,11 @@ All of it in network namespaces of the test's own.
 """
 
 import json
-import re
 import shutil
 import sys
 import tempfile
 
-from netns import Namespace, Process, VethPair, need_namespaces, run, skip
+from netns import Namespace, Process, VethPair, need_namespaces, run
 from harness import Site, fetch, metric, until
 
 TWO = "[clock]\nsource = \"simulated\"\n[port]\nlcores = 2\n"
@@ -121,12 +120,7 @@ def on_own_interface(site, driver):
     with Namespace("user") as user, VethPair(site.namespace, None, user, "10.99.2.2/24", queues=2) as veth:
         configure_device(site, f"{driver},iface={veth.left}")
         with site.daemon() as daemon:
-            try:
-                daemon.wait_for("^driftlockd ready: address=10.99.2.1:4780")
-            except AssertionError:
-                if re.search("not supported|Operation not", daemon.output):
-                    skip(f"no {driver} here: {daemon.output}")
-                raise
+            daemon.wait_for_device("^driftlockd ready: address=10.99.2.1:4780", driver)
             hops = storm_over_device(site, user)
             assert sum(hops) > 0, hops
             assert daemon.stop() == 0, daemon.output

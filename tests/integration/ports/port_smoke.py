@@ -9,7 +9,7 @@ import os
 import re
 import sys
 
-from netns import Namespace, Process, VethPair, need_namespaces, run, skip
+from netns import Namespace, Process, VethPair, need_namespaces, run
 
 NODE = "10.99.1.1"
 USER = "10.99.1.2"
@@ -50,12 +50,7 @@ def main():
     with Namespace("node") as node, Namespace("user") as user, VethPair(
             node, None if owns_interface else f"{NODE}/24", user, f"{USER}/24") as veth:
         with Process(echo_command(program, kind, veth.left), node) as echo:
-            try:
-                echo.wait_for("^ready")
-            except AssertionError:
-                if "af_xdp" in kind and re.search("not supported|Operation not", echo.output):
-                    skip(f"no AF_XDP here: {echo.output}")
-                raise
+            echo.wait_for_device("^ready", kind)
             if owns_interface:
                 print(run(["ping", "-c", "3", "-i", "0.2", "-W", "2", "-s", "999", NODE], user))
             # Odd bytes and full frames, through the kernel's own checks on the other side.

@@ -8,8 +8,8 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Site, until
-from netns import Namespace, Process, VethPair, need_namespaces, run
+from harness import Site, metric, until
+from netns import Namespace, Process, VethPair, curl, need_namespaces, run
 
 KEYS = "".join(f"""
 [[client]]
@@ -19,15 +19,6 @@ key = "{number:02d}0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1
 """ for number in (1, 2))
 SERVER = "10.99.3.1:4780"
 METRICS = "http://127.0.0.1:9478/metrics"
-
-
-def fetch(namespace):
-    program = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=10).read().decode())"
-    return run([sys.executable, "-c", program, METRICS], namespace)
-
-
-def metric(text, name):
-    return sum(float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if line.startswith(name))
 
 
 def lines_of(process):
@@ -63,7 +54,7 @@ def check_host(driftlock_exe, folder, node, host, interface):
                     "reports"]["taken"] >= 3, 60)
                 # The predictor's next look at the profiles, not its last one, has it.
                 until("its profile knows its path",
-                      lambda: metric(fetch(node), "driftlock_profiles_with_path") >= 1)
+                      lambda: metric(curl(METRICS, node), "driftlock_profiles_with_path") >= 1)
             seen = [client for line in lines_of(probe) for client in line["clients"]]
             assert all(client["node"] == SERVER and client["clock"] == "monotonic"
                        for client in seen), seen
@@ -72,7 +63,7 @@ def check_host(driftlock_exe, folder, node, host, interface):
             assert probe.stop() == 0, probe.output
         assert "clsact" not in run(["tc", "qdisc", "show", "dev", interface], host)
         assert "xdp" not in run(["ip", "link", "show", interface], host)
-    taken = metric(fetch(node), 'driftlock_operations_total{operation="probe_report",result="ok"')
+    taken = metric(curl(METRICS, node), 'driftlock_operations_total{operation="probe_report",result="ok"')
     assert taken >= reported, (taken, reported)
 
 

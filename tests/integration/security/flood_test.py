@@ -16,7 +16,7 @@ import statistics
 import sys
 import tempfile
 
-from netns import Namespace, Process, VethPair, need_namespaces, run, skip
+from netns import Namespace, Process, VethPair, need_namespaces, run
 from harness import Site, fetch, until
 
 NODE = "10.99.4.1"
@@ -136,12 +136,7 @@ def main():
         site = Site(directory, network.node, driftlockd, driftlock)
         configure(site, kind, network.node_interface)
         server = stack.enter_context(site.daemon())
-        try:
-            server.wait_for("^driftlockd ready")
-        except AssertionError:
-            if kind == "af_xdp" and re.search("not supported|Operation not", server.output):
-                skip(f"no AF_XDP here: {server.output}")
-            raise
+        server.wait_for_device("^driftlockd ready", kind)
         site.namespace = network.user  # its clients; the admin socket is a file
         holder_process = stack.enter_context(site.client("lock", "kept"))
         holder_process.wait_for("held|token")

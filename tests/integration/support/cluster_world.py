@@ -8,7 +8,7 @@ import shutil
 import signal
 import time
 
-from harness import Site, etcd, until
+from harness import Site, etcd_member, until
 from netns import Namespace, Talker, VethPair, add_address, need_namespaces, run, skip
 
 NODES = 3
@@ -72,15 +72,8 @@ class Cluster:
         self.hub.__exit__()
 
     def start_etcd(self, member):
-        own = address(ETCD_NET, 100 + member)
-        others = ",".join(f"e{i}=http://{address(ETCD_NET, 100 + i)}:2380" for i in (1, 2, 3))
-        fresh = not os.path.exists(f"{self.folder}/e{member}")
-        self.etcd[member] = etcd(
-            f"{self.folder}/e{member}", f"http://{own}:2379", "--name", f"e{member}",
-            "--listen-peer-urls", f"http://{own}:2380", "--initial-advertise-peer-urls", f"http://{own}:2380",
-            "--initial-cluster", others, "--initial-cluster-state", "new" if fresh else "existing",
-            namespace=self.hub)
-        self.etcd[member].__enter__()
+        hosts = {i: address(ETCD_NET, 100 + i) for i in (1, 2, 3)}
+        self.etcd[member] = etcd_member(self.folder, hosts, member, self.hub).__enter__()
 
     def endpoints(self):
         return ",".join(f"http://{address(ETCD_NET, 100 + i)}:2379" for i in (1, 2, 3))

@@ -1,9 +1,11 @@
 """The harness of the integration tests: `Site` is one node's folder, configuration and programs, `etcd` a member of
 etcd, and `until` the way to wait. network_site.py, service.py and cluster_world.py arrange Sites in networks."""
 
+import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -11,7 +13,7 @@ import sys
 import tempfile
 import time
 
-from netns import Namespace, Process, Talker, free_port, need_namespaces, run
+from netns import Namespace, Process, Talker, curl, free_port, need_namespaces, run, skip
 
 KEY = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 
@@ -139,9 +141,35 @@ def etcd(data, url, *options, namespace=None):
                    namespace)
 
 
+def etcd_member(folder, hosts, number, namespace=None):
+    """`hosts` has the address of each member by its number. A member that finds its data rejoins."""
+    url, members = f"http://{hosts[number]}", ",".join(f"e{each}=http://{host}:2380" for each, host in hosts.items())
+    return etcd(f"{folder}/e{number}", f"{url}:2379", f"--name=e{number}", f"--initial-cluster={members}",
+                f"--listen-peer-urls={url}:2380", f"--initial-advertise-peer-urls={url}:2380", namespace=namespace)
+
+
+@contextlib.contextmanager
+def postgresql(address, *options, namespace=None):
+    """A new server that trusts its clients. Yields the folder of its UNIX socket; `address` may be empty."""
+    initdb = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+    if not initdb:
+        skip("PostgreSQL's server is not installed (postgresql)")
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as data:
+        user = []
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root
+            shutil.chown(data, "postgres")
+            user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+        run([*user, initdb, "-D", data, "-A", "trust", "-U", "postgres", "--no-sync"], timeout_s=120)
+        pathlib.Path(data, "pg_hba.conf").write_text("local all all trust\nhost all all samenet trust\n")
+        with Process([*user, initdb.with_name("postgres"), "-D", data, "-k", data, "-h", address, *options],
+                     namespace) as server:
+            server.wait_for("ready to accept connections")
+            yield data
+            server.send_signal(signal.SIGINT)  # after SIGTERM it would wait for its clients
+
+
 def fetch(site, url):
-    program = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=10).read().decode())"
-    return run([sys.executable, "-c", program, url], site.namespace)
+    return curl(url, site.namespace, "--max-time", "10")
 
 
 def until(what, check, timeout_s=60):

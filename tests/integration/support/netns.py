@@ -57,6 +57,11 @@ def run(command, namespace=None, timeout_s=60, check=True):
     return ended.stdout + ended.stderr
 
 
+def curl(url, namespace, *options):
+    """The body of a successful answer."""
+    return run(["curl", "-sS", "--globoff", "--noproxy", "*", "--fail-with-body", *options, url], namespace, 180)
+
+
 def add_address(namespace, interface, address):
     """With its prefix length. One of IPv6 may be in brackets, and can be used at once."""
     bare = address.replace("[", "").replace("]", "")
@@ -172,6 +177,15 @@ class Process:
                 if not self._changed.wait(deadline - time.monotonic()):
                     raise AssertionError(
                         self._story(f"did not print {pattern!r} in {timeout_s} s"))
+
+    def wait_for_device(self, pattern, device):
+        """As wait_for, but skips the test if the kernel does not support DPDK's `device`."""
+        try:
+            self.wait_for(pattern)
+        except AssertionError:
+            if "af_" in device and re.search("not supported|Operation not", self.output):
+                skip(f"no {device} here: {self.output}")
+            raise
 
     def _story(self, what):
         return f"{' '.join(self.command)} {what}:\n{''.join(self._lines)}"

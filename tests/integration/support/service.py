@@ -11,7 +11,7 @@ import tempfile
 
 from cluster_world import need_etcd
 from netns import Process, run
-from harness import Site, etcd, key_entry, until
+from harness import Site, etcd, etcd_member, key_entry, postgresql, until
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools/python"))
 import driftlock  # noqa: E402
@@ -61,6 +61,14 @@ class Service(contextlib.ExitStack):
     def start_etcd(self, *options, data="etcd", url=None):
         self.etcd = self.own(etcd(self.folder / data, url or self.etcd_url, *options))
         self.etcd.wait_for("ready to serve client requests")
+
+    def start_etcd_members(self, hosts, namespaces=None):
+        for number in hosts:
+            self.etcd = self.own(etcd_member(self.folder, hosts, number, namespaces and namespaces[number]))
+        self.etcd.wait_for("ready to serve client requests")
+
+    def start_postgresql(self, address="127.0.0.1", *options, namespace=None):
+        self.enter_context(postgresql(address, *options, namespace=namespace))
 
     def etcdctl(self, *words):
         return run(["etcdctl", "--endpoints", self.etcd_url, *self.credentials, *words])

@@ -1,6 +1,5 @@
-"""A small WebDriver client (W3C WebDriver, JSON over HTTP) for Debian's chromedriver and Chromium, in
-the standard library only. Both run in the namespace that is given, so that nothing they ask for
-leaves it.
+"""A small WebDriver client (W3C WebDriver, JSON over HTTP) for Debian's chromedriver and Chromium.
+Both run in the namespace that is given, so that nothing they ask for leaves it.
 """
 
 import base64
@@ -12,7 +11,7 @@ import signal
 import subprocess
 import tempfile
 
-from netns import run, skip
+from netns import curl, skip
 
 CHROMIUM = "/usr/bin/chromium"
 CHROMEDRIVER = "/usr/bin/chromedriver"
@@ -50,12 +49,12 @@ class Browser:
             raise
 
     def _begin(self):
+        curl(f"http://127.0.0.1:{PORT}/status", self._namespace, "--retry-connrefused", "--retry", "5")
         options = {"binary": CHROMIUM, "args": [*FLAGS, f"--user-data-dir={self._folder}"]}
         self._session = self._ask("POST", "/session", {
             "capabilities": {"alwaysMatch": {"browserName": "chrome",
                                              "goog:chromeOptions": options,
-                                             "goog:loggingPrefs": {"browser": "ALL"}}}},
-            attempts=100)["sessionId"]
+                                             "goog:loggingPrefs": {"browser": "ALL"}}}})["sessionId"]
         return self
 
     def __exit__(self, *_):
@@ -67,24 +66,9 @@ class Browser:
             self._driver.wait()
             shutil.rmtree(self._folder, ignore_errors=True)
 
-    def _ask(self, method, path, body=None, attempts=1):
-        # urllib would look in this namespace: the question is asked in the other.
-        program = ("import sys, time, urllib.error, urllib.request as r\n"
-                   "method, url, body, attempts = sys.argv[1:5]\n"
-                   "for turn in range(int(attempts)):\n"
-                   "  try:\n"
-                   "    question = r.Request(url, body.encode() or None, method=method,\n"
-                   "                         headers={'Content-Type': 'application/json'})\n"
-                   "    print(r.urlopen(question, timeout=120).read().decode())\n"
-                   "    break\n"
-                   "  except urllib.error.HTTPError as trouble: sys.exit(trouble.read().decode())\n"
-                   "  except OSError as trouble:\n"
-                   "    if turn + 1 == int(attempts): sys.exit(str(trouble))\n"
-                   "    time.sleep(0.2)\n")
-        answer = run(["python3", "-c", program, method, f"http://127.0.0.1:{PORT}{path}",
-                      json.dumps(body) if body is not None else "", str(attempts)],
-                     self._namespace, timeout_s=180)
-        return json.loads(answer)["value"]
+    def _ask(self, method, path, body=None):
+        content = [] if body is None else ["-H", "Content-Type: application/json", "-d", json.dumps(body)]
+        return json.loads(curl(f"http://127.0.0.1:{PORT}{path}", self._namespace, "-X", method, *content))["value"]
 
     def open(self, url):
         self._ask("POST", f"/session/{self._session}/url", {"url": url})
