@@ -6,6 +6,7 @@ client_environment = {
   'PKG_CONFIG_PATH': meson.project_build_root() / 'meson-uninstalled',
   'LD_LIBRARY_PATH': meson.project_build_root() / 'hw',
   'PROGRAM': test_api.full_path(),
+  'SCALE_C': scale_c.full_path(),
 }
 foreach client, script : {'cpp': 'api_test.py', 'tooz': 'tooz_test.py'}
   test('client_' + client, python, args: [files(script), driftlockd, driftlock_exe], depends: test_api,
@@ -45,7 +46,6 @@ endforeach
 test('java_virtual_threads', python, args: runtimes_test + ['virtual_threads'], suite: 'runtimes', kwargs: runtime,
   is_parallel: false)
 test('node_and_java', python, args: files('lint_runtimes.py'), suite: 'lint', timeout: 300)
-scale_c = executable('scale_c', 'scale/scale.c', dependencies: libdriftlock_dep)
 scale = [files('scale_test.py'), driftlockd, driftlock_exe]
 test('many_waits', python, args: scale + ['waits'], depends: scale_c, env: client_environment + {'WAITS': '100'},
   kwargs: long_test, timeout: 300)

@@ -1,6 +1,6 @@
 """One client with very many locks or waits, in each state machine that is shipped, under the default lease.
 
-usage: WORK=DIR [WAITS=N] [CLIENTS="c go python"] scale_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+usage: WORK=DIR SCALE_C=PROGRAM [WAITS=N] [CLIENTS="c go python"] scale_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 
 The programs in scale/ take `hold COUNT` or `wait COUNT`. The first takes the locks, and answers each line of input with
 `held N`. The second waits COUNT times for one lock, takes a free one after a line of input, and ends with `in order N`.
@@ -26,11 +26,10 @@ TERM_S = 5
 
 
 def start(service, client, *arguments):
-    command = [WORK / f"scale_{client}"]
+    command = {"c": [os.environ["SCALE_C"]], "go": [WORK / "scale_go"],
+               "python": [sys.executable, TOP / "tests/clients/scale/scale.py"]}[client]
     if client == "go":
         go(WORK, "build", "-o", *command, TOP / "tests/clients/scale/scale.go")
-    elif client == "python":
-        command = [sys.executable, TOP / "tests/clients/scale/scale.py"]
     return Talker([*command, *arguments], None, {
         "DRIFTLOCK_SERVER": "127.0.0.1:4780", "DRIFTLOCK_KEY_FILE": str(service.folder / "client"),
         "DRIFTLOCK_LIBRARY": "none", "PYTHONPATH": str(TOP / "tools/python")})
@@ -73,7 +72,7 @@ def hold_over(service, client, what, fault):
         time.sleep(TERM_S)
         load, held = (processor_seconds(program) - before_s) / TERM_S, ask(program)
         print(f"{client}: {held} of {LOCKS[client]} locks held after {what}; idle at {load:.1%} of a processor")
-        assert held == LOCKS[client]
+        assert held == LOCKS[client] == sum(service.ask(number, "status")["locks"] for number in service.nodes)
 
 
 def case_restart(service):
@@ -81,6 +80,18 @@ def case_restart(service):
     service.start()
     for client in CLIENTS:
         hold_over(service, client, "a restart", lambda: (service.kill(), service.start()))
+
+
+def case_long_absence(service):
+    service.start(lease__term_default_ms=30_000)
+    for client in CLIENTS:
+        with start(service, client, "hold", 2000) as program:
+            assert ask(program) == 2000
+            service.kill()
+            time.sleep(10)  # until the horizon on disk no longer covers a whole term from now
+            service.start()
+            until("all are reclaimed", lambda: service.ask(1, "status")["locks"] == 2000)
+            assert ask(program) == 2000
 
 
 def case_failover(service):

@@ -17,12 +17,11 @@ test('idle_bond', executable('idle_bond', 'programs/idle_bond.cpp', override_opt
     dependencies: [hw_rings_dep, dpdk_dep]),
   suite: 'integration', timeout: 120)
 
-relay = executable('relay', 'programs/relay.cpp')
 lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
 foreach name, plan : {'socket': ['variants', 'socket', '20000'], 'af_xdp': ['variants', 'af_xdp', '20000'],
                       'short': ['integration', 'af_xdp', '5000']}
   test('lossy_network_' + name, python,
-    args: [files('locking/lossy_network.py'), driftlockd, relay, lock_storm, driftlock_check, plan[1], plan[2]],
+    args: [files('locking/lossy_network.py'), driftlockd, lock_storm, driftlock_check, plan[1], plan[2]],
     suite: plan[0], kwargs: alone, timeout: 600)
 endforeach
 
@@ -35,9 +34,7 @@ endforeach
 
 probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
   override_options: wiring, dependencies: [bpf_dep])
-probe_client = executable('probe_client', 'programs/probe_client.cpp',
-  override_options: wiring, dependencies: [datapath_dep])
-test('probe', python, args: [files('prediction/probe_test.py'), probe_watch, probe_client],
+test('probe', python, args: [files('prediction/probe_test.py'), probe_watch],
   suite: 'integration', kwargs: alone, timeout: 120)
 
 test('probe_report', python,
@@ -172,12 +169,6 @@ test('leader', python,
 test('driftlock_command', python,
   args: [files('command/driftlock_command.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 180)
-hold_many = executable('hold_many', 'programs/hold_many.c', include_directories: root_include,
-  dependencies: [libdriftlock_dep])
-test('many_locks', python, args: [files('restart/many_locks_test.py'), driftlockd, driftlock_exe, hold_many],
-  suite: 'scale', kwargs: alone, timeout: 180)
-test('large_holder', python, args: [files('cluster/large_holder_test.py'), driftlockd, driftlock_exe],
-  env: {'HOLD_MANY': hold_many.full_path()}, depends: hold_many, suite: 'scale', kwargs: alone, timeout: 300)
 test('long_lease', python, args: [files('restart/long_lease_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 180)
 interrupted = executable('interrupted', 'programs/interrupted.c', include_directories: root_include,
@@ -186,14 +177,14 @@ test('interrupted', python, args: [files('libraries/interrupted_test.py'), drift
   suite: 'integration', timeout: 60)
 thread_turns = executable('thread_turns', 'programs/thread_turns.c', include_directories: root_include,
   dependencies: [libdriftlock_dep, threads_dep])
-test('one_lock', python, args: [files('locking/one_lock_test.py'), driftlockd, driftlock_exe, relay, thread_turns],
+test('one_lock', python, args: [files('locking/one_lock_test.py'), driftlockd, driftlock_exe, thread_turns],
   suite: ['integration', 'threads'], timeout: 300)
 blocking_calls = executable('blocking_calls', 'programs/blocking_calls.cpp', include_directories: root_include,
   override_options: ['optimization=0'],
   cpp_args: get_option('b_sanitize') == 'none' ? ['-DCOUNTS_ALLOCATIONS'] : [],  # a sanitizer has its own malloc
   dependencies: [hw_client_dep, hw_dep, gtest_dep, gtest_main_dep])
 test('blocking_calls', python,
-  args: [files('libraries/blocking_calls_test.py'), driftlockd, driftlock_exe, relay, blocking_calls],
+  args: [files('libraries/blocking_calls_test.py'), driftlockd, driftlock_exe, blocking_calls],
   suite: ['integration', 'threads'], priority: 1, timeout: 400)
 old_guard = executable('guard_of_0_2', 'programs/guard_of_0_2.cpp', override_options: wiring, dependencies: hw_client_dep)
 test('examples', python,
@@ -204,7 +195,7 @@ test('examples', python,
 foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
   over = {'env': {'DRIFTLOCK_LIBRARY': library}, 'depends': libdriftlock, 'suite': 'integration', 'timeout': 300}
   test('python_client' + suffix, python,
-    args: [files('libraries/python_client_test.py'), driftlockd, driftlock_exe, relay,
+    args: [files('libraries/python_client_test.py'), driftlockd, driftlock_exe,
            meson.project_source_root() / 'docs/protocol-vectors.json'],
     kwargs: over, priority: 1)
   test('few_slots' + suffix, python, args: [files('libraries/few_slots_test.py'), driftlockd, driftlock_exe],
@@ -270,14 +261,15 @@ test('python_cluster_ipv6', python,
 
 # A whole service on a loopback of its own.
 slow_log = shared_module('slow_log', 'programs/slow_log.c')
+scale_c = executable('scale_c', '../clients/scale/scale.c', dependencies: libdriftlock_dep)
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'cut_off': 'command',
                         'absences': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
                         'left_holds': 'restart', 'grandmasters': 'clocks', 'set_clocks': 'clocks',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    env: {'STORM': cluster_storm.full_path(), 'HOLD_MANY': hold_many.full_path(), 'SLOW_LOG': slow_log.full_path()},
-    depends: [cluster_storm, hold_many, slow_log], kwargs: long_test, timeout: 600)
+    env: {'STORM': cluster_storm.full_path(), 'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
+    depends: [cluster_storm, scale_c, slow_log], kwargs: long_test, timeout: 600)
 endforeach
 
 foreach name : ['paths', 'shared_disk']

@@ -240,7 +240,8 @@ def case_reasons_outlast_a_restart(service):
 
 def case_more_ends_at_once_than_can_be_recorded(service):
     service.start(limits__locks_max=30_000, port__idle_after_us=200_000)
-    many = [os.environ["HOLD_MANY"], "127.0.0.1:4780", service.folder / "client", 20_000, "default-term"]
+    many = ["env", "DRIFTLOCK_SERVER=127.0.0.1", f"DRIFTLOCK_KEY_FILE={service.folder}/client",
+            os.environ["SCALE_C"], "hold", 20_000, "c"]
     assert service.spawn(many).wait(120) == 0
     until("its session is closed", lambda: service.ask(1, "status")["locks"] == 0)
     answer = history(service, 1, "--search", "c/2")

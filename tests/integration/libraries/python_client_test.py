@@ -2,7 +2,7 @@
 for, converted and released, also through a relay that loses packets; a stopped holder knows that it lost, and a
 lock outlives its node's restart.
 
-usage: python_client_test.py DRIFTLOCKD DRIFTLOCK RELAY PROTOCOL_VECTORS
+usage: python_client_test.py DRIFTLOCKD DRIFTLOCK PROTOCOL_VECTORS
 """
 
 import json
@@ -19,9 +19,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "
 import driftlock  # noqa: E402
 from driftlock import highway, names, slots, wire  # noqa: E402
 from harness import Site  # noqa: E402
-from netns import Process, free_port  # noqa: E402
+from relay import relay  # noqa: E402
 
-RELAY, VECTORS = sys.argv[3:5]
+VECTORS = sys.argv[3]
 PACKAGE = str(pathlib.Path(driftlock.__file__).resolve().parents[1])
 WORKERS, TURNS = 4, 40
 
@@ -227,10 +227,8 @@ def main():
             check_one_node(server, keys, bench)
             check_bad_keys(server, directory)
             count_together(server, keys, directory)
-            port = free_port()
-            with Process([RELAY, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1", "10", "10",
-                          "10"]):
-                count_together(f"127.0.0.1:{port}", keys, directory)
+            with relay(server, (10, 10, 10)) as lossy:
+                count_together(lossy.server, keys, directory)
             check_stopped_holder(server, keys)
             check_restart(server, keys, bench, node)
     print("ok")

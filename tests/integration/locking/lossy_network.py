@@ -4,21 +4,22 @@ than the node and a relay between them that drops, duplicates and reorders 1% ea
 lock is held twice, every operation is answered, nothing is left behind, and what the clients were told
 is linearizable.
 
-usage: lossy_network.py DRIFTLOCKD RELAY LOCK_STORM DRIFTLOCK_CHECK (af_xdp | af_packet | socket) [PAIRS [SEED]]
+usage: lossy_network.py DRIFTLOCKD LOCK_STORM DRIFTLOCK_CHECK (af_xdp | af_packet | socket) [PAIRS [SEED]]
 """
 
+import json
 import pathlib
 import re
 import sys
 import tempfile
 
 from harness import Site, until
-from netns import Namespace, Process, VethPair, need_namespaces, run, skip
+from netns import Namespace, VethPair, curl, need_namespaces, run
+from relay import HARMS, relay
 
 NODE = "10.99.2.1"
 USER = "10.99.2.2"
 UDP_PORT = 4780
-RELAY_PORT = 4781
 METRICS = "127.0.0.1:9478"
 SESSIONS = 50
 KEYS = 1000
@@ -36,9 +37,7 @@ def site_of(directory, namespace, kind, interface, driftlockd):
 
 
 def fetch_metrics(namespace):
-    program = ("import sys, urllib.request as r;"
-               "print(r.urlopen(sys.argv[1], timeout=10).read().decode())")
-    return run([sys.executable, "-c", program, f"http://{METRICS}/metrics"], namespace)
+    return curl(f"http://{METRICS}/metrics", namespace)
 
 
 def value_of(metrics, name):
@@ -54,35 +53,24 @@ def wait_until_empty(namespace):
 
 def check_relay(output):
     """The network was as bad as it was meant to be."""
-    for direction in ("to_node", "to_client"):
-        counts = re.search(
-            rf"{direction} received (\d+) dropped (\d+) duplicated (\d+) reordered (\d+)", output)
-        received, *harmed = map(int, counts.groups())
-        for count in harmed:
-            assert 0.008 <= count / received <= 0.012, (direction, received, harmed)
+    for counts in json.loads(output.splitlines()[-1]):
+        assert all(0.008 <= counts[harm] / sum(counts.values()) <= 0.012 for harm in HARMS), counts
 
 
 def main():
-    driftlockd, relay, lock_storm, check, kind = sys.argv[1:6]
-    pairs = sys.argv[6] if len(sys.argv) > 6 else "100000"
-    seed = sys.argv[7] if len(sys.argv) > 7 else "20261124"
+    driftlockd, lock_storm, check, kind = sys.argv[1:5]
+    pairs = sys.argv[5] if len(sys.argv) > 5 else "100000"
+    seed = sys.argv[6] if len(sys.argv) > 6 else "20261124"
     need_namespaces()
     with tempfile.TemporaryDirectory() as directory, Namespace("node") as node, \
             Namespace("user") as user, VethPair(
                 node, f"{NODE}/24" if kind == "socket" else None, user, f"{USER}/24") as veth:
         site = site_of(directory, node, kind, veth.left, driftlockd)
         with site.daemon() as server:
-            try:
-                server.wait_for("ready")
-            except AssertionError:
-                if kind == "af_xdp" and re.search("not supported|Operation not", server.output):
-                    skip(f"no AF_XDP here: {server.output}")
-                raise
-            relay_command = [relay, USER, RELAY_PORT, NODE, UDP_PORT, seed] + [PER_CENT] * 3
-            with Process(relay_command, user) as middle:
-                middle.wait_for("^ready")
+            server.wait_for_device("ready", kind)
+            with relay(f"{NODE}:{UDP_PORT}", [PER_CENT] * 3, seed, user) as middle:
                 history = str(pathlib.Path(directory) / "history.jsonl")
-                print(run([lock_storm, f"{USER}:{RELAY_PORT}", str(site.keys), str(SESSIONS), pairs,
+                print(run([lock_storm, middle.server, str(site.keys), str(SESSIONS), pairs,
                            str(KEYS), seed, history], user, timeout_s=400), flush=True)
                 print(run([check, history]).replace(history, "history"), flush=True)
                 metrics = wait_until_empty(node)

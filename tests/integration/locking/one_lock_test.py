@@ -1,7 +1,7 @@
 """One lock excludes whoever asks: four threads of one client, four asyncio tasks of another, four processes, threads of
 the C library, and the command, all under loss. Each adds one to a number in a file without any care.
 
-usage: one_lock_test.py DRIFTLOCKD DRIFTLOCK RELAY THREAD_TURNS [TURNS]
+usage: one_lock_test.py DRIFTLOCKD DRIFTLOCK THREAD_TURNS [TURNS]
 """
 
 import asyncio
@@ -18,13 +18,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools" / "
 
 import driftlock  # noqa: E402
 from harness import Site  # noqa: E402
-from netns import Process, free_port  # noqa: E402
+from relay import relay  # noqa: E402
 
-RELAY, THREAD_TURNS = sys.argv[3:5]
-TURNS = int(sys.argv[5]) if len(sys.argv) > 5 else 25
+THREAD_TURNS = sys.argv[3]
+TURNS = int(sys.argv[4]) if len(sys.argv) > 4 else 25
 EACH = 4
 CLOCK_SLACK_US = 200  # between two readings the estimate of the time may be corrected
-LOSS_PERCENT = DOUBLED_PERCENT = LATE_PERCENT = "5"
 
 COMMAND = sys.argv[2]
 
@@ -80,21 +79,19 @@ def check_order(log):
 
 
 def start(*arguments):
-    return subprocess.Popen([sys.executable, __file__, *sys.argv[1:5], str(TURNS), *arguments])
+    return subprocess.Popen([sys.executable, __file__, *sys.argv[1:4], str(TURNS), *arguments])
 
 
 def main():
     with tempfile.TemporaryDirectory() as directory:
         bench = Site.on_loopback(directory)
-        port = free_port()
-        server, keys = f"127.0.0.1:{port}", bench.environment["DRIFTLOCK_KEY_FILE"]
-        os.environ.update(bench.environment, DRIFTLOCK_SERVER=server)
         with open(bench.config, "a", encoding="utf-8") as settings:
             settings.write("[log]\ngrants = true\n")
         path = os.path.join(directory, "number")
         pathlib.Path(path).write_text("0\n")
-        with bench.daemon() as node, Process([RELAY, "127.0.0.1", str(port), "127.0.0.1", str(bench.port), "1",
-                                             LOSS_PERCENT, DOUBLED_PERCENT, LATE_PERCENT]):
+        with bench.daemon() as node, relay(bench.server, (5, 5, 5)) as lossy:
+            server, keys = lossy.server, str(bench.keys)
+            os.environ.update(bench.environment, DRIFTLOCK_SERVER=server)
             node.wait_for("ready:")
             programs = [start(kind, server, keys, path) for kind in ("threads", "tasks")]
             programs += [start("command", server, keys, path)]
@@ -112,9 +109,9 @@ def main():
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 6 or len(sys.argv) == 5:
+    if len(sys.argv) <= 5:
         main()
-    elif sys.argv[6] == "command":
-        by_command(sys.argv[9])
+    elif sys.argv[5] == "command":
+        by_command(sys.argv[8])
     else:
-        as_program(*sys.argv[6:])
+        as_program(*sys.argv[5:])

@@ -2,6 +2,7 @@
 """The kernel-side probe against real UDP: two namespaces, a veth pair, an echo that speaks enough of
 the header. Counts match what was sent, latencies match the client's own, nothing stays behind. By tc
 and by XDP, at the node and at the client."""
+import contextlib
 import json
 import os
 import socket
@@ -9,6 +10,9 @@ import struct
 import subprocess
 import sys
 import time
+import types
+
+from netns import Namespace, need_namespaces
 
 PORT = 4780
 HEADER = struct.Struct("<IBBHQQqIIBBBBI")
@@ -27,16 +31,16 @@ def datagram(kind, session, nonce, op=3):
     return header + bytes([op]) + bytes(95 + 16)
 
 
-def go_first():
-    """Runs before ordinary programs, as the client does."""
-    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(20))
+def go_first(priority):
+    """Runs before ordinary programs: a wait for the processor is no latency of the network."""
+    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(priority))
 
 
 def serve():
     """The node: answers each request after a while that its nonce determines."""
     sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     sock.bind((NODE_ADDRESS, PORT))
-    go_first()
+    go_first(20)
     print("ready", flush=True)
     answered = set()
     while True:
@@ -62,6 +66,37 @@ def serve():
             sock.sendto(datagram(REPLY, session, nonce), peer)
 
 
+def await_answer(sock, nonce):
+    """Polls without a pause: on a busy machine, waking up takes longer than the network."""
+    deadline = time.monotonic() + 5
+    while time.monotonic() < deadline:
+        with contextlib.suppress(BlockingIOError):
+            fields = HEADER.unpack_from(sock.recv(2048, socket.MSG_DONTWAIT))
+            if fields[2] != PUSH and fields[5] == nonce:
+                return
+    sys.exit("no answer")
+
+
+def ask(first):
+    """The client: sends each kind of request, and prints the latencies that it measured."""
+    sock, latencies = socket.socket(socket.AF_INET, socket.SOCK_DGRAM), []
+    sock.connect((NODE_ADDRESS, PORT))
+    go_first(10)
+    plan = [(ANSWER, 1)] * 300 + [(ANSWER, 3)] * 10 + [(REFUSE, 1)] * 5 + [(PUSH_AS_WELL, 1)] * 4
+    for number, (behaviour, copies) in enumerate(plan + [(ANSWER_TWICE, 1)] * 3 + [(IGNORE, 1)] * 7, int(first)):
+        nonce = number << BEHAVIOUR_BITS | behaviour
+        request, began_ns = datagram(REQUEST, 0xD0C50001, nonce), time.monotonic_ns()
+        for _ in range(copies):
+            sock.send(request)
+        if behaviour != IGNORE:
+            await_answer(sock, nonce)
+            latencies.append(time.monotonic_ns() - began_ns)
+    sock.send(b"DLK1 but no more of it")
+    sock.send(datagram(REPLY, 0xD0C50001, 1))
+    time.sleep(0.2)  # for answers that are still on their way
+    print(json.dumps({"port": sock.getsockname()[1], "latencies": latencies}), flush=True)
+
+
 def crowd():
     """Many clients with one unanswered request each: more than the maps hold."""
     sockets = []
@@ -78,26 +113,14 @@ def quantile(values, q):
     return sorted(values)[min(len(values) - 1, int(q * len(values)))]
 
 
-class Namespaces:
-    """A node and a client, joined by a veth pair; deleted on exit."""
-
-    def __init__(self):
-        self.node, self.client = (f"dlprobe{os.getpid()}{side}" for side in "nc")
-
-    def __enter__(self):
-        for name in (self.node, self.client):
-            run("ip", "netns", "add", name)
-        run("ip", "link", "add", "veth0", "netns", self.node, "type", "veth",
-            "peer", "name", "veth0", "netns", self.client)
-        for name, address in ((self.node, NODE_ADDRESS), (self.client, CLIENT_ADDRESS)):
+@contextlib.contextmanager
+def joined_namespaces():
+    with Namespace("node") as node, Namespace("client") as client:
+        run("ip", "link", "add", "veth0", "netns", node.name, "type", "veth", "peer", "veth0", "netns", client.name)
+        for name, address in ((node.name, NODE_ADDRESS), (client.name, CLIENT_ADDRESS)):
             run("ip", "-n", name, "address", "add", address + "/24", "dev", "veth0")
             run("ip", "-n", name, "link", "set", "veth0", "up")
-            run("ip", "-n", name, "link", "set", "lo", "up")
-        return self
-
-    def __exit__(self, *_):
-        for name in (self.node, self.client):
-            subprocess.run(["ip", "netns", "delete", name], check=False)
+        yield types.SimpleNamespace(node=node.name, client=client.name)
 
 
 def run(*command):
@@ -172,12 +195,12 @@ def check_counts(where, seen, port):
     return client
 
 
-def run_pairs(program, client_program, spaces, hook, first):
+def run_pairs(program, spaces, hook, first):
     """One round: the counts as they must be; returns how far the probe at the client is from the
     client's own quantiles, at most."""
     watches = {f"{hook} at the node": Watch(program, spaces.node, hook=hook),
                f"{hook} at the client": Watch(program, spaces.client, hook=hook)}
-    client = inside(spaces.client, client_program, str(first))
+    client = inside(spaces.client, sys.executable, __file__, "ask", str(first))
     told = json.loads(client.stdout.readline())
     client.wait()
     own = told["latencies"]
@@ -197,13 +220,13 @@ def run_pairs(program, client_program, spaces, hook, first):
     return furthest
 
 
-def check_pairs(program, client_program, spaces, hook):
+def check_pairs(program, spaces, hook):
     """A virtual processor may stand still for milliseconds after a reply has arrived, which is the
     client's latency and no one's fault: a round that this has spoilt is run again."""
     for number in range(ROUNDS_MAX):
         # The echo answers a number once.
         first = 1 + 1000 * (number + (ROUNDS_MAX if hook == "xdp" else 0))
-        if run_pairs(program, client_program, spaces, hook, first) <= 0.05:
+        if run_pairs(program, spaces, hook, first) <= 0.05:
             return
     sys.exit(f"{hook}: p50 or p99 differs by more than 5% in each of {ROUNDS_MAX} rounds")
 
@@ -268,19 +291,17 @@ def check_manners(program, spaces):
 
 
 def main():
-    if sys.argv[1:] in (["serve"], ["crowd"], ["segments"]):
-        return {"serve": serve, "crowd": crowd, "segments": segments}[sys.argv[1]]()
-    if len(sys.argv) != 3:
-        sys.exit("usage: probe_test.py PROBE_WATCH PROBE_CLIENT")
-    if os.geteuid() != 0:
-        print("SKIP: needs root for namespaces and BPF")
-        return sys.exit(77)
-    with Namespaces() as spaces:
+    if sys.argv[1:2] in (["serve"], ["ask"], ["crowd"], ["segments"]):
+        return globals()[sys.argv[1]](*sys.argv[2:])
+    if len(sys.argv) != 2:
+        sys.exit("usage: probe_test.py PROBE_WATCH")
+    need_namespaces()
+    with joined_namespaces() as spaces:
         server = inside(spaces.node, sys.executable, __file__, "serve")
         try:
             server.stdout.readline()
             for hook in ("tc", "xdp"):
-                check_pairs(sys.argv[1], sys.argv[2], spaces, hook)
+                check_pairs(sys.argv[1], spaces, hook)
             check_segments(sys.argv[1], spaces)
             check_bounds(sys.argv[1], spaces)
             check_manners(sys.argv[1], spaces)
