@@ -158,11 +158,12 @@ def ends_with_its_supervisor(bench):
         with bench.client("run", "v", "--term", "2s", "--", "sh", "-c", f"echo ready; {script}") as running:
             running.wait_for("ready")
             until("all of it runs", lambda: len(below(keeper_of(running.pid))) >= 5)  # noqa: B023
-            all_of_it = below(keeper_of(running.pid))
-            os.kill(running.pid if victim == "front" else all_of_it[0], signal.SIGKILL)
+            keeper, *job = below(keeper_of(running.pid))
+            os.kill(running.pid if victim == "front" else keeper, signal.SIGKILL)
             bench.call("run", "v", "--", "true")
-            left = [pid for pid in all_of_it if runs(pid)]
+            left = [pid for pid in job if runs(pid)]
             assert not left, (victim, [open(f"/proc/{pid}/cmdline", encoding="utf-8").read() for pid in left])
+            until("the keeper exits after its release", lambda: not runs(keeper))  # noqa: B023
 
 
 def signals_end_all(bench):
