@@ -265,11 +265,17 @@ scale_c = executable('scale_c', '../clients/scale/scale.c', dependencies: libdri
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'cut_off': 'command',
                         'absences': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
                         'left_holds': 'restart', 'grandmasters': 'clocks', 'set_clocks': 'clocks',
-                        'history': 'cluster', 'incident': 'cluster', 'init': 'cluster', 'second_day': 'cluster',
+                        'history': 'cluster', 'incident': 'cluster', 'init': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
     env: {'STORM': cluster_storm.full_path(), 'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
     depends: [cluster_storm, scale_c, slow_log], kwargs: long_test, timeout: 600)
+endforeach
+
+foreach name, plan : {'second_day_all': ['variants', []], 'second_day': ['integration',
+    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd']]}
+  test(name, python, args: [files('cluster/second_day_test.py'), driftlockd, driftlock_exe, plan[1]],
+    env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, suite: plan[0], priority: 1, timeout: 600)
 endforeach
 
 foreach name : ['paths', 'shared_disk']
