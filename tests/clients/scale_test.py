@@ -1,10 +1,10 @@
-"""One client with very many locks or waits, in each state machine that is shipped, under the default lease.
+"""One client with very many locks or waits, in each state machine that is shipped.
 
 usage: WORK=DIR SCALE_C=PROGRAM [WAITS=N] [CLIENTS="c go python"] scale_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 
 The programs in scale/ take `hold COUNT` or `wait COUNT`. The first takes the locks, and answers each line of input with
 `held N`. The second waits COUNT times for one lock, takes a free one after a line of input, and ends with `in order N`.
-The C program takes a prefix for its locks' names after `hold COUNT`.
+After `hold COUNT`, the C program takes a prefix for its locks' names, and a term in nanoseconds.
 """
 import contextlib
 import os
@@ -83,15 +83,19 @@ def case_restart(service):
 
 
 def case_long_absence(service):
-    service.start(lease__term_default_ms=30_000)
-    for client in CLIENTS:
-        with start(service, client, "hold", 2000) as program:
-            assert ask(program) == 2000
-            service.kill()
-            time.sleep(10)  # until the horizon on disk no longer covers a whole term from now
-            service.start()
-            until("all are reclaimed", lambda: service.ask(1, "status")["locks"] == 2000)
-            assert ask(program) == 2000
+    service.start()
+    client = service.client(term=30)
+    locks = [client.lock(f"python/{i}", wait=30) for i in range(2000)]
+    with start(service, "c", "hold", 2000, "c", 30 * 10**9) as program:
+        assert ask(program) == 2000
+        service.kill()
+        time.sleep(10)  # until the horizon on disk no longer covers a whole term from now
+        service.start()
+        until("all are reclaimed", lambda: service.ask(1, "status")["locks"] == 4000)
+        assert all(lock.still_held() and client.query(lock.key).token == lock.token for lock in locks)
+        assert ask(program) == 2000
+        program.end_input()
+        assert program.wait() == 0, program.output
 
 
 def case_failover(service):

@@ -54,7 +54,9 @@ int main(int count, char** arguments) {
   driftlock_client* client = NULL;
   if (count < 3) return 2;
   setvbuf(stdout, NULL, _IOLBF, 0);
-  must(driftlock_connect(NULL, &client));
+  driftlock_options options = {.size = sizeof options, .use_environment = 1};
+  if (count > 4) options.term_ns = strtoll(arguments[4], NULL, 10);
+  must(driftlock_connect(&options, &client));
   const int number = (int)strtol(arguments[2], NULL, 10);
   if (strcmp(arguments[1], "hold") == 0) {
     hold(client, number, count > 3 ? arguments[3] : "tenant");

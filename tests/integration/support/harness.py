@@ -164,8 +164,10 @@ def postgresql(address, *options, namespace=None):
         with Process([*user, initdb.with_name("postgres"), "-D", data, "-k", data, "-h", address, *options],
                      namespace) as server:
             server.wait_for("ready to accept connections")
-            yield data
-            server.send_signal(signal.SIGINT)  # after SIGTERM it would wait for its clients
+            try:
+                yield data
+            finally:
+                server.send_signal(signal.SIGINT)  # after SIGTERM it would wait for its clients
 
 
 def fetch(site, url):

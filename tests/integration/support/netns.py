@@ -58,7 +58,7 @@ def run(command, namespace=None, timeout_s=60, check=True):
 
 
 def curl(url, namespace, *options):
-    """The body of a successful answer."""
+    """The body of a successful response."""
     return run(["curl", "-sS", "--globoff", "--noproxy", "*", "--fail-with-body", *options, url], namespace, 180)
 
 
@@ -179,12 +179,12 @@ class Process:
                         self._story(f"did not print {pattern!r} in {timeout_s} s"))
 
     def wait_for_device(self, pattern, device):
-        """As wait_for, but skips the test if the kernel does not support DPDK's `device`."""
+        """As wait_for, but skips the test if `device` needs AF_XDP and the kernel lacks it."""
         try:
             self.wait_for(pattern)
         except AssertionError:
-            if "af_" in device and re.search("not supported|Operation not", self.output):
-                skip(f"no {device} here: {self.output}")
+            if "af_xdp" in device and re.search("not supported|Operation not", self.output):
+                skip(f"no AF_XDP here: {self.output}")
             raise
 
     def _story(self, what):
@@ -227,6 +227,9 @@ class Talker(Process):
     def say(self, line):
         self._process.stdin.write(line + "\n")
         self._process.stdin.flush()
+
+    def end_input(self):
+        self._process.stdin.close()
 
     def forget(self):
         with self._changed:
