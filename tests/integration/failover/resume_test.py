@@ -48,14 +48,18 @@ class Job:
             return self._resource.recv(1 << 20, socket.MSG_DONTWAIT).decode().split()
         return []
 
+    def is_suspended(self):
+        return self.process.output.count("suspended") > self.process.output.count("resumed")
+
     def expect_frozen(self):
-        until("it is frozen", lambda: self.process.output.count("suspended") > self.process.output.count("resumed"))
+        until("it is frozen", self.is_suspended)
         time.sleep(0.5)
         self.writes()
         time.sleep(0.5)
         assert not self.writes()
 
     def expect_working(self):
+        until(lambda: self.process.output, lambda: not self.is_suspended())  # `run` thaws the job before it says so
         self.writes()
         assert set(until(lambda: self.process.output, self.writes)) == {self.token}
 
