@@ -29,7 +29,7 @@ flooder = executable('flooder', 'programs/flooder.cpp', include_directories: roo
 foreach kind : ['socket', 'af_xdp']
   test('flood_' + kind, python,
     args: [files('security/flood_test.py'), driftlockd, lock_storm, flooder, driftlock_exe, kind],
-    suite: kind == 'socket' ? 'integration' : 'variants', kwargs: alone, timeout: 300)
+    suite: 'variants', kwargs: alone, timeout: 300)
 endforeach
 
 probe_watch = executable('probe_watch', 'programs/probe_watch.cpp',
@@ -99,10 +99,9 @@ foreach name, plan : {'scheduled_job': ['integration', '6'], 'scheduled_job_long
     env: {'TURNS': plan[1]}, suite: plan[0], priority: 1, timeout: 600)
 endforeach
 
-foreach name, plan : {'cluster_moves': ['integration', ['--steps', 'rolling,move,skew,etcd_gone']],
-                      'cluster_moves_all': ['variants', []], 'cluster_moves_lcores': ['variants', ['--lcores', '2']]}
-  test(name, python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, plan[1]],
-    suite: plan[0], kwargs: alone, timeout: 300)
+foreach name, options : {'cluster_moves': [], 'cluster_moves_lcores': ['--lcores', '2']}
+  test(name, python, args: [files('cluster/cluster_moves.py'), driftlockd, driftlock_exe, cluster_storm, options],
+    suite: 'variants', kwargs: alone, timeout: 300)
 endforeach
 
 # The daemon as an operator meets it. Suite `threads` is run under ThreadSanitizer, too (tools/test).
@@ -204,12 +203,12 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
+  over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('kept' + suffix, python, args: [files('restart/kept_test.py'), driftlockd, driftlock_exe] +
     (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves',
                           'a_release_whose_answer_is_lost', 'a_call_follows_a_failover',
                           'an_unstored_value_outlives_its_node', 'an_unstored_value_waits_for_room']),
     kwargs: over + {'timeout': 600}, priority: 1)
-  over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
@@ -232,7 +231,7 @@ test('ptp4l', python, args: [files('clocks/ptp4l_test.py'), clock_watch, driftlo
   suite: 'integration', timeout: 180)
 test('clock_files', python, args: [files('clocks/clock_files_test.py'), driftlock_exe],
   depends: driftlock_clock_exe,
-  suite: 'integration', timeout: 180)
+  suite: 'variants', timeout: 180)
 test('clock_live', python, args: [files('clocks/clock_live_test.py'), driftlockd, driftlock_exe],
   depends: driftlock_clock_exe,
   suite: 'integration', timeout: 180)
