@@ -121,7 +121,7 @@ class Program:
             said = self._log.read_text(errors="replace")
             if has_ended and text not in said:
                 raise Failure(f"{self._log.stem} has ended:\n{said[-2000:]}")
-            return next((line for line in said.splitlines() if text in line), None)
+            return next((line for line in self.lines() if text in line), None)
         return until(f"{self._log.stem} to print '{text}'", find)
 
     def end(self, by: signal.Signals = signal.SIGTERM) -> int:
