@@ -171,7 +171,7 @@ def postgresql(address, *options, namespace=None):
 
 
 def fetch(site, url):
-    return curl(url, site.namespace, "--max-time", "10")
+    return curl(url, site.namespace)
 
 
 def until(what, check, timeout_s=60):

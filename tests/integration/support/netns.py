@@ -57,9 +57,9 @@ def run(command, namespace=None, timeout_s=60, check=True):
     return ended.stdout + ended.stderr
 
 
-def curl(url, namespace, *options):
+def curl(url, namespace, *options, timeout_s=10):
     """The body of a successful response."""
-    return run(["curl", "-sS", "--globoff", "--noproxy", "*", "--fail-with-body", *options, url], namespace, 180)
+    return run(["curl", "-sS", "--globoff", "--noproxy", "*", "--fail-with-body", *options, url], namespace, timeout_s)
 
 
 def add_address(namespace, interface, address):

@@ -63,8 +63,8 @@ class Service(contextlib.ExitStack):
         self.etcd.wait_for("ready to serve client requests")
 
     def start_etcd_members(self, hosts, namespaces=None):
-        for number in hosts:
-            self.etcd = self.own(etcd_member(self.folder, hosts, number, namespaces and namespaces[number]))
+        members = [self.own(etcd_member(self.folder, hosts, each, namespaces and namespaces[each])) for each in hosts]
+        self.etcd = members[0]
         self.etcd.wait_for("ready to serve client requests")
 
     def start_postgresql(self, address="127.0.0.1", *options, namespace=None):

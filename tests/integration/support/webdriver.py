@@ -49,7 +49,7 @@ class Browser:
             raise
 
     def _begin(self):
-        curl(f"http://127.0.0.1:{PORT}/status", self._namespace, "--retry-connrefused", "--retry", "5")
+        curl(f"http://127.0.0.1:{PORT}/status", self._namespace, "--retry-connrefused", "--retry", "5", timeout_s=40)
         options = {"binary": CHROMIUM, "args": [*FLAGS, f"--user-data-dir={self._folder}"]}
         self._session = self._ask("POST", "/session", {
             "capabilities": {"alwaysMatch": {"browserName": "chrome",
@@ -68,7 +68,8 @@ class Browser:
 
     def _ask(self, method, path, body=None):
         content = [] if body is None else ["-H", "Content-Type: application/json", "-d", json.dumps(body)]
-        return json.loads(curl(f"http://127.0.0.1:{PORT}{path}", self._namespace, "-X", method, *content))["value"]
+        answer = curl(f"http://127.0.0.1:{PORT}{path}", self._namespace, "-X", method, *content, timeout_s=120)
+        return json.loads(answer)["value"]
 
     def open(self, url):
         self._ask("POST", f"/session/{self._session}/url", {"url": url})
