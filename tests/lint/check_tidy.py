@@ -25,13 +25,15 @@ from included_files import included_by
 from new_files import list_new
 
 PURE = ("src/base", "src/clock", "src/lock", "src/predict", "src/cluster", "src/client",
-        "src/wire", "src/datapath", "src/gossip")
+        "src/wire", "src/datapath", "src/gossip", "src/agent")
 # Folders whose files compile as one. The longest runs come first.
 FAMILIES = (("tests/unit",), ("src/node",), ("src/command",), ("tests", "tools/eval"), ("src",), ("src/lock",),
             ("src/client", "src/api", "hw", "bpf", "tools"), ("docs", "tests/clients"))
-# Left to --new-deep: the analyzer, and slow checks for what GCC's warnings find too. Assertions are never compiled out.
+# Left to --new-deep: the analyzer, and slow checks for style or for faults that GCC's warnings find too.
+# Assertions are never compiled out.
 DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-multiple-statement-macro",
-               "bugprone-suspicious-semicolon", "bugprone-assert-side-effect")
+               "bugprone-suspicious-semicolon", "bugprone-assert-side-effect", "misc-unused-using-decls",
+               "modernize-use-nullptr", "readability-container-size-empty")
 # --new reads a template's body only if the checked files use it. Most templates of the libraries are unused.
 QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS), "--extra-arg=-fdelayed-template-parsing"]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
@@ -47,12 +49,12 @@ def digest(paths):
 
 def commands_of(build, top, folders):
     """The file to check -> how it is compiled; one entry for a file that is compiled twice."""
-    chosen = {}
+    chosen, wanted = {}, {top / name for name in folders}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         unit = pathlib.Path(entry["directory"]) / entry["file"]
         names = re.findall(r"<(.*)>", unit.read_text()) if "-unity" in unit.name else [unit]
         for path in ((build / name).resolve() for name in names):
-            if path.suffix == ".cpp" and any(path.is_relative_to(top / name) for name in folders):
+            if path.suffix == ".cpp" and wanted & {path, *path.parents}:
                 chosen[path] = entry["command"]
     return chosen
 

@@ -8,10 +8,14 @@ _INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.M)
 
 
 @functools.cache
+def _find(folder: pathlib.Path, name: str) -> pathlib.Path | None:
+    return (folder / name).resolve() if (folder / name).is_file() else None
+
+
+@functools.cache
 def _includes(path: pathlib.Path, folders: tuple[pathlib.Path, ...]) -> list[pathlib.Path]:
     names = _INCLUDE.findall(path.read_text(encoding="utf-8"))
-    candidates = (folder / name for name in names for folder in (path.parent, *folders))
-    return [candidate.resolve() for candidate in candidates if candidate.is_file()]
+    return [found for folder in (path.parent, *folders) for name in names if (found := _find(folder, name))]
 
 
 def included_by(source: pathlib.Path, command: str, build: pathlib.Path) -> list[pathlib.Path]:
