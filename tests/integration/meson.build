@@ -267,9 +267,11 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'c
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
-    env: {'STORM': cluster_storm.full_path(), 'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
-    depends: [cluster_storm, scale_c, slow_log], kwargs: long_test, timeout: 600)
+    env: {'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
+    depends: [scale_c, slow_log], kwargs: long_test, timeout: 600)
 endforeach
+test('kept_thousand', python, env: {'DRIFTLOCK_LIBRARY': 'none', 'KEPT': '1000'}, suite: 'scale', timeout: 600,
+  args: [files('restart/kept_test.py'), driftlockd, driftlock_exe, 'all_survive_a_power_cut'])
 
 foreach name, plan : {'second_day_all': ['variants', []], 'second_day': ['integration',
     ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd']]}
