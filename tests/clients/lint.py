@@ -10,7 +10,7 @@ assert not unformatted, f"run gofmt -w on\n{unformatted}"
 go(work, "vet", "-tags", "node", "./...")
 for system, processor in (target.split("/") for target in sys.argv[2:]):
     # Go compiles its standard library for each target, and none of that code runs.
-    go(work, "vet", "-gcflags=all=-N -l -dwarf=false", "./...", GOOS=system, GOARCH=processor, GOGC=800)
+    go(work, "vet", "-gcflags=all=-N -l -dwarf=false", "./...", GOOS=system, GOARCH=processor)
 go(work, "vet", TOP / "docs/examples/turn/turn.go")
 go(work, "vet", TOP / "tools/bench/go_pairs/main.go")
 go(work, "vet", TOP / "tests/clients/worker/worker.go")

@@ -18,8 +18,9 @@ def go(work: pathlib.Path, *words: object, **variables: object) -> str:
     package.parent.mkdir(parents=True, exist_ok=True)
     call("ln", "-sfn", TOP / "tools/go", package)
     return call("go", *words, cwd=package, PWD=package, GO111MODULE="off", GOPATH=f"{work}/go:/usr/share/gocode",
-                GOCACHE=work / "go/cache", PATH="/usr/bin", **variables)
+                GOCACHE=work / "go/cache", GOGC=800, PATH="/usr/bin", **variables)
 
 
 def cargo(work: pathlib.Path, *words: object, crate: pathlib.Path = TOP / "tools/rust") -> str:
-    return call("cargo", *words, cwd=crate, CARGO_HOME=work / "cargo", CARGO_TARGET_DIR=work / "rust", PATH="/usr/bin")
+    return call("cargo", *words, cwd=crate, CARGO_HOME=work / "cargo", CARGO_TARGET_DIR=work / "rust", PATH="/usr/bin",
+                CARGO_INCREMENTAL=0, CARGO_PROFILE_DEV_DEBUG=0)

@@ -33,7 +33,7 @@ def prepare(language, folder, cache, change=None):
             [*python, TOP / "tests/unit/python/python_core_test.py", "Moves", "Signatures"]]
     subprocess.run(["go", "test", "-c", "-vet=off", "-o", "tests"], cwd=package, check=True, env={
         **os.environ, "PATH": "/usr/bin", "GO111MODULE": "off", "GOPATH": f"{folder}:/usr/share/gocode",
-        "GOCACHE": cache})
+        "GOCACHE": cache, "GOGC": "800"})
     return [f"{package}/tests", "core"], [["env", "-C", package, "./tests"]]
 
 
