@@ -174,7 +174,10 @@ std::vector<WaitEdge> LockLook::edges_by(const Name& name_of_claimant) const {
     const Entry& entry = entries_[lock];
     // A client counts at its first place. Its threads before and behind another one are no cycle.
     std::set<std::uint64_t> queued;
-    std::uint64_t last = 0;
+    std::optional<std::uint64_t> last;
+    // The first place of an exclusive holder is its hold, even if its other threads wait.
+    if (entry.holder_count == 1 && holders_[entry.holder_first].permits == entry.permits_max)
+      queued.insert(name_of_claimant(holders_[entry.holder_first]));
     for (std::size_t i = 0; i < entry.waiter_count; ++i) {
       const Waiter& waiter = waiters_[entry.waiter_first + i];
       WaitEdge edge{.waiter = name_of_claimant(waiter),
@@ -182,8 +185,8 @@ std::vector<WaitEdge> LockLook::edges_by(const Name& name_of_claimant) const {
                     .lock = static_cast<std::uint32_t>(lock),
                     .waited_ms = waiter.waited_us / 1000};
       if (!queued.insert(edge.waiter).second) continue;
-      edge.blocker = std::exchange(last, edge.waiter);
-      if (i > 0) {
+      if (const std::optional<std::uint64_t> before = std::exchange(last, edge.waiter)) {
+        edge.blocker = *before;
         edges.push_back(edge);
         continue;
       }

@@ -113,6 +113,25 @@ TEST_F(LockLookTest, ThreadsOfTwoClientsInOneQueueAreNoDeadlock) {
   EXPECT_TRUE(find_deadlocks(seen.wait_edges()).empty());
 }
 
+TEST_F(LockLookTest, AWaitingThreadOfTheHolderIsNoDeadlockAndHidesNone) {
+  Client a = open();
+  Client b = open();
+  const auto deadlocks = [this] {
+    LockLook seen(8, true);
+    look(seen);
+    return find_deadlocks(seen.wait_edges()).size();
+  };
+  EXPECT_EQ(acquire(a, "x").status, Status::kOk);
+  EXPECT_EQ(acquire(b, "y").status, Status::kOk);
+  EXPECT_EQ(acquire(b, "x", kSecond, Mode::kExclusive, 1).status, Status::kQueued);
+  Request again = acquire_request(a, "x", kSecond, Mode::kExclusive, 1);
+  wire::as<wire::AcquireRequest>(again).flags |= wire::kOwnHold;
+  EXPECT_EQ(send(a, again).status, Status::kQueued);
+  EXPECT_EQ(deadlocks(), 0U);
+  EXPECT_EQ(acquire(a, "y", kSecond, Mode::kExclusive, 2).status, Status::kQueued);
+  EXPECT_EQ(deadlocks(), 1U);
+}
+
 // Neither lcore sees a circle: each client holds a lock at one and waits at the other, in a session
 // of its own there.
 TEST_F(LockLookTest, ADeadlockAcrossLcoresIsFound) {
