@@ -27,8 +27,9 @@ def until(guest, what, holds):
 
 def finding(guest, lock, cause):
     def named():
-        clients = json.loads(guest.run(f"{COMMAND} --json clients").splitlines()[0])["clients"]
-        return [each["what"] for client in clients for each in client.get("findings", [])
+        answer = json.loads(guest.run(f"{COMMAND} --json clients").splitlines()[0])
+        assert "clients" in answer, f"{answer}\n{guest.run('tail /tmp/*.log')}"
+        return [each["what"] for client in answer["clients"] for each in client.get("findings", [])
                 if each["cause"] == cause and lock in each["locks"]]
     return until(guest, f"{lock} is named for {cause}", named)[0]
 

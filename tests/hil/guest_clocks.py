@@ -88,7 +88,9 @@ def start_node(guest, config):
 
 
 def clock(guest):
-    return json.loads(guest.run("driftlock --json --admin /tmp/admin clock").splitlines()[-1])
+    answer = json.loads(guest.run("driftlock --json --admin /tmp/admin clock").splitlines()[-1])
+    assert "state" in answer, f"{guest.name}: {answer}\n{guest.run('tail /tmp/node.log')}"
+    return answer
 
 
 def wait_for(guest, wanted, what, timeout_s=400):
