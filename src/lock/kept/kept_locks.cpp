@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/lock/lease_clock.hpp"
 #include "src/lock/tables/wrapped_time.hpp"
 
 namespace driftlock {
@@ -274,7 +275,12 @@ bool KeptLocks::take_change(KeptChange& change, const ClockReading& now) {
   return true;
 }
 
+bool KeptLocks::store_works(const ClockReading& now) const {
+  return obstacle() == wire::Obstacle::kNone || !is_due(last_receipt_ns_, kSecond, now);
+}
+
 void KeptLocks::take_receipt(const KeptReceipt& receipt, const ClockReading& now) {
+  last_receipt_ns_ = now.tai.latest;
   KeptHold* const hold = ledger_.kept.find(receipt.token);
   if (hold == nullptr || receipt.version <= hold->stored_version) return;
   hold->stored_version = receipt.version;

@@ -70,6 +70,8 @@ class KeptLocks {
   [[nodiscard]] wire::Obstacle obstacle() const {
     return obstacle_.load(std::memory_order_relaxed);
   }
+  // Also true of a store that answers late, for a second after each of its receipts.
+  [[nodiscard]] bool store_works(const ClockReading& now) const;
 
  private:
   [[nodiscard]] KeptHold* add(const StoredHold& stored);
@@ -92,6 +94,7 @@ class KeptLocks {
   Sessions& sessions_;
   std::uint32_t highest_epoch_ = ledger_.options.epoch;  // of any slot
   std::atomic<wire::Obstacle> obstacle_{wire::Obstacle::kNone};
+  Nanoseconds last_receipt_ns_ = kLongAgo;
 };
 
 }  // namespace driftlock

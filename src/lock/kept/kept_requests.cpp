@@ -168,9 +168,8 @@ Status KeptRequests::keep(Subject& subject, Nanoseconds for_ns, std::string_view
   }
   // A slow store never catches up with a short time. Once that has passed, the client asks for 1
   // ns, and its hold has lasted for all of the time.
-  const bool has_passed =
-      for_ns == 1 && secret.empty() && kept_.obstacle() == wire::Obstacle::kNone;
-  return has_passed ? Status::kOk : Status::kNotStored;
+  const bool has_passed = for_ns == 1 && secret.empty();
+  return has_passed && kept_.store_works(now) ? Status::kOk : Status::kNotStored;
 }
 
 Status KeptRequests::end(const Subject& subject, std::uint64_t secret, const ClockReading& now) {

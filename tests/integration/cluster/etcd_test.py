@@ -1,6 +1,8 @@
 """etcd as operators run it: users, tokens, certificates, learners, a quota. The etcd is the first on the PATH."""
 
+import pathlib
 import signal
+import sys
 import time
 
 from netns import run
@@ -147,6 +149,18 @@ def case_renewals_do_not_wait_for_the_log(service):
     assert "answers again" not in node.output
     blocked.unlink()
     node.wait_for("answers again")
+
+
+def case_a_least_hold_shorter_than_a_write(service):
+    service.start_etcd()
+    relay = pathlib.Path(__file__).parents[1] / "chaos/slow_paths.py"
+    service.spawn([sys.executable, relay, "store", service.write("delay", "0"), "127.0.0.1"]).wait_for("relaying")
+    service.start(cluster__etcd_endpoints="http://127.0.0.1:2479", cluster__ownership_ms=5000)
+    client = service.client()
+    client.lock("first", wait=30, hold_min=60)
+    service.write("delay", "1.5")
+    client.lock("python", wait=30, hold_min=1.2)
+    service.ask(1, "run", "command", "--wait", "30s", "--hold-min", "1200ms", "--", "true")
 
 
 def case_doctor_asks_the_node(service):

@@ -74,6 +74,19 @@ TEST_F(EngineKept, ATimeThatPassesWhileTheStoreIsSlowNeedsNoStore) {
   EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotHeld);
 }
 
+TEST_F(EngineKept, AShortTimeIsConfirmedAfterOneWriteOfAStoreThatStaysLate) {
+  node_->kept().set_obstacle(wire::Obstacle::kEtcd);
+  EXPECT_EQ(ask(Op::kKeepFor, 5 * kMillisecond).status, Status::kNotStored);
+  pass(50 * kMillisecond);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotStored);
+  store();
+  pass(50 * kMillisecond);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kOk);
+  EXPECT_EQ(ask(Op::kKeepFor, kMinute).status, Status::kNotStored);
+  pass(kSecond);
+  EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotStored) << "the store has gone";
+}
+
 TEST_F(EngineKept, OutlastsItsSessionUntilItsTime) {
   keep(kMinute);
   pass(kMinute);
