@@ -20,6 +20,8 @@ from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
 WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
+# Their Python client believes a node with an older slot map that redirects it to the dead owner: see docs/releases.md.
+WITH_STALE_REDIRECTS = "80076e9", "ae50181"
 
 
 def build_release(source, release, folder):
@@ -78,8 +80,12 @@ def upgrade(arguments, old_node, new_node):
         restart_as(cluster, 1, old_node, with_ipv6=False)
         check_all(cluster, storm, holders, "node 1 taken back")
         time.sleep(GRACE_S)
+        if arguments.release in WITH_STALE_REDIRECTS:
+            holders["old"].send_signal(signal.SIGSTOP)  # until both nodes have the new map
         cluster.nodes[3].send_signal(signal.SIGKILL)
         cluster.wait_balanced([1, 2])
+        cluster.wait_balanced([2, 1])
+        holders["old"].send_signal(signal.SIGCONT)
         check_all(cluster, storm, holders, "node 3 killed")
 
 
