@@ -197,13 +197,13 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_client_test.py'), driftlockd, driftlock_exe,
            meson.project_source_root() / 'docs/protocol-vectors.json'],
     kwargs: over, priority: 1)
+  over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('few_slots' + suffix, python, args: [files('libraries/few_slots_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)
   test('python_programs' + suffix, python,
     args: [files('libraries/python_programs_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
-  over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('kept' + suffix, python, args: [files('restart/kept_test.py'), driftlockd, driftlock_exe] +
     (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves',
                           'a_release_whose_answer_is_lost', 'a_call_follows_a_failover',
@@ -243,7 +243,7 @@ test('cluster_clocks', python,
 
 # That an lcore neither allocates nor makes system calls.
 quiet_lcore = executable('quiet_lcore', 'programs/quiet_lcore.cpp', include_directories: root_include,
-  dependencies: [bench_load_dep, bench_rig_deps])
+  override_options: wiring, dependencies: [bench_load_dep, bench_rig_deps])
 test('quiet_lcore', quiet_lcore, suite: 'integration', kwargs: alone, timeout: 120)
 
 # Networks as people have them.
@@ -274,7 +274,7 @@ test('kept_thousand', python, env: {'DRIFTLOCK_LIBRARY': 'none', 'KEPT': '1000'}
   args: [files('restart/kept_test.py'), driftlockd, driftlock_exe, 'all_survive_a_power_cut'])
 
 foreach name, plan : {'second_day_all': ['variants', []], 'second_day': ['integration',
-    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd']]}
+    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs']]}
   test(name, python, args: [files('cluster/second_day_test.py'), driftlockd, driftlock_exe, plan[1]],
     env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, suite: plan[0], priority: 1, timeout: 600)
 endforeach
