@@ -37,6 +37,7 @@ DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-mult
 # --new reads a template's body only if the checked files use it. Most templates of the libraries are unused.
 QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS), "--extra-arg=-fdelayed-template-parsing"]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
+XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # they tell the analyzer that a null input has no bytes
 SKIPPED = 77
 
 
@@ -62,7 +63,7 @@ def commands_of(build, top, folders):
 def flags_of(command):
     """The compiler's arguments, without those that name the file or its target, or that tune GCC."""
     words = [word for word in shlex.split(command.partition(" -MD ")[0]) if not word.startswith("--param=")]
-    return words[next(i for i, word in enumerate(words) if word.startswith("-")):]
+    return [*words[next(i for i, word in enumerate(words) if word.startswith("-")):], XXHASH_ASSERTS]
 
 
 def groups_of(paths, key):

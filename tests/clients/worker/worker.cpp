@@ -48,8 +48,9 @@ int main() {
     command.service = services[command.who];
     if (command.verb == "open") {
       std::error_code error;
+      const char* key_file = std::getenv("DRIFTLOCK_KEY_FILE");
       services[command.who] = driftlock::connect({.server = command.text,
-                                                  .key_file = std::getenv("DRIFTLOCK_KEY_FILE"),
+                                                  .key_file = key_file == nullptr ? "" : key_file,
                                                   .term = command.time(0),
                                                   .timeout = command.time(1),
                                                   .resume_within = command.time(2)},
