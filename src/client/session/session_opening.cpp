@@ -72,12 +72,10 @@ std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire
     refuse(wire::Status::kClockLost, now);
   } else if (reply.slots < 2 || reply.slots > wire::kSlotsMax || reply.term_ns <= 0) {
     refuse(wire::Status::kBadRequest, now);
-    // NOLINTNEXTLINE(bugprone-branch-clone): a missing feature and a failed handshake end alike
-  } else if (options_.may_resume() && (reply.features & wire::kResumesHolds) == 0) {
-    refuse(wire::Status::kBadVersion, now);
-  } else if (std::optional<Channel> channel = handshake_.finish(options_.client_key, reply)) {
-    return channel;
   } else {
+    if (!options_.may_resume() || (reply.features & wire::kResumesHolds) != 0) {
+      if (auto channel = handshake_.finish(options_.client_key, reply)) return channel;
+    }
     refuse(wire::Status::kBadVersion, now);
   }
   return std::nullopt;
