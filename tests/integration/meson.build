@@ -274,7 +274,7 @@ test('kept_thousand', python, env: {'DRIFTLOCK_LIBRARY': 'none', 'KEPT': '1000'}
   args: [files('restart/kept_test.py'), driftlockd, driftlock_exe, 'all_survive_a_power_cut'])
 
 foreach name, plan : {'second_day_all': ['variants', []], 'second_day': ['integration',
-    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs']]}
+    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd']]}
   test(name, python, args: [files('cluster/second_day_test.py'), driftlockd, driftlock_exe, plan[1]],
     env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, suite: plan[0], priority: 1, timeout: 600)
 endforeach
