@@ -72,8 +72,8 @@ def try_incidents(rack, daemon):
 def main():
     with contextlib.ExitStack() as stack:
         rack = init_test.Rack(stack, "incidents")
-        # A reset sets the PHC to the kernel's clock, which must show UTC as on a real machine. The guest starts within
-        # a second of the rack's TAI, and an offset below ptp4l's step_threshold would stay: this PHC cannot be slewed.
+        # A reset of the NIC sets the PHC to the kernel's clock, which on a real machine is 37 s behind TAI. The guest
+        # starts near TAI, and an offset below ptp4l's step_threshold would stay: the emulated PHC cannot be slewed.
         must(rack.guest, "phc_ctl -- CLOCK_REALTIME adj -37")
         for daemon in ("none", "chronyd"):
             with init_test.beside(rack.guest, daemon):

@@ -37,7 +37,7 @@ DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-mult
 # --new reads a template's body only if the checked files use it. Most templates of the libraries are unused.
 QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS), "--extra-arg=-fdelayed-template-parsing"]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
-XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # they tell the analyzer that a null input has no bytes
+XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # xxHash's assertions tell the analyzer that a null input has no bytes
 SKIPPED = 77
 
 

@@ -84,7 +84,7 @@ def upgrade(arguments, old_node, new_node):
             holders["old"].send_signal(signal.SIGSTOP)  # until both nodes have the new map
         cluster.nodes[3].send_signal(signal.SIGKILL)
         cluster.wait_balanced([1, 2])
-        cluster.wait_balanced([2, 1])
+        cluster.wait_balanced([2, 1])  # asks the first node of the list
         holders["old"].send_signal(signal.SIGCONT)
         check_all(cluster, storm, holders, "node 3 killed")
 
