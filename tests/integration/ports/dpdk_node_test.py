@@ -87,11 +87,11 @@ def check_shared(site, user, veth):
 
 def check_steered(site):
     seen = 'driftlock_probe_datagrams_total{kind="%s"'
-    text = until("requests are counted",
+    # The node reads the probe at intervals, and `run` alone sends enough requests.
+    text = until("the requests of `run` and of `ping` are counted",
                  lambda: (found := fetch(site, "http://127.0.0.1:9478/metrics")) and
-                 metric(found, seen % "request") >= 4 and found)
+                 metric(found, seen % "request") >= 4 and metric(found, "driftlock_probe_clients ") >= 2 and found)
     assert metric(text, seen % "reply") == metric(text, seen % "unmatched") == 0, text
-    assert metric(text, "driftlock_probe_clients ") >= 2, text  # of `run` and of `ping`
     assert metric(text, "driftlock_probe_evictions_total") == 0, text
     assert metric(text, "driftlock_probe_latency_seconds_count") >= 4, text  # from the stamps
 
