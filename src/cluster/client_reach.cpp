@@ -27,6 +27,10 @@ ClientReach::Step ClientReach::carry_on(Check& check, bool begins, int questions
                                         Nanoseconds every_ns, const Facts& facts) const {
   if (check.questions == 0 ? !begins : facts.now_ns < check.due_ns) return Step::kNone;
   if (check.questions == 0) check = {.began_ns = facts.now_ns, .pushed = facts.pushed};
+  // A client that stalls takes the node for silent, and then answers no question. Only a client
+  // that runs repeats its report, so the last question waits for that.
+  if (check.questions == questions - 1 && is_within(check.began_ns, every_ns / 2, reported_ns_))
+    return Step::kNone;
   if (check.questions++ < questions) {
     check.due_ns = saturating_add(facts.now_ns, every_ns);
     return Step::kAskClients;
@@ -58,9 +62,9 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   if (heard) heard_ns_ = now_ns;
   if (facts.reported) reported_ns_ = now_ns;
   if (facts.reported && !facts.is_refuted) believed_ns_ = now_ns;
-  if (heard || away_ns >= silence_ns_ / 2) way_in_.questions = 0;
-  if (was_heard || away_ns >= kQuestionOutNs || !is_within(reported_ns_, kReportLastsNs, now_ns))
-    way_out_.questions = 0;
+  const bool reports_have_ended = !is_within(reported_ns_, kReportLastsNs, now_ns);
+  if (heard || away_ns >= silence_ns_ / 2 || reports_have_ended) way_in_.questions = 0;
+  if (was_heard || away_ns >= kQuestionOutNs || reports_have_ended) way_out_.questions = 0;
   if (was_heard) {
     answered_ns_ = now_ns;
     pause_ns_ = 0;

@@ -120,6 +120,23 @@ TEST(ClientReach, AReportIsBelievedOnlyWhereOwnClientsDoNotAnswer) {
   EXPECT_TRUE(yields(true, false));
 }
 
+// When a node that hears nobody yields, if it is reported every `every_ms`; kNever if it does not.
+Nanoseconds yields_at(Nanoseconds every_ms) {
+  ClientReach reach(100 * kMillisecond);
+  for (ClientReach::Facts facts; facts.now_ns < 5 * kSecond; facts.now_ns += 10 * kMillisecond) {
+    facts.reported = facts.now_ns % (every_ms * kMillisecond) == 0;
+    facts.pushed += reach.turn(facts) == ClientReach::Step::kAskClients ? 1 : 0;
+    if (reach.has_yielded()) return facts.now_ns;
+  }
+  return kNever;
+}
+
+TEST(ClientReach, AClientThatStallsAfterItsReportCostsTheNodeNoSlots) {
+  EXPECT_EQ(yields_at(1000), kNever);
+  EXPECT_EQ(yields_at(240), 290 * kMillisecond);
+  EXPECT_EQ(yields_at(40), 100 * kMillisecond);
+}
+
 TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
   ClientReach reach(100 * kMillisecond);
   cluster::ReportingHosts reporters;
