@@ -36,7 +36,11 @@ class Moves {
     return placement_.owners(map);
   }
 
-  void want(std::uint16_t slot, OwnerEndpoint to) { wanted_.push_back({slot, {}, to}); }
+  // An operator's order begins at once, as a drain does. Its later hand-overs take turns.
+  void want(std::uint16_t slot, OwnerEndpoint to) {
+    wanted_.push_back({slot, {}, to});
+    map_since_ns_ = kLongAgo;
+  }
   // The endpoints that can take slots.
   void see_members(std::vector<OwnerEndpoint> members, const ClockReading& now);
   // The next hand-over, without an id, if one is due. A drain and a move by hand do not depend on

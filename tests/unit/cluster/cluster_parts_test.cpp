@@ -145,6 +145,10 @@ TEST(Moves, GiversBeginOneAfterTheOtherOnceTheMapIsStill) {
       givers += moves.is_turn_of(node, map, 100 * kMillisecond, at(1150 + 300 * turns)) ? 1 : 0;
     EXPECT_EQ(givers, turns);
   }
+  moves.want(7, {2, 0});
+  EXPECT_TRUE(moves.is_turn_of(1, map, 0, at(1000)));
+  ASSERT_EQ(moves.follow(map, at(1010)), 0U);
+  EXPECT_FALSE(moves.is_turn_of(1, map, 0, at(1010)));
 }
 
 TEST(DiskWatch, AHorizonThatStaysBehindCountsButAPauseDoesNot) {
