@@ -16,6 +16,17 @@ Nanoseconds length_of(const HoldRecord& hold) {
   return instant_of(hold.ended) - instant_of(hold.began);
 }
 
+// Searches from both ends: a reader is either nearly up to date, or so far behind that the row has
+// dropped its place.
+template <typename Row>
+auto first_changed_after(std::uint64_t change, const Row& row) {
+  auto front = row.begin();
+  for (auto back = row.end(); front != back && front->change <= change; ++front, --back) {
+    if (std::prev(back)->change <= change) return back;
+  }
+  return front;
+}
+
 }  // namespace
 
 bool HoldQuery::matches(const HoldRecord& hold) const {
@@ -223,9 +234,12 @@ HoldExcerpt HoldBook::changes_after(std::uint64_t change, std::size_t count_max)
   std::vector<const Shelved*> changed;
   for (const Holds* row : rows()) {
     const auto sorted = std::ssize(changed);
-    auto first = row->end();
-    while (first != row->begin() && std::prev(first)->change > change) --first;
-    for (; first != row->end(); ++first) changed.push_back(&*first);
+    std::size_t needed = 0;
+    for (auto each = first_changed_after(change, *row); each != row->end() && needed <= count_max;
+         ++each) {
+      changed.push_back(&*each);
+      needed += each->shelf != kShort ? 1 : 0;
+    }
     std::ranges::inplace_merge(changed, changed.begin() + sorted, {}, &Shelved::change);
   }
   HoldExcerpt excerpt{

@@ -131,6 +131,7 @@ void HoldJournal::add_holds(const HoldExcerpt& changes, Lines& lines) {
     (is_long ? lines.of_long : lines.of_short) += text_of({.kind = LineKind::kHold, .hold = hold});
     if (!is_end(hold.step)) lasting_[hold.token] = {hold, is_long};
   }
+  if (changes.is_truncated) return;  // one scan serves all batches of a backlog
   for (auto& [token, each] : lasting_) {
     if (lines.of_long.size() > file_bytes_max_ / 4) break;
     if (each.is_in_long_file || now_ns_ - each.hold.arrived_ns < HoldTrail::kLongHoldNs) continue;
