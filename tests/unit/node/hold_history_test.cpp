@@ -97,6 +97,26 @@ TEST(HoldBook, ShortHoldsPushOutOnlyShortOnesAndEveryMissingOneIsInAGap) {
   }
 }
 
+TEST(HoldBook, ABacklogIsCopiedWholeAndInOrderInBatchesOfAnySize) {
+  HoldBook book(100);
+  std::vector<std::string> keys;
+  for (Nanoseconds i = 1; i <= 20; ++i) {
+    const std::string& key = keys.emplace_back(std::to_string(i));
+    note(book, step(key, i, HoldStep::kGranted, i, 1));
+    if (i % 3 == 0) note(book, step(key, i, HoldStep::kReleased, i + 2000, 1));
+  }
+  for (std::size_t batch = 1; batch <= 21; ++batch) {
+    std::vector<std::string> copied;
+    HoldExcerpt changes;
+    do {
+      changes = book.changes_after(changes.last_change, batch);
+      ASSERT_LE(changes.holds.size(), batch);
+      for (const HoldRecord& each : changes.holds) copied.push_back(each.key);
+    } while (changes.is_truncated);
+    EXPECT_EQ(copied, keys) << batch;
+  }
+}
+
 TEST(HoldBook, ABusyNamespacePushesOutOnlyItsOwnHolds) {
   for (const HoldStep what : {HoldStep::kGranted, HoldStep::kReleased, HoldStep::kExpired}) {
     HoldBook book(50);
