@@ -2,9 +2,8 @@
 -- SELECT after the UPDATE, in one transaction). A row remembers the highest token that was shown to it;
 -- a statement with a lower one changes nothing. Tokens are unsigned and below 2^63: BIGINT holds them.
 --
--- Show the token when you READ, not only when you write: from then on a holder of before cannot write
--- any more, and nothing that you have read changes behind your back. Shown at the write alone, a late
--- write can come between, and is then overwritten.
+-- Present the token when you READ, not only when you write: an earlier holder then cannot write any
+-- more. Otherwise its late write can land between your read and your write, and be overwritten.
 --
 -- For exclusive locks. Holders of a semaphore, or of a shared lock, would fence each other off.
 
