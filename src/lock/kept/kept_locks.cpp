@@ -23,12 +23,14 @@ std::uint32_t KeptLocks::share_of_table() const {
 }
 
 // Beyond the share, a namespace may have as many records as the reserve has left. So none can take
-// more than half of what the others have left over.
+// more than half of what the others have left over. Slots are not equally full, so a move can leave
+// one namespace with more than the share. That excess does not use up the reserve.
 bool KeptLocks::has_room(std::uint16_t namespace_id) const {
   const KeptTable& kept = ledger_.kept;
   const std::uint32_t share = share_of_table();
-  return kept.count() < share ||
-         kept.count() + kept.count_in(namespace_id) < KeptTable::with_reserve(share);
+  if (kept.count() < share) return true;
+  const std::uint32_t excess = std::max(kept.count_in_largest(), share) - share;
+  return kept.count() - excess + kept.count_in(namespace_id) < KeptTable::with_reserve(share);
 }
 
 bool KeptLocks::is_within_quota(std::uint16_t namespace_id) const {

@@ -60,6 +60,7 @@ KeptHold* KeptTable::add(const StoredHold& stored) {
   free_.pop_back();
   hold.stored = stored;
   set_count(stored.namespace_id, count_in(stored.namespace_id) + 1);
+  if (count_in(stored.namespace_id) > count_in_largest()) largest_namespace_ = stored.namespace_id;
   // A receipt for an earlier record with this token must not count for this one.
   hold.version = hold.stored_version = changes();
   by_token_.set(token, index_of(hold));

@@ -62,6 +62,8 @@ class KeptTable {
   [[nodiscard]] bool any() const { return count_ != 0; }
   [[nodiscard]] std::uint32_t count() const { return count_; }
   [[nodiscard]] std::uint32_t count_in(std::uint16_t namespace_id) const;
+  // The records of the namespace that had the most when it last got one.
+  [[nodiscard]] std::uint32_t count_in_largest() const { return count_in(largest_namespace_); }
   // The session that holds kept locks for holders that are gone; kNil until one is needed.
   [[nodiscard]] std::uint32_t keeper() const { return keeper_; }
   void set_keeper(std::uint32_t session) { keeper_ = session; }
@@ -149,6 +151,7 @@ class KeptTable {
   std::pmr::vector<bool> is_changed_;        // by record
   std::size_t changed_first_ = 0;
   std::size_t changed_count_ = 0;
+  std::uint16_t largest_namespace_ = 0;
   Counter changes_;
 };
 

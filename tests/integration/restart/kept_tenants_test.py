@@ -21,6 +21,23 @@ def case_a_full_table_has_room_for_other_namespaces(service):
     until("all are loaded", lambda: service.ask(1, "status")["locks"] == 38)
 
 
+def case_a_move_leaves_the_reserve_to_other_namespaces(service):
+    service.start_etcd()
+    service.three_nodes(limits__kept_max=192)
+    service.ask(3, "cluster", "drain")
+    until("two nodes have all slots",
+          lambda: [each["slots"] for each in service.ask(3, "cluster")["nodes"]].count(512) == 2)
+    greedy = service.client(SERVERS)
+    for number in range(96):  # a whole share of two nodes, in one slot
+        keep(greedy, driftlock.name_beside(str(number), "first"))
+    service.ask(3, "cluster", "undrain")
+    service.settled()
+    other = service.client(SERVERS, namespace=1)
+    for number in range(12):
+        with other.lock(str(number), wait=30) as lock:
+            lock.set_value("stored")
+
+
 def case_a_total_quota_counts_for_the_cluster(service):
     quota, lcores = 200, 6
     service.start_etcd()
