@@ -58,8 +58,9 @@ def end(guest, group):
 
 
 def leak(guest):
+    """A step-down begins at 95% and takes up to two seconds, so the group grows by less than 1% a second."""
     limit(guest, "leak", "memory.max", "96M")
-    lead(guest, "leak", "sh /tmp/grow /tmp/data 999")
+    lead(guest, "leak", "while sh /tmp/grow /tmp/data 1; do sleep 0.6; done")
     candidate(guest, "leak")
     told = finding(guest, "leak", "memory")
     said(guest, "candidate", "follows")
