@@ -2,4 +2,5 @@
 # Runs ShellCheck over the shell scripts that old_files.txt does not name. usage: check_shell.sh TOP
 set -euo pipefail
 cd "$1"
-grep -rlIzP '\A#!.*\b(ba)?sh\n' tools tests | grep -vxFf tests/lint/old_files.txt | xargs -t shellcheck
+grep -rlIzP --exclude-dir=__pycache__ '\A#!.*\b(ba)?sh\n' tools tests | grep -vxFf tests/lint/old_files.txt |
+  xargs -t shellcheck
