@@ -203,7 +203,7 @@ tests:
           - exp_labels: {severity: critical, job: driftlock, instance: a}
             exp_annotations:
               summary: etcd does not answer a
-              description: Nodes that reach each other go on serving. If one of them fails now, all locks are lost.
+              description: Nodes that reach each other go on serving. If one fails now, or stops and leaves no majority, all locks are lost.
       - eval_time: 5m
         alertname: DriftlockNotServing
         exp_alerts:

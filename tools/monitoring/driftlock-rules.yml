@@ -111,7 +111,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "etcd does not answer {{ $labels.instance }}"
-          description: Nodes that reach each other go on serving. If one of them fails now, all locks are lost.
+          description: Nodes that reach each other go on serving. If one fails now, or stops and leaves no majority, all locks are lost.
       - alert: DriftlockEtcdNearlyFull
         expr: driftlock_cluster_etcd_size_bytes / driftlock_cluster_etcd_quota_bytes > 0.8
         labels: {severity: critical}
