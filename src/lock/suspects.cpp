@@ -185,7 +185,7 @@ std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
     if (holder.depth != 0 && !holder.granted_early() && ledger_.suspects.contains(holder.session) &&
-        !ledger_.kept.is_resumable(holder.token)) {
+        !ledger_.kept.outlives_session(holder.token)) {
       take(i, AuditEvent::Kind::kRevoked);
       out_.gauges.revocations.add();
       ++taken;

@@ -151,6 +151,25 @@ TEST_F(EngineKept, IsNotUpgraded) {
   EXPECT_EQ(try_as_another(Mode::kShared), Status::kOk);
 }
 
+TEST_F(EngineKept, ASilentHolderIsRevokedOnlyAfterTheTime) {
+  EngineOptions options = small_options();
+  options.namespaces = {{.id = 0, .fence = true}};
+  restart(options);
+  client_ = open();
+  held_ = acquire(client_, "x");
+  keep(kSecond);
+  const SessionOrder silent{.session_id = node_->sessions().at(client_.session).id,
+                            .session = client_.session,
+                            .kind = OrderKind::kFail,
+                            .strangeness = 5.0F};
+  EXPECT_EQ(node_->obey(silent, reading()).revoked, 0U) << "nobody wants it yet";
+  EXPECT_EQ(try_as_another(), Status::kBusy);
+  EXPECT_EQ(node_->gauges().revocations.read(), 0U);
+  pass(2 * kSecond);
+  EXPECT_EQ(try_as_another(), Status::kOk);
+  EXPECT_EQ(node_->gauges().revocations.read(), 1U);
+}
+
 TEST_F(EngineKept, ThirtyDaysAreTheLimit) {
   EXPECT_EQ(ask(Op::kKeepFor, wire::kKeptSMax * kSecond + 1).status, Status::kTooLong);
   keep(wire::kKeptSMax * kSecond);
