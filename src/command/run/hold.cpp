@@ -153,9 +153,6 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
 
 Connection connect(const HoldSettings& settings, Signals& signals,
                    std::shared_ptr<client::WillKeeper> agent) {
-  if (settings.lock_delay_ns > wire::kLockDelayMsMax * kMillisecond) {
-    return {nullptr, kExitUsage, "--lock-delay is 60s at most"};
-  }
   if (const Status written = check_servers(settings.server); !written.ok()) {
     return {nullptr, kExitUsage, written.error().message};
   }

@@ -39,6 +39,8 @@ Status check_lock_options(const HoldSettings& settings) {
     return Error{"--permits is 1 to --permits-max"};
   if (settings.resizes && settings.permits_max == 0)
     return Error{"--resize needs the semaphore's new size in --permits-max"};
+  if (settings.lock_delay_ns > wire::kLockDelayMsMax * kMillisecond)
+    return Error{"--lock-delay is 60s at most"};
   if (settings.hold_min_ns > wire::kKeptSMax * kSecond) return Error{"--hold-min is 30d at most"};
   if (settings.detach && settings.term_ns > wire::kKeptSMax * kSecond && settings.term_ns != kNever)
     return Error{"with --detach, --term is 30d at most"};

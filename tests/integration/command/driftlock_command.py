@@ -46,6 +46,7 @@ def answers(bench):
             (["run", "", "--", "true"], 2, "needs a name"), (["lokc", "x"], 2, "did you mean `driftlock lock`"),
             (["--server", "127.0.0.1:70316", "ping"], 2, "a port is 1 to 65535"), (["run", "k"], 2, "-- COMMAND"),
             (["run", "k", "--permits", "2", "--", "true"], 2, "--permits-max"),
+            (["run", "k", "--lock-delay", "61s", "--", "true"], 2, "60s at most"),
             (["force-release", "free", "--admin", bench.admin_socket], 1, "nobody holds it"),
             (["run", "k", "sh", "-c", "echo $#", "x", "[a,b]", "", "--", "--json"], 0, "4"),
             (["run", "--try", "--", "-dash", "echo", "runs"], 0, "runs"),
