@@ -84,8 +84,8 @@ bool NodePath::send_segments(std::span<const std::uint8_t> datagrams, std::uint1
   static const bool is_wanted = is_offload_wanted();
   if (!is_wanted) return false;
   has_offload_ = has_offload_ || set_socket_option(*socket_, SOL_UDP, UDP_GRO, 1);
-  if (!has_offload_ || !segments_.admit(wire::load<wire::Header>(datagrams.data()).nonce, now_ns))
-    return false;
+  const std::uint64_t nonce = wire::load<wire::Header>(datagrams.data()).nonce;
+  if (!has_offload_ || !segments_.admit(nonce, datagrams.size(), now_ns)) return false;
   if (unanswered_++ == 0) first_unanswered_ns_ = now_ns;
   const std::shared_ptr<const Descriptor> socket = socket_;
   held.unlock();

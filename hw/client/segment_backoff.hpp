@@ -1,11 +1,11 @@
 // SegmentBackoff: whether a path gets datagrams with segmentation offload. A firewall sees such a
-// send as one long packet and may drop it, and so may a faulty device. If many such sends in a row
+// send as one long packet and may drop it, and so may a faulty device. If many such sends
 // get no answer while other datagrams do, the offload pauses, each time for longer. Pure.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
+#include <vector>
 
 #include "src/base/time.hpp"
 
@@ -15,33 +15,42 @@ class SegmentBackoff {
  public:
   // Call before each segmented send. `nonce` is that of its first datagram. False: send them
   // singly.
-  [[nodiscard]] bool admit(std::uint64_t nonce, Nanoseconds now_ns) {
-    if (unanswered_ >= nonces_.size() && has_other_answers_) {
+  [[nodiscard]] bool admit(std::uint64_t nonce, std::size_t bytes, Nanoseconds now_ns) {
+    if (unanswered_.size() == kSendsMax && has_other_answers_) {
       paused_until_ns_ = now_ns + pause_ns_;
       pause_ns_ = std::min(4 * pause_ns_, kPauseMaxNs);
-      unanswered_ = 0;
+      unanswered_.clear();
     }
     if (now_ns < paused_until_ns_) return false;
-    if (unanswered_ == 0) has_other_answers_ = false;
-    nonces_[unanswered_++ % nonces_.size()] = nonce;
+    if (unanswered_.empty()) has_other_answers_ = false;
+    if (unanswered_.size() == kSendsMax) unanswered_.erase(unanswered_.begin());
+    unanswered_.push_back({nonce, bytes});
     return true;
   }
 
   // Whether answered() has anything to learn.
-  [[nodiscard]] bool waits() const { return unanswered_ != 0; }
+  [[nodiscard]] bool waits() const { return !unanswered_.empty(); }
   void answered(std::uint64_t nonce) {
     has_other_answers_ = true;
-    if (std::ranges::find(nonces_, nonce) == nonces_.end()) return;
-    unanswered_ = 0;
-    pause_ns_ = kPauseMinNs;
+    const auto passed = std::ranges::find(unanswered_, nonce, &Send::nonce);
+    if (passed == unanswered_.end()) return;
+    // A firewall that lets this send pass may still drop longer ones.
+    const std::size_t bytes = passed->bytes;
+    std::erase_if(unanswered_, [bytes](const Send& send) { return send.bytes <= bytes; });
+    if (unanswered_.empty()) pause_ns_ = kPauseMinNs;
   }
 
  private:
+  struct Send {
+    std::uint64_t nonce;
+    std::size_t bytes;
+  };
+
+  static constexpr std::size_t kSendsMax = 16;  // more than a pipeline has at once
   static constexpr Nanoseconds kPauseMinNs = 10 * kSecond;
   static constexpr Nanoseconds kPauseMaxNs = 600 * kSecond;
 
-  std::array<std::uint64_t, 16> nonces_{};  // of the latest sends: more than a pipeline has at once
-  std::size_t unanswered_ = 0;
+  std::vector<Send> unanswered_;  // oldest first
   bool has_other_answers_ = false;
   Nanoseconds paused_until_ns_ = kLongAgo;
   Nanoseconds pause_ns_ = kPauseMinNs;

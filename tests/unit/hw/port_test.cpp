@@ -135,7 +135,7 @@ TEST(Segments, PauseEverLongerWhileOnlySingleDatagramsAreAnswered) {
   const auto admitted_of_100 = [&](Nanoseconds now_ns, std::optional<bool> do_segments_pass) {
     int admitted = 0;
     for (int i = 0; i < 100; ++i, ++nonce) {
-      admitted += segments.admit(nonce, now_ns) ? 1 : 0;
+      admitted += segments.admit(nonce, 5000, now_ns) ? 1 : 0;
       if (do_segments_pass) segments.answered(*do_segments_pass ? nonce : ~nonce);
     }
     return admitted;
@@ -146,6 +146,21 @@ TEST(Segments, PauseEverLongerWhileOnlySingleDatagramsAreAnswered) {
   EXPECT_EQ(admitted_of_100(10 * kSecond, false), 16);
   EXPECT_EQ(admitted_of_100(49 * kSecond, false), 0);
   EXPECT_EQ(admitted_of_100(50 * kSecond, true), 100);
+}
+
+TEST(Segments, AnAnswerSaysNothingOfLongerSends) {
+  const auto losses_of_100 = [](std::size_t lost_bytes, std::size_t answered_bytes) {
+    SegmentBackoff segments;
+    int losses = 0;
+    for (std::uint64_t nonce = 1; nonce <= 100; ++nonce) {
+      losses += segments.admit(~nonce, lost_bytes, 0) ? 1 : 0;
+      if (segments.admit(nonce, answered_bytes, 0)) segments.answered(nonce);
+    }
+    return losses;
+  };
+  EXPECT_EQ(losses_of_100(2432, 1376), 16);
+  EXPECT_EQ(losses_of_100(9728, 8512), 16);   // the firewall allows jumbo frames
+  EXPECT_EQ(losses_of_100(2432, 2432), 100);  // these losses do not depend on the length
 }
 
 TEST(Segments, AreSplitWithSafeStampsAndAnsweredTogether) {
