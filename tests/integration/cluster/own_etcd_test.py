@@ -228,6 +228,7 @@ def case_six_nodes_in_place_beside_another_etcd(service: Service) -> None:
     steps = [line.split() for line in said.splitlines() if line.startswith("  ")]
     started = [service.spawn(["env", f"ETCD_DATA_DIR={service.folder}/etcd", programs[name], *words])
                for name, *words in steps]
+    service.nodes.update(zip(map(" ".join, steps), started, strict=True))  # a failure prints their logs
     started[-2].wait_for("only needs its certificate", 120)
     assert started[-2].wait() == 0
     run([COMMAND, "--admin", made / "node6/admin.sock", "cluster", "settled", "--wait", "120s"], timeout_s=150)
