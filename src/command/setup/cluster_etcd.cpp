@@ -88,8 +88,11 @@ class MemberStart {
     if (!members.ok()) return has_data ? resume : found(members.error());
     const auto own = std::ranges::find(members.value(), etcd_.peer_url(), &EtcdMember::peer_url);
     if (own == members->end()) return join(members.value());
-    if (own->client_url.empty()) return flags_among(members.value());
-    return has_data ? resume : join(members.value());
+    if (!own->client_url.empty()) return has_data ? resume : join(members.value());
+    // Only a founder has a name before its first start. Two late founders that start as joiners
+    // would wait for each other's version, and neither would answer.
+    if (Result<EtcdFlags> late = found(Error{}); late.ok() && !own->name.empty()) return late;
+    return flags_among(members.value());
   }
 
  private:

@@ -188,6 +188,21 @@ def case_a_founder_that_lost_its_disk_gets_a_new_id(service: Service) -> None:
     settle(machines)
 
 
+def case_two_founders_start_late_together(service: Service) -> None:
+    made = service.folder / "made"
+    run([COMMAND, "cluster", "init", "--in-place", "-o", made, *(f"127.0.0.{number}" for number in range(1, 6))])
+
+    def is_healthy(number: int) -> bool:
+        return any('"true"' in run(["curl", "-sk", "-m", "1", "--cert", pem, f"https://127.0.0.{number}:4790/health"],
+                                   check=False) for pem in made.glob(f"node{number}/*/node.pem"))
+
+    for together in ((1, 2, 3), (4, 5)):
+        for number in together:
+            config = made / f"node{number}/driftlockd.toml"
+            service.nodes[number] = service.spawn([COMMAND, "cluster", "etcd", "--node-config", config])
+        until(f"members {together} are healthy", lambda together=together: all(map(is_healthy, together)))
+
+
 def case_the_majority_is_lost(service: Service) -> None:
     survivor, *dead = found(service)
     keep_locks(survivor)
