@@ -38,7 +38,10 @@ class ClientReach {
 
   [[nodiscard]] Step turn(const Facts& facts);
   [[nodiscard]] bool has_yielded() const { return yielded_; }
-  // When a client last showed that it hears this node.
+  // A round begins with each check of the way out, and with each yield. `answers_arrived` must
+  // count only answers of the current round, because an earlier answer may precede the fault.
+  [[nodiscard]] std::uint8_t round() const { return round_; }
+  // When a client last showed, on request, that it hears this node.
   [[nodiscard]] Nanoseconds answered_at() const { return answered_ns_; }
 
  private:
@@ -57,13 +60,14 @@ class ClientReach {
   Nanoseconds silence_ns_;
   Facts last_{.now_ns = kLongAgo};
   Nanoseconds heard_ns_ = kLongAgo;
-  Nanoseconds answered_ns_ = kLongAgo;  // when a client last showed that it hears this node
+  Nanoseconds answered_ns_ = kLongAgo;
   Nanoseconds reported_ns_ = kLongAgo;
   Nanoseconds believed_ns_ = kLongAgo;  // the last report that was not refuted
   Check way_in_;
   Check way_out_;
   Nanoseconds pause_ns_ = 0;  // before the last trial; 0: a client has heard this node since
   Nanoseconds left_ns_ = 0;   // the rest of pause_ns_
+  std::uint8_t round_ = 0;
   bool yielded_ = false;
 };
 

@@ -151,6 +151,9 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
     facts.answers_arrived += lcore.engine->gauges().answers_arrived.read();
   }
   const ClientReach::Step step = reach_.turn(facts);
+  if (step != ClientReach::Step::kNone) {
+    for (const EngineAccess& lcore : engines_.all()) lcore.engine->set_reach_round(reach_.round());
+  }
   if (step == ClientReach::Step::kAskClients) engines_.ask_clients();
   if (step == ClientReach::Step::kYield) member_.giver().want_yield();
   if (step == ClientReach::Step::kReturn) member_.giver().end_yield();

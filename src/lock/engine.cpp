@@ -445,7 +445,6 @@ std::uint32_t Engine::ask_sessions(std::uint32_t cursor, std::uint32_t records) 
   for (; cursor < end && !out_.pushes.crowded(); ++cursor) {
     const bool active = ledger_.sessions.at(cursor).state == SessionState::kActive;
     if (!active || authority_.leases.is_fixed(cursor)) continue;
-    authority_.leases.note_asked(cursor);
     out_.pushes.ask_renewal(cursor, 0);
   }
   return cursor;

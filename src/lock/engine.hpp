@@ -259,6 +259,7 @@ class Engine {
   [[nodiscard]] const Unreachable& unreachable() const {
     return authority_.ownership.unreachable();
   }
+  void set_reach_round(std::uint8_t round) { authority_.leases.set_reach_round(round); }
 
   using Gauges = EngineGauges;  // occupancy, for any thread
   [[nodiscard]] const Gauges& gauges() const { return out_.gauges; }

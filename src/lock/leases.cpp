@@ -32,7 +32,7 @@ std::uint32_t Leases::term_us(Nanoseconds asked_ns) const {
 void Leases::begin(std::uint32_t index, Session& session, const wire::OpenRequest& request,
                    const ClockReading& now) {
   LeaseTerms& terms = terms_[index];
-  terms = LeaseTerms{};
+  terms = LeaseTerms{.renewed_in_round = reach_round_.load(std::memory_order_relaxed)};
   terms.wanted_us = session.term_us =
       term_us(request.term_ns == 0 ? options_.term_default_ns : request.term_ns);
   if (request.term_ns != 0) terms.kind = TermKind::kAsked;

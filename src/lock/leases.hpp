@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory_resource>
+#include <utility>
 #include <vector>
 
 #include "src/base/seqlock.hpp"
@@ -84,16 +85,13 @@ class Leases {
     return term_kind(index) == TermKind::kFixed;
   }
 
-  // A client renews again only after an answer. So its second renewal after a request to renew
-  // shows that it hears this node: then note_renewal() is true.
-  void note_asked(std::uint32_t index) {
-    terms_[index].asked = std::max(terms_[index].asked, Asked::kToRenew);
-  }
+  // See ClientReach::round(). writer: the cluster thread.
+  void set_reach_round(std::uint8_t round) { reach_round_.store(round, std::memory_order_relaxed); }
+  // True if the session has renewed before in this round. A client renews again only after an
+  // answer, so the client has then heard this node since the round began.
   [[nodiscard]] bool note_renewal(std::uint32_t index) {
-    Asked& asked = terms_[index].asked;
-    const Asked before = asked;
-    asked = before == Asked::kToRenew ? Asked::kHasRenewed : Asked::kNo;
-    return before == Asked::kHasRenewed;
+    const std::uint8_t round = reach_round_.load(std::memory_order_relaxed);
+    return std::exchange(terms_[index].renewed_in_round, round) == round;
   }
 
   // The horizon must cover the lock delay too, in case this node fails.
@@ -175,12 +173,11 @@ class Leases {
   }
 
  private:
-  enum class Asked : std::uint8_t { kNo, kToRenew, kHasRenewed };
   struct LeaseTerms {
     std::uint32_t wanted_us = 0;  // the session has a shorter term until the standbys know of this
     TermKind kind = TermKind::kDefault;
-    Asked asked = Asked::kNo;
-    std::uint16_t hand_over = 0;  // the last hand-over that reported its lease end
+    std::uint8_t renewed_in_round = 0;  // the open counts as the first renewal
+    std::uint16_t hand_over = 0;        // the last hand-over that reported its lease end
   };
 
   [[nodiscard]] std::uint32_t term_us(Nanoseconds asked_ns) const;
@@ -226,6 +223,7 @@ class Leases {
   std::atomic<Nanoseconds> end_wanted_ns_{kLongAgo};
   Nanoseconds hand_over_until_ns_ = kNever;
   std::uint16_t hand_over_ = 0;
+  std::atomic<std::uint8_t> reach_round_{0};
   std::uint32_t survey_cursor_ = 0;
   Nanoseconds surveyed_ns_ = kLongAgo;  // start of the last survey
   LeaseHorizon survey_;

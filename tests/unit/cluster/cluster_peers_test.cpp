@@ -175,6 +175,20 @@ TEST(ClientReach, ANodeThatIsNotHeardYieldsUntilAnAnswerArrives) {
   EXPECT_EQ(reach.turn(facts), ClientReach::Step::kReturn);
 }
 
+TEST(ClientReach, AnswersFromBeforeTheFaultNeitherDelayNorEndTheYield) {
+  ClientReach reach(100 * kMillisecond);
+  const std::uint8_t round_before = reach.round();
+  ClientReach::Facts facts{.reported = true};
+  for (; facts.now_ns < 2 * kSecond; facts.now_ns += 10 * kMillisecond) {
+    ++facts.received;  // one more session renews for the first time since the fault
+    facts.answers_arrived += reach.round() == round_before ? 1 : 0;
+    facts.pushed += reach.turn(facts) == ClientReach::Step::kAskClients ? 1 : 0;
+    ASSERT_EQ(reach.has_yielded(), facts.now_ns >= kSecond) << facts.now_ns;
+  }
+  EXPECT_EQ(reach.answered_at(), kLongAgo);
+  EXPECT_EQ(reach.round(), round_before + 2);
+}
+
 // Seconds until that step, while clients report the node and none is heard.
 Nanoseconds seconds_until(ClientReach::Step wanted, ClientReach& reach, ClientReach::Facts& facts,
                           Nanoseconds turn_ns = 10 * kMillisecond) {

@@ -105,6 +105,18 @@ TEST(Leases, AFixedTermStaysFixed) {
   EXPECT_TRUE(parts.authority.leases.is_fixed(index));
 }
 
+TEST(Leases, ARenewalProvesNoAnswerOfAnEarlierRound) {
+  Parts parts;
+  Leases& leases = parts.authority.leases;
+  const std::uint32_t index = parts.session();
+  EXPECT_TRUE(leases.note_renewal(index));
+  leases.set_reach_round(1);
+  EXPECT_FALSE(leases.note_renewal(index));
+  leases.set_reach_round(2);
+  EXPECT_FALSE(leases.note_renewal(index));
+  EXPECT_TRUE(leases.note_renewal(index));
+}
+
 TEST(SlotOwnership, ATokenIsHigherThanAllBefore) {
   Parts parts;
   const std::uint32_t lock = parts.lock("a");
