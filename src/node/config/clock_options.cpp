@@ -25,9 +25,9 @@ std::vector<OptionRow> clock_source_rows() {
        DRIFTLOCK_TEXT(clock.phc_interface, "", "the name of an interface", is_interface),
        "phc: the interface whose PTP hardware clock is read, whatever number that has."},
       {"clock.phc_max_error_ns", DRIFTLOCK_NUMBER(clock.phc_max_error_ns, -1, -1, 1'000 * kMillion),
-       "phc: how far the device may be from TAI if neither ptp4l nor the device states an error; "
-       "otherwise it is added to theirs. -1: unknown; the device is then judged by the kernel's "
-       "clock."},
+       "phc: the device's maximum error. If ptp4l or the device states an error, the node adds "
+       "this value to it. -1: unknown; without a stated error, the node then compares the device "
+       "with the kernel's clock."},
       {"clock.phc_timescale",
        Choice{DRIFTLOCK_FIELD(std::string, clock.phc_timescale), "auto", {"auto", "tai", "utc"}},
        "phc: the device's timescale. `auto`: detected from the kernel's clock if that is "
@@ -37,8 +37,8 @@ std::vector<OptionRow> clock_source_rows() {
        "phc: added to the device's time to get TAI, if it shows neither TAI nor UTC; 0: "
        "`clock.phc_timescale` counts."},
       {"clock.phc_readings", DRIFTLOCK_NUMBER(clock.phc_readings, 5, 1, 25),
-       "phc: readings for each sample, of which the tightest counts; 1 for a device that limits "
-       "how often it may be read."},
+       "phc: number of readings for each sample. The node uses the reading that took the least "
+       "time. Use 1 if the device limits how often it may be read."},
       {"clock.chrony_port", DRIFTLOCK_NUMBER(clock.chrony_port, 323, 1, 65'535),
        "chrony, system: chronyd's command port (its `cmdport`) on 127.0.0.1."},
   };
@@ -50,8 +50,8 @@ std::vector<OptionRow> clock_bound_rows() {
        "Time between two samples of the source."},
       {"clock.worst_case_drift_ppb",
        DRIFTLOCK_NUMBER(clock.worst_case_drift_ppb, 50'000, 1, kMillion),
-       "How far two rates of the machine's oscillator may differ: the hard bound grows by this "
-       "without a source."},
+       "Maximum change of the oscillator's rate. While the source is silent, the hard bound "
+       "grows at least at this rate."},
       {"clock.tolerance_ppb", DRIFTLOCK_NUMBER(clock.tolerance_ppb, 500'000, 1, 10 * kMillion),
        "How far the oscillator's rate may be from the nominal one."},
       {"clock.asymmetry_ns", DRIFTLOCK_NUMBER(clock.asymmetry_ns, 0, 0, 1'000 * kMillion),
@@ -60,8 +60,8 @@ std::vector<OptionRow> clock_bound_rows() {
        "Without a good sample for this long the clock is in HOLDOVER."},
       {"clock.lost_half_width_ns",
        DRIFTLOCK_NUMBER(clock.lost_half_width_ns, 250 * kMillion, 1000, 3'600'000 * kMillion),
-       "With a hard bound wider than this to either side the clock is LOST and nothing new is "
-       "granted."},
+       "If the hard bound's half width exceeds this value, the clock is LOST and the node grants "
+       "no new lock."},
       {"clock.trust_unsynchronized", DRIFTLOCK_FLAG(clock.trust_unsynchronized, false),
        "system: use the kernel's clock although nothing disciplines it. Use this only if all nodes "
        "run on one machine, because other machines' clocks may differ by any amount."},
@@ -70,9 +70,9 @@ std::vector<OptionRow> clock_bound_rows() {
        "system: the error to assume of an unsynchronized clock that is trusted."},
       {"clock.unstated_error_ns",
        DRIFTLOCK_NUMBER(clock.unstated_error_ns, 100 * kMillion, 1000, 3'600'000 * kMillion),
-       "The error to assume of a clock whose keeper states none: systemd-timesyncd, a hypervisor, "
-       "a "
-       "program that the node cannot ask. What the clock drifts between two corrections is added."},
+       "The error to assume of a clock whose keeper states none: systemd-timesyncd, a "
+       "hypervisor, a program that the node cannot ask. The node adds the possible drift since "
+       "the last correction."},
       {"clock.reference_error_ns",
        DRIFTLOCK_NUMBER(clock.reference_error_ns, kMillion, 0, 1'000 * kMillion),
        "The error to assume of a reference that states none: a grandmaster of unknown accuracy, a "
@@ -87,9 +87,10 @@ std::vector<OptionRow> time_service_rows() {
       {"clock.ptp4l_socket",
        DRIFTLOCK_TEXT(clock.ptp4l_socket, "", "an absolute path of less than 108 bytes, or nothing",
                       is_socket_path),
-       "phc, system: management socket of the ptp4l that keeps the clock, as /var/run/ptp4l. Its "
-       "offset, path delay and grandmaster then judge every sample, and without a grandmaster the "
-       "clock is in HOLDOVER. Empty: ptp4l is looked for at its default sockets."},
+       "phc, system: management socket of the ptp4l that keeps the clock, as /var/run/ptp4l. The "
+       "node derives each sample's error from that ptp4l's offset, path delay and grandmaster. "
+       "Without a grandmaster the clock is in HOLDOVER. Empty: ptp4l is looked for at its "
+       "default sockets."},
       {"clock.ptp4l_free_running", DRIFTLOCK_FLAG(clock.ptp4l_free_running, false),
        "Set this if ptp4l only measures (its option free_running). The node then subtracts the "
        "offset that ptp4l reports."},
@@ -100,8 +101,9 @@ std::vector<OptionRow> time_service_rows() {
        "ptp4l's transportSpecific, 1 under IEEE 802.1AS; -1: detected."},
       {"clock.ptp4l_hop_error_ns",
        DRIFTLOCK_NUMBER(clock.ptp4l_hop_error_ns, 1000, 0, 1'000 * kMillion),
-       "Least error to assume of each clock between the grandmaster and this machine's master. "
-       "If this machine measures a larger error, that is assumed for the others too."},
+       "Minimum error that the node assumes for each hop between the grandmaster and this "
+       "machine's master. If the last hop has a larger error, the node assumes that error for "
+       "every hop."},
       {"clock.clockbound_segment",
        DRIFTLOCK_TEXT(clock.clockbound_segment, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
@@ -110,10 +112,9 @@ std::vector<OptionRow> time_service_rows() {
       {"clock.vmclock_device",
        DRIFTLOCK_TEXT(clock.vmclock_device, "/dev/vmclock0", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
-       "The hypervisor's page. Whatever the source is, a disruption that it marks (a live "
-       "migration) "
-       "makes the node synchronize again. A missing device is ignored; empty: not "
-       "read."},
+       "The hypervisor's vmclock device. If the device reports a disruption, such as a live "
+       "migration, the node synchronizes again, whatever its source is. A missing device is "
+       "ignored; empty: not read."},
   };
 }
 
@@ -128,8 +129,8 @@ std::vector<OptionRow> clock_output_rows() {
        DRIFTLOCK_TEXT(clock.clockbound_directory, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
        "Where the node writes its bound for clients of ClockBound, which look in "
-       "/var/run/clockbound: shm0 (layout 2) and, on x86-64, shm1 (layout 3). Not beside a "
-       "ClockBound daemon. Empty: nowhere."},
+       "/var/run/clockbound: shm0 (layout 2) and, on x86-64, shm1 (layout 3). Do not set this "
+       "option if a ClockBound daemon runs. Empty: nowhere."},
       {"clock.recording",
        DRIFTLOCK_TEXT(clock.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),

@@ -49,12 +49,11 @@ constexpr std::array kSections = {
         "Sizes of each lcore's tables. All memory is taken at start; a full table is answered "
         "`full`. One lock costs about 80 bytes, one claim 170, one long key 40, one "
         "session 176 and 32 for each slot, and 192 more where clients are profiled."},
-    OptionSection{"lease", "How long a client may hold its locks without a sign of life."},
+    OptionSection{"lease", "How long a client keeps its locks without a renewal."},
     OptionSection{"namespaces", "Rules for locks by the number of their namespace."},
     OptionSection{"clock", "The node's source of time, and its error. See docs/timekeeping.md."},
     OptionSection{"gossip",
-                  "Nodes tell each other about their clocks, and find out who is off. See "
-                  "docs/timekeeping.md."},
+                  "Nodes compare their clocks to detect a wrong clock. See docs/timekeeping.md."},
     OptionSection{"cluster", "Sharing the locks with other nodes. See docs/cluster.md."},
     OptionSection{"auth", "Who may take locks."},
     OptionSection{"probe", "The eBPF probe, which watches requests and replies on an interface."},
@@ -63,7 +62,7 @@ constexpr std::array kSections = {
                   "fail. See docs/prediction.md."},
     OptionSection{"history", "What `driftlock history` remembers. See docs/history.md."},
     OptionSection{"metrics", "What Prometheus scrapes."},
-    OptionSection{"admin", "The socket that `driftlock status`, `holders` and `clock` ask."},
+    OptionSection{"admin", "The sockets for operators' commands, such as `driftlock status`."},
     OptionSection{"log", "Messages, on standard error."},
 };
 
@@ -97,15 +96,16 @@ std::vector<OptionRow> table_rows() {
       {"limits.locks_max", DRIFTLOCK_NUMBER(limits.locks_max, 1 << 16, 1, 1 << 28),
        "Locks that are held or waited for at once."},
       {"limits.claims_max", DRIFTLOCK_NUMBER(limits.claims_max, 1 << 16, 1, 1 << 28),
-       "Waiters, and holders of shared locks and semaphores past the first of each, at once."},
+       "Maximum number of waiters and additional holders. The first holder of a shared lock or "
+       "semaphore does not count."},
       {"limits.long_keys_max", DRIFTLOCK_NUMBER(limits.long_keys_max, 1 << 16, 0, 1 << 28),
-       "Locks at once whose key is longer than 24 bytes."},
+       "Maximum number of locks with a name of more than 24 bytes."},
       {"limits.groups_max", DRIFTLOCK_NUMBER(limits.groups_max, 1024, 1, kMillion),
-       "Acquires of several locks whose answer is remembered."},
+       "Maximum number of group acquires whose answer the node remembers."},
       {"limits.kept_max", DRIFTLOCK_NUMBER(limits.kept_max, 1 << 14, 1, 1 << 20),
-       "Locks at once that are kept or have a value, at up to 2.5 KiB each. In a cluster it is the "
-       "limit of all nodes together, because one may inherit all slots. A quarter more is reserved "
-       "for namespaces that have few of them."},
+       "Maximum number of locks that are kept or have a value, at up to 2.5 KiB each. In a "
+       "cluster the limit counts for all nodes together, because one node may inherit all slots. "
+       "A further quarter is reserved for namespaces that have few such locks."},
       {"limits.sessions_per_client_max",
        DRIFTLOCK_NUMBER(limits.sessions_per_client_max, 0, 0, 1 << 24),
        "Sessions that one client may have at once; 0: no limit of its own."},
@@ -135,19 +135,16 @@ std::vector<OptionRow> namespace_rows() {
            "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
            "sessions_max, acquires_per_second_max, total_locks_max, total_kept_max and hold_max_ms",
            is_rules),
-       "As `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. `policy=fence`: whatever "
-       "the locks guard refuses old fencing tokens, so a lock may be taken from its holder at "
-       "once by a take-over. `revoke=silent`, with `policy=fence`: also from a holder that asked "
-       "for no term and does not answer, even if it only pauses. `predict`: how far prediction may "
-       "go, at most. `suspect_one_in`: as predict.silence_one_in, for holders of such locks. "
-       "`hold_max_ms`: the longest hold without an extension; clients enforce it. "
-       "`locks_max`, "
-       "`sessions_max`: locks of the namespace, and sessions that have asked for some, at once; "
-       "`acquires_per_second_max`: a second's worth may come at once. These count at each lcore. "
-       "`total_locks_max`, `total_kept_max`: its locks, and those that are kept or have a value, "
-       "in the "
-       "whole cluster. A request beyond a limit is answered "
-       "`quota`; 0: no limit of its own."},
+       "For example, `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. "
+       "`policy=fence`: a client may take a lock from its holder at once, so the guarded "
+       "resource must refuse old fencing tokens. `revoke=silent`, with `policy=fence`: the node "
+       "also takes locks from a holder that uses the default term and does not answer, even if "
+       "that holder only pauses. `predict`: the highest `predict.mode` for the namespace. "
+       "`suspect_one_in`: like `predict.silence_one_in`, for holders in the namespace. "
+       "`hold_max_ms`: the longest hold without an extension; clients enforce it. The keys "
+       "`locks_max`, `sessions_max`, `acquires_per_second_max`, `total_locks_max` and "
+       "`total_kept_max` are quotas; 0 means no limit. A session counts once it has asked for a "
+       "lock in the namespace. See docs/security.md."},
   };
 }
 
@@ -218,11 +215,12 @@ std::vector<OptionRow> connection_rows() {
        "up "
        "after `cluster.grace_ms`."},
       {"cluster.etcd_compact", Flag{DRIFTLOCK_FIELD(bool, cluster.etcd_compact), true},
-       "Whether nodes compact etcd's history, that of its other users too, to one revision for "
-       "each 4 KiB of its quota."},
+       "Whether nodes compact etcd's history. They keep one revision for each 4 KiB of etcd's "
+       "quota. Compaction also affects etcd's other users."},
       {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), false},
-       "Whether all that this node sends to other nodes is encrypted, gossip too. It accepts both "
-       "kinds; earlier releases do not."},
+       "Whether the node encrypts its traffic to other nodes, including gossip. It always "
+       "accepts encrypted and unencrypted traffic. Earlier releases accept only unencrypted "
+       "traffic."},
   };
 }
 
@@ -241,8 +239,8 @@ std::vector<OptionRow> ownership_rows() {
        "Nodes tell each other of their sessions, so that after a failure only silent clients are "
        "waited for. Off: a failed node's slots wait for all its leases."},
       {"cluster.rebalance", DRIFTLOCK_FLAG(cluster.rebalance, true),
-       "Slots are moved to nodes that have fewer. Off: only by `driftlock cluster move` and "
-       "drains."},
+       "Whether the cluster evens out the number of slots per node. `driftlock cluster move` and "
+       "drains also work without this option."},
       {"cluster.rebalance_after_ms",
        DRIFTLOCK_NUMBER(cluster.rebalance_after_ms, 2000, 0, 3'600'000),
        "Rebalancing begins once no node has joined or left for this time."},
@@ -265,7 +263,8 @@ std::vector<OptionRow> auth_rows() {
        "Keys of the clients that may open sessions; `driftlock keygen` makes one. Nobody but its "
        "owner may read it."},
       {"auth.service", DRIFTLOCK_TEXT(auth.service, "", "a name", any_text),
-       "Name of this service. A client whose key file has the same `service` talks to no other."},
+       "Name of this service. A client that has this `service` in its key file accepts no other "
+       "service."},
       {"auth.encrypt", Flag{DRIFTLOCK_FIELD(bool, auth.encrypt), false},
        "Whether all sessions must be encrypted. A client asks for that by `encrypt = true` in its "
        "key file, which `driftlock keygen` writes by default."},
@@ -293,20 +292,22 @@ std::vector<OptionRow> predict_rows() {
   return {
       {"predict.mode",
        Choice{DRIFTLOCK_FIELD(std::string, predict.mode), "act", {"off", "shadow", "act"}},
-       "`off`: no profiles. `shadow`: suspect clients are named, and what would be done is "
-       "counted. `act`: also, silent holders are asked to renew, a term that a client asked for is "
-       "kept ahead, and clients that take early grants get them. No mode shortens a lease. "
-       "`driftlock predict` changes the mode at run time, unless the node was started with `off`."},
+       "`off`: no profiles. `shadow`: the node reports suspect clients, and counts the actions "
+       "that it would take. `act`: the node also asks silent holders to renew, asks clients with "
+       "their own term to renew early, and makes early grants. No mode shortens a lease. "
+       "`driftlock predict` changes the mode at run time, unless the node was started with "
+       "`off`."},
       {"predict.detector",
        Choice{DRIFTLOCK_FIELD(std::string, predict.detector),
               "auto",
               {"auto", "trend", "forest", "svm"}},
-       "What decides who is suspect: the best evidence, the sum of trends, or one peer model."},
+       "The detector that decides which clients are suspect. See docs/prediction.md."},
       {"predict.recording",
        DRIFTLOCK_TEXT(predict.recording, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
-       "A file for what clients are judged by, for `driftlock-eval warnings`: 328 bytes for each "
-       "session and scoring, 1 GiB at most. Replaced at each start."},
+       "File that records the detectors' input, for `driftlock-eval warnings`. It takes 328 "
+       "bytes for each session and scoring, and 1 GiB at most. The node replaces it at each "
+       "start."},
       {"predict.interval_ms", DRIFTLOCK_NUMBER(predict.interval_ms, 1000, 10, 60'000),
        "Time between two scorings."},
       {"predict.look_ms", DRIFTLOCK_NUMBER(predict.look_ms, 25, 1, 10'000),
@@ -322,8 +323,8 @@ std::vector<OptionRow> predict_rows() {
       {"predict.silence_floor_ms", DRIFTLOCK_NUMBER(predict.silence_floor_ms, 50, 1, 60'000),
        "A silence that exceeds the usual one by less than this time is never suspect."},
       {"predict.patience_ms", DRIFTLOCK_NUMBER(predict.patience_ms, 100, 1, 60'000),
-       "How long a request to renew may go unanswered, at least; three times the client's usual "
-       "time to answer, if that is more."},
+       "Minimum time that the node waits for the answer to a request to renew. The node waits "
+       "three times the client's usual response time if that is longer."},
       {"predict.term_min_ms", DRIFTLOCK_NUMBER(predict.term_min_ms, 1000, 10, 3'600'000), nullptr},
       {"predict.term_max_ms", DRIFTLOCK_NUMBER(predict.term_max_ms, 10'000, 10, 3'600'000),
        nullptr},
@@ -343,7 +344,7 @@ std::vector<OptionRow> contention_rows() {
       {"predict.contention", DRIFTLOCK_FLAG(predict.contention, true),
        "Learn how long locks with waiters are held, and tell waiters their expected wait."},
       {"predict.long_wait_ms", DRIFTLOCK_NUMBER(predict.long_wait_ms, 10'000, 100, 3'600'000),
-       "A hold that another client has waited for this long is a finding."},
+       "The node reports a holder if another client has waited this long for its lock."},
       {"predict.advance_namespaces",
        DRIFTLOCK_TEXT(predict.advance_namespaces, "",
                       "numbers of namespaces with commas between, each perhaps with =CHANCE, 0.5 "
@@ -407,27 +408,27 @@ std::vector<OptionRow> gossip_rows() {
        "A UDP port for gossip alone. Empty: a node of a cluster gossips on `cluster.peer_port`, "
        "and a single node does not gossip."},
       {"gossip.node_id", DRIFTLOCK_NUMBER(gossip.node_id, 1, 1, 65'535),
-       "This node's number, which no other node may have. With a coordinator `cluster.node_id` "
-       "counts."},
+       "This node's number, which no other node may have. A node of a cluster uses "
+       "`cluster.node_id` instead."},
       {"gossip.key_file",
        DRIFTLOCK_TEXT(gossip.key_file, "/etc/driftlock/cluster.key", "an absolute path",
                       is_absolute_path),
        "The key that all nodes share: 64 hexadecimal digits, or what `driftlock keygen` writes. "
-       "Anybody who has the key can act as any node. With a coordinator `cluster.key_file` "
-       "counts."},
+       "Anybody who has the key can act as any node. A node of a cluster uses `cluster.key_file` "
+       "instead."},
       {"gossip.peers",
        DRIFTLOCK_TEXT(gossip.peers, "", "ID@ADDRESS:PORT, with commas between", any_text),
-       "The other nodes, such as `2@10.0.0.2:4781,3@10.0.0.3:4781`. With a coordinator they are "
-       "found "
-       "there."},
+       "The other nodes, such as `2@10.0.0.2:4781,3@10.0.0.3:4781`. A node of a cluster finds "
+       "its peers in etcd."},
       {"gossip.interval_ms", DRIFTLOCK_NUMBER(gossip.interval_ms, 250, 10, 60'000),
        "Time between two rounds."},
       {"gossip.fanout", DRIFTLOCK_NUMBER(gossip.fanout, 3, 1, 16), "Peers asked in a round."},
       {"gossip.exchanges", DRIFTLOCK_NUMBER(gossip.exchanges, 3, 1, 16),
        "Exchanges with each peer in a round. The node uses the exchange with the least delay."},
       {"gossip.client_error_us", DRIFTLOCK_NUMBER(gossip.client_error_us, 5000, 1, kMillion),
-       "How far clients' clocks may be off. If the median of three or more differs by more, and no "
-       "path delay explains it, a node that hears too few peers suspects its own clock."},
+       "Maximum error of clients' clocks. A node that hears too few peers compares its clock "
+       "with the median of at least three clients. It suspects its own clock if this error and "
+       "the path delay do not explain the difference."},
   };
 }
 

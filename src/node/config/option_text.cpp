@@ -142,11 +142,13 @@ std::string options_help() {
 std::string options_markdown() {
   std::string out =
       "# Configuration\n\n"
-      "`driftlockd --config FILE` reads a TOML file; every option has a default, so that a file\n"
-      "states only what differs. `driftlockd --check-config FILE` says what is wrong with a file,\n"
-      "all of it at once; `driftlockd --config FILE --print-config` shows what is in effect;\n"
-      "`--set section.key=value` overrides the file. An unknown key is an error.\n"
-      "A TOML file, also of keys or of a client, may have 64 MiB and 16 levels of nesting.\n\n"
+      "`driftlockd --config FILE` reads a TOML file. Every option has a default, and an unknown\n"
+      "key is an error. `--set section.key=value` overrides the file, and `--print-config` shows\n"
+      "the options in effect. `driftlockd --check-config FILE` lists all errors in a file.\n"
+      "Every TOML file that driftlock reads may have up to 64 MiB and 16 levels of nesting.\n\n"
+      "If a description begins with a kind of port or clock source, such as \"dpdk:\" or "
+      "\"phc:\",\n"
+      "the option applies only to that kind.\n\n"
       "This page is generated: `driftlockd --options-markdown > docs/configuration.md`.\n";
   out +=
       std::string(

@@ -23,9 +23,8 @@ std::vector<OptionRow> port_rows() {
       {"port.udp_port", DRIFTLOCK_NUMBER(port.udp_port, 4780, 0, 65535),
        "UDP port. 0 with a socket: the kernel chooses, and the ready line names it."},
       {"port.lcores", DRIFTLOCK_NUMBER(port.lcores, 1, 1, 64),
-       "Threads that serve. Each has a UDP port of its own, `port.udp_port` and up, and its share "
-       "of "
-       "the locks; clients are told which. See docs/operations.md."},
+       "Number of serving threads. Each thread serves a share of the locks on its own UDP port, "
+       "from `port.udp_port` up. Clients find these ports by themselves. See docs/operations.md."},
       {"port.device", DRIFTLOCK_TEXT(port.device, "", "a device of DPDK's", any_text),
        "dpdk: a virtual device with its arguments, as `net_af_xdp0,iface=eth1` or "
        "`net_af_packet0,iface=eth1`, or the PCI address of a NIC bound to a DPDK driver, as "
@@ -53,16 +52,16 @@ std::vector<OptionRow> port_tuning_rows() {
        "Processor of the first lcore. Further lcores are bound to the next processors; -1: not "
        "bound."},
       {"port.idle_sleep_us", DRIFTLOCK_NUMBER(port.idle_sleep_us, 0, 0, 1000),
-       "dpdk: sleep this long after a poll that found nothing, to leave the processor to others "
-       "at the price of latency; 0: poll without pause, as a node with a processor to spare "
-       "should."},
+       "dpdk: how long an lcore sleeps after a poll that found nothing. Sleeping frees the "
+       "processor, but adds latency. 0: never sleep, which is best if the lcore has its own "
+       "processor."},
       {"port.idle_after_us", DRIFTLOCK_NUMBER(port.idle_after_us, 0, 0, kMillion),
        "socket, and dpdk with idle_sleep_us: poll without pause until nothing has arrived for this "
        "time. A busy node then has the latency of one that never sleeps."},
       {"port.poll_while_busy", DRIFTLOCK_FLAG(port.poll_while_busy, true),
-       "socket: after answering, poll for 100 us per datagram sent, and 1.6 ms at most, as long as "
-       "most requests come within that time. That can use a whole processor, but other "
-       "programs get it first. Not done if the node starts under a CPU quota."},
+       "socket: after answering, poll for 100 us per datagram sent, and 1.6 ms at most, as long "
+       "as most requests come within that time. That can use a whole processor, but other "
+       "programs get it first. The option has no effect if the node starts under a CPU quota."},
       {"port.interrupts", DRIFTLOCK_FLAG(port.interrupts, true),
        "dpdk, with idle_sleep_us: let the NIC wake the node when a packet arrives. The log says so "
        "if the driver cannot."},
@@ -73,15 +72,15 @@ std::vector<OptionRow> port_tuning_rows() {
       {"port.huge_pages", DRIFTLOCK_FLAG(port.huge_pages, true),
        "dpdk: use huge pages if enough are free."},
       {"port.memory_mib", DRIFTLOCK_NUMBER(port.memory_mib, 64, 16, 65536),
-       "dpdk: memory for packet buffers and the driver, at least. It grows with lcores and receive "
-       "queues."},
+       "dpdk: minimum memory for packet buffers and the driver. The node takes more if its "
+       "lcores and receive queues need it."},
       {"port.stamps",
        Choice{DRIFTLOCK_FIELD(std::string, port.stamps), "auto", {"auto", "phc", "counter", "off"}},
-       "The NIC's receive stamps. `auto`: used if a check at start finds them fit, else "
-       "the processor's counter at the burst. `phc`: they are `port.stamps_phc`'s nanoseconds; "
-       "`counter`: they are an even counter of any unit; the node does not start if they are not. "
-       "`off`: not used. A socket takes them unless this is `off`, and else the kernel's. See "
-       "docs/nics.md."},
+       "The NIC's receive stamps. `auto`: the node uses the stamps if they pass a check at its "
+       "start, and otherwise the processor's counter. `phc`: the stamps must be nanoseconds of "
+       "`port.stamps_phc`, or the node does not start. `counter`: likewise, but any steady "
+       "counter is accepted. `off`: the node does not use the NIC's stamps. A socket without the "
+       "NIC's stamps uses the kernel's. See docs/nics.md."},
       {"port.stamps_phc",
        DRIFTLOCK_TEXT(port.stamps_phc, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
