@@ -300,7 +300,7 @@ int main(int argc, char** argv) {
                                                        {"shadow", PredictionMode::kShadow},
                                                        {"act", PredictionMode::kAct}};
   app.add_option("--predict", options.predict, "mode of the renewal policy; act: wantonly, too")
-      ->transform(CLI::CheckedTransformer(modes));
+      ->transform(CLI::CheckedTransformer(modes).description("off, shadow or act"));
   CLI11_PARSE(app, argc, argv);
   arguments.one = seed->count() > 0;
   options.duration_ns = static_cast<Nanoseconds>(arguments.duration_s * 1e9);
