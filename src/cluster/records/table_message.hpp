@@ -21,7 +21,7 @@ enum class TableOp : std::uint8_t {
   kRefused = 7,  // the receiver cannot store all holders
 };
 
-// Two nodes thavailable over to each other may use the same incarnation and number. The direction
+// Two nodes that hand over to each other may use the same incarnation and number. The direction
 // of a message says whose hand-over it belongs to.
 [[nodiscard]] constexpr bool is_from_giver(TableOp op) {
   return op == TableOp::kBegin || op == TableOp::kHolders;

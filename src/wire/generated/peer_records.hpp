@@ -11,54 +11,58 @@ namespace driftlock::wire {
 struct [[gnu::packed, gnu::may_alias]] PeerHead {
   std::uint8_t op = 0;
   std::array<std::uint8_t, 1> reserved_1{};
-  // a node's id
+  // the sender's node id
   std::uint16_t from = 0;
+  // the receiver's node id
   std::uint16_t to = 0;
 };
 static_assert(sizeof(PeerHead) == 6);
 
-// Operations: 1 promise not to take over from me before lease_end_ns; 2 promised; 3 clients report
-// you unreachable; 8 before I join: what do you know? 9 what I know: the answer to 8, sent to its
-// source, or unasked before epochs are skipped. Times are TAI.
+// Operation 1 asks the receiver to promise that it will not take the sender's slots before
+// `lease_end_ns`. Operation 2 gives that promise. Operation 3 tells the receiver that clients
+// cannot reach it. With operation 8, a joining node asks for the receiver's map version and highest
+// epoch. Operation 9 is the answer, and goes to the request's source address. A node also sends
+// operation 9 unasked before it skips epochs. Times are TAI.
 struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::uint8_t op = 0;
-  // in op 1: 1 = vouch for me, too; in op 2: 1 = vouched
+  // 1: in operation 1, the receiver is also asked to vouch; in operation 2, the sender vouches
   std::uint8_t vouches = 0;
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  // bit 0: the sender's clock was recently set; bit 1, in op 2: the promise holds for good; bit 2:
-  // the sender has kept locks that etcd lacks
+  // bit 0: the sender's clock was recently set; bit 1, in operation 2: the promise never expires;
+  // bit 2: the sender has kept locks that etcd lacks
   std::uint8_t flags = 0;
   std::array<std::uint8_t, 1> reserved_7{};
-  // of the requester
+  // the incarnation of the node that asks
   std::uint32_t incarnation = 0;
-  // under which the sender knows tokens; 0: it tells none
+  // the highest epoch of any token that the sender knows of; 0: not stated
   std::uint32_t highest_epoch = 0;
-  // of the question; in op 3, a digest of the reporting client's address, or 0
+  // the number of the request; in operation 3, a digest of the reporting client's address, or 0
   std::uint64_t sequence = 0;
-  // the newest that the sender knows
+  // the newest map that the sender knows
   std::uint64_t map_version = 0;
-  // a node that serves nothing asks with -2^63, only to report its map version and epoch
+  // the end of the promise; -2^63: the sender serves nothing, and only reports its map and epoch
   std::int64_t lease_end_ns = 0;
   // the lease horizon
   std::int64_t horizon_ns = 0;
-  // the sender's `earliest`; 0: its release does not vouch
+  // the sender's `earliest`; 0: the sender's release cannot vouch
   std::int64_t stated_at_ns = 0;
   // when the sender last vouched for any node
   std::int64_t vouched_at_ns = 0;
-  // the latest lease horizon that it has vouched for
+  // the latest lease horizon that the sender has vouched for
   std::int64_t vouched_horizon_ns = 0;
-  // in op 1 and 2: when the sender asked for its last renewal that etcd confirmed; 0: its release
-  // does not say
+  // in operations 1 and 2: when the sender asked for its last renewal that etcd confirmed; 0: not
+  // stated
   std::int64_t renewed_at_ns = 0;
-  // only the sender can read it; 0: its release has none
+  // the time of sending, in a form that only the sender interprets; 0: not stated
   std::uint64_t mark = 0;
-  // a mark of the receiver's that had arrived before this message was made
+  // a `mark` that the sender had got from the receiver. It limits the age of this message
   std::uint64_t repeated_mark = 0;
 };
 static_assert(sizeof(PeerRecord) == 96);
 
-// Operation 10 lists waits, once a second while there are any. Each further record is a WaitRecord.
+// Operation 10 lists the waits at the sender, once a second while there are any. Each further
+// record is a WaitRecord.
 struct [[gnu::packed, gnu::may_alias]] WaitsHead {
   std::uint8_t op = 0;
   // the number of this datagram in the list
@@ -75,9 +79,9 @@ struct [[gnu::packed, gnu::may_alias]] WaitRecord {
   std::uint16_t namespace_id = 0;
   std::uint32_t waiters = 0;
   std::uint32_t waited_ms = 0;
-  // who waits
+  // the client that waits
   std::uint64_t waiter = 0;
-  // for whom
+  // the client that it waits for
   std::uint64_t blocker = 0;
   std::array<std::uint8_t, 64> key{};
 };
@@ -89,94 +93,98 @@ struct [[gnu::packed, gnu::may_alias]] InquiryHead {
   std::array<std::uint8_t, 1> reserved_1{};
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  // of the payload, 1,128 at most
+  // the payload's length, 1,128 at most
   std::uint16_t length = 0;
-  // the same in repeats, which are not worked on again
+  // identifies the question. A repeat has the same id, and is not executed again
   std::uint64_t id = 0;
-  // in the answer: of this payload, or of what the asker wants next
+  // question: the first byte wanted of the answer. Answer: the position of this payload
   std::uint32_t offset = 0;
-  // the answer's length; 0 while it is being made
+  // the answer's length; 0 while the answer is not ready
   std::uint32_t total = 0;
 };
 static_assert(sizeof(InquiryHead) == 24);
 
-// Operation 11.
+// Operation 11 updates a standby's copy of the roster.
 struct [[gnu::packed, gnu::may_alias]] RosterHead {
   std::uint8_t op = 0;
   std::array<std::uint8_t, 1> reserved_1{};
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  // of the entries that follow
+  // the number of entries that follow
   std::uint16_t count = 0;
   // the update has the changes after this version
   std::uint64_t after = 0;
-  // and through this one
+  // the last version that the update includes
   std::uint64_t through = 0;
-  // changes count once all through this version have come
+  // the roster's current version. The standby applies the changes once it has all up to this
+  // version
   std::uint64_t newest = 0;
-  // the copy is whole while the sender's record in etcd has no later lease end
+  // the copy is complete as long as the sender's record in etcd has no later lease end
   std::int64_t record_end_ns = 0;
-  // the roster says nothing of a slot under a higher epoch
+  // the roster does not apply to a slot with a higher epoch
   std::uint32_t highest_epoch = 0;
   // a bit for each slot in which the roster lists every lease
   std::array<std::uint8_t, 128> slots{};
 };
 static_assert(sizeof(RosterHead) == 172);
 
-// One session. For each lock follow the low 32 bits of the hash that gives its slot.
+// One session. The entry continues with 32 bits for each lock: the low half of the hash that
+// determines the lock's slot.
 struct [[gnu::packed, gnu::may_alias]] RosterEntryHead {
-  // of the session
+  // the session's lcore in the high half, and its index in the low half
   std::uint64_t place = 0;
   std::uint64_t client_id = 0;
-  // the first 8 bytes of its nonce
+  // the first 8 bytes of the client's nonce
   std::uint64_t client_life = 0;
-  // until when its locks are taken
+  // until when the session's locks are taken
   std::int64_t until_ns = 0;
-  // its longest term plus lock delay; 0: it is not renewed
+  // the session's longest term plus lock delay; 0: the session is not renewed
   std::int64_t term_ns = 0;
-  // their number; 65535: it may hold any
+  // the number of locks; 65535: the session may hold any lock
   std::uint16_t locks = 0;
 };
 static_assert(sizeof(RosterEntryHead) == 42);
 
-// Operation 12.
+// Operation 12 acknowledges an update of the roster.
 struct [[gnu::packed, gnu::may_alias]] RosterAnswer {
   std::uint8_t op = 0;
   std::array<std::uint8_t, 1> reserved_1{};
   std::uint16_t from = 0;
   std::uint16_t to = 0;
   std::array<std::uint8_t, 2> reserved_6{};
-  // all changes up to this version have come
+  // the standby has received all changes up to this version
   std::uint64_t received = 0;
-  // the version of the copy
+  // the version of the standby's copy
   std::uint64_t kept = 0;
-  // as last told
+  // repeats the field of the last update
   std::int64_t record_end_ns = 0;
 };
 static_assert(sizeof(RosterAnswer) == 32);
 
-// Operations: 4 begin; 5 holders; 6 taken: `sequence` is the next one wanted; 7 refused: no room
-// for all. Begin has two more records: a bit for each slot, slot 0 the lowest of the first byte.
-// Holders has up to 13 of HandedHolder.
+// Operation 4 begins a hand-over, and is followed by two records with a bit for each slot. Slot 0
+// is the lowest bit of the first byte. Operation 5 is followed by up to 13 HandedHolder records.
+// Operation 6 is an acknowledgement, whose `sequence` names the next datagram wanted. Operation 7
+// refuses the holders, because the receiver has no room for all of them.
 struct [[gnu::packed, gnu::may_alias]] HandOverHead {
   std::uint8_t op = 0;
   std::array<std::uint8_t, 1> reserved_1{};
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  // which of the other's lcores, modulo their number
+  // the lcore that gets the slots, modulo that node's number of lcores
   std::uint16_t to_shard = 0;
-  // of the giver; repeated in answers
+  // the incarnation of the giving node, also in answers
   std::uint32_t incarnation = 0;
   std::array<std::uint8_t, 4> reserved_12{};
-  // of the datagram in this hand-over; begin is 0
+  // the number of the datagram in this hand-over; operation 4 has 0
   std::uint64_t sequence = 0;
-  // that the sender knows
+  // the newest map that the sender knows
   std::uint64_t map_version = 0;
-  // its number, rising in that incarnation
+  // the number of the hand-over, which rises within an incarnation
   std::uint64_t hand_over = 0;
-  // in op 5: how many there are, begin included
+  // in operation 5: the number of datagrams, including that of operation 4
   std::uint64_t datagrams = 0;
-  // in op 5: the TAI second at which each holder's lease is over, 32 bits each; 0 = not told
+  // in operation 5: the TAI second at which each holder's lease is over, 32 bits each; 0: not
+  // stated
   std::array<std::uint8_t, 48> ends_s{};
 };
 static_assert(sizeof(HandOverHead) == 96);
@@ -186,13 +194,14 @@ struct [[gnu::packed, gnu::may_alias]] HandedHolder {
   std::array<std::uint8_t, 1> reserved_0{};
   std::uint8_t key_length = 0;
   std::uint16_t namespace_id = 0;
-  // that it has
+  // the holder's permits
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   std::uint64_t client_id = 0;
   std::uint64_t token = 0;
   std::array<std::uint8_t, 64> key{};
-  // the token before a conversion whose answer may have been lost; else 0
+  // the token before a conversion whose answer may have been lost; equal to `token` for an early
+  // grant; else 0
   std::uint64_t former_token = 0;
 };
 static_assert(sizeof(HandedHolder) == 96);
