@@ -64,8 +64,9 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   if (facts.reported && !facts.is_refuted) believed_ns_ = now_ns;
   const bool reports_have_ended = !is_within(reported_ns_, kReportLastsNs, now_ns);
   if (heard || away_ns >= silence_ns_ / 2 || reports_have_ended) way_in_.questions = 0;
-  // Between checks the round may be old, and so may the answer that a renewal proves.
-  if (was_heard && (way_out_.questions != 0 || yielded_)) answered_ns_ = now_ns;
+  // In an old round, the answer that a renewal proves may be old too.
+  const bool is_recent = way_out_.questions != 0 || is_within(way_out_.began_ns, kWaryNs, now_ns);
+  if (was_heard && is_recent) answered_ns_ = now_ns;
   if (was_heard || away_ns >= kQuestionOutNs || reports_have_ended) way_out_.questions = 0;
   if (was_heard) pause_ns_ = 0;
   if (yielded_) return wait_for_trial(before.now_ns, now_ns);
@@ -81,7 +82,6 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   if (in != Step::kYield && out != Step::kYield) return in == Step::kNone ? out : in;
   way_in_.questions = way_out_.questions = 0;
   yielded_ = true;
-  ++round_;
   left_ns_ = pause_ns_ = std::clamp(4 * pause_ns_, kPauseMinNs, kPauseMaxNs);
   return Step::kYield;
 }

@@ -38,8 +38,8 @@ class ClientReach {
 
   [[nodiscard]] Step turn(const Facts& facts);
   [[nodiscard]] bool has_yielded() const { return yielded_; }
-  // A round begins with each check of the way out, and with each yield. `answers_arrived` must
-  // count only answers of the current round, because an earlier answer may precede the fault.
+  // A round begins with each check of the way out. `answers_arrived` must count only answers of the
+  // current round, because an earlier answer may precede the fault.
   [[nodiscard]] std::uint8_t round() const { return round_; }
   // When a client last showed, on request, that it hears this node.
   [[nodiscard]] Nanoseconds answered_at() const { return answered_ns_; }

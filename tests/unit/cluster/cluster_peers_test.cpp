@@ -186,7 +186,18 @@ TEST(ClientReach, AnswersFromBeforeTheFaultNeitherDelayNorEndTheYield) {
     ASSERT_EQ(reach.has_yielded(), facts.now_ns >= kSecond) << facts.now_ns;
   }
   EXPECT_EQ(reach.answered_at(), kLongAgo);
-  EXPECT_EQ(reach.round(), round_before + 2);
+}
+
+TEST(ClientReach, AnAnswerCountsForASecondAfterItsCheckBegan) {
+  ClientReach reach(100 * kMillisecond);
+  ClientReach::Facts facts;
+  for (const Nanoseconds at_ms : {0, 220, 660, 1500}) {
+    facts.now_ns = at_ms * kMillisecond;
+    facts.reported = at_ms == 0;
+    facts.received = ++facts.answers_arrived;
+    EXPECT_NE(reach.turn(facts), ClientReach::Step::kYield);
+  }
+  EXPECT_EQ(reach.answered_at(), 660 * kMillisecond);
 }
 
 // Seconds until that step, while clients report the node and none is heard.
