@@ -30,6 +30,7 @@ std::uint32_t Rights::follow_keyring(std::uint32_t cursor, std::uint32_t records
     out_.gauges.sessions_of_former_keys.set(0);
     out_.gauges.sessions_in_clear.set(0);
   }
+  if (ledger_.keyring.restricts()) end_denied_parked(cursor, end, now);
   for (; cursor < end; ++cursor) {
     const Session& session = ledger_.sessions.at(cursor);
     if (session.state != SessionState::kActive || !session.has_client()) continue;
@@ -74,6 +75,24 @@ bool Rights::may_go_on_waiting(std::uint32_t claim) const {
   const Claim& waiter = locks.claim(claim);
   const bool shared = locks.lock(lock).permits_max == kRwPermits && waiter.permits != kRwPermits;
   return may(waiter.session, locks.namespace_of(lock), shared ? Access::kRead : Access::kWrite);
+}
+
+// Parked waits have no request slot, so they are found in the pool of claims. Each slice of the
+// sessions checks an equal share of that pool. The client asks again, and is then denied.
+void Rights::end_denied_parked(std::uint32_t slice_begin, std::uint32_t slice_end,
+                               const ClockReading& now) {
+  const LockTable& locks = ledger_.locks;
+  const auto claim_at = [&](std::uint64_t cursor) {
+    return locks.locks_max() +
+           static_cast<std::uint32_t>(cursor * locks.claims_max() / ledger_.sessions.capacity());
+  };
+  for (std::uint32_t i = claim_at(slice_begin), end = claim_at(slice_end); i < end; ++i) {
+    const Claim& claim = locks.claim(i);
+    if (claim.session == kNil || claim.holds() || claim.wait_kind != WaitKind::kParked) continue;
+    if (may_go_on_waiting(i)) continue;
+    queues_.end(i, wire::Status::kDenied, true);
+    queues_.serve(now);
+  }
 }
 
 void Rights::end_denied_waits(std::uint32_t session) {

@@ -37,6 +37,8 @@ class Rights {
  private:
   [[nodiscard]] bool allows(std::uint32_t session, const wire::Request& request) const;
   [[nodiscard]] bool may_go_on_waiting(std::uint32_t claim) const;
+  void end_denied_parked(std::uint32_t slice_begin, std::uint32_t slice_end,
+                         const ClockReading& now);
   void end_denied_waits(std::uint32_t session);
 
   Ledger& ledger_;

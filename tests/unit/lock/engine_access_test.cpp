@@ -108,6 +108,20 @@ TEST_F(EngineAccess, WhatIsHeldStaysAndWhatIsWaitedForEnds) {
   EXPECT_EQ(node_->gauges().holders.read(), 0U);
 }
 
+TEST_F(EngineAccess, AParkedWaitEndsOnlyIfItLosesItsRight) {
+  Client holder = open();
+  Client waiter = open();
+  acquire(holder, "a");
+  for (const Mode mode : {Mode::kExclusive, Mode::kShared, Mode::kExclusive}) {
+    Request request = acquire_request(waiter, "a", kSecond, mode);
+    request.flags = wire::kMayPark | wire::kOwnHold;
+    ASSERT_EQ(send(waiter, request).status, Status::kParked);
+  }
+  restrict(may(0, Access::kRead));
+  EXPECT_EQ(pushed().op, Op::kAskRenewal);
+  EXPECT_EQ(query(holder, "a").waiters, 1U);
+}
+
 TEST_F(EngineAccess, AClientHasItsQuotaOfLocksInAllItsSessions) {
   change_keys({{1, "demo", kFormerKey, {}, {.locks_max = 3}}});
   Client first = open();
