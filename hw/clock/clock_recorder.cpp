@@ -37,14 +37,14 @@ ClockRecorder::ClockRecorder(const ClockModelOptions& model) {
 Status ClockRecorder::append_to(const std::string& path, std::uint64_t bytes_max) {
   path_ = path;
   bytes_max_ = bytes_max;
-  Status opened = open_file();
-  if (opened.ok()) thread_ = std::thread([this] { run(); });
-  return opened;
+  return open_file();
 }
 
 void ClockRecorder::add(ClockTurn turn, const std::string& source,
                         const std::optional<ClockReference>& reference, Nanoseconds tai_offset_ns) {
   const std::lock_guard lock(mutex_);
+  // A thread inherits capabilities, and a node drops those only after it has opened its files.
+  if (turns_ == 0 && file_ >= 0) thread_ = std::thread([this] { run(); });
   if (reference && turn.sample.synchronized) {
     turn.measured = reference->measurement != reference_.measurement ||
                     reference->offset_ns != reference_.offset_ns;
@@ -74,15 +74,16 @@ void ClockRecorder::seal() {
 }
 
 void ClockRecorder::close() {
-  if (!thread_.joinable()) return;
-  {
-    const std::lock_guard lock(mutex_);
-    seal();
-    closing_ = true;
+  if (thread_.joinable()) {
+    {
+      const std::lock_guard lock(mutex_);
+      seal();
+      closing_ = true;
+    }
+    wake_.notify_one();
+    thread_.join();
   }
-  wake_.notify_one();
-  thread_.join();
-  ::close(file_);
+  if (file_ >= 0) ::close(std::exchange(file_, -1));
 }
 
 std::string ClockRecorder::recent() const {

@@ -167,7 +167,8 @@ def case_idle_connections(service):
 
 def case_capabilities(service):
     of_the_unit = sum(1 << bit for bit in (12, 13, 14, 23, 38, 39))
-    for status in pathlib.Path(f"/proc/{service.start().pid}/task").glob("*/status"):
+    node = service.start(clock__recording=f"{service.folder}/clock", predict__recording=f"{service.folder}/predict")
+    for status in pathlib.Path(f"/proc/{node.pid}/task").glob("*/status"):
         assert int(re.search(r"CapPrm:\s*(\w+)", status.read_text()).group(1), 16) & of_the_unit == 0
 
 
