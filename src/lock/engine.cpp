@@ -455,6 +455,7 @@ void Engine::update_gauges(const ClockReading& now) {
   out_.gauges.sessions_wide.set(ledger_.sessions.wide_sessions());
   out_.gauges.locks_in_use.set(ledger_.locks.locks_in_use());
   out_.gauges.waiters.set(ledger_.waiters());
+  out_.gauges.pooled_claims.set(ledger_.locks.claims_in_use());
   out_.gauges.holders.set(ledger_.holders());
   out_.gauges.tokens_given.set(authority_.ownership.tokens_given());
   ledger_.locks.expire_reserve(now.tai.earliest);

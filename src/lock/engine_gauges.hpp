@@ -15,6 +15,7 @@ struct EngineGauges {
   Counter sessions_wide;
   Counter locks_in_use;
   Counter waiters;
+  Counter pooled_claims;  // waiters, and further holders of shared locks
   Counter holders;
   Counter kept;                     // holds that are kept or have a value
   Counter sessions_expired;         // total: leases that ran out

@@ -92,7 +92,8 @@ void judge_tables(const NodeView& view, Problems& problems) {
   judge("sessions_full", "sessions", &EngineGauges::sessions_active, "limits.sessions_max",
         limits.sessions_max);
   judge("locks_full", "locks", &EngineGauges::locks_in_use, "limits.locks_max", limits.locks_max);
-  judge("waiters_full", "waiters", &EngineGauges::waiters, "limits.claims_max", limits.claims_max);
+  judge("waiters_full", "waiters and shared holders", &EngineGauges::pooled_claims,
+        "limits.claims_max", limits.claims_max);
   const std::int64_t slots =
       view.cluster == nullptr ? kSlotCount : view.cluster->report().map.count_of(view.node_id());
   const std::int64_t owners = view.cluster == nullptr ? 1 : std::ssize(view.lcores);

@@ -149,6 +149,8 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
             sum_of(lcores, &EngineGauges::holders));
   out.gauge("driftlock_waiters", "Claims that wait for a lock.",
             sum_of(lcores, &EngineGauges::waiters));
+  out.gauge("driftlock_pooled_claims", "Waiters and further holders of shared locks.",
+            sum_of(lcores, &EngineGauges::pooled_claims));
   out.gauge("driftlock_pooled_claims_limit",
             "Limit on waiters and further holders of shared locks.", of_all(limits.claims_max));
   out.counter("driftlock_sessions_expired_total", "Sessions whose lease ran out.",

@@ -39,6 +39,14 @@ def case_a_drain_reaches_its_node_and_lasts(service):
     assert "node 3" in service.command(1, "cluster", "drain", 3)[1]
 
 
+def case_shared_holders_fill_the_table_of_waiters(service):
+    service.start(limits__claims_max=4)
+    for _ in range(5):
+        service.enter_context(service.client().lock("read", shared=True))
+    until("the table is named", lambda: [cause for _, cause in problems(service)] == ["waiters_full"])
+    assert "driftlock_pooled_claims 4" in run(["curl", "-s", "http://127.0.0.1:9478/metrics"]).splitlines()
+
+
 def case_keys_and_rules_that_differ(service):
     team = {"name": "team", "locks_max": 3}
     service.write("keys", key_entry() + key_entry(2, NEXT_KEY, write="1-2", **team))
