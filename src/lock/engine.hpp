@@ -133,6 +133,11 @@ class Engine {
                                std::uint32_t records, const ClockReading& now) {
     return rights_.follow_keyring(cursor, records, now);
   }
+  // Parked waits have no request slot, so follow_keyring() misses them. This checks a slice of the
+  // pool of claims, and advances `cursor`. True when done.
+  [[nodiscard]] bool end_denied_parked(std::uint32_t& cursor, const ClockReading& now) {
+    return rights_.end_denied_parked(cursor, now);
+  }
 
   // `former` is exchanged for the engine's list, so that the caller frees that.
   void set_ticket_keys(const SecretKey& signing, std::vector<FormerTicketKey>& former) {

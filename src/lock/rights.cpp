@@ -30,7 +30,6 @@ std::uint32_t Rights::follow_keyring(std::uint32_t cursor, std::uint32_t records
     out_.gauges.sessions_of_former_keys.set(0);
     out_.gauges.sessions_in_clear.set(0);
   }
-  if (ledger_.keyring.restricts()) end_denied_parked(cursor, end, now);
   for (; cursor < end; ++cursor) {
     const Session& session = ledger_.sessions.at(cursor);
     if (session.state != SessionState::kActive || !session.has_client()) continue;
@@ -77,22 +76,21 @@ bool Rights::may_go_on_waiting(std::uint32_t claim) const {
   return may(waiter.session, locks.namespace_of(lock), shared ? Access::kRead : Access::kWrite);
 }
 
-// Parked waits have no request slot, so they are found in the pool of claims. Each slice of the
-// sessions checks an equal share of that pool. The client asks again, and is then denied.
-void Rights::end_denied_parked(std::uint32_t slice_begin, std::uint32_t slice_end,
-                               const ClockReading& now) {
+// The client of an ended wait asks again, and is then denied.
+bool Rights::end_denied_parked(std::uint32_t& cursor, const ClockReading& now) {
+  constexpr std::uint32_t kClaimsPerTurn = 512;
+  if (!ledger_.keyring.restricts() || ledger_.waiters() == 0) return true;
   const LockTable& locks = ledger_.locks;
-  const auto claim_at = [&](std::uint64_t cursor) {
-    return locks.locks_max() +
-           static_cast<std::uint32_t>(cursor * locks.claims_max() / ledger_.sessions.capacity());
-  };
-  for (std::uint32_t i = claim_at(slice_begin), end = claim_at(slice_end); i < end; ++i) {
-    const Claim& claim = locks.claim(i);
+  const std::uint32_t end = std::min(cursor + kClaimsPerTurn, locks.claims_max());
+  for (; cursor < end; ++cursor) {
+    const std::uint32_t index = locks.locks_max() + cursor;
+    const Claim& claim = locks.claim(index);
     if (claim.session == kNil || claim.holds() || claim.wait_kind != WaitKind::kParked) continue;
-    if (may_go_on_waiting(i)) continue;
-    queues_.end(i, wire::Status::kDenied, true);
+    if (may_go_on_waiting(index)) continue;
+    queues_.end(index, wire::Status::kDenied, true);
     queues_.serve(now);
   }
+  return cursor == locks.claims_max();
 }
 
 void Rights::end_denied_waits(std::uint32_t session) {

@@ -29,6 +29,8 @@ class Rights {
   // See Engine::follow_keyring().
   std::uint32_t follow_keyring(std::uint32_t cursor, std::uint32_t records,
                                const ClockReading& now);
+  // See Engine::end_denied_parked().
+  [[nodiscard]] bool end_denied_parked(std::uint32_t& cursor, const ClockReading& now);
   // See Engine::follow_rules().
   [[nodiscard]] std::optional<std::uint32_t> follow_rules(NamespaceTable& other,
                                                           std::uint32_t cursor,
@@ -37,8 +39,6 @@ class Rights {
  private:
   [[nodiscard]] bool allows(std::uint32_t session, const wire::Request& request) const;
   [[nodiscard]] bool may_go_on_waiting(std::uint32_t claim) const;
-  void end_denied_parked(std::uint32_t slice_begin, std::uint32_t slice_end,
-                         const ClockReading& now);
   void end_denied_waits(std::uint32_t session);
 
   Ledger& ledger_;

@@ -15,7 +15,7 @@ class KeyringChange final : public EngineTask {
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
     if (!std::exchange(changed_, true)) std::swap(current_, next_);
     cursor_ = engine.follow_keyring(next_, cursor_, kSessionsPerTurn, now);
-    return cursor_ == engine.sessions().capacity();
+    return cursor_ == engine.sessions().capacity() && engine.end_denied_parked(claim_, now);
   }
 
  private:
@@ -24,6 +24,7 @@ class KeyringChange final : public EngineTask {
   Keyring& next_;
   bool changed_ = false;
   std::uint32_t cursor_ = 0;
+  std::uint32_t claim_ = 0;
 };
 
 }  // namespace driftlock

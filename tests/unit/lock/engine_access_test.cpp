@@ -19,6 +19,8 @@ class EngineAccess : public EngineFixture {
     for (std::uint32_t at = 0; at < node_->sessions().capacity();) {
       at = node_->follow_keyring(*next, at, 3, reading());
     }
+    std::uint32_t claim = 0;
+    ASSERT_TRUE(node_->end_denied_parked(claim, reading()));
   }
   void restrict(const AccessRules& access) { change_keys({{1, "demo", kFormerKey, access}}); }
 };
