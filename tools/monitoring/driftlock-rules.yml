@@ -54,7 +54,7 @@ groups:
           summary: "{{ $labels.instance }} was started again"
           description: Within the last 10 minutes. Holders take their locks up again by themselves.
       - alert: DriftlockTableNearlyFull
-        expr: driftlock_sessions / driftlock_sessions_limit > 0.9 or driftlock_locks / driftlock_locks_limit > 0.9 or driftlock_pooled_claims / driftlock_pooled_claims_limit > 0.9
+        expr: driftlock_sessions / driftlock_sessions_limit > 0.9 or driftlock_locks / driftlock_locks_limit > 0.9 or (driftlock_pooled_claims or driftlock_waiters) / driftlock_pooled_claims_limit > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -42,7 +42,7 @@ def case_a_drain_reaches_its_node_and_lasts(service):
 def case_shared_holders_fill_the_table_of_waiters(service):
     service.start(limits__claims_max=4)
     for _ in range(5):
-        service.enter_context(service.client().lock("read", shared=True))
+        service.enter_context(service.client().lock("read", mode="shared"))
     until("the table is named", lambda: [cause for _, cause in problems(service)] == ["waiters_full"])
     assert "driftlock_pooled_claims 4" in run(["curl", "-s", "http://127.0.0.1:9478/metrics"]).splitlines()
 
