@@ -1,6 +1,9 @@
 package driftlock
 
-import "net/netip"
+import (
+	"math"
+	"net/netip"
+)
 
 const (
 	ownSlot      = 0 // for renewals, cancels and the close, which must never wait for other calls
@@ -29,9 +32,9 @@ type session struct {
 	mapVersion      uint32  // the newest that the node has told
 	calls           []*call // in flight
 	slots           []*call
-	isDoubted       bool  // an unsigned error says that the node does not know the session
-	askedNs         int64 // of the first datagram since the last answer
-	sequences       [256]uint32
+	isDoubted       bool                    // an unsigned error says that the node does not know the session
+	askedNs         int64                   // of the first datagram since the last answer
+	sequences       [256]uint32             // by request slot; at noSlot, the number of the last keep_for
 	sent            map[uint64]transmission // by nonce
 	nonces          [256]uint64             // a ring of those in sent
 	nextNonce       uint8
@@ -57,6 +60,9 @@ func (s *session) start(c *call, r *request, slot uint8) {
 	if slot != noSlot {
 		s.sequences[slot]++
 		c.sequence, s.slots[slot] = s.sequences[slot], c
+	} else if c.op == opKeepFor && s.sequences[noSlot] < math.MaxUint32 {
+		s.sequences[noSlot]++
+		c.sequence = s.sequences[noSlot]
 	}
 	r.op, r.slot, r.sequence, c.startedNs = c.op, slot, c.sequence, s.env.nowNs
 	c.records = r.encode()

@@ -718,8 +718,8 @@ func decodeDescribeRequest(in []byte) (r describeRequest) {
 	return r
 }
 
-// textRequest: A request with a text in its More records, or with empty More records that make room for the answer.
-// Repeating it does no harm, so it needs no request slot.
+// textRequest: A request with a text in its More records, or with empty More records that make room for the answer. It
+// needs no request slot.
 type textRequest struct {
 	textBytes uint16
 	token     uint64
@@ -740,7 +740,7 @@ func decodeTextRequest(in []byte) (r textRequest) {
 }
 
 // keepForRequest: Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes. The
-// holder needs none.
+// holder needs none. `sequence` rises with each new `keep_for` of the session, or is 0.
 type keepForRequest struct {
 	forNs int64
 }

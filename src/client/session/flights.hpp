@@ -44,6 +44,7 @@ class Flights {
     limit_slots(slots);
     beside_.clear();
     busy_ = unsent_ = releasing_ = converting_ = taking_again_ = {};
+    keep_number_ = 1;
   }
   // Shrinks to the number of request slots that the node has granted. The removed ones must be
   // unused.
@@ -74,7 +75,10 @@ class Flights {
   void resume(const std::vector<std::uint32_t>& sequences) {
     begin(sequences.size());
     for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].sequence = sequences[i];
+    keep_number_ = 0;
   }
+  // The `sequence` of a new keep_for. It stays 0 if the numbers are unknown or used up.
+  [[nodiscard]] std::uint32_t next_keep_number() { return keep_number_ == 0 ? 0 : keep_number_++; }
   [[nodiscard]] std::vector<std::uint32_t> sequences() const {
     std::vector<std::uint32_t> last;
     for (const Slot& slot : slots_) last.push_back(slot.sequence);
@@ -239,6 +243,7 @@ class Flights {
   Nanoseconds give_up_ns_ = kNever;  // no flight is overdue earlier
   Nanoseconds due_ns_ = kNever;      // no flight is due earlier, except those in unsent_
   bool has_parking_ = false;
+  std::uint32_t keep_number_ = 1;
   std::vector<Flight> beside_;
   Flight draft_;  // for a flight without a request slot
 };

@@ -205,6 +205,8 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
       renewal.heard_loss = session_.renewals.heard_loss();
       renewal.slots = session_.renewals.slots_wanted();
       renewal.repairs = locking_.audit().take_repairs();
+    } else if (flight.record.op == wire::Op::kKeepFor) {
+      flight.record.sequence = flights_.next_keep_number();
     } else if (flight.record.op == wire::Op::kConvert) {
       held_.note_lowered(flight.record, true);
     } else if (flight.record.op == wire::Op::kRelease) {

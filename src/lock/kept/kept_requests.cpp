@@ -39,6 +39,8 @@ void KeptRequests::answer(std::uint32_t session, const wire::Request& request,
   const bool has_text = read_text(more, asked.text_bytes, text);
   std::ranges::fill(more, wire::More{});
   Subject subject = find(session, asked);
+  subject.may_prolong = request.op == wire::Op::kKeepFor &&
+                        ledger_.sessions.take_keep_number(session, request.sequence);
   if (request.op == wire::Op::kGetValue)
     return write_value(subject.hold, more, wire::as<wire::ValueReply>(reply));
   if (!has_text) {
@@ -161,7 +163,9 @@ Status KeptRequests::keep(Subject& subject, Nanoseconds for_ns, std::string_view
     hold.is_confirmed = true;
     return Status::kOk;
   }
-  if (hold.stored.until_ns < needed_ns) {
+  // The time counts from the arrival, so a late copy would keep the lock for longer than was asked.
+  // If the request was only overtaken, its client asks again with a new number.
+  if (hold.stored.until_ns < needed_ns && subject.may_prolong) {
     hold.keep_until(saturating_add(needed_ns, kKeptSpareNs));
     hold.stored.length_ns = for_ns + kKeptSpareNs;
     ledger_.kept.note_change(hold);

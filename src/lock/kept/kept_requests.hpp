@@ -37,6 +37,7 @@ class KeptRequests {
     LockKey name;
     std::uint32_t claim = kNil;  // if the request's client holds it
     KeptHold* hold = nullptr;
+    bool may_prolong = false;  // the request is a keep_for, and no copy of an earlier one
   };
   [[nodiscard]] Subject find(std::uint32_t session, const wire::TextRequest& request);
   [[nodiscard]] wire::Status check_handle(const Subject& subject, std::uint64_t secret) const;

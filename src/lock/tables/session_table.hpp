@@ -154,6 +154,13 @@ class SessionTable {
   [[nodiscard]] const Origin& origin(const Session& session) const {
     return origins_[index_of(session.id)];
   }
+  // Records the number of a keep_for. False if the session has had that number or a higher one.
+  // 0 is from a client that does not number them.
+  [[nodiscard]] bool take_keep_number(std::uint32_t session, std::uint32_t number) {
+    if (number <= keep_numbers_[session]) return number == 0;
+    keep_numbers_[session] = number;
+    return true;
+  }
   [[nodiscard]] std::uint32_t slots_per_session() const {
     return static_cast<std::uint32_t>(slots_.per_session());
   }
@@ -188,6 +195,7 @@ class SessionTable {
   std::pmr::vector<std::uint32_t> buckets_;  // by client_life: the first session
   std::pmr::vector<Session> sessions_;
   std::pmr::vector<Origin> origins_;
+  std::pmr::vector<std::uint32_t> keep_numbers_;  // the highest of each session
   RequestSlots slots_;
   std::uint16_t epoch_;
   std::uint32_t free_head_ = kNil;

@@ -241,7 +241,7 @@ static_assert(sizeof(DescribeFields) == 21);
 using DescribeRequest = RequestFor<Op::kDescribe, DescribeFields>;
 
 // A request with a text in its More records, or with empty More records that make room for the
-// answer. Repeating it does no harm, so it needs no request slot.
+// answer. It needs no request slot.
 struct [[gnu::packed, gnu::may_alias]] TextFields {
   std::uint8_t more_count = 0;
   // the length of the text
@@ -256,7 +256,7 @@ static_assert(sizeof(TextFields) == 21);
 using TextRequest = RequestFor<Op::kNone, TextFields>;
 
 // Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes.
-// The holder needs none.
+// The holder needs none. `sequence` rises with each new `keep_for` of the session, or is 0.
 struct [[gnu::packed, gnu::may_alias]] KeepForFields {
   std::uint8_t more_count = 0;
   std::uint16_t text_bytes = 0;

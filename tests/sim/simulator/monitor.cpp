@@ -195,6 +195,8 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
       auto& unspoken = key_of(asks.key_bytes(), asks.namespace_id).unspoken;
       if (unspoken.second == wire::as<wire::TextRequest>(asks).token) unspoken = {};
     }
+    if (asks.op == Op::kKeepFor && asks.sequence == 0)
+      events_.violate("kept", "a keep_for has no number, so each copy of it prolongs the lock");
     if (asks.slot == wire::kNoSlot) continue;
     Asked& asked = asked_[{header.session_id, asks.sequence, asks.slot}];
     if (asked.arrival == 0) {

@@ -20,6 +20,11 @@ class EngineKept : public EngineFixture {
     return wire::as<wire::StoreReply>(reply);
   }
 
+  Status keep_numbered(std::uint32_t number, std::string_view secret = {}) {
+    client_.sequences[wire::kNoSlot] = number - 1;
+    return ask(Op::kKeepFor, kMinute, secret).status;
+  }
+
   // Does what the thread does that stores the changes.
   void store() {
     for (KeptChange change; node_->kept().take_change(change, reading());) {
@@ -95,6 +100,34 @@ TEST_F(EngineKept, OutlastsItsSessionUntilItsTime) {
   EXPECT_EQ(try_as_another(), Status::kOk);
   store();
   EXPECT_FALSE(stored_);
+}
+
+TEST_F(EngineKept, OnlyANewOrUnnumberedRequestProlongsALock) {
+  const std::uint64_t secret = keep(kMinute);
+  const std::string_view handle(reinterpret_cast<const char*>(&secret), sizeof(secret));
+  const auto prolongs = [&](std::uint32_t number, std::string_view text) {
+    const Nanoseconds until_ns = stored_.value().until_ns;
+    pass(100 * kMillisecond);
+    EXPECT_EQ(keep_numbered(number, text), Status::kNotStored);
+    store();
+    return stored_.value().until_ns > until_ns;
+  };
+  EXPECT_FALSE(prolongs(2, {}));
+  EXPECT_TRUE(prolongs(9, handle));
+  EXPECT_TRUE(prolongs(0, handle));
+  EXPECT_FALSE(prolongs(9, handle));
+  EXPECT_FALSE(prolongs(8, handle));
+}
+
+TEST_F(EngineKept, ALateCopyDoesNotKeepALockThatItsClientGaveUpOn) {
+  EXPECT_EQ(ask(Op::kEndKept, ask(Op::kKeepFor, kMinute).secret).status, Status::kOk);
+  store();
+  EXPECT_EQ(keep_numbered(1), Status::kNotStored);
+  release(client_, "x", held_.token);
+  EXPECT_EQ(try_as_another(), Status::kOk);
+  pass(kSecond);
+  store();
+  EXPECT_EQ(node_->gauges().kept.read(), 0U);
 }
 
 TEST_F(EngineKept, AHolderKeepsItsLockAfterTheTime) {

@@ -819,8 +819,8 @@ TEXT_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
 
 
 class TextRequest(NamedTuple):
-    """A request with a text in its More records, or with empty More records that make room for the answer. Repeating it
-    does no harm, so it needs no request slot."""
+    """A request with a text in its More records, or with empty More records that make room for the answer. It needs no
+    request slot."""
     op: int = Op.NONE
     flags: int = 0
     slot: int = NO_SLOT
@@ -848,7 +848,7 @@ KEEP_FOR_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQq64s")
 
 class KeepForRequest(NamedTuple):
     """Keeps a hold for at least `for_ns` from now. Its text is the `secret` of a StoreReply, 8 bytes. The holder needs
-    none."""
+    none. `sequence` rises with each new `keep_for` of the session, or is 0."""
     op: int = Op.KEEP_FOR
     flags: int = 0
     slot: int = NO_SLOT

@@ -37,6 +37,7 @@ class Session:
         self.asked_ns = NEVER  # of the first datagram since the last answer
         self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
+        self._keep_numbers = iter(range(1, 1 << 32))  # by these the node knows a late copy of a keep_for
         self._sent: dict[int, tuple[int, list[Call]]] = {}  # by nonce
         self._own_calls: deque[Call] = deque()
         self._heard_loss = 0  # a token; the next renewal acknowledges it
@@ -54,6 +55,8 @@ class Session:
         if slot != NO_SLOT:
             call.sequence = self._sequences[slot] = (self._sequences[slot] + 1) % (1 << 32)
             self.slots[slot] = call
+        elif call.op == Op.KEEP_FOR:
+            call.sequence = next(self._keep_numbers, 0)
         call.records = call.encode(fields, self.features & protocol.PACKS_GROUPS != 0)
 
     def finish(self, call: Call) -> None:
