@@ -1,6 +1,5 @@
-// The node's tick counter: the invariant TSC if the processor has one, CLOCK_MONOTONIC_RAW
-// elsewhere. Every local instant in driftlock is counted in these ticks; the clock maps them to
-// TAI.
+// The node's tick counter: the TSC on x86-64, CLOCK_MONOTONIC_RAW elsewhere. Every local instant in
+// driftlock is counted in these ticks; the clock maps them to TAI.
 #pragma once
 
 #include <cstdint>

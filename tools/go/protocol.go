@@ -143,7 +143,8 @@ const (
 	featureResumesHolds  = 1 << 13
 )
 
-// The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
+// The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key`
+// apply.
 const (
 	flagTakeOver     = 1 << 0
 	flagFromPlace    = 1 << 1
@@ -154,7 +155,7 @@ const (
 	flagMayPark      = 1 << 7
 )
 
-// The flags of a release. A keep has `used_in_advance`.
+// The flags of a release. In a KeepRequest, only `used_in_advance` applies.
 const (
 	flagOverlong      = 1 << 0
 	flagUsedInAdvance = 1 << 1
@@ -627,7 +628,7 @@ func decodeRenewRequest(in []byte) (r renewRequest) {
 	return r
 }
 
-// cancelRequest: Gives up an acquire, a group or a conversion, even if it has not arrived.
+// cancelRequest: Cancels an acquire, group or conversion request, even if that request has not yet reached the node.
 type cancelRequest struct {
 	otherSlot     uint8
 	otherSequence uint64
@@ -754,7 +755,7 @@ func decodeKeepForRequest(in []byte) (r keepForRequest) {
 	return r
 }
 
-// endKeptRequest: Ends a kept lock. A session that holds the lock goes on holding it.
+// endKeptRequest: Stops keeping a lock. If a session still holds the lock, that hold continues as an ordinary hold.
 type endKeptRequest struct {
 	secret uint64
 }
@@ -1031,7 +1032,8 @@ func decodeCancelReply(in []byte) (r cancelReply) {
 	return r
 }
 
-// queryReply: `ok` to a query. The More records have a ClaimantRecord for each holder and waiter.
+// queryReply: `ok` to a query. The More records have a ClaimantRecord for as many holders and waiters as fit. For a
+// past change they have only the newest holder.
 type queryReply struct {
 	newestToken    uint64
 	leaseEndNs     int64

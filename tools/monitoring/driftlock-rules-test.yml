@@ -285,7 +285,7 @@ tests:
           - exp_labels: {severity: critical, job: driftlock, instance: a}
             exp_annotations:
               summary: The etcd of a is nearly full
-              description: At its quota it refuses all writes, and the cluster stops granting.
+              description: At its quota etcd refuses all writes. The cluster then cannot fail over or store kept locks.
       - {eval_time: 4m, alertname: DriftlockEtcdReset, exp_alerts: []}
       - eval_time: 12m
         alertname: DriftlockEtcdReset

@@ -117,7 +117,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The etcd of {{ $labels.instance }} is nearly full"
-          description: At its quota it refuses all writes, and the cluster stops granting.
+          description: At its quota etcd refuses all writes. The cluster then cannot fail over or store kept locks.
       - alert: DriftlockEtcdReset
         expr: increase(driftlock_cluster_etcd_resets_total[10m]) > 0
         labels: {severity: warning}

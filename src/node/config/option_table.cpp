@@ -177,7 +177,7 @@ std::vector<OptionRow> cluster_rows() {
        "File with the cluster's key, the same at every node: 64 hexadecimal digits, or what "
        "`driftlock keygen` writes. It signs what nodes say to each other, and the tickets by which "
        "clients reclaim. The node also accepts the keys on further lines, so that the key can be "
-       "changed. Only the file's owner may read it."},
+       "changed. docs/security.md states who may read the file."},
   };
 }
 
@@ -191,7 +191,7 @@ std::vector<OptionRow> connection_rows() {
        "User name at etcd; empty: none."},
       {"cluster.etcd_password_file",
        DRIFTLOCK_TEXT(cluster.etcd_password_file, "", "a path, or nothing", any_text),
-       "File whose first line is the user's password; nobody but its owner may read it."},
+       "File whose first line is the user's password. Its mode is checked like a key file's."},
       {"cluster.etcd_ca_file",
        DRIFTLOCK_TEXT(cluster.etcd_ca_file, "", "a path, or nothing", any_text),
        "https: authorities that may sign etcd's certificate; empty: those of the system."},
@@ -260,8 +260,8 @@ std::vector<OptionRow> auth_rows() {
   return {
       {"auth.keys_file",
        DRIFTLOCK_TEXT(auth.keys_file, "/etc/driftlock/keys.toml", "a path", not_empty),
-       "Keys of the clients that may open sessions; `driftlock keygen` makes one. Nobody but its "
-       "owner may read it."},
+       "Keys of the clients that may open sessions; `driftlock keygen` makes one. "
+       "docs/security.md states who may read the file."},
       {"auth.service", DRIFTLOCK_TEXT(auth.service, "", "a name", any_text),
        "Name of this service. A client that has this `service` in its key file accepts no other "
        "service."},
@@ -334,8 +334,8 @@ std::vector<OptionRow> predict_rows() {
       {"predict.asks_per_second", DRIFTLOCK_NUMBER(predict.asks_per_second, 1000, 1, kMillion),
        "Requests to renew to all clients together."},
       {"predict.self_suspect_percent", DRIFTLOCK_NUMBER(predict.self_suspect_percent, 50, 1, 100),
-       "If this percentage of at least 8 clients is suspect at once, the node suspects itself and "
-       "takes no action."},
+       "If this percentage of at least 8 clients is suspect at once, the node suspects itself. "
+       "It then neither asks suspect clients to renew nor revokes their locks."},
   };
 }
 

@@ -79,13 +79,13 @@ std::vector<OptionRow> port_tuning_rows() {
        "The NIC's receive stamps. `auto`: the node uses the stamps if they pass a check at its "
        "start, and otherwise the processor's counter. `phc`: the stamps must be nanoseconds of "
        "`port.stamps_phc`, or the node does not start. `counter`: likewise, but any steady "
-       "counter is accepted. `off`: the node does not use the NIC's stamps. A socket without the "
-       "NIC's stamps uses the kernel's. See docs/nics.md."},
+       "counter is accepted. `off`: the node does not use the NIC's stamps. A socket treats `phc` "
+       "and `counter` as `auto`, and falls back to the kernel's stamps. See docs/nics.md."},
       {"port.stamps_phc",
        DRIFTLOCK_TEXT(port.stamps_phc, "", "an absolute path, or nothing",
                       is_absolute_path_or_empty),
        "dpdk: the PTP hardware clock of that NIC, as `ethtool -T` names it; empty: "
-       "`clock.phc_device` if `clock.source` is `phc`, else none."},
+       "the clock that the node reads if `clock.source` is `phc`, else none."},
       {"port.stamp_bits", DRIFTLOCK_NUMBER(port.stamp_bits, 64, 32, 64),
        "dpdk, stamps `phc`: how many bits of the nanoseconds a stamp has; 32 wraps every 4.3 s."},
   };

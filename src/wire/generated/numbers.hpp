@@ -263,7 +263,8 @@ inline constexpr std::uint32_t kKeepsLocks = 1U << 12;
 // the node accepts `resume_root`, and the flag `resumes`
 inline constexpr std::uint32_t kResumesHolds = 1U << 13;
 
-// The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
+// The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and
+// `names_in_key` apply.
 // take the lock from its holders at once. The namespace's policy must be `fence`
 inline constexpr std::uint8_t kTakeOver = 1U << 0;
 // with `may_park`: the record is a ParkedAcquireRequest
@@ -279,7 +280,7 @@ inline constexpr std::uint8_t kNamesInKey = 1U << 5;
 // if the acquire has to wait, it is answered `parked`
 inline constexpr std::uint8_t kMayPark = 1U << 7;
 
-// The flags of a release. A keep has `used_in_advance`.
+// The flags of a release. In a KeepRequest, only `used_in_advance` applies.
 // the longest hold is over. Only the history uses this
 inline constexpr std::uint8_t kOverlong = 1U << 0;
 // the hold is an early grant that was taken without asking

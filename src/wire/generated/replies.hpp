@@ -224,7 +224,8 @@ struct [[gnu::packed, gnu::may_alias]] CancelReply {
 };
 static_assert(sizeof(CancelReply) == 96);
 
-// `ok` to a query. The More records have a ClaimantRecord for each holder and waiter.
+// `ok` to a query. The More records have a ClaimantRecord for as many holders and waiters as fit.
+// For a past change they have only the newest holder.
 struct [[gnu::packed, gnu::may_alias]] QueryReply {
   Op op = Op::kNone;
   Status status = Status::kOk;

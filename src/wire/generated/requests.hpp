@@ -172,7 +172,8 @@ struct [[gnu::packed, gnu::may_alias]] RenewFields {
 static_assert(sizeof(RenewFields) == 21);
 using RenewRequest = RequestFor<Op::kRenew, RenewFields>;
 
-// Gives up an acquire, a group or a conversion, even if it has not arrived.
+// Cancels an acquire, group or conversion request, even if that request has not yet reached the
+// node.
 struct [[gnu::packed, gnu::may_alias]] CancelFields {
   // its request slot
   std::uint8_t other_slot = 0;
@@ -267,7 +268,7 @@ struct [[gnu::packed, gnu::may_alias]] KeepForFields {
 static_assert(sizeof(KeepForFields) == 21);
 using KeepForRequest = RequestFor<Op::kKeepFor, KeepForFields>;
 
-// Ends a kept lock. A session that holds the lock goes on holding it.
+// Stops keeping a lock. If a session still holds the lock, that hold continues as an ordinary hold.
 struct [[gnu::packed, gnu::may_alias]] EndKeptFields {
   std::uint8_t more_count = 0;
   std::uint16_t text_bytes = 0;

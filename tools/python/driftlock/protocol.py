@@ -54,7 +54,7 @@ ADDS_SLOTS = 1 << 11
 KEEPS_LOCKS = 1 << 12
 RESUMES_HOLDS = 1 << 13
 
-# The flags of an acquire. A group has `own_hold`, `waited_before` and `names_in_key`.
+# The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key` apply.
 TAKE_OVER = 1 << 0
 FROM_PLACE = 1 << 1
 RESIZES = 1 << 2
@@ -63,7 +63,7 @@ WAITED_BEFORE = 1 << 4
 NAMES_IN_KEY = 1 << 5
 MAY_PARK = 1 << 7
 
-# The flags of a release. A keep has `used_in_advance`.
+# The flags of a release. In a KeepRequest, only `used_in_advance` applies.
 OVERLONG = 1 << 0
 USED_IN_ADVANCE = 1 << 1
 HELD_NO_MORE = 1 << 2
@@ -668,7 +668,7 @@ CANCEL_REQUEST_LAYOUT = struct.Struct("<BBBBIHBB4xQ8x64s")
 
 
 class CancelRequest(NamedTuple):
-    """Gives up an acquire, a group or a conversion, even if it has not arrived."""
+    """Cancels an acquire, group or conversion request, even if that request has not yet reached the node."""
     op: int = Op.CANCEL
     flags: int = 0
     slot: int = NO_SLOT
@@ -875,7 +875,7 @@ END_KEPT_REQUEST_LAYOUT = struct.Struct("<BBBBIHBBH2xQQ64s")
 
 
 class EndKeptRequest(NamedTuple):
-    """Ends a kept lock. A session that holds the lock goes on holding it."""
+    """Stops keeping a lock. If a session still holds the lock, that hold continues as an ordinary hold."""
     op: int = Op.END_KEPT
     flags: int = 0
     slot: int = NO_SLOT
@@ -1263,7 +1263,8 @@ QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQq8xII16xQQqQII")
 
 
 class QueryReply(NamedTuple):
-    """`ok` to a query. The More records have a ClaimantRecord for each holder and waiter."""
+    """`ok` to a query. The More records have a ClaimantRecord for as many holders and waiters as fit. For a past change
+    they have only the newest holder."""
     op: int = Op.NONE
     status: Status = Status.OK
     slot: int = NO_SLOT
