@@ -1,5 +1,6 @@
 """An order reaches the service that was named, and a key has only the rights that it was given."""
 
+import concurrent.futures
 import gc
 import json
 import os
@@ -43,6 +44,22 @@ def case_an_order_reaches_no_other_service(service):
     assert "unlock $'z\\x1b'" in service.command(1, "lock", "z\x1b", "--detach")[1]
     assert command("--config", first, "--server", "localhost", "reload-keys")[0] == 0
     assert command("--admin", f"{service.folder}/n1.sock", "reload-keys", DRIFTLOCK_SERVER="127.0.0.2")[0] == 0
+
+
+def case_all_waits_end_with_their_right(service):
+    waits = 100  # most of them are parked
+    service.write("keys", key_entry() + key_entry(2, NEXT_KEY))
+    service.write("team", key_entry(2, NEXT_KEY))
+    service.start()
+    holder, team = service.client(), service.client(key="team")
+    with concurrent.futures.ThreadPoolExecutor(waits) as pool, holder.lock("job", wait=30):
+        asked = [pool.submit(team.lock, "job", wait=30) for _ in range(waits)]
+        until("all wait", lambda: holder.query("job").waiters == waits)
+        service.write("keys", key_entry() + key_entry(2, NEXT_KEY, read="0"))
+        service.ask(1, "reload-keys")
+        assert holder.query("job").waiters == 0
+        outcomes = {each.exception().status for each in asked}
+    assert outcomes == {driftlock.Status.DENIED}, outcomes
 
 
 def case_a_namespace_is_not_taken_for_a_limit(service):

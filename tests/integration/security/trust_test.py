@@ -8,11 +8,13 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 import urllib.request
 
 from netns import run
 from harness import KEY, until
 from service import NEXT_KEY, driftlock, key_entry, run_cases
+from driftlock import protocol
 
 
 def crash_and_lock(service, meanwhile, term):
@@ -154,6 +156,24 @@ def case_key_of_one_service(service):
     assert not service.grants(2, key="bound")
     config = service.configure(3, cluster__coordinator="etcd", cluster__key_file=service.write("shared", KEY))
     assert "has the key of client" in run([sys.argv[1], "--check-config", config], check=False)
+
+
+def case_a_duplicate_does_not_prolong_a_kept_lock(service):
+    service.start()
+    client = service.client()
+    with socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP) as tap, client.lock("job", wait=30) as lock:
+        lock.keep(60)
+        tap.settimeout(30)
+        headers = 28  # IPv4 and UDP
+        datagrams = iter(lambda: tap.recv(2048)[headers:], None)
+        request = next(each for each in datagrams if each[protocol.HEADER_LAYOUT.size] == protocol.Op.KEEP_FOR)
+        kept_until_ns = client.query("job").kept_until_ns
+        time.sleep(0.1)  # longer than the time that the node adds
+        with socket.socket(type=socket.SOCK_DGRAM) as again:
+            again.settimeout(30)
+            again.sendto(request, ("127.0.0.1", 4780))
+            assert len(again.recv(2048)) == len(request)
+        assert client.query("job").kept_until_ns == kept_until_ns
 
 
 def case_idle_connections(service):
