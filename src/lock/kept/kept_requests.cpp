@@ -19,6 +19,13 @@ std::uint64_t provisional(std::uint64_t secret) {
   return ~secret;
 }
 
+// False if the session has had this number or a higher one. A client without numbers sends 0.
+bool take_keep_number(Session& session, std::uint32_t number) {
+  if (number <= session.keep_number) return number == 0;
+  session.keep_number = number;
+  return true;
+}
+
 void write_value(const KeptHold* hold, std::span<wire::More> more, wire::ValueReply& reply) {
   const std::string_view value = hold != nullptr ? hold->stored.value.view() : std::string_view();
   Bodies bodies(more);
@@ -40,7 +47,7 @@ void KeptRequests::answer(std::uint32_t session, const wire::Request& request,
   std::ranges::fill(more, wire::More{});
   Subject subject = find(session, asked);
   subject.may_prolong = request.op == wire::Op::kKeepFor &&
-                        ledger_.sessions.take_keep_number(session, request.sequence);
+                        take_keep_number(ledger_.sessions.at(session), request.sequence);
   if (request.op == wire::Op::kGetValue)
     return write_value(subject.hold, more, wire::as<wire::ValueReply>(reply));
   if (!has_text) {

@@ -8,7 +8,6 @@ SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
                kLastInBucket, memory),
       sessions_(limits.sessions_max, memory),
       origins_(limits.sessions_max, memory),
-      keep_numbers_(limits.sessions_max, memory),
       slots_(limits.sessions_max, limits.slots_per_session,
              std::min(limits.wide_sessions_max, limits.sessions_max), memory),
       epoch_(static_cast<std::uint16_t>(epoch)) {
@@ -34,7 +33,6 @@ std::uint32_t SessionTable::allocate(bool encrypted) {
   const std::uint64_t generation = ((session.id >> kIndexBits) + 1) & (kSessionsMax / 2 - 1);
   session = Session{};
   origins_[index] = {};
-  keep_numbers_[index] = 0;
   session.state = SessionState::kActive;
   session.first_end_s = 0;
   session.id = (std::uint64_t{epoch_} << (2 * kIndexBits)) | (generation << kIndexBits) | index;

@@ -35,21 +35,27 @@ enum class SessionState : std::uint8_t {
 // minus the client's statement is offset + network delay, and the smallest of many is nearest the
 // offset.
 struct ClockFloor {
-  Nanoseconds current_ns = kNever;   // smallest since window_start_s
-  Nanoseconds previous_ns = kNever;  // smallest of the window before
+  static constexpr Nanoseconds kWindowNs = 16 * kSecond;
+  static constexpr std::uint32_t kFar = UINT32_MAX;  // 4.3 s or more; such a window is forgotten
+
+  Nanoseconds least_ns = kNever;  // smallest of this window and the one before
+  std::uint32_t above_ns = kFar;  // smallest of this window, minus least_ns
   std::uint32_t window_start_s = 0;
 
-  static constexpr Nanoseconds kWindowNs = 16 * kSecond;
   void record(Nanoseconds received_tai_ns, Nanoseconds client_ns) {
     if (received_tai_ns - kWindowNs > window_start_s * kSecond) {
-      previous_ns = current_ns;
-      current_ns = kNever;
+      least_ns = above_ns == kFar ? kNever : least_ns + above_ns;
+      above_ns = kFar;
       window_start_s = static_cast<std::uint32_t>(received_tai_ns / kSecond);
     }
-    current_ns = std::min(current_ns, received_tai_ns - client_ns);
+    const Nanoseconds sample_ns = received_tai_ns - client_ns;
+    least_ns = std::min(least_ns, sample_ns);
+    const auto gap_ns =
+        static_cast<std::uint64_t>(sample_ns) - static_cast<std::uint64_t>(least_ns);
+    if (gap_ns < above_ns) above_ns = static_cast<std::uint32_t>(gap_ns);
   }
   // Node's clock minus the client's, least network delay included; kNever if nothing was recorded.
-  [[nodiscard]] Nanoseconds offset_ns() const { return std::min(current_ns, previous_ns); }
+  [[nodiscard]] Nanoseconds offset_ns() const { return least_ns; }
 };
 
 struct alignas(64) Session {
@@ -68,8 +74,9 @@ struct alignas(64) Session {
   Endpoint peer;                    // where pushes go: the source of the newest fresh request
   HoldDigest holds = 0;             // of those in use; written by the Ledger
   std::uint64_t client_id = 0;
-  [[no_unique_address]] ClockFloor clock_floor;
-  std::uint32_t term_us = 0;  // of the last renewal: what the client paces itself by
+  ClockFloor clock_floor;
+  std::uint32_t term_us = 0;      // of the last renewal: what the client paces itself by
+  std::uint32_t keep_number = 0;  // the highest `sequence` of any keep_for
 
   [[nodiscard]] Nanoseconds term_ns() const { return Nanoseconds{term_us} * kMicrosecond; }
   // A session without request slots has no client; it keeps holds from a hand-over.
@@ -154,13 +161,6 @@ class SessionTable {
   [[nodiscard]] const Origin& origin(const Session& session) const {
     return origins_[index_of(session.id)];
   }
-  // Records the number of a keep_for. False if the session has had that number or a higher one.
-  // 0 is from a client that does not number them.
-  [[nodiscard]] bool take_keep_number(std::uint32_t session, std::uint32_t number) {
-    if (number <= keep_numbers_[session]) return number == 0;
-    keep_numbers_[session] = number;
-    return true;
-  }
   [[nodiscard]] std::uint32_t slots_per_session() const {
     return static_cast<std::uint32_t>(slots_.per_session());
   }
@@ -195,7 +195,6 @@ class SessionTable {
   std::pmr::vector<std::uint32_t> buckets_;  // by client_life: the first session
   std::pmr::vector<Session> sessions_;
   std::pmr::vector<Origin> origins_;
-  std::pmr::vector<std::uint32_t> keep_numbers_;  // the highest of each session
   RequestSlots slots_;
   std::uint16_t epoch_;
   std::uint32_t free_head_ = kNil;

@@ -48,7 +48,7 @@ constexpr std::array kSections = {
         "limits",
         "Sizes of each lcore's tables. All memory is taken at start; a full table is answered "
         "`full`. One lock costs about 80 bytes, one claim 170, one long key 40, one "
-        "session 180 and 32 for each slot, and 192 more where clients are profiled."},
+        "session 176 and 32 for each slot, and 192 more where clients are profiled."},
     OptionSection{"lease", "How long a client keeps its locks without a renewal."},
     OptionSection{"namespaces", "Rules for locks by the number of their namespace."},
     OptionSection{"clock", "The node's source of time, and its error. See docs/timekeeping.md."},

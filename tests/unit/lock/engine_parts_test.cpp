@@ -75,6 +75,22 @@ struct Parts {
   Queues queues{ledger, out, authority, claims};
 };
 
+TEST(ClockFloor, IsTheLeastOfTwoWindows) {
+  ClockFloor floor;
+  const auto after = [&](Nanoseconds window, Nanoseconds offset_ns) {
+    const Nanoseconds now_ns = window * (ClockFloor::kWindowNs + kSecond);
+    floor.record(now_ns, now_ns - offset_ns);
+    return floor.offset_ns();
+  };
+  EXPECT_EQ(after(1, 30), 30);
+  EXPECT_EQ(after(1, -10), -10);
+  EXPECT_EQ(after(2, 20), -10);
+  EXPECT_EQ(after(2, 25), -10);
+  EXPECT_EQ(after(3, 3600 * kSecond), 20);
+  EXPECT_EQ(after(4, 3600 * kSecond), 3600 * kSecond);
+  EXPECT_EQ(after(4, 5), 5);
+}
+
 TEST(Leases, AnEndNeverGoesBackNorPastTheHorizon) {
   Parts parts;
   Session& session = parts.ledger.sessions.at(parts.session());
