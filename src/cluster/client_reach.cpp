@@ -86,22 +86,27 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   return Step::kYield;
 }
 
-bool ReportingHosts::are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
+bool ReportingHosts::are_refuted(std::span<const Report> reports, Nanoseconds answered_ns,
                                  Nanoseconds now_ns) {
   constexpr Nanoseconds kGapNs = 2 * kSecond;
   constexpr Nanoseconds kRefutedNs = 10 * kSecond;
+  constexpr Nanoseconds kBetweenChecksNs = kWaryNs + kQuestionOutNs;
   constexpr std::size_t kHostsMax = 4096;
   if (hosts_.size() >= kHostsMax) hosts_.clear();
   bool are_all = true;
-  for (const std::uint64_t each : hosts) {
-    Host& host = hosts_[each];
+  for (const Report& report : reports) {
+    Host& host = hosts_[report.host];
     if (!is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
     host.last_ns = now_ns;
     // An answer soon after the first report may precede a fault of the node. A report soon after
     // an answer may be the last of a fault that is over.
-    if (answered_ns >= host.since_ns + kReportLastsNs && now_ns - answered_ns >= kUnheardNs)
+    if (answered_ns >= host.since_ns + kReportLastsNs && now_ns - answered_ns >= kUnheardNs) {
       host.refuted_ns = answered_ns;
-    are_all = are_all && is_within(host.refuted_ns, kRefutedNs, now_ns);
+      // Each client that hears the node answers in every check.
+      host.deaf_since_ns = std::max(host.since_ns + kUnheardNs, answered_ns - kBetweenChecksNs);
+    }
+    const bool hears_too = host.deaf_since_ns <= report.answered_ns && report.answered_ns <= now_ns;
+    are_all = are_all && is_within(host.refuted_ns, kRefutedNs, now_ns) && !hears_too;
   }
   return are_all;
 }

@@ -73,11 +73,17 @@ class ClientReach {
 
 // ReportingHosts: the hosts that report this node unreachable. If a host goes on reporting while
 // other clients hear the node, the fault is on its own path. Its reports then prove nothing when
-// those clients pause.
+// those clients pause. A client on a slow path reports the node too, but also hears it. Such a
+// client is still believed, because the path may fail next.
 class ReportingHosts {
  public:
-  // Notes the reports of `hosts`. True if all of them are refuted. `answered_ns`: see ClientReach.
-  [[nodiscard]] bool are_refuted(std::span<const std::uint64_t> hosts, Nanoseconds answered_ns,
+  struct Report {
+    std::uint64_t host = 0;
+    Nanoseconds answered_ns = kLongAgo;  // when the reporting client itself last heard this node
+  };
+
+  // Notes the reports. True if all of them are refuted. `answered_ns`: see ClientReach.
+  [[nodiscard]] bool are_refuted(std::span<const Report> reports, Nanoseconds answered_ns,
                                  Nanoseconds now_ns);
 
  private:
@@ -85,6 +91,7 @@ class ReportingHosts {
     Nanoseconds since_ns = kLongAgo;  // the first of its reports without a gap
     Nanoseconds last_ns = kLongAgo;
     Nanoseconds refuted_ns = kLongAgo;
+    Nanoseconds deaf_since_ns = kLongAgo;  // a client that heard the node later is not refuted
   };
   std::map<std::uint64_t, Host> hosts_;
 };

@@ -144,7 +144,11 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   const bool could_yield = owns_slots_ && !member_.requests().is_late(now_);
   ClientReach::Facts facts{.now_ns = now_.tai.middle(),
                            .reported = !reporters.empty() && could_yield};
-  facts.is_refuted = reporters_.are_refuted(reporters, reach_.answered_at(), facts.now_ns);
+  std::vector<ReportingHosts::Report> reports;
+  reports.reserve(reporters.size());
+  for (const std::uint64_t word : reporters)
+    reports.push_back({Reporter{word}.host(), engines_.answered_at(Reporter{word})});
+  facts.is_refuted = reporters_.are_refuted(reports, reach_.answered_at(), facts.now_ns);
   for (const EngineAccess& lcore : engines_.all()) {
     facts.received += lcore.counters->datagrams_received.read();
     facts.pushed += lcore.counters->pushes_sent.read();

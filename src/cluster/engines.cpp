@@ -106,6 +106,13 @@ void Engines::ask_clients() {
   std::ranges::fill(asked_, 0);
 }
 
+Nanoseconds Engines::answered_at(Reporter reporter) const {
+  Nanoseconds last_ns = kLongAgo;
+  for (const EngineAccess& lcore : lcores_)
+    last_ns = std::max(last_ns, lcore.engine->gauges().hearing.answered_at(reporter));
+  return last_ns;
+}
+
 bool Engines::sweeps() const {
   return std::ranges::min(swept_) < lcores_.front().engine->options().locks.locks_max;
 }

@@ -6,6 +6,7 @@
 
 #include "src/base/counter.hpp"
 #include "src/base/histogram.hpp"
+#include "src/lock/failover/hearing_clients.hpp"
 
 namespace driftlock {
 
@@ -49,12 +50,13 @@ struct EngineGauges {
   Counter ready_after_tai_ns;  // until then; 0: there are none
   SpanHistogram waited;        // time to the grant, of requests that had to wait
   SpanHistogram held;          // time from grant to release
+  HearingClients hearing;      // the clients that answers_arrived has counted
 };
 
 // The owner that a client last said it cannot reach (endpoint_word()), and how many have said so.
 struct Unreachable {
   std::atomic<std::uint64_t> owner{0};
-  std::atomic<std::uint64_t> reporter{0};  // a digest of that client's address
+  std::atomic<std::uint64_t> reporter{0};  // that client's Reporter::word
   Counter reports;
 };
 

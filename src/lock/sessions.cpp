@@ -173,12 +173,15 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
     slot.status = Status::kClockLost;  // a lease end that cannot be judged must not be promised
     return;
   }
-  if (authority_.leases.note_renewal(index)) out_.gauges.answers_arrived.add();
+  Session& session = ledger_.sessions.at(index);
+  if (authority_.leases.note_renewal(index)) {
+    out_.gauges.hearing.note(ledger_.sessions.origin(session).client_life, now.tai.middle());
+    out_.gauges.answers_arrived.add();
+  }
   if (!authority_.ownership.owns_anything(now)) {
     slot.status = Status::kWrongOwner;  // the next owner would not know of the extension
     return;
   }
-  Session& session = ledger_.sessions.at(index);
   slot.granted.token = out_.losses.next(index, request.heard_loss);
   slot.evictions = claims_.waits.tell_evictions(index);
   ledger_.sessions.widen(index, request.slots);

@@ -82,10 +82,12 @@ foreach name, plan : {'chaos': ['integration', ['--seed', '1', '--seconds', '30'
     suite: plan[0], kwargs: alone, timeout: 900)
 endforeach
 
-test('chaos_together', python,
-  args: [files('chaos/together_test.py'), driftlockd, driftlock_exe, slow_disk, '--seconds', '180'],
-  env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
-  suite: 'chaos', kwargs: alone, timeout: 900)
+foreach name, plan : {'chaos_together': ['--seconds', '180'],
+                      'chaos_failing_link': ['--seconds', '10', '--incidents', 'slow_then_mute']}
+  test(name, python, args: [files('chaos/together_test.py'), driftlockd, driftlock_exe, slow_disk, plan],
+    env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
+    suite: 'chaos', kwargs: alone, timeout: 900)
+endforeach
 
 test('resume', python, args: [files('failover/resume_test.py'), driftlockd, driftlock_exe],
   env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,

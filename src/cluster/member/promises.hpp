@@ -29,7 +29,7 @@ class Promises {
   [[nodiscard]] std::optional<Endpoint> address_of(NodeId node) const;
   // Forwards clients' reports that a node is unreachable to that node, which checks them.
   void report_unreachable(NodeId node, std::uint64_t reporter);
-  // The hosts that have reported this node as unreachable since the last call.
+  // The clients (Reporter::word) that have reported this node as unreachable since the last call.
   [[nodiscard]] std::vector<std::uint64_t> take_reporters() {
     return std::exchange(reporters_, {});
   }

@@ -38,7 +38,7 @@ struct PeerMessage {
   NodeId from = 0;
   NodeId to = 0;
   std::uint32_t incarnation = 0;  // of the requesting node
-  std::uint64_t sequence = 0;     // kYield: a digest of the client's address, or 0
+  std::uint64_t sequence = 0;     // kYield: the client's Reporter::word, or 0
   std::uint64_t map_version = 0;  // the newest that the sender knows
   // The highest epoch in which the sender knows of tokens; 0 if its version does not send it.
   std::uint32_t highest_epoch = 0;

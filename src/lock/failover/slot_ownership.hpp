@@ -14,6 +14,7 @@
 
 #include "src/base/mark.hpp"
 #include "src/lock/engine_gauges.hpp"
+#include "src/lock/failover/hearing_clients.hpp"
 #include "src/lock/failover/ownership.hpp"
 #include "src/lock/failover/reclaim_window.hpp"
 #include "src/lock/leases.hpp"
@@ -183,10 +184,8 @@ class SlotOwnership {
   // Any client may fetch the map, in parts. `more` is empty.
   void write_map(const wire::SlotMapRequest& request, std::span<wire::More> more,
                  wire::SlotMapReply& reply);
-  void note_unreachable(std::uint64_t owner, const Endpoint& client) {
-    std::uint64_t reporter = client.ipv4;
-    for (const std::uint8_t byte : client.ipv6) reporter = reporter * 1'099'511'628'211 + byte;
-    unreachable_.reporter.store(reporter, std::memory_order_relaxed);
+  void note_unreachable(std::uint64_t owner, Reporter reporter) {
+    unreachable_.reporter.store(reporter.word, std::memory_order_relaxed);
     unreachable_.owner.store(owner, std::memory_order_relaxed);
     unreachable_.reports.add();
   }

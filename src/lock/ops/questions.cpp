@@ -81,9 +81,10 @@ void Questions::write_page(std::uint32_t session, const wire::Request& request,
   switch (request.op) {
     case Op::kSlotMap: {
       const auto& part = wire::as<wire::SlotMapRequest>(request);
-      if (part.unreachable != 0 &&
-          ledger_.keyring.may_lock(ledger_.sessions.at(session).client_id)) {
-        authority_.ownership.note_unreachable(part.unreachable, ledger_.sessions.at(session).peer);
+      const Session& from = ledger_.sessions.at(session);
+      if (part.unreachable != 0 && ledger_.keyring.may_lock(from.client_id)) {
+        authority_.ownership.note_unreachable(
+            part.unreachable, Reporter::at(from.peer, ledger_.sessions.origin(from).client_life));
       }
       return authority_.ownership.write_map(part, more, wire::as<wire::SlotMapReply>(reply));
     }

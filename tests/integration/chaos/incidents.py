@@ -139,6 +139,13 @@ def delay_and_reorder(cluster, node, chance):
         time.sleep(4)
 
 
+def slow_then_mute(cluster, node, chance):
+    """The programs report the node while they still hear it, and then its link fails."""
+    with cluster.slow_link(node, CLIENT_NET, 0.03):
+        time.sleep(4)
+    mute(cluster, node, chance)
+
+
 def kill_leader(cluster, *_):
     member = cluster.leader()
     cluster.etcd[member].send_signal(signal.SIGKILL)
@@ -208,4 +215,4 @@ INCIDENTS = {each.__name__: each for each in (
 # Incidents that may mislead a safeguard. The wrong clock needs clock.source = "simulated".
 MISLEADING = {each.__name__: each for each in (
     store_down, firewall_and_pause, wrong_clock_and_restart, distance_and_kill, pause, loss)}
-BY_NAME = INCIDENTS | MISLEADING | {"rotate_key": rotate_key}
+BY_NAME = INCIDENTS | MISLEADING | {"rotate_key": rotate_key, "slow_then_mute": slow_then_mute}

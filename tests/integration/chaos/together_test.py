@@ -28,6 +28,7 @@ class Rule(NamedTuple):
 UNREACHABLE = Rule(3, "a node gives its slots away after clients have not heard it for a second")
 PLAIN_RULES = {
     "mute": UNREACHABLE,
+    "slow_then_mute": UNREACHABLE,
     "cut_off": UNREACHABLE,
     "crossing_moves": Rule(2, "changes of the map take turns at etcd, and a new owner first reads the kept locks"),
     "slow_store_and_pause": Rule(2, "the node pauses for a second, and a slow etcd lets nobody take over sooner"),

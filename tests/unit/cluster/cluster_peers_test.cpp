@@ -4,6 +4,7 @@
 #include "src/cluster/client_reach.hpp"
 #include "src/cluster/peer_channel.hpp"
 #include "src/cluster/records/bytes.hpp"
+#include "src/lock/failover/hearing_clients.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 #include "tests/unit/cluster/cluster_world.hpp"
 
@@ -137,24 +138,65 @@ TEST(ClientReach, AClientThatStallsAfterItsReportCostsTheNodeNoSlots) {
   EXPECT_EQ(yields_at(40), 100 * kMillisecond);
 }
 
-TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
-  ClientReach reach(100 * kMillisecond);
-  cluster::ReportingHosts reporters;
-  ClientReach::Facts facts{.reported = true};
-  const auto run_for = [&](Nanoseconds span_ns, const std::vector<std::uint64_t>& hosts,
-                           bool answers) {
-    for (const Nanoseconds end_ns = facts.now_ns + span_ns; facts.now_ns < end_ns;) {
-      facts.now_ns += 10 * kMillisecond;
-      facts.is_refuted = reporters.are_refuted(hosts, reach.answered_at(), facts.now_ns);
-      facts.pushed += reach.turn(facts) == ClientReach::Step::kAskClients ? 1 : 0;
-      if (answers) facts.received = facts.answers_arrived = facts.pushed;
+// A node that clients keep reporting. A client is a number, whose tens are its host.
+class ReportedNode {
+ public:
+  // Client `answering` answers every question; 0: nobody does.
+  void run_for(Nanoseconds span_ns, const std::vector<std::uint32_t>& reporting,
+               std::uint32_t answering) {
+    for (const Nanoseconds end_ns = facts_.now_ns + span_ns; facts_.now_ns < end_ns;) {
+      facts_.now_ns += 10 * kMillisecond;
+      std::vector<cluster::ReportingHosts::Report> reports;
+      for (const std::uint32_t client : reporting) {
+        const Reporter reporter = Reporter::at({.ipv4 = client / 10}, client);
+        reports.push_back({reporter.host(), hearing_.answered_at(reporter)});
+      }
+      facts_.reported = !reports.empty();
+      facts_.is_refuted = hosts_.are_refuted(reports, reach_.answered_at(), facts_.now_ns);
+      if (reach_.turn(facts_) != ClientReach::Step::kAskClients) continue;
+      ++facts_.pushed;
+      if (answering == 0) continue;
+      facts_.received = ++facts_.answers_arrived;
+      hearing_.note(answering, facts_.now_ns);
     }
-  };
-  run_for(3 * kSecond, {7}, true);
-  run_for(5 * kSecond, {7}, false);
-  EXPECT_FALSE(reach.has_yielded());
-  run_for(200 * kMillisecond, {7, 8}, false);  // another host, which has not been refuted
-  EXPECT_TRUE(reach.has_yielded());
+  }
+  [[nodiscard]] bool has_yielded() const { return reach_.has_yielded(); }
+
+ private:
+  ClientReach reach_{100 * kMillisecond};
+  ClientReach::Facts facts_;
+  cluster::ReportingHosts hosts_;
+  HearingClients hearing_;
+};
+
+TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
+  for (const std::uint32_t healthy : {90U, 79U}) {  // 79 has the same address, as behind a NAT
+    ReportedNode node;
+    node.run_for(3 * kSecond, {70}, healthy);
+    node.run_for(5 * kSecond, {70, 71}, 0);
+    EXPECT_FALSE(node.has_yielded());
+    node.run_for(200 * kMillisecond, {70, 80}, 0);  // another host, which has not been refuted
+    EXPECT_TRUE(node.has_yielded());
+  }
+}
+
+TEST(ClientReach, AClientOnASlowPathIsBelievedWhenThePathFails) {
+  for (const Nanoseconds healthy_s : {0, 1, 6}) {
+    ReportedNode node;
+    node.run_for(4 * kSecond, {70}, 70);
+    node.run_for(healthy_s * kSecond, {}, 70);
+    EXPECT_FALSE(node.has_yielded());
+    node.run_for(400 * kMillisecond, {70}, 0);
+    EXPECT_TRUE(node.has_yielded()) << healthy_s;
+  }
+}
+
+TEST(ClientReach, AClientOnASlowPathIsRefutedWhenOnlyItsOwnPathFails) {
+  ReportedNode node;
+  node.run_for(4 * kSecond, {70}, 70);
+  node.run_for(4 * kSecond, {70}, 90);
+  node.run_for(5 * kSecond, {70}, 0);
+  EXPECT_FALSE(node.has_yielded());
 }
 
 TEST(ClientReach, ANodeThatIsNotHeardYieldsUntilAnAnswerArrives) {
