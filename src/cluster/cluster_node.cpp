@@ -171,14 +171,13 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
 
 void ClusterNode::pass_reports_on() {
   constexpr Nanoseconds kEveryNs = 10 * kMillisecond;
-  std::uint64_t reports = 0;
-  for (const EngineAccess& lcore : engines_.all())
-    reports += lcore.engine->unreachable().reports.read();
-  if (reports == reports_ || !is_due(reported_at_ns_, kEveryNs, now_)) return;
-  reports_ = reports;
-  reported_at_ns_ = now_.tai.latest;
-  for (const EngineAccess& lcore : engines_.all()) {
-    const Unreachable& last = lcore.engine->unreachable();
+  if (!is_due(reported_at_ns_, kEveryNs, now_)) return;
+  reports_.resize(engines_.all().size());
+  for (std::size_t i = 0; i < reports_.size(); ++i) {
+    const Unreachable& last = engines_.all()[i].engine->unreachable();
+    const std::uint64_t reports = last.reports.read();
+    if (std::exchange(reports_[i], reports) == reports) continue;
+    reported_at_ns_ = now_.tai.latest;
     const std::uint64_t owner = last.owner.load(std::memory_order_relaxed);
     const std::uint64_t reporter = last.reporter.load(std::memory_order_relaxed);
     for (const auto& [id, peer] : member_.peers()) {

@@ -168,7 +168,7 @@ class ClusterNode {
   bool owns_slots_ = false;
   std::optional<std::uint64_t> listed_move_;  // the move whose holders are being listed
   std::unique_ptr<HolderTask> listing_;
-  std::uint64_t reports_ = 0;  // of clients that do not reach another node
+  std::vector<std::uint64_t> reports_;  // of each lcore: the count when one was last passed on
   Nanoseconds reported_at_ns_ = 0;
   std::uint64_t windows_ = 0;
   bool is_held_back_ = false;
