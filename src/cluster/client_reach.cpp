@@ -37,7 +37,7 @@ ClientReach::Step ClientReach::carry_on(Check& check, bool begins, int questions
   }
   check.questions = 0;
   const bool had_nobody_to_ask = facts.pushed == check.pushed && pause_ns_ == 0;
-  const bool is_believed = believed_ns_ >= saturating_add(check.began_ns, -kReportLastsNs);
+  const bool is_believed = check.believed_ns >= saturating_add(check.began_ns, every_ns / 2);
   return had_nobody_to_ask || !is_believed ? Step::kNone : Step::kYield;
 }
 
@@ -52,6 +52,12 @@ ClientReach::Step ClientReach::wait_for_trial(Nanoseconds before_ns, Nanoseconds
   return asks ? Step::kAskClients : Step::kNone;
 }
 
+void ClientReach::note_report(Credit credit, Nanoseconds now_ns) {
+  reported_ns_ = now_ns;
+  if (credit == Credit::kFull) way_in_.believed_ns = now_ns;
+  if (credit != Credit::kRefuted) way_out_.believed_ns = now_ns;
+}
+
 ClientReach::Step ClientReach::turn(const Facts& facts) {
   const Nanoseconds now_ns = facts.now_ns;
   const Facts before = std::exchange(last_, facts);
@@ -60,8 +66,7 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   // Time in which this process was paused does not count as client silence.
   const Nanoseconds away_ns = saturating_add(now_ns, -saturating_add(before.now_ns, kTurnNs + 1));
   if (heard) heard_ns_ = now_ns;
-  if (facts.reported) reported_ns_ = now_ns;
-  if (facts.reported && !facts.is_refuted) believed_ns_ = now_ns;
+  if (facts.reported) note_report(facts.credit, now_ns);
   const bool reports_have_ended = !is_within(reported_ns_, kReportLastsNs, now_ns);
   if (heard || away_ns >= silence_ns_ / 2 || reports_have_ended) way_in_.questions = 0;
   // In an old round, the answer that a renewal proves may be old too.
@@ -86,14 +91,14 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   return Step::kYield;
 }
 
-bool ReportingHosts::are_refuted(std::span<const Report> reports, Nanoseconds answered_ns,
-                                 Nanoseconds now_ns) {
+Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answered_ns,
+                             Nanoseconds now_ns) {
   constexpr Nanoseconds kGapNs = 2 * kSecond;
   constexpr Nanoseconds kRefutedNs = 10 * kSecond;
   constexpr Nanoseconds kBetweenChecksNs = kWaryNs + kQuestionOutNs;
   constexpr std::size_t kHostsMax = 4096;
   if (hosts_.size() >= kHostsMax) hosts_.clear();
-  bool are_all = true;
+  Credit credit = Credit::kRefuted;
   for (const Report& report : reports) {
     Host& host = hosts_[report.host];
     if (!is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
@@ -106,9 +111,10 @@ bool ReportingHosts::are_refuted(std::span<const Report> reports, Nanoseconds an
       host.deaf_since_ns = std::max(host.since_ns + kUnheardNs, answered_ns - kBetweenChecksNs);
     }
     const bool hears_too = host.deaf_since_ns <= report.answered_ns && report.answered_ns <= now_ns;
-    are_all = are_all && is_within(host.refuted_ns, kRefutedNs, now_ns) && !hears_too;
+    if (hears_too) credit = std::max(credit, Credit::kSlowPath);
+    if (!is_within(host.refuted_ns, kRefutedNs, now_ns)) credit = Credit::kFull;
   }
-  return are_all;
+  return credit;
 }
 
 }  // namespace driftlock::cluster

@@ -20,6 +20,13 @@
 
 namespace driftlock::cluster {
 
+// How far the node believes a report; see ReportingHosts. It checks in any case.
+enum class Credit : std::uint8_t {
+  kRefuted,   // the node does not yield
+  kSlowPath,  // only the check of the way out counts, because the other is too short for that path
+  kFull,
+};
+
 class ClientReach {
  public:
   enum class Step : std::uint8_t { kNone, kAskClients, kYield, kReturn };
@@ -30,8 +37,7 @@ class ClientReach {
     std::uint64_t pushed = 0;
     std::uint64_t answers_arrived = 0;  // see EngineGauges
     bool reported = false;  // a client reported this node unreachable since the last turn
-    bool is_refuted =
-        false;  // see ReportingHosts: the node checks, but does not yield on that report
+    Credit credit = Credit::kFull;
   };
 
   explicit ClientReach(Nanoseconds silence_ns) : silence_ns_(silence_ns) {}
@@ -50,11 +56,13 @@ class ClientReach {
     int questions = 0;  // 0: none is under way
     Nanoseconds due_ns = kNever;
     Nanoseconds began_ns = kLongAgo;
-    std::uint64_t pushed = 0;  // the push count when the check began
+    std::uint64_t pushed = 0;            // the push count when the check began
+    Nanoseconds believed_ns = kLongAgo;  // the last report with enough credit for this check
   };
   // Begins or continues a check. kYield if all questions have gone unanswered.
   [[nodiscard]] Step carry_on(Check& check, bool begins, int questions, Nanoseconds every_ns,
                               const Facts& facts) const;
+  void note_report(Credit credit, Nanoseconds now_ns);
   [[nodiscard]] Step wait_for_trial(Nanoseconds before_ns, Nanoseconds now_ns);
 
   Nanoseconds silence_ns_;
@@ -62,7 +70,6 @@ class ClientReach {
   Nanoseconds heard_ns_ = kLongAgo;
   Nanoseconds answered_ns_ = kLongAgo;
   Nanoseconds reported_ns_ = kLongAgo;
-  Nanoseconds believed_ns_ = kLongAgo;  // the last report that was not refuted
   Check way_in_;
   Check way_out_;
   Nanoseconds pause_ns_ = 0;  // before the last trial; 0: a client has heard this node since
@@ -82,9 +89,9 @@ class ReportingHosts {
     Nanoseconds answered_ns = kLongAgo;  // when the reporting client itself last heard this node
   };
 
-  // Notes the reports. True if all of them are refuted. `answered_ns`: see ClientReach.
-  [[nodiscard]] bool are_refuted(std::span<const Report> reports, Nanoseconds answered_ns,
-                                 Nanoseconds now_ns);
+  // Notes the reports, and returns the highest credit. `answered_ns`: see ClientReach.
+  [[nodiscard]] Credit judge(std::span<const Report> reports, Nanoseconds answered_ns,
+                             Nanoseconds now_ns);
 
  private:
   struct Host {

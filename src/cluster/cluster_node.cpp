@@ -148,7 +148,7 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   reports.reserve(reporters.size());
   for (const std::uint64_t word : reporters)
     reports.push_back({Reporter{word}.host(), engines_.answered_at(Reporter{word})});
-  facts.is_refuted = reporters_.are_refuted(reports, reach_.answered_at(), facts.now_ns);
+  facts.credit = reporters_.judge(reports, reach_.answered_at(), facts.now_ns);
   for (const EngineAccess& lcore : engines_.all()) {
     facts.received += lcore.counters->datagrams_received.read();
     facts.pushed += lcore.counters->pushes_sent.read();

@@ -43,7 +43,7 @@ class HearingClients {
     const std::uint64_t time = static_cast<std::uint64_t>(now_ns) & ~Reporter::kClientMask;
     entries_[client % kEntries].store(time | client, std::memory_order_relaxed);
   }
-  // Up to 17 ms too early. kLongAgo if the client is unknown, or has told no incarnation.
+  // Up to 17 ms too early. kLongAgo if the client is unknown.
   [[nodiscard]] Nanoseconds answered_at(Reporter reporter) const {
     const std::uint64_t client = reporter.client();
     const std::uint64_t entry = entries_[client % kEntries].load(std::memory_order_relaxed);

@@ -37,7 +37,7 @@ struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::uint32_t incarnation = 0;
   // the highest epoch of any token that the sender knows of; 0: not stated
   std::uint32_t highest_epoch = 0;
-  // the number of the request; in operation 3, a digest of the reporting client's address, or 0
+  // the number of the request; in operation 3, digests of the client's host and incarnation, or 0
   std::uint64_t sequence = 0;
   // the newest map that the sender knows
   std::uint64_t map_version = 0;

@@ -152,7 +152,7 @@ class ReportedNode {
         reports.push_back({reporter.host(), hearing_.answered_at(reporter)});
       }
       facts_.reported = !reports.empty();
-      facts_.is_refuted = hosts_.are_refuted(reports, reach_.answered_at(), facts_.now_ns);
+      facts_.credit = hosts_.judge(reports, reach_.answered_at(), facts_.now_ns);
       if (reach_.turn(facts_) != ClientReach::Step::kAskClients) continue;
       ++facts_.pushed;
       if (answering == 0) continue;
@@ -180,13 +180,24 @@ TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
   }
 }
 
+TEST(ClientReach, ARefutedHostDoesNotRepeatTheReportOfAClientThatHasPaused) {
+  for (const std::uint32_t healthy : {90U, 79U}) {
+    ReportedNode node;
+    node.run_for(3500 * kMillisecond, {70}, healthy);
+    node.run_for(10 * kMillisecond, {70, healthy}, healthy);
+    node.run_for(5 * kSecond, {70}, 0);
+    EXPECT_FALSE(node.has_yielded()) << healthy;
+  }
+}
+
 TEST(ClientReach, AClientOnASlowPathIsBelievedWhenThePathFails) {
   for (const Nanoseconds healthy_s : {0, 1, 6}) {
     ReportedNode node;
     node.run_for(4 * kSecond, {70}, 70);
     node.run_for(healthy_s * kSecond, {}, 70);
+    node.run_for(600 * kMillisecond, {70}, 0);  // an answer may still be on its way
     EXPECT_FALSE(node.has_yielded());
-    node.run_for(400 * kMillisecond, {70}, 0);
+    node.run_for(1500 * kMillisecond, {70}, 0);
     EXPECT_TRUE(node.has_yielded()) << healthy_s;
   }
 }
