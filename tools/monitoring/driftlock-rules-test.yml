@@ -310,3 +310,25 @@ tests:
             exp_annotations:
               summary: Clients in the cluster of a wait for each other
               description: Any node shows the locks with `driftlock holders --waiting`.
+
+  - name: shared holders fill the pool of claims, and waiters fill that of a node without the gauge
+    interval: 1m
+    input_series:
+      - {series: 'driftlock_pooled_claims{instance="a"}', values: '10x4 95x10'}
+      - {series: 'driftlock_waiters{instance="a"}', values: '1x15'}
+      - {series: 'driftlock_pooled_claims_limit{instance="a"}', values: '100x15'}
+      - {series: 'driftlock_waiters{instance="b"}', values: '10x4 92x10'}
+      - {series: 'driftlock_pooled_claims_limit{instance="b"}', values: '100x15'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: DriftlockTableNearlyFull, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlockTableNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: A table of a is 95% full
+              description: When it is full, requests are answered `full`. Raise the limit in `[limits]`, or find who holds so much.
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: A table of b is 92% full
+              description: When it is full, requests are answered `full`. Raise the limit in `[limits]`, or find who holds so much.
