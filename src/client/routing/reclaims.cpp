@@ -1,6 +1,7 @@
 #include "src/client/routing/reclaims.hpp"
 
 #include <algorithm>
+#include <list>
 #include <utility>
 
 namespace driftlock::client {
@@ -97,26 +98,24 @@ std::size_t Reclaims::locks_moving() const {
 
 // Moves each hold to the session with its slot's owner. Later operations on the hold follow it.
 void Reclaims::move_held(const LocalTime& now) {
-  std::vector<std::vector<MovingLock>> moving;  // by link
-  moving.reserve(router_.links().size());
+  std::list<MovingLock> moving;
   for (const auto& link : router_.links()) {
-    moving.push_back(link->touch().take_out(
-        [&](const wire::AcquireRequest& record, std::uint64_t token) {
-          const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
-          // A grant of the map's owner or of a later one stays, whatever address it came from.
-          if (router_.map().version() == 0 || token >> 40U >= router_.map().epoch(slot))
-            return false;
-          // A new epoch ends the hold in this session, even if the slot is back here or its owner
-          // has no address. Renewals here must not extend it any more.
-          const Endpoint& owner = router_.map().owners()[slot];
-          return router_.map().has_changed(slot) ||
-                 (owner.udp_port != 0 && owner != link->endpoint);
-        },
-        now));
+    const auto has_moved = [&](const wire::AcquireRequest& record, std::uint64_t token) {
+      const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
+      // A grant of the map's owner or of a later one stays, whatever address it came from.
+      if (router_.map().version() == 0 || token >> 40U >= router_.map().epoch(slot)) return false;
+      // A new epoch ends the hold in this session, even if the slot is back here or its owner
+      // has no address. Renewals here must not extend it any more.
+      const Endpoint& owner = router_.map().owners()[slot];
+      return router_.map().has_changed(slot) || (owner.udp_port != 0 && owner != link->endpoint);
+    };
+    moving.splice(moving.end(), link->touch().take_out(has_moved, now));
   }
   router_.map().forget_changes();
-  for (const std::vector<MovingLock>& of_link : moving) {
-    for (const MovingLock& lock : of_link) rehome(lock, now);
+  // Each entry is freed at once, so that the new session can use its memory.
+  for (; !moving.empty(); moving.pop_front()) {
+    if (moving.size() > 1) prefetch_node(*std::next(moving.begin())->view);
+    rehome(moving.front(), now);
   }
 }
 

@@ -72,6 +72,17 @@ class HeldLocks {
     const auto found = held_.find(token);
     return found == held_.end() ? nullptr : &found->second;
   }
+  // Like find(), for a caller that visits the holds in the order in which they were added.
+  [[nodiscard]] const HeldLock* find_in_order(std::uint64_t token) const {
+    const auto found = held_.find(token);
+    if (found == held_.end()) return nullptr;
+    prefetch_after(found);
+    return &found->second;
+  }
+  void prefetch_after(Map::const_iterator hold) const {
+    held_.prefetch_after(hold);
+    if (++hold != held_.end()) prefetch_node(*hold->second.view);
+  }
   [[nodiscard]] bool contains(std::uint64_t token) const { return held_.contains(token); }
   [[nodiscard]] std::size_t size() const { return held_.size(); }
   [[nodiscard]] bool empty() const { return held_.empty(); }

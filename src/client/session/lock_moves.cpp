@@ -29,12 +29,31 @@ void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
 }
 
 void LockMoves::ask(std::uint64_t token, HeldLock& held, const LocalTime& now) {
-  PendingOperation& reclaim = outbox_.add_own_last(wire::Op::kReclaim, now);
   held.adopting = true;
-  held.adopted_by = reclaim.id;
-  reclaim.asker = Asker::kMove;
-  reclaim.ready = reclaim_record(held_.moving(token, held));
-  ++adopting_;
+  held.adopted_by = outbox_.new_id();
+  backlog_.push_back({.id = held.adopted_by, .token = token});
+  queue_backlog(now);
+}
+
+void LockMoves::queue_backlog(const LocalTime& now) {
+  for (; queued_ < kQueuedMax && !backlog_.empty(); backlog_.pop_front()) {
+    const auto [id, token] = backlog_.front();
+    const HeldLock* held = held_.find_in_order(token);
+    // The lock may have been revoked, or may have moved on.
+    if (held == nullptr || held->adopted_by != id) continue;
+    Operation reclaim;
+    reclaim.op = wire::Op::kReclaim;
+    outbox_.add({.id = id, .asker = Asker::kMove, .submitted_ns = now.local_ns}, reclaim).ready =
+        reclaim_record(held_.moving(token, *held));
+    last_queued_ = id;
+    ++queued_;
+  }
+}
+
+void LockMoves::end_reclaim(const LocalTime& now) {
+  DRIFTLOCK_ASSERT_IN_TESTS(queued_ > 0);
+  --queued_;
+  queue_backlog(now);
 }
 
 bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
@@ -50,8 +69,7 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     if (taken_up) abandon_hold(named, token, false);
     return false;
   }
-  DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
-  --adopting_;
+  end_reclaim(now);
   HeldLock* held = held_.find(token);
   const Standing standing =
       held != nullptr && held->adopting ? held->view->standing(now.local_ns) : Standing::kLost;
@@ -106,13 +124,14 @@ void LockMoves::return_adoptions(const LocalTime& now) {
     it = held_.erase(it);
     return_or_release(token, std::move(held), now);
   }
-  adopting_ = 0;
+  queued_ = 0;
+  forget_backlog();
 }
 
 // The lock moves in its current mode; the result of a conversion in flight is discarded.
 std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& held,
                                               const LocalTime& now) {
-  if (held.adopting) forget_adoption(token, held.adopted_by);
+  if (held.adopting) forget_adoption(token, held.adopted_by, now);
   const LockName name = name_in(held.record);
   flights_.for_each([&](Flight& flight) {
     const bool converts =
@@ -137,9 +156,9 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
 }
 
 // The lock's slot has moved again, so this node's answer to the reclaim is ignored.
-void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim) {
-  DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > 0);
-  --adopting_;
+void LockMoves::forget_adoption(std::uint64_t token, OperationId reclaim, const LocalTime& now) {
+  if (reclaim > last_queued_) return;  // queue_backlog() will skip it
+  end_reclaim(now);
   outbox_.erase(reclaim);
   flights_.for_each([&](Flight& flight) {
     if (flight.record.op == wire::Op::kReclaim && wire::token_of(flight.record) == token) {

@@ -14,18 +14,25 @@ namespace driftlock::client {
 
 class LockMoves {
  public:
+  // An entry of the outbox is large, and a program may hold a million locks. So only this many
+  // reclaims are queued or in flight, and the others wait in a compact backlog. The number is
+  // enough to fill all request slots, so that no later operation passes the backlog.
+  static constexpr std::size_t kQueuedMax = 2 * std::size_t{wire::kSlotsMax};
+
   LockMoves(HeldLocks& held, Flights& flights, Outbox& outbox, Outcomes& outcomes)
       : held_(held), flights_(flights), outbox_(outbox), outcomes_(outcomes) {}
 
   // A lock that comes from another owner: it is reclaimed here.
   void adopt(const MovingLock& lock, const LocalTime& now);
   // Reclaims that are not answered.
-  [[nodiscard]] std::size_t adopting() const { return adopting_; }
+  [[nodiscard]] std::size_t adopting() const { return queued_ + backlog_.size(); }
   // Takes the answer to a reclaim. True if this session holds the lock now, under `lease`.
   bool settle(const Flight& flight, const wire::Reply& reply,
               const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
   // The session has ended: returns the locks that it had not reclaimed yet.
   void return_adoptions(const LocalTime& now);
+  // The session closes: no further reclaim is queued.
+  void forget_backlog() { backlog_.clear(); }
 
   // Detaches a lock from this session. Nothing if pending releases end the hold.
   [[nodiscard]] std::optional<MovingLock> take_out(std::uint64_t token, HeldLock& held,
@@ -48,9 +55,16 @@ class LockMoves {
   [[nodiscard]] bool next_abandoned(MovingLock& lock) { return take(abandoned_, lock); }
 
  private:
+  struct Reclaim {
+    OperationId id = 0;  // fixes its place in the outbox
+    std::uint64_t token = 0;
+  };
+
   [[nodiscard]] static bool take(std::deque<MovingLock>& from, MovingLock& lock);
   void ask(std::uint64_t token, HeldLock& held, const LocalTime& now);
-  void forget_adoption(std::uint64_t token, OperationId reclaim);
+  void queue_backlog(const LocalTime& now);
+  void end_reclaim(const LocalTime& now);
+  void forget_adoption(std::uint64_t token, OperationId reclaim, const LocalTime& now);
   void return_or_release(std::uint64_t token, HeldLock held, const LocalTime& now);
   [[nodiscard]] bool released_on_its_way(std::uint64_t token, HeldLock& held, const LocalTime& now);
   void release_on_its_way(std::uint64_t token, HeldLock& held, OperationId id, Asker asker,
@@ -60,7 +74,9 @@ class LockMoves {
   Flights& flights_;
   Outbox& outbox_;
   Outcomes& outcomes_;
-  std::size_t adopting_ = 0;
+  std::size_t queued_ = 0;  // reclaims in the outbox or in flight
+  OperationId last_queued_ = 0;
+  std::deque<Reclaim> backlog_;  // by id; empty unless queued_ is kQueuedMax
   std::deque<MovingLock> returned_;
   std::deque<MovingLock> abandoned_;
 };

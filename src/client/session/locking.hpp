@@ -4,9 +4,9 @@
 // Invariant: every token that the node reveals belongs to a hold, or is being released.
 #pragma once
 
+#include <list>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "src/client/session/early_locks.hpp"
 #include "src/client/session/held_locks.hpp"
@@ -47,16 +47,17 @@ class Locking {
   // Removes the locks whose slot has, or meanwhile had, another owner
   // according to elsewhere(record, token). Each keeps its current lease end.
   template <typename Elsewhere>
-  [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
+  [[nodiscard]] std::list<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
     for (const EarlyLocks::EarlyLock& unused : early_.take_out(elsewhere)) {
       moves_.abandon_hold(unused.record, unused.grant.token, false);
     }
-    std::vector<MovingLock> out;
+    std::list<MovingLock> out;
     for (auto it = held_.begin(); it != held_.end();) {
       if (!elsewhere(it->second.record, it->first)) {
         ++it;
         continue;
       }
+      held_.prefetch_after(it);
       if (auto lock = moves_.take_out(it->first, it->second, now)) out.push_back(*std::move(lock));
       it = held_.erase(it);
     }

@@ -94,6 +94,7 @@ void SessionCore::close(const LocalTime& now) {
     session_.outcomes.add(pending.id, pending.operation.op, Verdict::kSessionLost, 0);
   }
   session_.outbox.clear();
+  locking_.moves().forget_backlog();
   DRIFTLOCK_MARK("close-behind-a-dropped-renewal",
                  session_.renewals.is_under_way() && session_.flights.in_slot(0) == nullptr);
   session_.renewals.forget_queued();

@@ -13,10 +13,10 @@
 #pragma once
 
 #include <algorithm>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
-#include <vector>
 
 #include "src/client/session/introductions.hpp"
 #include "src/client/session/receiver.hpp"
@@ -85,7 +85,7 @@ class SessionCore {
 
   // For clusters; see Locking::take_out() and LockMoves.
   template <typename Elsewhere>
-  [[nodiscard]] std::vector<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
+  [[nodiscard]] std::list<MovingLock> take_out(Elsewhere&& elsewhere, const LocalTime& now) {
     return locking_.take_out(elsewhere, now);
   }
   // Reclaims a lock in this session. If that fails for now, next_returned() returns the lock.
