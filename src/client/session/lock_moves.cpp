@@ -32,27 +32,30 @@ void LockMoves::ask(std::uint64_t token, HeldLock& held, const LocalTime& now) {
   held.adopting = true;
   held.adopted_by = outbox_.new_id();
   backlog_.push_back({.id = held.adopted_by, .token = token});
+  ++adopting_;
   queue_backlog(now);
 }
 
 void LockMoves::queue_backlog(const LocalTime& now) {
-  for (; queued_ < kQueuedMax && !backlog_.empty(); backlog_.pop_front()) {
+  for (; !backlog_.empty() && adopting_ - backlog_.size() < kQueuedMax; backlog_.pop_front()) {
     const auto [id, token] = backlog_.front();
     const HeldLock* held = held_.find_in_order(token);
     // The lock may have been revoked, or may have moved on.
-    if (held == nullptr || held->adopted_by != id) continue;
+    if (held == nullptr || held->adopted_by != id) {
+      --adopting_;
+      continue;
+    }
     Operation reclaim;
     reclaim.op = wire::Op::kReclaim;
     outbox_.add({.id = id, .asker = Asker::kMove, .submitted_ns = now.local_ns}, reclaim).ready =
         reclaim_record(held_.moving(token, *held));
     last_queued_ = id;
-    ++queued_;
   }
 }
 
 void LockMoves::end_reclaim(const LocalTime& now) {
-  DRIFTLOCK_ASSERT_IN_TESTS(queued_ > 0);
-  --queued_;
+  DRIFTLOCK_ASSERT_IN_TESTS(adopting_ > backlog_.size());
+  --adopting_;
   queue_backlog(now);
 }
 
@@ -124,8 +127,8 @@ void LockMoves::return_adoptions(const LocalTime& now) {
     it = held_.erase(it);
     return_or_release(token, std::move(held), now);
   }
-  queued_ = 0;
-  forget_backlog();
+  adopting_ = 0;
+  backlog_.clear();
 }
 
 // The lock moves in its current mode; the result of a conversion in flight is discarded.

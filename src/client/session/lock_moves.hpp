@@ -24,15 +24,18 @@ class LockMoves {
 
   // A lock that comes from another owner: it is reclaimed here.
   void adopt(const MovingLock& lock, const LocalTime& now);
-  // Reclaims that are not answered.
-  [[nodiscard]] std::size_t adopting() const { return queued_ + backlog_.size(); }
+  // Reclaims that are not answered. A lock that leaves the backlog counts until its turn.
+  [[nodiscard]] std::size_t adopting() const { return adopting_; }
   // Takes the answer to a reclaim. True if this session holds the lock now, under `lease`.
   bool settle(const Flight& flight, const wire::Reply& reply,
               const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
   // The session has ended: returns the locks that it had not reclaimed yet.
   void return_adoptions(const LocalTime& now);
   // The session closes: no further reclaim is queued.
-  void forget_backlog() { backlog_.clear(); }
+  void forget_backlog() {
+    adopting_ -= backlog_.size();
+    backlog_.clear();
+  }
 
   // Detaches a lock from this session. Nothing if pending releases end the hold.
   [[nodiscard]] std::optional<MovingLock> take_out(std::uint64_t token, HeldLock& held,
@@ -74,9 +77,9 @@ class LockMoves {
   Flights& flights_;
   Outbox& outbox_;
   Outcomes& outcomes_;
-  std::size_t queued_ = 0;  // reclaims in the outbox or in flight
+  std::size_t adopting_ = 0;
   OperationId last_queued_ = 0;
-  std::deque<Reclaim> backlog_;  // by id; empty unless queued_ is kQueuedMax
+  std::deque<Reclaim> backlog_;  // by id; empty unless kQueuedMax others are under way
   std::deque<MovingLock> returned_;
   std::deque<MovingLock> abandoned_;
 };
