@@ -21,22 +21,24 @@ SETTINGS = ["--set=clock.trust_unsynchronized=true", "--set=clock.assumed_error_
             "--set=cluster.ownership_ms=10000", "--set=cluster.etcd_timeout_ms=5000"]
 
 
-def is_whole(guest: Guest) -> bool:
-    return bool(guest.run("sleep 2; driftlock doctor --only etcd").count(":4790 is healthy") == 3)
+def wait_until_whole(guest: Guest, what: str) -> None:
+    doctor = "driftlock doctor --only etcd"
+    until(lambda: f"{what}\n" + guest.run(f"{doctor}; journalctl -u driftlock-etcd -n 100 | cut -c -400"),
+          lambda: guest.run(f"sleep 2; {doctor}").count(":4790 is healthy") == 3, 300)
 
 
 def check_units(guest: Guest) -> None:
     must(guest, "systemctl start etcd || { journalctl -u etcd -n 20; false; }")
     other = must(guest, "systemctl is-active etcd; systemctl show -P MainPID etcd")
     must(guest, "cd /tmp; tar xf node1.tar; node1/install")
-    until("etcd has three members", lambda: is_whole(guest), 300)
+    wait_until_whole(guest, "etcd has three members")
     print(must(guest, """driftlock --timeout 300s run job --wait 300s --term 60s -- printenv DRIFTLOCK_TOKEN
         systemctl is-enabled driftlock-etcd; ps -o user:20=,unit= -C etcd"""), flush=True)
     until("the node has listed the members", lambda: "10.0.0.3" in guest.run("cat /var/lib/driftlock-etcd/endpoints"))
     must(guest, "systemctl kill -s KILL driftlock-etcd")
-    until("systemd has restarted the member", lambda: is_whole(guest), 300)
+    wait_until_whole(guest, "systemd has restarted the member")
     must(guest, "systemctl stop driftlock-etcd; rm -r /var/lib/driftlock-etcd/data; systemctl start driftlock-etcd")
-    until("the member has joined without its data", lambda: is_whole(guest), 300)
+    wait_until_whole(guest, "the member has joined without its data")
     must(guest, "dpkg --purge driftlockd; test ! -e /var/lib/driftlock-etcd")
     assert must(guest, "systemctl is-active etcd; pgrep -x etcd") == other
     print("the member returned after a kill and after the loss of its data; the other etcd ran on", flush=True)
