@@ -125,7 +125,7 @@ def move_locks(service, count, what):
         began = time.monotonic()
         service.kill(3) if what == "kill" else service.ask(3, "cluster", "drain")
         while reclaims() < wanted and time.monotonic() < began + 4 * TERM_S:
-            time.sleep(0.05)
+            time.sleep(max(0.05, count / 4e6))  # each scrape takes processor time from the reclaims
         took_s = time.monotonic() - began
         time.sleep(TERM_S)
         held, dead = sum(map(ask, programs)), deaths() - before - (what == "kill")
