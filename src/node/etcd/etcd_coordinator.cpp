@@ -23,8 +23,7 @@ using cluster::CoordinatorAnswer;
 using cluster::CoordinatorRequest;
 
 constexpr std::size_t kUnderWayMax = 64;
-constexpr std::size_t kLongPageBytes = 32'768;    // takes about a millisecond to decode
-constexpr Nanoseconds kSlowCallNs = 2 * kSecond;  // a password is hashed slowly on purpose
+constexpr std::size_t kLongPageBytes = 32'768;  // takes about a millisecond to decode
 constexpr auto kPause = std::chrono::milliseconds(500);
 constexpr auto kMeasuredEach = std::chrono::seconds(15);
 
@@ -138,7 +137,7 @@ HttpCall EtcdCoordinator::make_call(const Method& method, std::string body,
                        (grpc_ ? method.grpc : method.gateway),
                 .body = std::move(body),
                 .grpc = grpc_,
-                .timeout_ns = options_.timeout_ns};
+                .timeout_ns = slow_call_ns(options_.timeout_ns)};
   call.headers = {"Expect:",
                   grpc_ ? "Content-Type: application/grpc" : "Content-Type: application/json"};
   if (grpc_) call.headers.emplace_back("TE: trailers");
@@ -266,7 +265,6 @@ void EtcdCoordinator::authenticate(std::size_t tries_left) {
   HttpCall call = make_call(
       {"/v3/auth/authenticate", "/etcdserverpb.Auth/Authenticate"},
       (grpc_ ? etcd_grpc::authenticate : etcd_authenticate)(options_.user, options_.password));
-  call.timeout_ns = std::max(call.timeout_ns, kSlowCallNs);
   send(std::move(call),
        [this, tries_left, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
          if (tries_left > 0 && (was_not_applied(response, trouble) || (grpc_ && !grpc)))
@@ -286,7 +284,6 @@ void EtcdCoordinator::keep_watching() {
   watch_at_ = Steady::time_point::max();
   HttpCall call = make_call({"/v3/watch", "/etcdserverpb.Watch/Watch"},
                             (grpc_ ? etcd_grpc::watch : etcd_watch)(options_.watch_prefix));
-  call.timeout_ns = 0;
   call.on_data = [this, grpc = grpc_](std::string& stream) {
     while (const auto message = (grpc ? etcd_grpc::take_frame : etcd_take_line)(stream)) {
       CoordinatorAnswer answer;
@@ -312,7 +309,7 @@ void EtcdCoordinator::keep_space() {
     measure_at_ = Steady::now() + kMeasuredEach;
     if (!why_not_compacted_.empty()) compacted_.reset();
     http_.start({.url = endpoint() + "/metrics",
-                 .timeout_ns = kSlowCallNs,
+                 .timeout_ns = slow_call_ns(options_.timeout_ns),
                  .on_end = [this](const HttpResponse& response) {
                    if (trouble_of(response, false).empty())
                      space_ = EtcdSpace::from_metrics(response.body);
@@ -343,7 +340,6 @@ void EtcdCoordinator::follow_members() {
 void EtcdCoordinator::compact(std::int64_t revision) {
   HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
                             (grpc_ ? etcd_grpc::compact : etcd_compact)(revision));
-  call.timeout_ns = kSlowCallNs;
   call.on_end = [this, grpc = grpc_](const HttpResponse& response) {
     why_not_compacted_ = trouble_of(response, grpc);
     // Only a refusal is worth a warning: after silence or a stale token the next try may succeed.

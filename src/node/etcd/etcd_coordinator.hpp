@@ -100,7 +100,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
 
   EtcdOptions options_;
   HttpClient http_;
-  EtcdMemberWatch member_watch_;
+  EtcdMemberWatch member_watch_{options_.timeout_ns};
   std::vector<std::string> saved_endpoints_;
   std::deque<cluster::CoordinatorAnswer> answers_;
   // Other threads decode them. On a busy host that would cost this thread its ownership lease.

@@ -9,19 +9,15 @@
 namespace driftlock {
 namespace {
 
-constexpr Nanoseconds kMemberCallNs = 2 * kSecond;
-constexpr auto kMembersListedEach = std::chrono::seconds(3);
-
 HttpCall member_call(const std::string& endpoint, const char* action,
                      const nlohmann::json& request = nlohmann::json::object()) {
   return {.url = endpoint + "/v3/cluster/member/" + action,
           .body = request.dump(),
-          .timeout_ns = kMemberCallNs,
           .on_end = [](const HttpResponse&) {}};
 }
 
 HttpCall version_call(const EtcdMember& member) {
-  return {.url = member.client_url + "/version", .timeout_ns = kMemberCallNs};
+  return {.url = member.client_url + "/version"};
 }
 
 Result<EtcdMembers> members_in(const HttpResponse& response) {
@@ -57,6 +53,7 @@ std::vector<std::string> voter_urls(const EtcdMembers& members) {
 
 HttpResponse EtcdMembership::await(HttpCall call) {
   HttpResponse answer;
+  call.timeout_ns = limit_ns_;
   call.on_end = [&answer](const HttpResponse& response) { answer = response; };
   http_.start(std::move(call));
   while (http_.under_way() != 0) http_.wait({}, kSecond);
@@ -87,16 +84,21 @@ Result<EtcdMembers> EtcdMembership::remove(const EtcdMember& member) {
   return members_in(await(member_call(endpoint_, "remove", {{"ID", member.id}})));
 }
 
+void EtcdMemberWatch::start(HttpClient& http, HttpCall call) const {
+  call.timeout_ns = limit_ns_;
+  http.start(std::move(call));
+}
+
 void EtcdMemberWatch::turn(HttpClient& http, const std::string& endpoint) {
   const auto now = std::chrono::steady_clock::now();
   if (now < next_at_) return;
-  next_at_ = now + kMembersListedEach;
+  next_at_ = now + std::chrono::nanoseconds(limit_ns_ + kSecond);  // calls must not pile up
   HttpCall call = member_call(endpoint, "list");
   call.on_end = [this, &http, endpoint](const HttpResponse& response) {
     if (Result<EtcdMembers> listed = members_in(response); listed.ok())
       take_list(http, endpoint, std::move(listed).value());
   };
-  http.start(std::move(call));
+  start(http, std::move(call));
 }
 
 void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, EtcdMembers listed) {
@@ -111,9 +113,9 @@ void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, E
       asked->is_silent = response.status != 200;
       // etcd refuses the promotion while the learner is behind.
       if (asked->is_learner && !asked->is_silent)
-        http.start(member_call(endpoint, "promote", {{"ID", id}}));
+        start(http, member_call(endpoint, "promote", {{"ID", id}}));
     };
-    http.start(std::move(call));
+    start(http, std::move(call));
   }
   members_ = std::move(listed);
 }

@@ -2,6 +2,7 @@
 // which has no vote. So a member that never starts cannot cost etcd its majority.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -9,6 +10,12 @@
 #include "src/node/etcd/own_etcd.hpp"
 
 namespace driftlock {
+
+// The time limit of any call but a transaction, given cluster.etcd_timeout_ms. Such a call has no
+// copies, and may need a TLS handshake or the slow hash of a password.
+[[nodiscard]] constexpr Nanoseconds slow_call_ns(Nanoseconds timeout_ns) {
+  return std::max(timeout_ns, 2 * kSecond);
+}
 
 struct EtcdMember {
   std::string id;
@@ -26,7 +33,8 @@ using EtcdMembers = std::vector<EtcdMember>;
 // Lists and changes the members. Every call blocks. Requires HttpClient::is_installed().
 class EtcdMembership {
  public:
-  explicit EtcdMembership(const OwnEtcd& etcd) : http_(etcd.tls()) {}
+  explicit EtcdMembership(const OwnEtcd& etcd)
+      : http_(etcd.tls()), limit_ns_(slow_call_ns(etcd.timeout_ns())) {}
 
   // Asks the endpoints in turn. The changes below go to the endpoint that has answered.
   [[nodiscard]] Result<EtcdMembers> list(const std::vector<std::string>& endpoints);
@@ -39,19 +47,24 @@ class EtcdMembership {
   [[nodiscard]] HttpResponse await(HttpCall call);
 
   HttpClient http_;
+  Nanoseconds limit_ns_;
   std::string endpoint_;
 };
 
 // Follows the members without blocking, and gives a learner its vote once it has caught up.
 class EtcdMemberWatch {
  public:
+  explicit EtcdMemberWatch(Nanoseconds timeout_ns) : limit_ns_(slow_call_ns(timeout_ns)) {}
+
   // `endpoint` has just answered a transaction, so its list is current.
   void turn(HttpClient& http, const std::string& endpoint);
   [[nodiscard]] const EtcdMembers& members() const { return members_; }
 
  private:
   void take_list(HttpClient& http, const std::string& endpoint, EtcdMembers listed);
+  void start(HttpClient& http, HttpCall call) const;
 
+  Nanoseconds limit_ns_;
   std::chrono::steady_clock::time_point next_at_;
   EtcdMembers members_;
 };

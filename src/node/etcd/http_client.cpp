@@ -66,7 +66,7 @@ class HttpClient::Transfer {
     set(CURLOPT_HEADERFUNCTION, take_header);
     set(CURLOPT_HEADERDATA, this);
     set(CURLOPT_ERRORBUFFER, error_.data());
-    set(CURLOPT_TIMEOUT_MS, static_cast<long>(call_.timeout_ns / kMillisecond));
+    if (!is_stream()) set(CURLOPT_TIMEOUT_MS, static_cast<long>(call_.timeout_ns / kMillisecond));
     choose_connection(tls);
     curl().curl_multi_add_handle(multi_, easy_);
   }
@@ -98,8 +98,7 @@ class HttpClient::Transfer {
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_PROXY, "");
     // Half of the time is left for the request, or for the next server.
-    set(CURLOPT_CONNECTTIMEOUT_MS,
-        static_cast<long>((is_stream() ? kSecond : call_.timeout_ns / 2) / kMillisecond));
+    set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(call_.timeout_ns / 2 / kMillisecond));
     set(CURLOPT_TCP_KEEPALIVE, 1L);
     set(CURLOPT_TCP_KEEPIDLE, kKeepAliveS);
     set(CURLOPT_TCP_KEEPINTVL, kKeepAliveS);

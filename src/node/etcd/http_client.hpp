@@ -33,7 +33,7 @@ struct HttpCall {
   std::string body{};  // empty: a GET
   std::vector<std::string> headers{};
   bool grpc = false;
-  Nanoseconds timeout_ns = 0;  // 0: none
+  Nanoseconds timeout_ns = 0;  // 0: none; a stream is limited only while it connects
   // For streams: consumes what it can of the received bytes. False ends the call.
   std::function<bool(std::string&)> on_data{};
   std::function<void(const HttpResponse&)> on_end{};

@@ -25,6 +25,7 @@ class OwnEtcd {
   [[nodiscard]] std::string name() const { return name_of(options_.node_id); }
   [[nodiscard]] std::string client_url() const { return url(options_.etcd_port); }
   [[nodiscard]] std::string peer_url() const { return url(options_.etcd_port + 1); }
+  [[nodiscard]] Nanoseconds timeout_ns() const { return options_.etcd_timeout_ms * kMillisecond; }
 
   [[nodiscard]] std::string data_directory() const { return options_.etcd_directory + "/data"; }
   // Only a member with this file may found an etcd. The file is lost together with the data, so a

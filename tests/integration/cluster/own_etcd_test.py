@@ -5,6 +5,7 @@ import json
 import pathlib
 import signal
 import sys
+import threading
 import tomllib
 from typing import Any
 
@@ -96,11 +97,12 @@ def settle(machines: list[Machine]) -> None:
     until("no member is missed", lambda: "etcd_member" not in first.problems())
 
 
-def found(service: Service, count: int = 3) -> list[Machine]:
+def found(service: Service, count: int = 3, *settings: str) -> list[Machine]:
     run(["sh", "-ec", "ip link add br0 address 02:00:00:00:00:64 up type bridge; ip addr add 10.78.0.100/24 dev br0"])
     service.callback(run, ["ip", "link", "delete", "br0"])
     machines = [Machine(service, number + 1) for number in range(count)]
-    run([COMMAND, "cluster", "init", *(each.address for each in machines), "-o", service.folder / "made", *TRUSTING])
+    run([COMMAND, "cluster", "init", *(each.address for each in machines), "-o", service.folder / "made", *TRUSTING,
+         *settings])
     for each in machines:
         each.install(service.folder / f"made/node{each.number}")
     settle(machines)
@@ -160,6 +162,14 @@ def case_certificates(service: Service) -> None:
     machine.etcd.stop()
     machine.start_etcd()
     until("the restart has renewed it", lambda: not {"etcd", "etcd_certificate"} & set(machine.problems()))
+
+
+def case_a_slow_member_gets_the_configured_time(service: Service) -> None:
+    [machine] = found(service, 1, "--set=cluster.etcd_timeout_ms=20000")
+    machine.etcd.send_signal(signal.SIGSTOP)
+    threading.Timer(3, machine.etcd.send_signal, [signal.SIGCONT]).start()
+    said = machine.run("driftlock", "doctor", "--only=etcd", check=False)
+    assert f"{machine.address}:4790 is healthy" in said, said
 
 
 def case_nodes_come_and_go(service: Service) -> None:
