@@ -10,6 +10,7 @@ import os
 import signal
 import sys
 import threading
+import time
 import unittest.mock
 
 from harness import until
@@ -158,6 +159,20 @@ def case_a_renewal_repairs_what_a_bug_has_left(service: Service) -> None:
         driver.post(lambda: driver.core.submit(Operation(Op.RELEASE, (imagined.claim,), argument=imagined.token)))
         client.lock("forgotten", wait=30, reentrant=False).release()
         assert [lock.still_held() for lock in locks] == [False, False, True]
+
+
+def case_a_slow_client_reclaims_its_locks(service: Service) -> None:
+    """Each turn outlasts the time until a repeat. Repeats must not crowd out the answers that have arrived."""
+    service.start()
+    client = service.client(term=12)
+    if driver := getattr(client._backend, "_driver", None):
+        locks = [client.lock(f"{i:064}", wait=30) for i in range(1200)]
+        step = driver.core.step
+        driver.core.step = lambda: time.sleep(0.1) or step()
+        service.kill()
+        service.start()
+        until("the node has all locks again", lambda: service.ask(1, "status")["locks"] == len(locks))
+        assert all(lock.still_held() for lock in locks)
 
 
 if __name__ == "__main__":

@@ -266,7 +266,7 @@ class Driver:
             for datagram in paths[ready].received(ready):
                 self.core.set_time(clocks.local_ns(), self.core.context.tai_ns)
                 self.core.receive(datagram)
-                if not self.core.has_operations():  # the caller needs the interpreter now
+                if not self.core.expects_answers():  # the caller needs the interpreter now
                     break
 
     def _close_sockets(self) -> None:

@@ -88,12 +88,12 @@ class Core:
     def is_closed(self) -> bool:
         return self._is_closing and not any(link.session for link in self.router.links.values())
 
-    def has_operations(self) -> bool:
-        return bool(self._operations.active)
+    def expects_answers(self) -> bool:
+        """To operations or reclaims. The caller should read them all before step(), which repeats requests."""
+        return bool(self._operations.active or self._holds.loose)
 
     def is_idle(self) -> bool:
-        return not (self._operations.active or self._holds.loose or
-                    any(link.is_busy() for link in self.router.links.values()))
+        return not (self.expects_answers() or any(link.is_busy() for link in self.router.links.values()))
 
     def _tell_successors(self) -> None:
         """docs/protocol.md, "Reclaim complete"."""
