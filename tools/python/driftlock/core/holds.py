@@ -142,12 +142,13 @@ class Holds:
         self.loose[hold], hold.deadline = None, Deadline(hold.deadline.until_ns)
 
     def _attach(self, hold: Hold) -> None:
-        link, session, map_version, _ = hold.place
+        session, epoch = hold.place.session, self._router.map.epochs[hold.claim.slot]
         attachment = self.attachment_of(session)
         self._follow_lease(session)
         self._reclaims.withdraw(hold)
         del self.loose[hold]
-        hold.place = Place(link, session, map_version, self._router.map.epochs[hold.claim.slot])
+        if hold.place.epoch != epoch:
+            hold.place = Place(hold.place.link, session, hold.place.map_version, epoch)
         attachment.add(hold)
 
     def _settle(self, hold: Hold) -> None:

@@ -108,13 +108,15 @@ class Reclaims:
             del self._batches[hold]
         if reply.status == Status.OK and session:
             deadline = Deadline(session.lease.local_time_of(reply.lease_end_ns))
+            places: dict[int, Place] = {}  # by epoch; a new object for each hold would start the garbage collector
             for hold in batch.sent[:1 if is_single else protocol.ReclaimListReply.unpack(reply.pack()).reclaimed]:
                 if hold in batch.holds or hold.has_ended:
                     batch.holds.pop(hold, None)
                     hold.ticket = reply.ticket if is_single else hold.ticket
                     epoch = asked_under.epochs[hold.claim.slot] if reply.map_version >= asked_under.version else 0
-                    place = Place(batch.link, session, reply.map_version, epoch)
-                    self._outcomes.reclaimed(hold, place, deadline, batch.resumes)
+                    if epoch not in places:
+                        places[epoch] = Place(batch.link, session, reply.map_version, epoch)
+                    self._outcomes.reclaimed(hold, places[epoch], deadline, batch.resumes)
         if batch.holds and reply.status in _MAY_SUCCEED_LATER:
             self._outcomes.retry()
         elif is_single:
