@@ -46,14 +46,22 @@ void KeptPhcSource::ask_witness() {
   if (kernel.ok() && kernel->synchronized) witness_ = kernel.value();
 }
 
+// If the PHC's keeper has failed, a kernel clock that copies the PHC drifts with it.
+bool KeptPhcSource::witness_bounds() const {
+  return witness_ && !(options_.has_keeper && kernel_->evidence().may_copy_phc);
+}
+
 Result<ClockSample> KeptPhcSource::read() {
   judged_ = false;
-  const bool is_self_steered = nature_.of_host || phc_error_bound(options_.device, options_.sys);
-  if (!options_.needs_ptp4l && is_self_steered) return phc_->sample();
+  const bool states_its_error = phc_error_bound(options_.device, options_.sys).has_value();
+  if (states_its_error) options_.has_keeper = true;
+  if (!options_.needs_ptp4l && (nature_.of_host || states_its_error)) return phc_->sample();
   Result<ClockSample> sample = ptp4l_->sample();
   judged_ = sample.ok();
-  // If the operator has named ptp4l, its rejection of the clock is final.
-  if (judged_ || options_.needs_ptp4l) return sample;
+  if (ptp4l_->keeps_this_clock()) options_.has_keeper = true;
+  // If the operator has named ptp4l, its rejection of the clock is final. Otherwise the kernel's
+  // clock can still bound a PHC that its keeper has rejected.
+  if (judged_ || options_.needs_ptp4l || (options_.has_keeper && !witness_bounds())) return sample;
   return phc_->sample();
 }
 
@@ -91,7 +99,7 @@ Status KeptPhcSource::bound(ClockSample& sample) {
   } else if (device_ns) {
     evidence_ = {"the device", "its error bound, by the device's driver", "", 0, ""};
     sample.max_error_ns = *device_ns + options_.stated_error_ns.value_or(0);
-  } else if (options_.stated_error_ns) {
+  } else if (options_.stated_error_ns && !options_.has_keeper) {
     evidence_.assumed = "error of the PTP clock (clock.phc_max_error_ns)";
     evidence_.assumed_ns = sample.max_error_ns = *options_.stated_error_ns;
     evidence_.basis = ErrorBasis::kAssumed;
@@ -100,7 +108,7 @@ Status KeptPhcSource::bound(ClockSample& sample) {
                  options_.unstated_error_ns, ""};
     evidence_.basis = ErrorBasis::kAssumed;
     sample.max_error_ns = options_.unstated_error_ns;
-  } else if (witness_) {
+  } else if (witness_bounds()) {
     const auto verdict = compare_with_witness(sample, *witness_, nominal_ns_per_tick());
     evidence_ = kernel_->evidence();
     evidence_.stated = "distance from the kernel's clock, and that clock's error";

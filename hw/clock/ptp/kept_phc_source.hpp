@@ -1,7 +1,8 @@
 // KeptPhcSource: a PTP hardware clock with a stated error: the device's own (ENA), ptp4l's, the
 // operator's, or that of the kernel's clock, which it is compared with all the time. Owned by the
 // clock thread. Invariant: a PHC without a stated error is refused; its timescale is checked
-// against the kernel's clock before it is believed.
+// against the kernel's clock before it is believed. Once ptp4l or the device has answered for the
+// PHC, the operator's error only adds to theirs, and never replaces it.
 #pragma once
 
 #include <memory>
@@ -24,6 +25,7 @@ struct KeptPhcOptions {
   std::optional<Nanoseconds> stated_error_ns;  // by the operator
   Ptp4lOptions ptp4l;
   bool needs_ptp4l = false;  // the operator has named its socket: without it nothing is known
+  bool has_keeper = false;   // ptp4l or the device has answered for this PHC or its predecessor
   Nanoseconds unstated_error_ns = 100 * kMillisecond;  // of a hypervisor's clock
   std::string sys = "/sys";
 };
@@ -50,9 +52,11 @@ class KeptPhcSource final : public ClockSource {
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
   [[nodiscard]] ClockEvidence evidence() const override { return evidence_; }
+  [[nodiscard]] bool has_keeper() const { return options_.has_keeper; }
 
  private:
   void ask_witness();
+  [[nodiscard]] bool witness_bounds() const;
   [[nodiscard]] Result<ClockSample> read();
   [[nodiscard]] Status place(ClockSample& sample);
   [[nodiscard]] Status bound(ClockSample& sample);

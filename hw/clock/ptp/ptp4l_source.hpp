@@ -61,6 +61,10 @@ class Ptp4lSource final : public ClockSource {
   [[nodiscard]] const Ptp4lState& state() const { return state_; }
   // Whether ptp4l has answered the latest question, whatever it said.
   [[nodiscard]] bool answered() const { return answered_; }
+  // Whether that answer was about this clock, as far as ptp4l tells.
+  [[nodiscard]] bool keeps_this_clock() const {
+    return answered_ && check_clock_identity(state_, judged_).ok();
+  }
 
  private:
   // The moment before a question that ptp4l answered.

@@ -26,8 +26,9 @@ std::vector<OptionRow> clock_source_rows() {
        "phc: the interface whose PTP hardware clock is read, whatever number that has."},
       {"clock.phc_max_error_ns", DRIFTLOCK_NUMBER(clock.phc_max_error_ns, -1, -1, 1'000 * kMillion),
        "phc: the device's maximum error. If ptp4l or the device states an error, the node adds "
-       "this value to it. -1: unknown; without a stated error, the node then compares the device "
-       "with the kernel's clock."},
+       "this value to it. The value is the whole error only if neither has answered for the device "
+       "since the node started. -1: unknown; without a stated error, the node then compares the "
+       "device with the kernel's clock."},
       {"clock.phc_timescale",
        Choice{DRIFTLOCK_FIELD(std::string, clock.phc_timescale), "auto", {"auto", "tai", "utc"}},
        "phc: the device's timescale. `auto`: detected from the kernel's clock if that is "

@@ -124,6 +124,7 @@ class NamedPhc final : public ClockSource {
     if (!phc.ok()) return Error{"clock.phc_device: " + phc.error().message};
     KeptPhcOptions kept = kept_phc_options(options_, device.value());
     kept.ptp4l.has_new_clock = kept_ != nullptr;
+    kept.has_keeper = kept_ != nullptr && kept_->has_keeper();
     device_ = device.value();
     phc_ = phc->get();
     kept_ = std::make_unique<KeptPhcSource>(std::move(phc).value(), second_source(options_), kept);

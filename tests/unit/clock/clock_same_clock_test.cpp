@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <thread>
 #include <vector>
 
@@ -23,15 +24,22 @@ constexpr Nanoseconds kSyncNs = 1'800'000'000 * kSecond;
 
 class StandingClock final : public ClockSource {
  public:
-  explicit StandingClock(std::optional<Nanoseconds> time_ns) : time_ns_(time_ns) {}
+  explicit StandingClock(std::optional<Nanoseconds> time_ns, Nanoseconds error_ns = 0,
+                         bool may_copy_phc = false)
+      : time_ns_(time_ns), error_ns_(error_ns) {
+    evidence_.may_copy_phc = may_copy_phc;
+  }
   [[nodiscard]] Result<ClockSample> sample() override {
     if (!time_ns_) return Error{"nothing keeps it"};
-    return ClockSample{1'000, 1'010, *time_ns_, 0, 0, 0.0, 0.0, true};
+    return ClockSample{1'000, 1'010, *time_ns_, error_ns_, 0, 0.0, 0.0, true};
   }
   [[nodiscard]] std::string name() const override { return "standing"; }
+  [[nodiscard]] ClockEvidence evidence() const override { return evidence_; }
 
  private:
   std::optional<Nanoseconds> time_ns_;
+  Nanoseconds error_ns_;
+  ClockEvidence evidence_;
 };
 
 // A ptp4l that follows a grandmaster, and had its last Sync at kSyncNs. The node reads /dev/ptp0.
@@ -57,7 +65,7 @@ class SameClock : public testing::Test {
     message[46] = 2;   // response
     message[51] = 52;  // length of the TLV
     const std::span data = std::span(message).subspan(54);
-    if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(PtpPortState::kSlave);
+    if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(port_state_);
     if (id == PmcId::kCurrentDataSet) data[15] = 200;         // path delay
     if (id == PmcId::kTimePropertiesDataSet) data[2] = 0x08;  // TAI
     if (id == PmcId::kCurrentDataSet) data[7] = offset_ns_;
@@ -91,10 +99,13 @@ class SameClock : public testing::Test {
     }
   }
 
+  [[nodiscard]] Result<ClockSample> sample_of(ClockSource& source) const {
+    const std::jthread daemon([this](const std::stop_token& stop) { serve(stop); });
+    return source.sample();
+  }
   // Why the source gives no sample; empty if it gives one.
   [[nodiscard]] std::string refusal_of(ClockSource& source) const {
-    const std::jthread daemon([this](const std::stop_token& stop) { serve(stop); });
-    const Result<ClockSample> sample = source.sample();
+    const Result<ClockSample> sample = sample_of(source);
     return sample.ok() ? "" : sample.error().message;
   }
   [[nodiscard]] std::string refusal_of_phc(Nanoseconds time_ns) const {
@@ -107,6 +118,7 @@ class SameClock : public testing::Test {
       std::filesystem::temp_directory_path() / ("driftlock_same_" + std::to_string(getpid()));
   Descriptor socket_{socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
   KeptPhcOptions options_;
+  PtpPortState port_state_ = PtpPortState::kSlave;
   bool has_software_stamps_ = false;
   bool is_read_only_ = false;
   std::uint8_t phc_index_ = 0;
@@ -158,6 +170,76 @@ TEST_F(SameClock, ANewGrandmasterCountsFromItsEighthOffset) {
   grandmaster_class_ = 248;
   EXPECT_EQ(refusal_of(source), "");
   EXPECT_EQ(source.evidence().basis, ErrorBasis::kFreeMaster);
+}
+
+// The operator has set `clock.phc_max_error_ns`, and has not named ptp4l's socket.
+class OperatorsError : public SameClock {
+ protected:
+  enum class Kernel { kNotKept, kByNtp, kCopy };
+  static constexpr Nanoseconds kKernelErrorNs = 5 * kMillisecond;
+
+  OperatorsError() {
+    options_.needs_ptp4l = false;
+    options_.timescale = PhcTimescale::kTai;
+    options_.stated_error_ns = kMicrosecond;
+  }
+  [[nodiscard]] KeptPhcSource phc(Kernel kernel) const {
+    const auto kernel_ns = kernel == Kernel::kNotKept ? std::nullopt : std::optional(kSyncNs);
+    return {std::make_unique<StandingClock>(kSyncNs),
+            std::make_unique<StandingClock>(kernel_ns, kKernelErrorNs, kernel == Kernel::kCopy),
+            options_};
+  }
+  // -1 if the source gives no sample.
+  [[nodiscard]] Nanoseconds error_of(ClockSource& source) const {
+    const Result<ClockSample> sample = sample_of(source);
+    return sample.ok() ? sample->max_error_ns : -1;
+  }
+  void stop_ptp4l() { socket_ = Descriptor(); }
+};
+
+TEST_F(OperatorsError, IsNoBoundWhilePtp4lHasNoMaster) {
+  port_state_ = PtpPortState::kListening;
+  KeptPhcSource alone = phc(Kernel::kNotKept);
+  EXPECT_NE(refusal_of(alone).find("follows no grandmaster"), std::string::npos);
+  KeptPhcSource beside_ntp = phc(Kernel::kByNtp);
+  EXPECT_GE(error_of(beside_ntp), kKernelErrorNs);
+}
+
+TEST_F(OperatorsError, IsNoBoundAfterPtp4lHasEnded) {
+  KeptPhcSource source = phc(Kernel::kNotKept);
+  ASSERT_GT(error_of(source), kMicrosecond);
+  stop_ptp4l();
+  EXPECT_EQ(error_of(source), -1);
+}
+
+TEST_F(OperatorsError, IsNoBoundAfterTheDriverHasStoppedStatingOne) {
+  stop_ptp4l();
+  const std::filesystem::path device = folder_ / "class/ptp/ptp0/device";
+  std::filesystem::create_directories(device);
+  std::ofstream(device / "phc_error_bound") << "30000\n";
+  KeptPhcSource source = phc(Kernel::kByNtp);
+  ASSERT_EQ(error_of(source), 31 * kMicrosecond);
+  std::filesystem::remove_all(device);
+  EXPECT_GE(error_of(source), kKernelErrorNs);
+}
+
+TEST_F(OperatorsError, IsNotReplacedByTheErrorOfACopyOfThePhc) {
+  for (const auto stated_ns : {options_.stated_error_ns, std::optional<Nanoseconds>()}) {
+    options_.stated_error_ns = stated_ns;
+    port_state_ = PtpPortState::kSlave;
+    KeptPhcSource source = phc(Kernel::kCopy);
+    ASSERT_GT(error_of(source), kMicrosecond);
+    port_state_ = PtpPortState::kListening;
+    EXPECT_EQ(error_of(source), -1);
+  }
+}
+
+TEST_F(OperatorsError, IsTheBoundIfNoPtp4lKeepsThisPhc) {
+  phc_index_ = 1;
+  KeptPhcSource source = phc(Kernel::kNotKept);
+  EXPECT_EQ(error_of(source), kMicrosecond);
+  stop_ptp4l();
+  EXPECT_EQ(error_of(source), kMicrosecond);
 }
 
 TEST(SyncTimes, OneSyncThatFitsDoesNotClearAClock) {
