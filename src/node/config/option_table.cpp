@@ -131,7 +131,8 @@ std::vector<OptionRow> namespace_rows() {
       {"namespaces.rules",
        DRIFTLOCK_TEXT(
            namespaces.rules, "",
-           "rules ID: key=value, ...; ID: ... with the keys name, policy (wait, fence), "
+           "rules separated by semicolons. A rule is a namespace's number, a colon, and key=value "
+           "pairs separated by commas. The keys are name, policy (wait, fence), "
            "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
            "sessions_max, acquires_per_second_max, total_locks_max, total_kept_max and hold_max_ms",
            is_rules),
@@ -245,7 +246,8 @@ std::vector<OptionRow> ownership_rows() {
        DRIFTLOCK_NUMBER(cluster.rebalance_after_ms, 2000, 0, 3'600'000),
        "Rebalancing begins once no node has joined or left for this time."},
       {"cluster.drain_ms", DRIFTLOCK_NUMBER(cluster.drain_ms, 5000, 0, 3'600'000),
-       "The longest time for which a stopping node gives its slots away."},
+       "Time limit for a stopping node to hand its slots over. After this time the node stops, "
+       "even if it still has slots."},
       {"cluster.silence_ms", DRIFTLOCK_NUMBER(cluster.silence_ms, 100, 10, 60'000),
        "If clients report that they cannot reach a node, that node asks its clients to renew. If "
        "it hears no client for this time, it gives its slots away."},

@@ -274,7 +274,8 @@ void write_port(MetricWriter& out, const NodeView& view) {
   out.value(figures.shed_upkeep, {{"work", "upkeep"}});
   out.value(figures.shed_new_work, {{"work", "new"}});
   if (figures.refused.empty()) return;
-  out.counter("driftlock_port_frames_refused_total", "Frames not meant for the node, by reason.");
+  out.counter("driftlock_port_frames_refused_total",
+              "Frames that were damaged, fragmented or not addressed to the node, by reason.");
   for (const auto& [reason, count] : figures.refused) out.value(count, {{"reason", reason}});
 }
 
