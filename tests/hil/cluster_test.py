@@ -40,8 +40,10 @@ silence_ms = 5000
 
 
 def start_etcd(guest):
-    start(guest, "etcd --data-dir /tmp/etcd --listen-client-urls http://10.0.0.1:2379 "
-          "--advertise-client-urls http://10.0.0.1:2379", "etcd.log")
+    """A failover needs etcd's answers within a lease. So etcd gets the processor first, and the clients that hold
+    locks and the test's questions run in another guest."""
+    start(guest, "sh -c 'renice -n -5 -p $$; exec etcd --data-dir /tmp/etcd --listen-client-urls http://10.0.0.1:2379 "
+          "--advertise-client-urls http://10.0.0.1:2379'", "etcd.log")
     deadline = time.monotonic() + 400
     while "ready to serve client requests" not in guest.run("cat /tmp/etcd.log"):
         ended = "yes" in guest.run("pidof etcd >/dev/null || echo yes")
@@ -51,6 +53,8 @@ def start_etcd(guest):
 
 def config_of(number):
     config = CONFIG.replace(PHC, MASTER_PHC) if number == 1 else CONFIG
+    # Four samples a second would take a quarter of a guest's processor time.
+    config = config.replace("interval_ms = 250\nholdover_after_ms = 2000\n", "interval_ms = 1000\n")
     return config + CLUSTER.format(number=number)
 
 
@@ -127,13 +131,13 @@ def scenario(first, second, third):
         start_node(guest, config_of(number))
     for guest in guests:
         wait_for_state(guest, "SYNC")
-    wait_balanced(first, 3)
+    wait_balanced(second, 3)
     print("three nodes share the slots, each SYNC", flush=True)
     contend([second, third])
-    storm = Storm(first)
+    storm = Storm(second)
     storm.check("three nodes")
     third.stop()
-    wait_balanced(first, 2)
+    wait_balanced(second, 2)
     storm.check("the third machine died")
     first.run(f"kill {grandmaster}")
     wait_for_state(second, "HOLDOVER")
