@@ -42,7 +42,8 @@ RUNS = [
         "NO_RECORD", "NO_PROMISE", "NO_SETTLING", "NO_STANDING", "NO_OPEN_SWAP")),
     Run("vouching"),
     *(Run("vouching", guard, False) for guard in (
-        "NO_LAPSE", "NO_MAJORITY", "NO_STATEMENT", "NO_SINCE", "NO_VOUCHED_HORIZON", "NO_DISK")),
+        "NO_LAPSE", "NO_MAJORITY", "NO_STATEMENT", "NO_SINCE", "NO_VOUCHED_HORIZON", "NO_DISK", "NO_OWN_LEASE",
+        "NO_OWN_HORIZON")),
     Run("moves"),
     *(Run("moves", guard, False) for guard in ("NO_MEMORY", "NO_CALLING_OFF", "NO_CAP")),
     Run("holders"),

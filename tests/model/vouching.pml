@@ -2,8 +2,9 @@
  * the slot, and the taker grants nothing fresh under a lease of the owner.
  *
  * Of three nodes, the taker has come back since the owner's last renewal. The owner asks the third node, the
- * peer, unless that had no standing then. The peer may restart, and its statements may arrive at any later
- * time. The taker stands for a replacement of the owner and for a node after a restore, too.
+ * peer, unless that had no standing then. The peer may restart. A statement of the peer or of the owner
+ * is enough, and may arrive at any later time. The taker stands for a replacement of the owner and for a node
+ * after a restore, too.
  *
  * Time as in leases.pml.
  */
@@ -30,7 +31,7 @@ byte unclear;           /* until GRACE after it last vouched */
 byte vouched_cap;       /* GRACE past the horizon that it has vouched for */
 
 /* at the taker */
-bool clear; byte clear_cap;   /* a statement of the peer that counts */
+bool clear; byte clear_cap;   /* a statement that counts */
 
 #define DOWN(v) if :: v > 0 -> v-- :: else fi
 #define RAISE(v, to) if :: (to) > v -> v = (to) :: else fi
@@ -57,6 +58,16 @@ bool clear; byte clear_cap;   /* a statement of the peer that counts */
 #define COUNTS (unclear == 0)
 #else
 #define COUNTS (unclear == 0 && record == 0)
+#endif
+#ifdef NO_OWN_LEASE     /* the owner is clear because it has vouched for no other node */
+#define OWNER_COUNTS (record == 0)
+#else
+#define OWNER_COUNTS (carried == 0 && record == 0)
+#endif
+#ifdef NO_OWN_HORIZON
+#define OWNER_CAP 0
+#else
+#define OWNER_CAP horizon
 #endif
 #ifdef NO_VOUCHED_HORIZON
 #define CLOSED record_horizon
@@ -99,6 +110,7 @@ init {
   :: d_step { printf("the peer restarts\n"); unclear = GRACE }
 #endif
   :: d_step { COUNTS && !clear -> printf("the peer states that it is clear\n"); clear = 1; clear_cap = vouched_cap }
+  :: d_step { OWNER_COUNTS && !clear -> printf("the owner states that it is clear\n"); clear = 1; clear_cap = OWNER_CAP }
   :: d_step { !taken && record == 0 && MAY_TAKE -> printf("the slot is taken over\n"); taken = 1; assert(CLOSED >= horizon) }
   :: d_step { taken -> assert(!SERVES) }
   od

@@ -94,6 +94,7 @@ class OwnershipLease {
   // Whether this node and the peers that it asks are enough to go on without the coordinator.
   [[nodiscard]] bool is_among_majority() const;
   void vouched(PeerState& peer, std::uint64_t sequence, Nanoseconds horizon_ns);
+  [[nodiscard]] Nanoseconds vouched_at() const { return vouched_at_ns_; }
 
   // The horizon is written and promised like the lease, and never falls.
   [[nodiscard]] Nanoseconds horizon() const { return horizon_ns_; }

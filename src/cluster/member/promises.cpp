@@ -166,6 +166,7 @@ void Promises::promise(const PeerMessage& message, const ClockReading& now) {
   answer.vouches = message.vouches && context_.is_member() && !lease_.lapsed() &&
                    vouching_.vouch(message.horizon_tai_ns, now);
   answer.vouched = vouching_.statement(now);
+  if (answer.vouches) answer.vouched.horizon_ns = vouching_.horizon_for_others();
   answer.retires = context_.retires;
   answer.renewed_at_ns = tenure_.confirmed_at();
   messages_.push_back(answer);

@@ -20,6 +20,8 @@ void Tenure::check_lease(const ClockReading& now) {
     requests_.pending().follow_step(error_ns);
     due_ = {.renewal = true};
   }
+  if (lease_.vouched_at() > confirmed_at())
+    vouching_.count_own_lease(lease_.vouched_at(), lease_.horizon());
   if (lease_.check_lapse(now)) {
     ++context_.counters.absences;
     quorum_.begin_round();

@@ -38,6 +38,11 @@ bool Vouching::vouch(Nanoseconds horizon_ns, const ClockReading& now) {
   return true;
 }
 
+void Vouching::count_own_lease(Nanoseconds vouched_at_ns, Nanoseconds horizon_ns) {
+  vouched_at_ns_ = std::max(vouched_at_ns_, vouched_at_ns);
+  own_horizon_ns_ = std::max(own_horizon_ns_, horizon_ns);
+}
+
 void Vouching::inherit(Nanoseconds horizon_ns, const ClockReading& now) {
   vouched_at_ns_ = now.tai.latest;
   vouched_horizon_ns_ = std::max(vouched_horizon_ns_, horizon_ns);
@@ -47,7 +52,7 @@ void Vouching::inherit(Nanoseconds horizon_ns, const ClockReading& now) {
 VouchStatement Vouching::statement(const ClockReading& now) const {
   return {.stated_at_ns = now.state == ClockState::kLost ? kLongAgo : now.tai.earliest,
           .vouched_at_ns = vouched_at_ns_,
-          .horizon_ns = vouched_horizon_ns_};
+          .horizon_ns = std::max(vouched_horizon_ns_, own_horizon_ns_)};
 }
 
 void Vouching::heard(const PeerMessage& message, const ClockReading& now) {

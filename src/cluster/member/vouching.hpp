@@ -6,12 +6,13 @@
 // all peers with standing do so, and if they and the owner are a majority of the nodes.
 //
 // A node that such an owner does not ask cannot tell from the coordinator that the lease has
-// lapsed. So every message states when its sender last vouched for anybody. A sender that has not
-// vouched for `grace` is clear. If the nodes that are not clear are too few for a majority, the
-// lease has lapsed, and only the coordinator restores it.
+// lapsed. So every message states when its sender last vouched for anybody. An owner is part of the
+// majority that carries its lease, so it has vouched for itself whenever its peers have. A sender
+// that has not vouched for `grace` is clear. If the nodes that are not clear are too few for a
+// majority, the lease has lapsed, and only the coordinator restores it.
 //
-// Invariant: the horizon on this node's disk is past every time at which the node has vouched, and
-// past every horizon that it has vouched for. So a restart forgets neither.
+// Invariant: the horizon on this node's disk is past every time at which the node has vouched for
+// others, and past every horizon that it has vouched for. So a restart forgets neither.
 #pragma once
 
 #include <cstdint>
@@ -58,6 +59,10 @@ class Vouching {
   [[nodiscard]] bool vouch(Nanoseconds horizon_ns, const ClockReading& now);
   // The horizon that owners have asked for. It belongs on the disk.
   [[nodiscard]] Nanoseconds horizon_wanted() const { return horizon_wanted_ns_; }
+  // The latest horizon that this node has vouched for. Its disk has it, so owners may rely on it.
+  [[nodiscard]] Nanoseconds horizon_for_others() const { return vouched_horizon_ns_; }
+  // The peers' vouch of that time carries this node's own lease, which has that horizon.
+  void count_own_lease(Nanoseconds vouched_at_ns, Nanoseconds horizon_ns);
   // A predecessor on another machine may have vouched until now, up to that horizon.
   void inherit(Nanoseconds horizon_ns, const ClockReading& now);
   [[nodiscard]] VouchStatement statement(const ClockReading& now) const;
@@ -77,6 +82,7 @@ class Vouching {
   Nanoseconds missed_at_ns_ = kLongAgo;  // when this node last missed the coordinator
   Nanoseconds vouched_at_ns_;
   Nanoseconds vouched_horizon_ns_;
+  Nanoseconds own_horizon_ns_ = kLongAgo;  // of this node's lease, while vouching carried it
   Nanoseconds horizon_wanted_ns_ = kLongAgo;
   Nanoseconds disk_horizon_ns_ = kLongAgo;
   std::map<NodeId, Heard> heard_;  // the newest from each node

@@ -26,7 +26,7 @@ enum class PeerOp : std::uint8_t {
   kNews = 9,     // the answer to kEnquire
 };
 
-// When a node last vouched for any other (vouching.hpp). All 0: its release does not vouch.
+// When a node last vouched, or was vouched for (vouching.hpp). All 0: its release does not vouch.
 struct VouchStatement {
   Nanoseconds stated_at_ns = 0;   // the sender's `earliest`
   Nanoseconds vouched_at_ns = 0;  // the sender's `latest`

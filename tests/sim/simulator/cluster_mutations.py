@@ -47,6 +47,9 @@ CLUSTER_MUTATIONS = [
     ("vouch-forgotten-at-a-start", "a restarted node states that it has never vouched", [
         (VOUCHING, "vouched_at_ns_(self.record.horizon_tai_ns)",
          "vouched_at_ns_(MUTANT ? kLongAgo : self.record.horizon_tai_ns)")]),
+    ("own-lease-unstated", "an owner that is vouched for states that it is clear", [
+        (VOUCHING, "  vouched_at_ns_ = std::max(vouched_at_ns_, vouched_at_ns);",
+         "  if (!MUTANT) vouched_at_ns_ = std::max(vouched_at_ns_, vouched_at_ns);")]),
     ("nobody-vouches", "the nodes stop `grace` after the coordinator", [
         (VOUCHING, "if (disk_horizon_ns_ < now", "if (MUTANT || disk_horizon_ns_ < now")]),
     ("last-of-two-replaced", "a node takes over from a survivor that will go on by itself", [
@@ -232,6 +235,7 @@ UNIT_TESTS = {
     "last-of-two-replaced": "Either/LastOfTwo.*",
     "conversion-before-the-map": "ClientInCluster.AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed",
     "vouching-ignored": "Outsider.*",
+    "own-lease-unstated": "Outsider.*",
     "minority-vouches": "WithoutCoordinator.AMinorityLapses",
     "vouched-horizon-forgotten": "Statements.*",
     "vouch-forgotten-at-a-start": "Statements.ARestartedNodeMayHaveVouchedUntilItsStart",

@@ -151,6 +151,19 @@ TEST_F(Outsider, TakesOverOnceOneOfThemStatesThatItIsClear) {
   EXPECT_TRUE(world_.run(5 * kSecond, [&] { return world_.served(2) == kSlotCount; }));
 }
 
+// Node 1 has the coordinator again and needs no vouch, but it vouches for node 0 a while longer.
+TEST_F(Outsider, TakesNothingFromAnOwnerThatIsVouchedForAndVouchesForNobody) {
+  world_.start(2);
+  world_.member(2).giver().drain(true);  // a move would end the vouching
+  ASSERT_TRUE(keeps_serving_all(world_, 5 * kSecond));
+  world_.node(1).reaches_store = true;
+  world_.run(world_.options.grace_ns + 200 * kMillisecond);
+  ASSERT_NE(world_.served(0), 0U);
+  world_.node(2).reaches_peers = false;
+  world_.run(3 * world_.options.grace_ns);
+  EXPECT_EQ(world_.served(0), 0U);
+}
+
 TEST_F(Outsider, TakesOverOnceTheOperatorSaysThatOneIsGone) {
   world_.node(0).term_ns = 200 * kMillisecond;
   world_.start(2);
@@ -219,6 +232,17 @@ TEST(Statements, ANodeVouchesForNothingThatItsDiskCouldForget) {
   ASSERT_TRUE(vouching.vouch(160 * kSecond, at(100)));
   EXPECT_EQ(vouching.statement(at(100)).horizon_ns, 109 * kSecond);
   EXPECT_EQ(vouching.horizon_wanted(), 160 * kSecond);
+}
+
+TEST(Statements, AnOwnerThatIsVouchedForStatesItsOwnLease) {
+  const MemberOptions options;
+  const Voters voters{{2, {}}};
+  const Doubt doubt{.since_ns = 0, .grace_ns = 5 * kSecond};
+  Vouching vouching(options, {.record = {.id = 1, .name = "n1"}, .identity = {}});
+  vouching.count_own_lease(100 * kSecond, 160 * kSecond);
+  EXPECT_FALSE(vouching.judge(doubt, voters, at(105)).have_lapsed);
+  EXPECT_EQ(vouching.judge(doubt, voters, at(106)).horizon_ns, 165 * kSecond);
+  EXPECT_LT(vouching.horizon_for_others(), 160 * kSecond);
 }
 
 // Nodes lose the coordinator for long, in groups, while others die, return and are replaced.
