@@ -196,7 +196,7 @@ bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockR
   return false;
 }
 
-// The wait never grows: the clock may have been wrong when the restore was found.
+// A step of the clock never prolongs the wait: it may have been wrong when the restore was found.
 void Admission::wait_for_old_leases(const ClockReading& now) {
   past_.restored_by_ns = std::min(past_.restored_by_ns, now.tai.latest);
   const Nanoseconds rejoin_ns = saturating_add(
@@ -204,6 +204,11 @@ void Admission::wait_for_old_leases(const ClockReading& now) {
   tenure_.want_horizon(now);
   if (tenure_.may_serve()) lease_.raise_horizon();
   promises_.ask_peers(now);
+  // The answers show that the coordinator was not away for a second restore meanwhile.
+  if (!requests_.pending().waits_for(Purpose::kRead) &&
+      now.tai.middle() >= context_.due.request_ns) {
+    requests_.begin_read(now);
+  }
   if (now.tai.earliest > rejoin_ns) begin_anew();
   context_.wake(saturating_add(rejoin_ns, now.tai.half_width() + kMicrosecond));
 }

@@ -74,8 +74,9 @@ void Member::answered(const CoordinatorAnswer& answer) {
   if (now.state != ClockState::kLost && requests_.was_away(now)) {
     tenure_.quorum().begin_round();
     // Peers may have rejoined meanwhile, in a state that a second restore has erased.
-    DRIFTLOCK_MARK("away-while-rejoining", context_.past.skips_epochs);
-    if (context_.past.skips_epochs) context_.past.restored_by_ns = kNever;
+    const bool rejoins = context_.phase == MemberPhase::kPutBack || context_.past.skips_epochs;
+    DRIFTLOCK_MARK("away-while-rejoining", rejoins);
+    if (rejoins) context_.past.restored_by_ns = kNever;
   }
   requests_.note_answer(*asked, now);
   // Promises report this version, even if the answer is discarded below.

@@ -236,6 +236,53 @@ TEST_F(TwoRestores, KeepARestartedNodeFromServing) {
   expect_refusal_until_a_second_node_starts();
 }
 
+// The coordinator has been emptied, and every node has just noticed.
+class Rejoining : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    world_.run(3 * kSecond);
+    world_.put_back_store({});
+    ASSERT_TRUE(world_.run(2 * kSecond, [&] { return nodes_in(MemberPhase::kPutBack) == 3; }));
+  }
+  int nodes_in(MemberPhase phase) {
+    int count = 0;
+    for (std::size_t node = 0; node < 3; ++node) count += world_.member(node).phase() == phase;
+    return count;
+  }
+  bool rejoins_within(Nanoseconds span_ns) {
+    return world_.run(span_ns, [&] {
+      return nodes_in(MemberPhase::kMember) == 3 && world_.served_by_all() == kSlotCount;
+    });
+  }
+  void keep_store_away(Nanoseconds span_ns) {
+    world_.store_up = false;
+    world_.run(span_ns);
+    world_.store_up = true;
+  }
+
+  ClusterWorld world_{3};
+  const Nanoseconds grace_ns_ = world_.options.grace_ns;
+};
+
+// A second wait would outlast the clients' leases.
+TEST_F(Rejoining, WaitsOnceIfTheCoordinatorKeepsAnswering) {
+  EXPECT_TRUE(rejoins_within(3 * grace_ns_ / 2)) << world_.describe();
+}
+
+TEST_F(Rejoining, WaitsOnceThroughShortOutagesOfTheCoordinator) {
+  for (int outages = 0; outages < 3; ++outages) {
+    keep_store_away(grace_ns_ / 5);
+    world_.run(grace_ns_ / 10);
+  }
+  EXPECT_TRUE(rejoins_within(grace_ns_ / 2)) << world_.describe();
+}
+
+TEST_F(Rejoining, WaitsAgainIfTheCoordinatorWasAwayLongEnoughForASecondRestore) {
+  keep_store_away(2 * world_.options.absence_ns());
+  EXPECT_FALSE(world_.run(grace_ns_, [&] { return nodes_in(MemberPhase::kMember) != 0; }));
+  EXPECT_TRUE(rejoins_within(grace_ns_)) << world_.describe();
+}
+
 TEST(EpochQuorum, AProposalNeedsAMajorityBeforeAndAfter) {
   EpochQuorum quorum(3, {{1, {}}, {2, {}}, {4, {}}});
   quorum.heard(2, 7);
