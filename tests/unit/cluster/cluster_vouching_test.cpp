@@ -245,7 +245,7 @@ TEST(Statements, AnOwnerThatIsVouchedForStatesItsOwnLease) {
   EXPECT_LT(vouching.horizon_for_others(), 160 * kSecond);
 }
 
-// Nodes lose the coordinator for long, in groups, while others die, return and are replaced.
+// Nodes lose the coordinator for long, alone or together, while others die, return and are replaced.
 class VouchingStorm : public ::testing::TestWithParam<int> {};
 
 TEST_P(VouchingStorm, NoTwoOwners) {
@@ -257,7 +257,7 @@ TEST_P(VouchingStorm, NoTwoOwners) {
   for (int round = 0; round < 16 && !::testing::Test::HasFatalFailure(); ++round) {
     const std::size_t at = random() % nodes;
     ClusterWorld::Node& node = world.node(at);
-    switch (random() % 7) {
+    switch (random() % 8) {
       case 0:
         node.running = false;
         break;
@@ -271,6 +271,9 @@ TEST_P(VouchingStorm, NoTwoOwners) {
         break;
       case 3:
         node.term_ns = static_cast<Nanoseconds>(1 + random() % 100) * 200 * kMillisecond;
+        break;
+      case 4:
+        node.reaches_store = !node.reaches_store;
         break;
       default:
         const bool reaches = random() % 3 == 0;
