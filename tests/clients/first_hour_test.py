@@ -9,9 +9,9 @@ import signal
 import subprocess
 import sys
 
-from harness import until
+from harness import key_entry, until
 from netns import Talker
-from service import run_cases
+from service import NEXT_KEY, run_cases
 from toolchains import TOP, go
 
 WORK = pathlib.Path(os.environ["WORK"])
@@ -76,6 +76,23 @@ def case_settings_of_the_host(service):
                     lock for lock in service.ask(2, "holders")["locks"] if lock["key"] == name])
             assert (held[0]["namespace"], "sets namespace 7" in holder.output) == (namespace, warns), holder.output
         assert "/absent.toml" in run("sh", "-c", '! "$@"', "-", *program, "job", DRIFTLOCK_CONFIG="/absent.toml")
+
+
+def case_an_id_picks_the_entry_of_a_key_file(service):
+    both = service.write("keys", key_entry() + key_entry(2, NEXT_KEY))
+    service.start()
+    go(WORK, "build", "-o", WORK / "first_hour_holder", "./examples/holder")
+    in_code = HOLDS.replace("Client()", f"Client('127.0.0.1:4780', key_file={both!r}, client_id=2)")
+    programs = [("DRIFTLOCK_CLIENT_ID=2", program) for program in (
+        *(python(library, HOLDS) for library in LIBRARIES), [WORK / "first_hour_holder"], C_HOLDER)]
+    programs += [("UNUSED=1", python(library, in_code)) for library in LIBRARIES]
+    for number, (variable, program) in enumerate(programs):
+        with Talker(["env", f"DRIFTLOCK_KEY_FILE={both}", variable, *program, f"job{number}"]) as holder:
+            held = until(lambda: holder.output, lambda: [
+                lock for lock in service.ask(1, "holders")["locks"] if lock["key"] == f"job{number}"])
+        assert int(held[0]["client_id"]) == 2, (program, held)
+    for wrong, cause in (("3", "with id 3"), ("two", "DRIFTLOCK_CLIENT_ID")):
+        assert cause in run(*python("none", HOLDS, "job"), code=1, DRIFTLOCK_KEY_FILE=both, DRIFTLOCK_CLIENT_ID=wrong)
 
 
 def case_a_lazy_client_connects_when_it_is_needed(service):

@@ -46,15 +46,15 @@ def _close_all():
 
 class Client:
     """`servers`: "address:port" of a node, or of some of a cluster, with commas between; without it the environment
-    (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...) and /etc/driftlock/client.toml say all. The key comes from a
-    key file, or as `client_id` and 32 bytes of `key`. `term`: seconds of lease wanted, 0 for the node's
-    default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds, 60 at most, for
-    which locks stay taken after the lease of a program that has died. `description`: for people who ask who has a
-    lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as in a key file.
-    `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round trip; if the
-    program dies, others wait for its lease as if it had held the lock. `lazy`: the first call connects, so the
-    client can be made while the service is down, or before a fork. `resume_within`: seconds, 3600 at most, for which
-    locks are suspended instead of lost if their lease runs out; see Lock.await_resume().
+    (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...) and /etc/driftlock/client.toml say all. The key comes from a key file,
+    where `name` or `client_id` picks the entry, or as `client_id` and 32 bytes of `key`. `term`: seconds of lease
+    wanted, 0 for the node's default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds,
+    60 at most, for which locks stay taken after the lease of a program that has died. `description`: for people who
+    ask who has a lock, beside this host, process and program; see description.py for how to tell less. `encrypt`: as
+    in a key file. `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round
+    trip; if the program dies, others wait for its lease as if it had held the lock. `lazy`: the first call connects,
+    so the client can be made while the service is down, or before a fork. `resume_within`: seconds, 3600 at most, for
+    which locks are suspended instead of lost if their lease runs out; see Lock.await_resume().
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
     belongs to the process that connected it. `native` tells whether it works through libdriftlock."""
@@ -77,7 +77,7 @@ class Client:
         elif key_file is None and key is None:
             key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or None
         if key_file is not None:
-            own = load_key(key_file, name, entry)
+            own = load_key(key_file, name, client_id or entry)
         elif client_id is None or key is None or len(key) != 32:
             raise DriftlockError("a client needs a key_file, or a client_id and a key of 32 bytes")
         else:

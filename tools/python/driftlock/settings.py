@@ -8,7 +8,7 @@ import os
 import tomllib
 from typing import Any, NamedTuple
 
-from .errors import DriftlockError
+from .errors import DriftlockError, WrongArgument
 
 _LOG = logging.getLogger("driftlock")
 _USUAL_PATH = "/etc/driftlock/client.toml"
@@ -33,8 +33,8 @@ def host_settings(namespace: int | None) -> HostSettings:
             raise
         _LOG.warning("%s; the file is ignored", error)
         file = {}
-    if namespace is None and os.environ.get("DRIFTLOCK_NAMESPACE"):
-        namespace = int(os.environ["DRIFTLOCK_NAMESPACE"])
+    if namespace is None:
+        namespace = _number_in("DRIFTLOCK_NAMESPACE")
     if namespace is None and named:
         namespace = file.get("namespace")
     if namespace is None and file.get("namespace"):
@@ -42,9 +42,9 @@ def host_settings(namespace: int | None) -> HostSettings:
                      "DRIFTLOCK_CONFIG=%s; to stay, set DRIFTLOCK_NAMESPACE=0",
                      _USUAL_PATH, file["namespace"], _USUAL_PATH)
     key_file = os.environ.get("DRIFTLOCK_KEY_FILE")
+    client_id = _number_in("DRIFTLOCK_CLIENT_ID") or (None if key_file else file.get("client_id") or None)
     return HostSettings(os.environ.get("DRIFTLOCK_SERVER") or file.get("server") or "127.0.0.1:4780",
-                        key_file or file.get("key_file") or "/etc/driftlock/client.key",
-                        None if key_file else file.get("client_id") or None, namespace or 0)
+                        key_file or file.get("key_file") or "/etc/driftlock/client.key", client_id, namespace or 0)
 
 
 def warn_of_ignored_namespace(namespace: int) -> None:
@@ -52,6 +52,14 @@ def warn_of_ignored_namespace(namespace: int) -> None:
     if namespace == 0 and named.strip("0"):
         _LOG.warning("DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server or its namespace: "
                      "it locks in namespace 0", named)
+
+
+def _number_in(variable: str) -> int | None:
+    text = os.environ.get(variable)
+    try:
+        return int(text) if text else None
+    except ValueError:
+        raise WrongArgument(f"{variable}: {text!r} is not a whole number") from None
 
 
 def _read(path: str) -> dict[str, Any]:
