@@ -245,7 +245,8 @@ TEST(Statements, AnOwnerThatIsVouchedForStatesItsOwnLease) {
   EXPECT_LT(vouching.horizon_for_others(), 160 * kSecond);
 }
 
-// Nodes lose the coordinator for long, alone or together, while others die, return and are replaced.
+// Nodes lose the coordinator for long, alone or together, while others die, return and are
+// replaced.
 class VouchingStorm : public ::testing::TestWithParam<int> {};
 
 TEST_P(VouchingStorm, NoTwoOwners) {
