@@ -90,7 +90,7 @@ def case_an_id_picks_the_entry_of_a_key_file(service):
         with Talker(["env", f"DRIFTLOCK_KEY_FILE={both}", variable, *program, f"job{number}"]) as holder:
             held = until(lambda: holder.output, lambda: [
                 lock for lock in service.ask(1, "holders")["locks"] if lock["key"] == f"job{number}"])
-        assert int(held[0]["client_id"]) == 2, (program, held)
+        assert int(held[0]["holders"][0]["client_id"]) == 2, (program, held)
     for wrong, cause in (("3", "with id 3"), ("two", "DRIFTLOCK_CLIENT_ID")):
         assert cause in run(*python("none", HOLDS, "job"), code=1, DRIFTLOCK_KEY_FILE=both, DRIFTLOCK_CLIENT_ID=wrong)
 
