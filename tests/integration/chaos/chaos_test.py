@@ -137,8 +137,12 @@ def run_cluster(arguments, settings, beside=contextlib.nullcontext):
         cluster.programs = [stack.enter_context(Program(cluster, name)) for name in "abc"]
         cluster.programs[0].wait_for('"cheated"')
         time.sleep(3)
-        with beside(cluster) as peer:
-            episodes = inject(cluster, arguments)
+        try:
+            with beside(cluster) as peer:
+                episodes = inject(cluster, arguments)
+        except AssertionError:
+            print(cluster.story(), flush=True)
+            raise
         cheat.send_signal(signal.SIGCONT)
         return episodes, [hold for each in (cheat, *cluster.programs) for hold in each.holds()], peer, cluster.story()
 
