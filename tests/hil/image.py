@@ -101,7 +101,8 @@ def unpack_kernel(folder):
     package = [line.split()[-1] for line in depends.splitlines() if "Depends: linux-image-" in line][0]
     subprocess.run(["apt-get", "download", "-q", package], check=True, cwd=folder,
                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    unpack(folder, package, root)
+    unpack(folder, package, f"{root}.part")  # an interrupted run must not leave half a kernel
+    os.rename(f"{root}.part", root)
     return root, glob.glob(f"{root}/boot/vmlinuz-*")[0]
 
 
