@@ -40,6 +40,10 @@ Result<Nanoseconds> judge_silent_keeper(ClockKeeper keeper, const KernelClockSta
          static_cast<Nanoseconds>(std::ceil(drifted_ns));
 }
 
+bool silent_keeper_may_copy_phc(const KernelClockState& state, bool tells_error) {
+  return !state.uses_pll || state.estimated_error_ns != 0 || tells_error;
+}
+
 KeptClockSource::KeptClockSource(const KeptClockOptions& options)
     : options_(options), system_(options.system) {}
 
@@ -168,9 +172,6 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
                "error of a clock whose keeper states none (clock.unstated_error_ns)", error.value(),
                ""};
   evidence_.basis = ErrorBasis::kAssumed;
-  // phc2sys clears the kernel's maximum error each second, an NTP client at most every 16 s.
-  constexpr Nanoseconds kGrownInThreeSecondsNs = 1'500 * kMicrosecond;
-  evidence_.may_copy_phc = state.max_error_ns < kGrownInThreeSecondsNs;
   return sample;
 }
 
@@ -192,6 +193,7 @@ Result<ClockSample> KeptClockSource::sample() {
     if (sample.ok() || has_answered || options_.needs_ptp4l) return sample;
   }
   Result<ClockSample> sample = judge_kernel();
+  evidence_.may_copy_phc = silent_keeper_may_copy_phc(system_.state(), told_error_.told());
   evidence_.unasked = trouble_.empty() ? who(keeper_) + " does not answer" : trouble_;
   return sample;
 }

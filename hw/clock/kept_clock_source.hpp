@@ -32,6 +32,11 @@ struct KeptClockOptions : KeeperPlaces {
                                                       const KernelClockState& state, bool steady,
                                                       const KeptClockOptions& options);
 
+// Whether a keeper that cannot be asked may copy a PHC. Only systemd-timesyncd cannot: it follows
+// network servers alone. It uses the kernel's phase-locked loop, unlike chronyd and phc2sys, and
+// writes errors of 0, unlike ntpd. `tells_error` is ToldError::told(). Pure.
+[[nodiscard]] bool silent_keeper_may_copy_phc(const KernelClockState& state, bool tells_error);
+
 class KeptClockSource final : public ClockSource {
  public:
   explicit KeptClockSource(const KeptClockOptions& options);

@@ -76,6 +76,7 @@ Result<KernelClockState> read_kernel_clock_state() {
   state.steering_ppb = static_cast<double>(kernel.freq) * 1000.0 / 65536.0 +
                        static_cast<double>(kernel.tick - 10'000) * 1e5;
   state.tai_offset_s = kernel.tai;
+  state.uses_pll = (kernel.status & STA_PLL) != 0;
   const bool in_ns = (kernel.status & STA_NANO) != 0;
   set_slewing(state, Nanoseconds{kernel.offset} * (in_ns ? 1 : kMicrosecond),
               static_cast<int>(kernel.constant));

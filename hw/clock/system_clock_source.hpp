@@ -42,6 +42,7 @@ struct KernelClockState {
   // half of the current second's slew.
   Nanoseconds slewing_ns = 0;
   Nanoseconds slewing_doubt_ns = 0;
+  bool uses_pll = false;  // the kernel's phase-locked loop steers the clock (STA_PLL)
   // Somebody has stated errors since the clock was last set, whatever the flag says: chronyd leaves
   // it at "unsynchronized" without `rtcsync`.
   [[nodiscard]] bool errors_stated() const;

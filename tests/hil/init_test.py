@@ -30,8 +30,12 @@ PUSHED_S = 12
 # The command of each daemon, and what it logs once it has a server.
 DAEMONS = {"none": None,
            "timesyncd": (f"env SYSTEMD_LOG_TARGET=console {TIMESYNCD}", "Contacted time server"),
-           "chronyd": (CHRONYD, "Selected source")}
-MODES = ["hardware", "measure", "software"]
+           "chronyd": (CHRONYD, "Selected source"),
+           "deaf_chronyd": (f"{CHRONYD} 'cmdport 0' 'bindcmdaddress /'", "Selected source")}
+ROWS = [f"{mode}/{daemon}" for daemon in ("none", "timesyncd", "chronyd")
+        for mode in ("hardware", "measure", "software")] + ["hardware/deaf_chronyd"]
+# Why the kernel's clock is no fallback for the PHC beside each daemon.
+NO_FALLBACK = {"timesyncd": "", "chronyd": "", "deaf_chronyd": "it may be a copy of the PTP clock"}
 # The witness reads the segment. An emulated machine needs more time for each sample and each renewal.
 SETTINGS = (f"--set clock.segment={SEGMENT} --set clock.interval_ms=500 --set cluster.ownership_ms=10000 "
             "--set cluster.etcd_timeout_ms=5000")
@@ -128,6 +132,10 @@ def install(guest, mode, node=NODE, more=""):
         for file in driftlockd.toml ptp4l.conf; do cmp cluster/node1/$file /etc/driftlock/$file; done""")
 
 
+def wait_for_fallback(guest, trouble):
+    wait_for(guest, lambda now: now["choices"][1].get("trouble", "") == trouble, f"second source with `{trouble}`")
+
+
 def try_row(guest, mode, daemon, start_truth):
     with beside(guest, daemon):
         install(guest, mode)
@@ -135,6 +143,8 @@ def try_row(guest, mode, daemon, start_truth):
         kept = wait_for(guest, lambda now: now["state"] == "SYNC" and "error_ns" in now["choices"][0] and
                         "ptp4l" in now["choices"][0]["name"], "ptp4l")
         assert ("phc:/dev/ptp1" in kept["choices"][0]["name"]) == (mode == "hardware"), kept
+        if mode == "hardware" and daemon in NO_FALLBACK:
+            wait_for_fallback(guest, NO_FALLBACK[daemon])
         must(guest, "driftlock --timeout 300s run job --wait 300s --term 60s -- true")
         must(guest, f"phc_ctl CLOCK_REALTIME adj {PUSH_S}")
         time.sleep(PUSHED_S)
@@ -161,7 +171,7 @@ def try_wrong_phc(guest):
 
 
 def main():
-    rows = os.environ.get("ROWS", ",".join(f"{mode}/{daemon}" for daemon in DAEMONS for mode in MODES)).split(",")
+    rows = os.environ.get("ROWS", ",".join(ROWS)).split(",")
     with contextlib.ExitStack() as stack:
         rack = Rack(stack, "init")
         guest, failed = rack.guest, []

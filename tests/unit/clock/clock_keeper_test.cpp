@@ -138,6 +138,18 @@ TEST(SilentKeeper, AClockThatIsSlewedByItsFrequencyHasNoBound) {
   EXPECT_FALSE(SteadyRate().update(50e6, kSecond));  // the first thing seen is no excuse
 }
 
+TEST(SilentKeeper, OnlyTimesyncdIsKnownNotToCopyThePhc) {
+  const KernelClockState timesyncd{.synchronized = true, .uses_pll = true};
+  EXPECT_FALSE(silent_keeper_may_copy_phc(timesyncd, false));
+  // chronyd on a PHC writes errors below a microsecond as 0, here 10 s ago.
+  const KernelClockState chronyd{.synchronized = true, .max_error_ns = 5 * kMillisecond};
+  EXPECT_TRUE(silent_keeper_may_copy_phc(chronyd, false));
+  KernelClockState ntpd{.synchronized = true, .max_error_ns = 5 * kMillisecond, .uses_pll = true};
+  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, true));
+  ntpd.estimated_error_ns = kMicrosecond;  // tells it apart before the node has seen a write
+  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, false));
+}
+
 // The kernel slews 400 ms with time constant 1: an eighth each second, counted as done beforehand.
 TEST(SystemClock, WhatTheKernelHasStillToSlewIsPutRight) {
   KernelClockState state{true, 0, 1'000, 0.0, 37, 0, 0};
