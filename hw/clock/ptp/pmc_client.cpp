@@ -34,6 +34,15 @@ Error failed(const std::string& what, const std::string& path) {
   return Error{what + " " + path + ": " + std::strerror(errno)};
 }
 
+// False if the deadline has passed already.
+bool wait_for(int socket, short event, Nanoseconds deadline_ns) {
+  const Nanoseconds left_ns = deadline_ns - monotonic_ns();
+  if (left_ns <= 0) return false;
+  pollfd waiting{socket, event, 0};
+  poll(&waiting, 1, static_cast<int>(left_ns / kMillisecond) + 1);
+  return true;
+}
+
 // Every profile that the options leave open, those in use first: IEEE 1588's default, ITU-T's
 // telecom profiles (G.8275.1: 24 to 43, G.8275.2: 44 to 63), IEEE 802.1AS and its users.
 std::vector<PtpProfile> possible_profiles(const PmcOptions& options) {
@@ -131,10 +140,7 @@ std::optional<PtpProfile> PmcClient::heard_profile(Nanoseconds wait_until_ns) {
       if (profile) return profile;
       continue;
     }
-    const Nanoseconds left_ns = wait_until_ns - monotonic_ns();
-    if (left_ns <= 0) return std::nullopt;
-    pollfd waiting{socket_, POLLIN, 0};
-    poll(&waiting, 1, static_cast<int>(left_ns / kMillisecond) + 1);
+    if (!wait_for(socket_, POLLIN, wait_until_ns)) return std::nullopt;
   }
 }
 
@@ -163,15 +169,15 @@ Status PmcClient::find_profile(Nanoseconds deadline_ns) {
 Status PmcClient::get(PmcId id, Ptp4lState& state, Nanoseconds deadline_ns) {
   const std::uint16_t sequence = ++sequence_;
   const auto request = pmc_get(id, sequence, *profile_);
-  if (send(socket_, request.data(), request.size(), 0) < 0) {
-    return failed("ptp4l does not listen at", server_path_);
+  const auto silent = [this] { return Error{"ptp4l at " + server_path_ + " does not answer"}; };
+  // ptp4l's queue may still be full of find_profile()'s questions.
+  while (send(socket_, request.data(), request.size(), 0) < 0) {
+    if (errno != EAGAIN) return failed("ptp4l does not listen at", server_path_);
+    if (!wait_for(socket_, POLLOUT, deadline_ns)) return silent();
   }
   std::array<std::uint8_t, 1500> answer{};
   while (true) {
-    const Nanoseconds left_ns = deadline_ns - monotonic_ns();
-    if (left_ns <= 0) return Error{"ptp4l at " + server_path_ + " does not answer"};
-    pollfd waiting{socket_, POLLIN, 0};
-    poll(&waiting, 1, static_cast<int>(left_ns / kMillisecond) + 1);
+    if (!wait_for(socket_, POLLIN, deadline_ns)) return silent();
     const ssize_t size = recv(socket_, answer.data(), answer.size(), 0);
     if (size > 0 &&
         apply_pmc_answer({answer.data(), static_cast<std::size_t>(size)}, sequence, state) &&

@@ -145,6 +145,20 @@ TEST_F(SameClock, AnotherPhcIsRefusedAlthoughItsTimeFits) {
   EXPECT_NE(refusal_of_phc(kSyncNs).find("keeps /dev/ptp1"), std::string::npos);
 }
 
+TEST_F(SameClock, AQuestionWaitsForRoomInTheQueueOfPtp4l) {
+  const Descriptor other(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  sockaddr_un address{};
+  ASSERT_TRUE(fill_address(address, options_.ptp4l.socket_path));
+  ASSERT_EQ(connect(other.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);
+  while (send(other.get(), "", 1, 0) > 0) continue;
+  PmcClient client({options_.ptp4l.socket_path, 0, 0});
+  const Result<Ptp4lState> unread = client.ask(10 * kMillisecond);
+  ASSERT_FALSE(unread.ok());
+  EXPECT_NE(unread.error().message.find("does not answer"), std::string::npos);
+  const std::jthread daemon([this](const std::stop_token& stop) { serve(stop); });
+  EXPECT_TRUE(client.ask(options_.ptp4l.timeout_ns).ok());
+}
+
 TEST_F(SameClock, TheKindOfTimeStampsMustFitTheClock) {
   Ptp4lSource kernel(std::make_unique<SystemClockSource>(measured_by_daemon()), options_.ptp4l);
   EXPECT_NE(refusal_of(kernel).find("hardware time stamps"), std::string::npos);
