@@ -195,7 +195,8 @@ std::vector<OptionRow> connection_rows() {
        "File whose first line is the user's password. Its mode is checked like a key file's."},
       {"cluster.etcd_ca_file",
        DRIFTLOCK_TEXT(cluster.etcd_ca_file, "", "a path, or nothing", any_text),
-       "https: authorities that may sign etcd's certificate; empty: those of the system."},
+       "https: the only authorities that may sign etcd's certificate. If empty, the node trusts "
+       "the system's authorities. Not used with the cluster's own etcd."},
       {"cluster.etcd_cert_file",
        DRIFTLOCK_TEXT(cluster.etcd_cert_file, "", "a path, or nothing", any_text),
        "https: this node's certificate, if etcd asks for one."},

@@ -94,6 +94,16 @@ class HttpClient::Transfer {
     curl().curl_easy_setopt(easy_, option, value);
   }
 
+  void trust_only(const std::string& authorities) {
+    set(CURLOPT_CAINFO, authorities.c_str());
+    // Otherwise libcurl also trusts the system's directory of authorities.
+    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+    // Without a directory, libcurl would ignore changes to the file for a day.
+    set(CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
+  }
+
   void choose_connection(const TlsFiles& tls) {
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_PROXY, "");
@@ -102,7 +112,7 @@ class HttpClient::Transfer {
     set(CURLOPT_TCP_KEEPALIVE, 1L);
     set(CURLOPT_TCP_KEEPIDLE, kKeepAliveS);
     set(CURLOPT_TCP_KEEPINTVL, kKeepAliveS);
-    if (!tls.authorities.empty()) set(CURLOPT_CAINFO, tls.authorities.c_str());
+    if (!tls.authorities.empty()) trust_only(tls.authorities);
     if (!tls.certificate.empty()) {
       set(CURLOPT_SSLCERT, tls.certificate.c_str());
       set(CURLOPT_SSLKEY, tls.key.c_str());

@@ -1,6 +1,7 @@
 """etcd as operators run it: users, tokens, certificates, learners, a quota. The etcd is the first on the PATH."""
 
 import pathlib
+import shutil
 import signal
 import sys
 import time
@@ -61,6 +62,28 @@ def case_user_by_certificate(service):
 def case_certificate_for_servers_alone(service):
     service.start(**start_with_tls(service, "serverAuth"))
     until("a lock", service.grants)
+
+
+def with_system_authority(service, authority):
+    """The prefix of a command whose system trusts that authority."""
+    folder = service.folder / "system"
+    folder.mkdir()
+    shutil.copy(authority, folder / "ca-certificates.crt")
+    run(["openssl", "rehash", folder])
+    return ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/ssl/certs; exec "$@"', folder]
+
+
+def case_only_the_named_authorities(service):
+    files = start_with_tls(service, "serverAuth")
+    authority = files.pop("cluster__etcd_ca_file")
+    system = with_system_authority(service, authority)
+    named = certificate(service, "other", "serverAuth")[0]
+    node = service.start(before=system, cluster__etcd_ca_file=named, **files)
+    node.wait_for("certificate problem|joined as node")
+    assert "joined as node" not in node.output, node.output
+    shutil.copy(authority, named)  # takes effect without a restart
+    node.wait_for("joined as node")
+    service.start(2, system, **files).wait_for("joined as node")
 
 
 def case_no_gateway(service):
