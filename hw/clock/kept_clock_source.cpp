@@ -1,5 +1,7 @@
 #include "hw/clock/kept_clock_source.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cmath>
 #include <ctime>
@@ -16,6 +18,12 @@ Nanoseconds patience_ns(ClockKeeper keeper) {
   constexpr Nanoseconds kPolls = 2 * Nanoseconds{2048} * kSecond;
   constexpr Nanoseconds kUpdates = 60 * kSecond;
   return keeper == ClockKeeper::kPhc2sys || keeper == ClockKeeper::kPtp4l ? kUpdates : kPolls;
+}
+
+// If timesyncd's process is hidden, its file is visible. systemd removes it when timesyncd stops.
+bool finds_timesyncd(ClockKeeper keeper) {
+  if (keeper != ClockKeeper::kUnknown) return keeper == ClockKeeper::kTimesyncd;
+  return access("/run/systemd/timesync/synchronized", F_OK) == 0;
 }
 
 std::string who(ClockKeeper keeper) {
@@ -40,8 +48,10 @@ Result<Nanoseconds> judge_silent_keeper(ClockKeeper keeper, const KernelClockSta
          static_cast<Nanoseconds>(std::ceil(drifted_ns));
 }
 
-bool silent_keeper_may_copy_phc(const KernelClockState& state, bool tells_error) {
-  return !state.uses_pll || state.estimated_error_ns != 0 || tells_error;
+bool silent_keeper_may_copy_phc(const KernelClockState& state, const ToldError& writes,
+                                bool timesyncd_runs) {
+  if (!state.uses_pll || state.estimated_error_ns != 0) return true;
+  return writes.has_seen_write() ? writes.told() : !timesyncd_runs;
 }
 
 KeptClockSource::KeptClockSource(const KeptClockOptions& options)
@@ -193,7 +203,8 @@ Result<ClockSample> KeptClockSource::sample() {
     if (sample.ok() || has_answered || options_.needs_ptp4l) return sample;
   }
   Result<ClockSample> sample = judge_kernel();
-  evidence_.may_copy_phc = silent_keeper_may_copy_phc(system_.state(), told_error_.told());
+  evidence_.may_copy_phc =
+      silent_keeper_may_copy_phc(system_.state(), told_error_, finds_timesyncd(keeper_));
   evidence_.unasked = trouble_.empty() ? who(keeper_) + " does not answer" : trouble_;
   return sample;
 }

@@ -34,8 +34,10 @@ struct KeptClockOptions : KeeperPlaces {
 
 // Whether a keeper that cannot be asked may copy a PHC. Only systemd-timesyncd cannot: it follows
 // network servers alone. It uses the kernel's phase-locked loop, unlike chronyd and phc2sys, and
-// writes errors of 0, unlike ntpd. `tells_error` is ToldError::told(). Pure.
-[[nodiscard]] bool silent_keeper_may_copy_phc(const KernelClockState& state, bool tells_error);
+// writes errors of 0, unlike ntpd. Before the first observed write, ntpd can look the same, so
+// `timesyncd_runs` decides. Pure.
+[[nodiscard]] bool silent_keeper_may_copy_phc(const KernelClockState& state,
+                                              const ToldError& writes, bool timesyncd_runs);
 
 class KeptClockSource final : public ClockSource {
  public:

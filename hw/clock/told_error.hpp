@@ -20,8 +20,9 @@ class ToldError {
     const bool lowered = max_error_ns < from_ns_ + seconds * kEachSecondNs;
     const bool raised = max_error_ns > read_ns_ + (gap_ns / kSecond + 2) * kEachSecondNs;
     if (since_ns_ == 0 || lowered || raised) {
+      has_seen_write_ = since_ns_ != 0;
       // A written 0 could not have grown this large since the last reading.
-      told_ = since_ns_ != 0 && max_error_ns > kEachSecondNs * (gap_ns / kSecond + 1);
+      told_ = has_seen_write_ && max_error_ns > kEachSecondNs * (gap_ns / kSecond + 1);
       since_ns_ = now_ns;
       from_ns_ = max_error_ns;
       before_ppb_ = steering_ppb_;
@@ -30,6 +31,7 @@ class ToldError {
     read_at_ns_ = now_ns;
     read_ns_ = max_error_ns;
   }
+  [[nodiscard]] bool has_seen_write() const { return has_seen_write_; }
   [[nodiscard]] bool told() const { return told_; }
   // The error that was written last, as first read.
   [[nodiscard]] Nanoseconds written_ns() const { return from_ns_; }
@@ -56,6 +58,7 @@ class ToldError {
   Nanoseconds read_ns_ = 0;
   double before_ppb_ = 0.0;  // the steering before the latest write
   double steering_ppb_ = 0.0;
+  bool has_seen_write_ = false;
   bool told_ = false;
 };
 

@@ -138,16 +138,34 @@ TEST(SilentKeeper, AClockThatIsSlewedByItsFrequencyHasNoBound) {
   EXPECT_FALSE(SteadyRate().update(50e6, kSecond));  // the first thing seen is no excuse
 }
 
+ToldError after_write_of(Nanoseconds max_error_ns) {
+  ToldError writes;
+  writes.update(9 * kMillisecond, kSecond);
+  writes.update(max_error_ns, kSecond + 100 * kMillisecond);
+  return writes;
+}
+
 TEST(SilentKeeper, OnlyTimesyncdIsKnownNotToCopyThePhc) {
   const KernelClockState timesyncd{.synchronized = true, .uses_pll = true};
-  EXPECT_FALSE(silent_keeper_may_copy_phc(timesyncd, false));
+  EXPECT_FALSE(silent_keeper_may_copy_phc(timesyncd, after_write_of(0), false));
   // chronyd on a PHC writes errors below a microsecond as 0, here 10 s ago.
   const KernelClockState chronyd{.synchronized = true, .max_error_ns = 5 * kMillisecond};
-  EXPECT_TRUE(silent_keeper_may_copy_phc(chronyd, false));
+  EXPECT_TRUE(silent_keeper_may_copy_phc(chronyd, after_write_of(0), true));
   KernelClockState ntpd{.synchronized = true, .max_error_ns = 5 * kMillisecond, .uses_pll = true};
-  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, true));
+  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, after_write_of(kMillisecond), true));
   ntpd.estimated_error_ns = kMicrosecond;  // tells it apart before the node has seen a write
-  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, false));
+  EXPECT_TRUE(silent_keeper_may_copy_phc(ntpd, ToldError(), true));
+}
+
+// An ntpd on a PHC has less than a microsecond of jitter, so its estimated error is 0 too.
+TEST(SilentKeeper, TheKernelsStateAloneDoesNotIdentifyTimesyncdBeforeAWrite) {
+  const KernelClockState either{
+      .synchronized = true, .max_error_ns = 5 * kMillisecond, .uses_pll = true};
+  ToldError growing;
+  growing.update(4 * kMillisecond, kSecond);
+  growing.update(either.max_error_ns, 3 * kSecond);
+  EXPECT_TRUE(silent_keeper_may_copy_phc(either, growing, false));
+  EXPECT_FALSE(silent_keeper_may_copy_phc(either, growing, true));
 }
 
 // The kernel slews 400 ms with time constant 1: an eighth each second, counted as done beforehand.
