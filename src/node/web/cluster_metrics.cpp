@@ -40,7 +40,9 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
             report.map.version);
   out.gauge("driftlock_cluster_coordinator_up", "0 if etcd did not answer the last request.",
             report.trouble.empty() ? 1 : 0);
-  out.gauge("driftlock_cluster_etcd_round_trip_seconds", "Time that etcd took for its last answer.",
+  out.gauge("driftlock_cluster_etcd_round_trip_seconds",
+            "Time that etcd took for its last answer, up to cluster.grace_ms. Not updated while "
+            "the node's clock is LOST.",
             static_cast<double>(report.etcd_round_trip_ns) / 1e9);
   out.gauge("driftlock_cluster_nodes", "Nodes on record, by whether their ownership leases run.");
   const auto alive = std::count_if(report.nodes.begin(), report.nodes.end(),
