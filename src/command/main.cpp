@@ -97,6 +97,7 @@ void note_origins(const CLI::App& app, Settings& settings) {
     settings.server_origin = is_typed("--server") ? Origin::kOption : Origin::kEnvironment;
   if (is_typed("--admin")) settings.admin_origin = Origin::kOption;
   settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
+  settings.has_timeout = is_typed("--timeout");
 }
 
 TypedLine typed_line(const CLI::App& app) {

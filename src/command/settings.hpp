@@ -38,6 +38,7 @@ struct Settings {
   std::uint16_t namespace_id = 0;
   bool has_namespace = false;  // the user has named one; false for the default
   Nanoseconds timeout_ns = 5 * kSecond;
+  bool has_timeout = false;  // the user has given --timeout
   std::string admin = "/run/driftlock/admin.sock";
   Origin server_origin = Origin::kDefault;
   Origin admin_origin = Origin::kDefault;

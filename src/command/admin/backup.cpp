@@ -54,7 +54,7 @@ int backup_command(const BackupSettings& settings, const Report& report) {
     return report.fail(kExitUsage, "usage",
                        "\"" + settings.file + "\" is not the name of a regular file");
   BackupSettings patient = settings;
-  if (settings.timeout_ns == Settings().timeout_ns) patient.timeout_ns = 120 * kSecond;
+  if (!settings.has_timeout) patient.timeout_ns = 120 * kSecond;
   const AdminAnswer answer = ask_admin(patient, {{"command", "backup"}});
   if (!answer.ok()) return answer.fail(report);
   if (const Status written = write_backup(settings.file, text(answer.value(), "backup"));
