@@ -1,4 +1,4 @@
-"""tools/quickstart --appliance shows its five incidents, serves its page, and leaves nothing behind.
+"""tools/quickstart --appliance shows its six faults, serves its page, and leaves nothing behind.
 
 usage: appliance_test.py TOP BUILD
 """
