@@ -10,6 +10,10 @@ LOCKS = 60
 HOLDER = """
 import sys, time, driftlock
 server, keys, count = sys.argv[1:]
+def token_at_owner(lock):
+    while (state := client.query(lock.key)).holders == 0 and lock.still_held():
+        time.sleep(0.02)  # not shown to the new owner yet
+    return state.token
 with driftlock.Client(server, key_file=keys) as client, driftlock.Client(server, key_file=keys) as other:
     locks = [client.lock(f"lock {i}", wait=30.0) for i in range(int(count))]
     tokens = [lock.token for lock in locks]
@@ -17,14 +21,13 @@ with driftlock.Client(server, key_file=keys) as client, driftlock.Client(server,
     for line in sys.stdin:
         held = 0
         for lock, token in zip(locks, tokens, strict=True):
-            while client.query(lock.key).holders == 0 and lock.still_held():
-                time.sleep(0.02)  # not shown to the new owner yet
+            token_at_owner(lock)
             try:
                 other.lock(lock.key).release()
                 found = "taken by another"
             except driftlock.Refused as refusal:
                 found = refusal.status.name
-            seen = client.query(lock.key).token
+            seen = token_at_owner(lock)
             if lock.still_held() and seen == lock.token == token and "taken" not in found:
                 held += 1
             else:
