@@ -1,4 +1,4 @@
-"""A fresh root of this machine's distribution, and the service in it."""
+"""A fresh Debian root, and the service in it."""
 import os
 import pathlib
 import platform
@@ -43,8 +43,9 @@ def find_mirror():
 class Root:
     """A fresh Debian, in a mount namespace that goes with this process."""
 
-    def __init__(self, path):
+    def __init__(self, path, suite=SUITE):
         self.path = pathlib.Path(path)
+        self.suite = suite
         self.netns = f"dl{os.getpid()}package"
         self.services = []  # ended with this, whatever happens
 
@@ -53,7 +54,7 @@ class Root:
         mirror = find_mirror()
         if mirror is None:
             skip(f"no mirror of {SUITE} in this machine's lists")
-        made = subprocess.run(["debootstrap", "--variant=minbase", SUITE, self.path, mirror],
+        made = subprocess.run(["debootstrap", "--variant=minbase", self.suite, self.path, mirror],
                               capture_output=True, text=True, check=False)
         if made.returncode != 0:
             skip("debootstrap could not make a root: " + (made.stdout + made.stderr)[-300:])

@@ -2,3 +2,6 @@
 test('package', python,
   args: [files('package_test.py'), meson.project_source_root(), meson.project_build_root()],
   suite: 'package', is_parallel: false, timeout: 3600)
+# The quick start on the newest Debian that the README names.
+test('debian13_quickstart', python, args: [files('quickstart_root_test.py'), meson.project_source_root(), 'trixie'],
+  suite: 'debian13', is_parallel: false, timeout: 2400)

@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+"""The quick start builds and runs with the compiler and libraries of another Debian release.
+
+usage: quickstart_root_test.py TOP CODENAME
+"""
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+
+from fresh_root import Root, run, skip
+
+CHECKOUT = "/driftlock"
+
+
+def copy_checkout(top, to):
+    for name in run("git", "-C", top, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"):
+        if (top / name).is_file():
+            (to / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(top / name, to / name)
+
+
+def main():
+    if os.geteuid() != 0:
+        skip("a root of its own needs root")
+    if shutil.which("debootstrap") is None:
+        skip("debootstrap is not installed")
+    if os.environ.get("DRIFTLOCK_OWN_MOUNTS") != "1":
+        os.environ["DRIFTLOCK_OWN_MOUNTS"] = "1"
+        os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, *sys.argv])
+    top, codename = pathlib.Path(sys.argv[1]).resolve(), sys.argv[2]
+    with tempfile.TemporaryDirectory(prefix="dlroot") as folder:
+        run("mount", "-t", "tmpfs", "-o", "size=8g", "root", folder)  # `ip netns exec` needs a mount point at /
+        try:
+            with Root(folder, codename) as root:
+                copy_checkout(top, root.path / CHECKOUT.lstrip("/"))
+                # The quick start runs in a network namespace, which has no route to the mirror.
+                root.call(f"{CHECKOUT}/tools/install", "quickstart", "dpdk", "bpf")
+                said = run(*root.inside(f"{CHECKOUT}/tools/quickstart", "--once", "--dpdk"),
+                           env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
+                assert "Two clients want one lock" in said, said
+                print(root.call("g++", "--version").splitlines()[0])
+        finally:
+            run("umount", "-l", folder)
+
+
+if __name__ == "__main__":
+    main()
