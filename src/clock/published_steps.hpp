@@ -64,15 +64,22 @@ class PublishedSteps {
     return {saturating_add(time.earliest, by_ns), saturating_add(time.latest, by_ns)};
   }
 
+  [[nodiscard]] Interval best_of(const Seen& seen, std::uint64_t ticks) const {
+    return {carried(seen.best_earliest, ticks).earliest, carried(seen.best_latest, ticks).latest};
+  }
+
   void count_since(const Seen& seen, std::uint64_t ticks, const Interval& found,
                    Nanoseconds own_ns) {
     // A small step hides in a bound that has covered both times.
     const Interval last = carried(seen.last, ticks);
     const Nanoseconds half_widths_ns = saturating_add(last.half_width(), found.half_width());
-    if (found.overlaps(last) && std::abs(own_ns) / 2 <= half_widths_ns) sum_ns_ += own_ns;
-    count_gap(
-        {carried(seen.best_earliest, ticks).earliest, carried(seen.best_latest, ticks).latest},
-        found);
+    const bool may_hide = found.overlaps(last) && std::abs(own_ns) / 2 <= half_widths_ns;
+    // But a source that steps back to the time of the peers moves nothing.
+    const Interval before = best_of(seen, ticks);
+    const Interval stepped{saturating_add(before.earliest, own_ns),
+                           saturating_add(before.latest, own_ns)};
+    if (may_hide && (found.overlaps(stepped) || !found.overlaps(before))) sum_ns_ += own_ns;
+    count_gap(best_of(seen, ticks), found);
   }
 
   void count_gap(const Interval& expected, const Interval& found) {

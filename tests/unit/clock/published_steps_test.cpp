@@ -61,5 +61,14 @@ TEST_F(Steps, AMoveByWayOfAWideBoundCounts) {
   EXPECT_NEAR(count_s(kStepNs, near(0)), 0.004, 0.001);
 }
 
+TEST_F(Steps, ASourceThatReturnsToItsPeersIsNoStep) {
+  constexpr Nanoseconds kStepNs = 200 * kMillisecond;
+  EXPECT_EQ(count_s(0, near(0)), 0.0);
+  EXPECT_EQ(count_s(kStepNs, near(0)), 0.0) << "the node goes by its peers";
+  EXPECT_EQ(count_s(kStepNs, {-kMillisecond, kStepNs + kMillisecond}), 0.0);
+  EXPECT_EQ(count_s(0, {-kMillisecond, kStepNs + kMillisecond}), 0.0);
+  EXPECT_EQ(count_s(0, near(0)), 0.0);
+}
+
 }  // namespace published_steps_test
 }  // namespace driftlock
