@@ -24,6 +24,13 @@ foreach name, search : searches
       suite: suite, timeout: 900)
   endforeach
 endforeach
+# Seeds that have failed, with the faults that sufficed.
+foreach name, options : {
+  'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
+  'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
+}
+  test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')
+endforeach
 foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
   cores = [files('cores.py'), driftlock_sim, language]
   foreach nodes : ['1', '3']

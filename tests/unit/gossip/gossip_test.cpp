@@ -222,12 +222,14 @@ class Talk {
   Gossip::Send sender(std::size_t from) {
     return [this, from](Outgoing& out) {
       const auto bytes = out.finish(kKey, now_of(from).local_ns);
+      if (from == cut_off || out.to.id - 1 == cut_off) return;
       flying_.push_back({out.to.id - 1, {bytes.begin(), bytes.end()}});
     };
   }
 
   std::array<Nanoseconds, 8> off_ns{};
   std::size_t dead = 99;
+  std::size_t cut_off = 99;
   bool keep_all = false;
   std::vector<std::vector<std::uint8_t>> kept;
 
@@ -268,6 +270,22 @@ TEST(Gossip, ASilentNodeIsSuspectedAndThenDead) {
   talk.run(4 * kSecond);
   for (const std::size_t node : {0U, 2U, 3U}) {
     EXPECT_EQ(talk.node(node).membership().state(2), MemberState::kDead) << node;
+  }
+}
+
+TEST(Gossip, ANodeThatWasCutOffTakesNoClockFromTheOthers) {
+  Talk talk(5);
+  talk.run(kSecond);
+  talk.cut_off = 4;
+  talk.run(6 * kSecond);
+  talk.cut_off = 99;
+  std::vector<FusionSource> sources;
+  for (int look = 0; look < 200; ++look) {
+    talk.run(10 * kMillisecond);
+    for (std::size_t node = 0; node < 4; ++node) {
+      talk.node(node).sources(talk.now_of(node), sources);
+      ASSERT_GE(sources.size(), 4U) << "node " << node;
+    }
   }
 }
 
