@@ -147,7 +147,10 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   // A ptp4l that only measures tells a path delay before it has an offset, and its port's state
   // does not show that. At the first answer `state_` has no delay either.
   if (options_.free_running && measured_delay_ns(state_) <= 0.0) offsets_.interrupt();
-  const bool has_sync = told.ingress_ns == 0 || told.ingress_ns != state_.ingress_ns;
+  // ptp4l clears the time of its last Sync if it loses its master, or steps the clock. With fixed
+  // roles (BMCA noop) nothing else shows the loss.
+  if (told.ingress_ns == 0 && state_.ingress_ns != 0) offsets_.interrupt();
+  const bool has_sync = told.ingress_ns != 0 && told.ingress_ns != state_.ingress_ns;
   if (has_sync) fed_at_ns_ = now_ns;
   // ptp4l names a new master at once, but repeats the old offset until it has measured the path.
   const bool is_repeated = has_new_master_ && told.offset_ns == state_.offset_ns &&
@@ -207,6 +210,13 @@ Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
                                        std::abs(now_ns - steered_at_sync_ns_[1]));
 }
 
+// Nothing corrects the oscillator while a Sync is overdue.
+Nanoseconds Ptp4lSource::overdue_drift_ns(Nanoseconds silence_ns) const {
+  const double overdue_ns = static_cast<double>(silence_ns) - sync_interval_ns(state_);
+  if (!follows(state_, options_) || overdue_ns <= 0.0) return 0;
+  return std::llround(std::ceil(overdue_ns * options_.worst_case_drift_ppb * 1e-9));
+}
+
 Result<ClockSample> Ptp4lSource::sample() {
   const Question question{monotonic_ns(), read_steered_ns()};
   const Result<Ptp4lState> told = ask();
@@ -223,7 +233,7 @@ Result<ClockSample> Ptp4lSource::sample() {
                        (options_.free_running ? offsets_.accumulated_ns() : 0.0);
   const Result<Nanoseconds> error = judge_ptp4l(state_, worst, options_);
   if (!error.ok()) return error.error();
-  if (follows(state_, options_) && is_starved(state_, silence_ns))
+  if (follows(state_, options_) && (state_.ingress_ns == 0 || is_starved(state_, silence_ns)))
     return Error{"ptp4l hears no Sync from its master any more"};
   if (follows(state_, options_) && !offsets_.are_fresh())
     return Error{"ptp4l has only just found its master: the bound needs 8 Syncs"};
@@ -233,8 +243,8 @@ Result<ClockSample> Ptp4lSource::sample() {
              state_.offset_ns);
   assumed_ns_ = follows(state_, options_) ? earlier_hops_ns(state_, worst, options_) : 0;
   if (!accuracy_ns(state_.grandmaster_accuracy)) assumed_ns_ += options_.unknown_accuracy_ns;
-  sample->max_error_ns =
-      saturating_add(sample->max_error_ns + steered_since_sync_ns(), error.value());
+  sample->max_error_ns = saturating_add(
+      sample->max_error_ns + steered_since_sync_ns() + overdue_drift_ns(silence_ns), error.value());
   if (options_.free_running) sample->tai_ns -= std::llround(state_.offset_ns);
   sample->synchronized = true;
   return sample;

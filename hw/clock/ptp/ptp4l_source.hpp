@@ -30,6 +30,7 @@ struct Ptp4lOptions {
   bool free_running = false;
   // The clock has just replaced another, of which ptp4l may still speak.
   bool has_new_clock = false;
+  double worst_case_drift_ppb = 50'000.0;  // of the clock, while no Sync comes
 };
 
 // The path to the master, as far as ptp4l has measured it: to the neighbour alone under P2P.
@@ -76,6 +77,7 @@ class Ptp4lSource final : public ClockSource {
   void note(const Ptp4lState& told, Nanoseconds now_ns);
   void compare_times(const ClockSample& sample, const Question& before);
   [[nodiscard]] Nanoseconds steered_since_sync_ns() const;
+  [[nodiscard]] Nanoseconds overdue_drift_ns(Nanoseconds silence_ns) const;
 
   std::unique_ptr<ClockSource> clock_;
   Ptp4lOptions options_;

@@ -55,6 +55,7 @@ Ptp4lOptions ptp4l_options(const Options::Clock& options) {
   ptp4l.free_running = options.ptp4l_free_running;
   ptp4l.unknown_accuracy_ns = options.reference_error_ns;
   ptp4l.hop_error_ns = options.ptp4l_hop_error_ns;
+  ptp4l.worst_case_drift_ppb = static_cast<double>(options.worst_case_drift_ppb);
   // On a busy machine ptp4l takes its time, and a sample that was waited for is better than none.
   ptp4l.timeout_ns = std::max(ptp4l.timeout_ns, options.interval_ms * kMillisecond / 2);
   return ptp4l;

@@ -66,6 +66,7 @@ class SameClock : public testing::Test {
     message[51] = 52;  // length of the TLV
     const std::span data = std::span(message).subspan(54);
     if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(port_state_);
+    if (id == PmcId::kPortDataSet) data[22] = static_cast<std::uint8_t>(log_sync_interval_);
     if (id == PmcId::kCurrentDataSet) data[15] = 200;         // path delay
     if (id == PmcId::kTimePropertiesDataSet) data[2] = 0x08;  // TAI
     if (id == PmcId::kCurrentDataSet) data[7] = offset_ns_;
@@ -125,6 +126,7 @@ class SameClock : public testing::Test {
   std::uint8_t grandmaster_ = 1;
   std::uint8_t grandmaster_class_ = 6;
   std::uint8_t offset_ns_ = 0;
+  std::int8_t log_sync_interval_ = 0;
   Nanoseconds sync_ns_ = kSyncNs;
 };
 
@@ -184,6 +186,29 @@ TEST_F(SameClock, ANewGrandmasterCountsFromItsEighthOffset) {
   grandmaster_class_ = 248;
   EXPECT_EQ(refusal_of(source), "");
   EXPECT_EQ(source.evidence().basis, ErrorBasis::kFreeMaster);
+}
+
+// With fixed roles the port stays in SLAVE, and ptp4l only clears the time of its last Sync.
+TEST_F(SameClock, AMasterThatGoesWithoutAnElectionIsMissed) {
+  Ptp4lSource source(std::make_unique<StandingClock>(kSyncNs + kMillisecond), options_.ptp4l);
+  source.judge({JudgedClock::kPhc, 0});
+  ASSERT_EQ(refusal_of(source), "");
+  sync_ns_ = 0;
+  for (int asked = 0; asked < 20; ++asked)
+    ASSERT_NE(refusal_of(source).find("hears no Sync"), std::string::npos);
+  for (sync_ns_ = kSyncNs + 1; sync_ns_ < kSyncNs + 8; ++sync_ns_)
+    ASSERT_NE(refusal_of(source), "");
+  EXPECT_EQ(refusal_of(source), "");
+}
+
+TEST_F(SameClock, TheErrorCoversTheDriftWhileASyncIsOverdue) {
+  log_sync_interval_ = -10;
+  Ptp4lSource source(std::make_unique<StandingClock>(kSyncNs + kMillisecond), options_.ptp4l);
+  source.judge({JudgedClock::kPhc, 0});
+  const Nanoseconds first_ns = sample_of(source)->max_error_ns;
+  std::this_thread::sleep_for(std::chrono::milliseconds(101));
+  const Result<ClockSample> later = sample_of(source);  // none after a very long pause
+  EXPECT_TRUE(!later.ok() || later->max_error_ns >= first_ns + 5 * kMicrosecond);
 }
 
 // The operator has set `clock.phc_max_error_ns`, and has not named ptp4l's socket.
