@@ -19,21 +19,14 @@ PhcNature phc_nature(const std::string& clock_name) {
           host_utc || begins("ena-ptp") || virtio_utc};
 }
 
-std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
-                                          Nanoseconds tai_offset_ns) {
-  const Nanoseconds near_ns = tai_offset_ns / 2;
-  if (std::abs(phc_less_kernel_tai_ns) <= near_ns) return 0;
-  if (std::abs(phc_less_kernel_tai_ns + tai_offset_ns) <= near_ns) return tai_offset_ns;
-  return std::nullopt;
-}
-
 KeptPhcSource::KeptPhcSource(std::unique_ptr<ClockSource> phc, std::unique_ptr<ClockSource> kernel,
                              const KeptPhcOptions& options)
     : phc_(phc.get()),
       ptp4l_(std::make_unique<Ptp4lSource>(std::move(phc), options.ptp4l)),
       kernel_(std::move(kernel)),
       options_(options),
-      nature_(phc_nature(phc_clock_name(options.device, options.sys))) {
+      nature_(phc_nature(phc_clock_name(options.device, options.sys))),
+      timescale_(options.tai_offset_ns, nominal_ns_per_tick()) {
   ptp4l_->judge({JudgedClock::kPhc, phc_index(options.device, options.sys), options.added_ns});
 }
 
@@ -65,27 +58,21 @@ Result<ClockSample> KeptPhcSource::read() {
   return phc_->sample();
 }
 
-// Decides between TAI and UTC by, in order: the option, the driver, the kernel's clock, the
-// grandmaster.
+AnnouncedScale KeptPhcSource::announced_scale() const {
+  if (!judged_) return AnnouncedScale::kNothing;
+  const Ptp4lState& state = ptp4l_->state();
+  if (!state.ptp_timescale) return AnnouncedScale::kArbitrary;
+  return state.utc_offset_valid ? AnnouncedScale::kKnownTai : AnnouncedScale::kTai;
+}
+
+// Decides between TAI and UTC by the option, else by the driver, else by the TimescaleFinder.
 Status KeptPhcSource::place(ClockSample& sample) {
-  const bool utc = options_.timescale == PhcTimescale::kUtc ||
-                   (options_.timescale == PhcTimescale::kFound && nature_.utc);
-  if (utc) sample.tai_ns = saturating_add(sample.tai_ns, options_.tai_offset_ns);
-  if (utc || options_.timescale == PhcTimescale::kTai) return done();
-  if (witness_) {
-    const Nanoseconds difference =
-        compare_with_witness(sample, *witness_, nominal_ns_per_tick()).difference_ns;
-    const auto to_tai_ns = find_timescale(difference, options_.tai_offset_ns);
-    if (!to_tai_ns) {
-      return Error{options_.device + " is " + std::to_string(difference / kSecond) +
-                   " s from the kernel's clock, and so shows neither TAI nor UTC: is it set?"};
-    }
-    sample.tai_ns = saturating_add(sample.tai_ns, *to_tai_ns);
-  } else if (judged_ && !ptp4l_->state().ptp_timescale) {
-    return Error{
-        "the grandmaster does not say that its time is TAI, and the kernel's clock is not "
-        "synchronized, to compare it with: set clock.phc_timescale"};
-  }
+  if (options_.timescale == PhcTimescale::kTai) return done();
+  const bool is_utc = options_.timescale == PhcTimescale::kUtc || nature_.utc;
+  const Result<Nanoseconds> to_tai_ns =
+      is_utc ? options_.tai_offset_ns : timescale_.find(sample, witness_, announced_scale());
+  if (!to_tai_ns.ok()) return Error{options_.device + " " + to_tai_ns.error().message};
+  sample.tai_ns = saturating_add(sample.tai_ns, to_tai_ns.value());
   return done();
 }
 

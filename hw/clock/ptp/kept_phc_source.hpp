@@ -10,12 +10,13 @@
 #include <string>
 
 #include "hw/clock/ptp/ptp4l_source.hpp"
+#include "hw/clock/ptp/timescale_finder.hpp"
 #include "src/clock/source.hpp"
 #include "src/clock/witness.hpp"
 
 namespace driftlock {
 
-enum class PhcTimescale { kFound, kTai, kUtc };  // kFound: by the kernel's clock, else PTP's flag
+enum class PhcTimescale { kFound, kTai, kUtc };  // kFound: by the driver, or TimescaleFinder
 
 struct KeptPhcOptions {
   std::string device = "/dev/ptp0";
@@ -38,11 +39,6 @@ struct PhcNature {
 };
 [[nodiscard]] PhcNature phc_nature(const std::string& clock_name);
 
-// What to add to a PHC's time to get TAI, by a kernel clock that is kept. None if the PHC is
-// neither near TAI nor near UTC. Pure.
-[[nodiscard]] std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
-                                                        Nanoseconds tai_offset_ns);
-
 class KeptPhcSource final : public ClockSource {
  public:
   // `phc` is the bare device, `kernel` the machine's own clock, the witness.
@@ -58,6 +54,7 @@ class KeptPhcSource final : public ClockSource {
   void ask_witness();
   [[nodiscard]] bool witness_bounds() const;
   [[nodiscard]] Result<ClockSample> read();
+  [[nodiscard]] AnnouncedScale announced_scale() const;
   [[nodiscard]] Status place(ClockSample& sample);
   [[nodiscard]] Status bound(ClockSample& sample);
 
@@ -66,6 +63,7 @@ class KeptPhcSource final : public ClockSource {
   std::unique_ptr<ClockSource> kernel_;  // the witness
   KeptPhcOptions options_;
   PhcNature nature_;
+  TimescaleFinder timescale_;
   bool judged_ = false;                 // ptp4l judged the latest sample
   std::optional<ClockSample> witness_;  // the kernel's clock, if it is kept
   Nanoseconds asked_at_ns_ = 0;         // by CLOCK_MONOTONIC; 0 = never

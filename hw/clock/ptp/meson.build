@@ -7,4 +7,5 @@ hw_ptp_lib = static_library('driftlock_hw_ptp',
   'ptp4l_events.cpp',
   'ptp4l_source.cpp',
   'same_clock.cpp',
+  'timescale_finder.cpp',
   dependencies: [clock_dep, hw_os_dep])

@@ -1,0 +1,47 @@
+#include "hw/clock/ptp/timescale_finder.hpp"
+
+#include <cstdlib>
+#include <string>
+
+#include "src/clock/witness.hpp"
+
+namespace driftlock {
+
+std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
+                                          Nanoseconds tai_offset_ns) {
+  const Nanoseconds near_ns = tai_offset_ns / 2;
+  if (std::abs(phc_less_kernel_tai_ns) <= near_ns) return 0;
+  if (std::abs(phc_less_kernel_tai_ns + tai_offset_ns) <= near_ns) return tai_offset_ns;
+  return std::nullopt;
+}
+
+Nanoseconds TimescaleFinder::difference(const ClockSample& phc, const ClockSample& other) const {
+  return compare_with_witness(phc, other, ns_per_tick_).difference_ns;
+}
+
+Result<Nanoseconds> TimescaleFinder::find(const ClockSample& phc,
+                                          const std::optional<ClockSample>& kernel,
+                                          AnnouncedScale announced) {
+  if (last_ && std::abs(difference(phc, *last_)) > tai_offset_ns_ / 2) has_jumped_ = true;
+  last_ = phc;
+  const bool says_tai = announced >= AnnouncedScale::kTai;
+  std::optional<Nanoseconds> found_ns;
+  if (kernel) found_ns = find_timescale(difference(phc, *kernel), tai_offset_ns_);
+  if (announced == AnnouncedScale::kKnownTai) found_ns = 0;
+  if (found_ns && (!to_tai_ns_ || has_jumped_ || (says_tai && found_ns == 0))) {
+    to_tai_ns_ = found_ns;
+    has_jumped_ = false;
+  }
+  if (to_tai_ns_) return *to_tai_ns_;
+  if (says_tai) return Nanoseconds{0};  // if the kernel's clock differs, either may be wrong
+  if (kernel) {
+    return Error{"is " + std::to_string(difference(phc, *kernel) / kSecond) +
+                 " s from the kernel's clock, and so shows neither TAI nor UTC: is it set?"};
+  }
+  if (announced == AnnouncedScale::kNothing) return Nanoseconds{0};
+  return Error{
+      "follows a grandmaster that does not say that its time is TAI, and the kernel's clock is not "
+      "synchronized, to compare it with: set clock.phc_timescale"};
+}
+
+}  // namespace driftlock
